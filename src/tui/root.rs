@@ -15,12 +15,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Margin, Rect};
 use ratatui::widgets::{Clear, Widget as _};
 
-use crate::app::state::State;
+use crate::app::state::{Overlay, State};
 
 use super::canvas::{strip_unprintable, to_ascii};
+use super::chrome::banner::Banner;
 use super::chrome::{footer, header, mentions};
 use super::dialogs;
 use super::drawn::{self, Drawn};
+use super::kit::Prose;
 use super::pane::{Pane, PaneId};
 use super::panes::{
     ClusterVolumesPane, LogPane, MirrorPane, OverviewPane, RecoveryPane, ReplicasPane,
@@ -93,13 +95,14 @@ impl Root {
             return;
         }
         Clear.render(area, buf);
+        super::names::set_topics(state.shown().logs.topics());
         if area.width < MIN_WIDTH || area.height < MIN_HEIGHT {
             self.drawn.take();
             let theme = &self.appearance.theme;
-            let mut text = header::verdict(state, theme);
+            let rest = Banner::new(state, theme, area).render(area, buf);
             let hint =
                 format!("Enlarge the terminal to {MIN_WIDTH}x{MIN_HEIGHT} to see the panes.");
-            text.text(hint, theme.warn).render(area, buf);
+            Prose::default().text(hint, theme.warn).render(rest, buf);
         } else {
             let resorts = self.drawn.take().resorts;
             let drawn = drawn::record(resorts, || self.render_all(state, area, buf));
@@ -115,7 +118,11 @@ impl Root {
         let theme = self.appearance.theme.clone();
         let text_area = |area: Rect| area.inner(Margin::new(1, 0));
         let width = text_area(area).width;
-        let verdict = header::verdict(state, &theme);
+        let mut verdict = Banner::new(state, &theme, text_area(area));
+        let is_covered = state.view.overlays.iter().any(hides_pane);
+        if is_covered || matches!(state.view.top(), Some(Overlay::WhatIf)) {
+            verdict = verdict.without_keys();
+        }
         let message = footer::message(state, &theme);
 
         // The verdict and a message get all their lines before the pane gets any.
@@ -129,8 +136,11 @@ impl Root {
 
         header::render_title(state, &theme, title, buf);
         verdict.render(text_area(verdict_area), buf);
-        header::render_tabs(state, &theme, tabs, buf);
-        self.pane_mut(state).render(state, &theme, pane, buf);
+        if !is_covered {
+            header::render_tabs(state, &theme, tabs, buf);
+            verdict.render_more(text_area(verdict_area.union(tabs)), buf);
+            self.pane_mut(state).render(state, &theme, pane, buf);
+        }
         message.render(text_area(message_area), buf);
         let hints = self.pane(state).key_hints(state);
         footer::render_keys(state, &hints, &theme, text_area(keys), buf);
@@ -178,4 +188,12 @@ impl Root {
             PaneId::Log => &mut self.log,
         }
     }
+}
+
+/// Checks whether a dialog is shown alone. The others act on the pane, or show their effect in it.
+fn hides_pane(overlay: &Overlay) -> bool {
+    !matches!(
+        overlay,
+        Overlay::Command(_) | Overlay::Filter { .. } | Overlay::Acts { .. } | Overlay::WhatIf
+    )
 }

@@ -29,7 +29,7 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<Note> {
         return note(activity_headline(activity), Urgency::Busy);
     }
     let total = &digest.total;
-    if let Some(loss) = digest.at_risk {
+    if let Some(loss) = world.logs.at_risk(&digest.undecided) {
         let amount = loss_label(loss).unwrap_or_else(|| "data".to_owned());
         let is_refetched = |id: &LogId| {
             let row = world.logs.row(*id);
@@ -64,6 +64,8 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<Note> {
     let warnings = total.count(Status::Warning) + digest.host_warnings;
     match total.count(Status::ToTrim) {
         _ if total.partitions == 0 => None,
+        // The cost of a crash shows the age of the saved scan.
+        _ if unread == total.partitions && !world.logs.crash_costs().is_empty() => None,
         _ if unread == total.partitions => Some(Note::new("", "not scanned")),
         _ if unread > 0 => Some(Note::new(
             "",
@@ -142,23 +144,12 @@ fn loss_verb(logs: &Logs, row: &LogRow) -> &'static str {
     }
 }
 
-/// Names the worst partition and what it would lose, in one short sentence.
-pub(crate) fn worst(logs: &Logs, row: &LogRow) -> String {
-    let name = &row.dir_name;
-    match (row.status(), loss_label(row.loss())) {
-        (Status::NeedsDecision | Status::Postponed, Some(amount)) => {
-            format!("{name} would {} {amount}", loss_verb(logs, row))
-        }
-        _ => format!("{name}: {}", row.label()),
-    }
-}
-
 /// Returns the result of a partition in one table cell.
 pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String {
     if let (Status::ToTrim, Some(count)) = (row.status(), row.corrupt_records()) {
         return format!("Trim {}+ corrupt records", text::count(count));
     }
-    match (row.status(), loss_label(row.loss())) {
+    match (row.status(), loss_label(logs.loss_of(row))) {
         (Status::NeedsDecision | Status::Postponed, Some(amount)) => {
             format!("Would {} {amount}", loss_verb(logs, row))
         }
@@ -196,7 +187,7 @@ pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
     let name = if total.is_some() && digest.total.count(Status::Waiting) > 0 {
         let dirs = world.logs.dirs.iter();
         let times = dirs.filter_map(|dir| Some((activity?.dir(dir)?.seconds_left?, &dir.label)));
-        times.max()?.1
+        times.max().filter(|_| world.logs.dirs.len() > 1)?.1
     } else {
         &row.dir_name
     };
@@ -213,16 +204,11 @@ pub(crate) fn status(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note
     let plain = |text: String| Note::new("", text);
     let mut notes = Vec::new();
     match (Activity::of(world), current_startup(world)) {
-        (Some(Activity::Preflight(_)), _) => {
-            notes.push(plain(
-                "Checking the configuration and the files.".to_owned(),
-            ));
-        }
         (Some(Activity::Scan(_)), _) if !is_stopped(world) => {
             let text = "Scanning at a limited rate, because the broker may be running.";
             notes.push(plain(text.to_owned()));
         }
-        (Some(Activity::Scan(_)), _) => {}
+        (Some(Activity::Preflight(_) | Activity::Scan(_)), _) => {}
         (Some(Activity::Apply(work)), _) => notes.push(plain(applying(work))),
         (_, Some(boot)) => notes.extend(startup(world, boot, digest)),
         (_, None) => {
@@ -297,13 +283,17 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
     if total.count(Status::NotScanned) > 0 {
         let (reads, size) = (text::bytes(total.startup_bytes), text::bytes(total.bytes));
         let cost = match world.presence() {
-            _ if total.startup_bytes == 0 || !world.logs.crash_costs().is_empty() => None,
+            // The cost of a crash is kept current, and the sizes are not.
+            _ if !world.logs.crash_costs().is_empty() => world
+                .listed
+                .map(|at| format!("Sizes as of {}. Press r to refresh.", age(at, now))),
+            _ if total.startup_bytes == 0 => None,
             Some(Presence::Running { .. }) => Some(format!(
                 "After a crash, Kafka would recover {reads} of {size}."
             )),
             _ => Some(format!("At startup, Kafka reads {reads} of {size}.")),
         };
-        let hint = "Press S to scan for damage. A scan changes nothing.".to_owned();
+        let hint = "Press S to scan for damage.".to_owned();
         return [hint].into_iter().chain(cost).map(plain).collect();
     }
     let scan = world.work.as_ref();

@@ -123,10 +123,6 @@ fn evidence(lag: TotalLag) -> Option<&'static str> {
     }
 }
 
-fn partitions_are(number: u64) -> String {
-    plural(number, "partition is", "partitions are")
-}
-
 impl<'a> Sample<'a> {
     pub(crate) fn of(state: &'a State) -> Option<Self> {
         let view = &state.view.replicas;
@@ -155,35 +151,27 @@ impl<'a> Sample<'a> {
 
     /// Returns the state of a broker in a word or two.
     pub(crate) fn broker_label(self, broker: &BrokerSummary) -> Note {
-        let (tone, label, _) = self.broker_state(broker);
-        tone.note(label)
-    }
-
-    /// Returns the state of a broker as a label, and as the predicate of a sentence.
-    fn broker_state(self, broker: &BrokerSummary) -> (Tone, &'static str, &'static str) {
         let world = self.state.shown();
         let presence = world.presence().filter(|_| broker.is_local);
         let is_running = matches!(presence, Some(Presence::Running { .. }));
         match broker.state {
             _ if !self.is_current() && presence == Some(&Presence::Down) => {
-                (Tone::Danger, "down", "is down")
+                Tone::Danger.note("down")
             }
-            BrokerState::Down if !self.is_current() => (Tone::Warn, "was down", "was down"),
-            BrokerState::Silent if !self.is_current() => {
-                (Tone::Warn, "no answer", "does not answer")
-            }
-            _ if !self.is_current() => (Tone::Plain, "was up", "was up"),
+            BrokerState::Down if !self.is_current() => Tone::Warn.note("was down"),
+            BrokerState::Silent if !self.is_current() => Tone::Warn.note("no answer"),
+            _ if !self.is_current() => Tone::Plain.note("was up"),
             BrokerState::Down if is_running && world.booting().is_some() => {
-                (Tone::Busy, "starting", "is starting")
+                Tone::Busy.note("starting")
             }
-            BrokerState::Down if is_running => (Tone::Danger, "fenced", "runs but is fenced"),
-            BrokerState::Down => (Tone::Danger, "down", "is down"),
-            BrokerState::Silent => (Tone::Danger, "no answer", "does not answer"),
-            BrokerState::DirOffline => (Tone::Danger, "dir offline", "has an offline log dir"),
-            BrokerState::Lagging => (Tone::Warn, "lagging", "is lagging"),
-            BrokerState::CatchingUp => (Tone::Busy, "catching up", "is catching up"),
-            BrokerState::Waiting => (Tone::Warn, "needs leader", "waits for a leader"),
-            BrokerState::Up => (Tone::Good, "up", "is up"),
+            BrokerState::Down if is_running => Tone::Danger.note("fenced"),
+            BrokerState::Down => Tone::Danger.note("down"),
+            BrokerState::Silent => Tone::Danger.note("no answer"),
+            BrokerState::DirOffline => Tone::Danger.note("dir offline"),
+            BrokerState::Lagging => Tone::Warn.note("lagging"),
+            BrokerState::CatchingUp => Tone::Busy.note("catching up"),
+            BrokerState::Waiting => Tone::Warn.note("needs leader"),
+            BrokerState::Up => Tone::Good.note("up"),
         }
     }
 
@@ -199,81 +187,16 @@ impl<'a> Sample<'a> {
         }
     }
 
-    /// Returns what is wrong with a broker, in its longest form first.
-    pub(crate) fn broker_sentences(self, broker: &BrokerSummary) -> [Note; 3] {
-        let (tone, _, state) = self.broker_state(broker);
-        let this = if broker.is_local { " (this one)" } else { "" };
-        let subject = format!("Broker {}{this} {state}", broker.id);
-        let lag = if broker.lag.is_known() {
-            let size = lag_size(broker.lag);
-            format!(
-                "{} behind",
-                size.replace('~', "about ").replace('>', "over ")
-            )
-        } else {
-            "lag unknown".to_owned()
-        };
-        let rest = match broker.eta {
-            eta @ InSyncIn::Seconds(_) => format!(", {} left", eta_text(eta)),
-            InSyncIn::Never => " and not gaining".to_owned(),
-            _ => String::new(),
-        };
-        [
-            format!("{subject}, {lag}{rest}."),
-            format!("{subject}, {lag}."),
-            format!("{subject}."),
-        ]
-        .map(|text| tone.note(text))
-    }
-
-    /// Returns the answer to "who is behind" in one line, in its longest form first.
-    pub(crate) fn who_is_behind(self) -> Vec<Note> {
-        let troubled = self.summary.troubled();
-        let [worst, others @ ..] = troubled.as_slice() else {
-            let brokers = self.summary.brokers.len() as u64;
-            let up = plural(brokers, "broker is", "brokers are");
-            return vec![if self.state.shown().cluster.hidden.is_empty() {
-                Tone::Good.note(format!("{up} up. No replica is behind."))
-            } else {
-                Tone::Plain.note(format!("{up} up."))
-            }];
-        };
-        let sentences = self.broker_sentences(worst);
-        if others.is_empty() {
-            return sentences.into();
-        }
-        let describe = |it: &&BrokerSummary| {
-            let this = if it.is_local { "this one, " } else { "" };
-            let (label, lag) = (self.broker_label(it).text, lag_size(it.lag));
-            format!("{} ({this}{label}, lag {lag})", it.id)
-        };
-        let all: Vec<_> = troubled.iter().map(describe).collect();
-        let ids: Vec<_> = troubled.iter().map(|it| it.id.to_string()).collect();
-        let tone = self.broker_label(worst).tone;
-        let more = plural(others.len() as u64, "more broker is", "more brokers are");
-        let [_, medium, short] = sentences.map(|it| it.text);
-        [
-            format!("Behind: broker {}.", all.join(", broker ")),
-            format!("{medium} All behind: {}.", ids.join(", ")),
-            format!("{short} {more} behind."),
-        ]
-        .map(|text| tone.note(text))
-        .into()
-    }
-
     /// Returns the numbers of under-replicated and unavailable partitions.
     pub(crate) fn health(self) -> Note {
         let (summary, sums) = (self.summary, &self.summary.sums);
         let under = summary.under_replicated;
         if !self.is_current() {
-            let source = if self.is_from_disk() {
-                "Metadata on disk"
-            } else {
-                "Last answer"
-            };
-            let (under, all) = (count(under), count(sums.partitions));
-            let age = self.age();
-            let text = format!("{source} ({age}): {under} of {all} partitions under-replicated.");
+            let text = format!(
+                "{} of {} were under-replicated.",
+                count(under),
+                count(sums.partitions)
+            );
             return Tone::Plain.note(text);
         }
         let hidden = hidden_text(&self.state.shown().cluster.hidden);
@@ -292,23 +215,22 @@ impl<'a> Sample<'a> {
             };
         }
         let below = match (sums.under_min_isr, summary.unknown_min_isr) {
-            (0, 0) if hidden.is_some() => String::new(),
-            (0, 0) => ", none is below min ISR".to_owned(),
+            (0, 0) => String::new(),
             (0, _) => ", min ISR is unknown".to_owned(),
-            (below, _) => format!(", {} below min ISR", plural(below, "is", "are")),
+            (below, _) => format!(", {} below min ISR", count(below)),
         };
         let leaderless = match sums.without_leader {
             0 => String::new(),
-            number => format!(", {} no leader", plural(number, "has", "have")),
+            number => format!(", {} offline", count(number)),
         };
         let tone = match sums.under_min_isr + sums.without_leader {
             0 => Tone::Warn,
             _ => Tone::Danger,
         };
         let at_least = if hidden.is_some() { "At least " } else { "" };
-        let under = partitions_are(under);
+        let under = count(under);
         tone.note(format!(
-            "{at_least}{under} under-replicated{below}{leaderless}."
+            "{at_least}{under} under-replicated{below}{leaderless}"
         ))
     }
 
@@ -382,7 +304,7 @@ impl<'a> Sample<'a> {
             }));
             notes.extend(Self::lag_basis(broker));
         }
-        notes.extend(self.quorum());
+        notes.extend(self.quorum().filter(|it| it.tone != Tone::Plain));
         let kept = state.world.emergency_settings();
         notes
             .extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
@@ -400,7 +322,13 @@ impl<'a> Sample<'a> {
             )
         });
         let source = Some(format!("Source: {}.", facts.found_by));
-        let texts = [features_text(facts), source, cost].into_iter().flatten();
+        let quorum = self
+            .quorum()
+            .filter(|it| it.tone == Tone::Plain)
+            .map(|it| it.text);
+        let texts = [quorum, features_text(facts), source, cost]
+            .into_iter()
+            .flatten();
         texts.map(|text| Tone::Plain.note(text)).collect()
     }
 }

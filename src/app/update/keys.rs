@@ -1,12 +1,13 @@
 //! Dispatches an action to the open dialog, to the pane in front, or to the keys that all panes share.
 
-use crate::app::action::{Action, FormKind, PaneId};
+use crate::app::action::{Action, FormKind, PaneId, neighbor};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::recording::known;
 use crate::app::state::forms::service::{START_KEY, STOP_KEY};
 use crate::app::state::{CommandLine, Detail, Filter, Frozen, Overlay, State, UsageKey};
-use crate::app::{Effects, command, lines, operation};
+use crate::app::verdict::{VERDICT_KEY, details};
+use crate::app::{Effects, command, lines, menu};
 use crate::present::deleted::SAVE_KEY;
 use crate::present::records::Grain;
 use crate::present::service::ServiceAction;
@@ -43,11 +44,18 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::Choose('V') => viewer::open_selected(state, effects),
         Action::Choose(START_KEY) => forms::open_service(state, ServiceAction::Start, effects),
         Action::Choose(STOP_KEY) => forms::open_service(state, ServiceAction::Stop, effects),
+        Action::Choose(VERDICT_KEY) => {
+            let dialog = details(state);
+            state.view.overlays.push(dialog);
+        }
         Action::Choose(SAVE_KEY) => tasks::save(state, Vec::new(), effects),
         Action::Choose('M') => tasks::run(state, command::Task::Mouse, effects),
         Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
         Action::ShowPane(pane) => show(state, pane, effects),
-        Action::BesidePane(step) => show(state, state.view.pane.beside(step), effects),
+        Action::BesidePane(step) => {
+            let pane = neighbor(&state.tabs(), state.view.pane, step);
+            show(state, pane.unwrap_or_default(), effects);
+        }
         Action::MoveBy(rows) => move_by(state, rows, effects),
         Action::First => move_by(state, isize::MIN / 2, effects),
         Action::Last => move_by(state, isize::MAX / 2, effects),
@@ -72,14 +80,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::OpenFilter => open_filter(state, effects),
         Action::OpenCommand => open_command(state),
         Action::OpenHelp => open_help(state),
-        Action::OpenActs => {
-            let items = operation::menu(state);
-            state.view.overlays.push(Overlay::Acts {
-                items,
-                cursor: 0,
-                refused: None,
-            });
-        }
+        Action::OpenActs => state.view.overlays.push(menu::dialog(state)),
         Action::OpenLines => forms::open_commands(state, lines::lines(state), effects),
         Action::OpenSettings => segments::open_settings(state),
         Action::ClusterVolumes => volumes::toggle_cluster(state),
@@ -107,7 +108,8 @@ fn on_overview(state: &mut State, action: &Action, effects: &mut Effects) -> boo
         Action::BesidePane(steps) | Action::MoveBy(steps) => state.view.focus.step(steps),
         Action::First => state.view.focus.set(PaneId::Recovery),
         Action::Last => state.view.focus.set(PaneId::Replicas),
-        Action::Enter | Action::Choose('d') => show(state, state.view.focus.pane(), effects),
+        Action::Enter => show(state, state.view.focus.pane(), effects),
+        Action::Choose('d') => dispatch(state, Action::Choose(VERDICT_KEY), effects),
         _ => return false,
     }
     true
@@ -142,7 +144,11 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
     };
     match kind {
         FormKind::Recover => forms::open_recover(state, partition, effects),
-        FormKind::Truncate => forms::open_truncate(state, partition, effects),
+        FormKind::Truncate => {
+            // On the row of a topic, the form lists its partitions.
+            let of_topic = menu::selected_topic(state).map(|it| format!("{it}-"));
+            forms::open_truncate(state, of_topic.or(partition), effects);
+        }
         FormKind::Retention => segments::open_form(state, partition, None, effects),
         FormKind::FreeSpace => free_space::open(state, None, None, effects),
         FormKind::AcceptLoss => forms::open_accept_loss(state, effects),
@@ -251,7 +257,7 @@ pub(super) fn quit(state: &mut State, effects: &mut Effects) {
     }
 }
 
-fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
+pub(super) fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
     // The partition that is open in the Recovery pane opens in the Segments pane too.
     if pane == PaneId::Segments
         && state.view.pane == PaneId::Recovery

@@ -31,7 +31,7 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         }
         Some((work, _)) => format!("krescue is {action}{}.", work_progress(work)),
     };
-    let next = "wait for the job. krescue then checks the host again.";
+    let next = "wait for the job.";
     let label = match world.presence() {
         Some(Presence::Running { .. }) if plan.is_some_and(|it| it.is_outside_only()) => {
             Label::DiskFilling
@@ -80,7 +80,11 @@ pub(super) fn with_last_job(world: &World, disk: HostVerdict) -> HostVerdict {
     } else {
         disk.next
     };
-    HostVerdict::new(label, disk.reason, next).after(&job.text)
+    let verdict = HostVerdict {
+        brief: disk.brief,
+        ..HostVerdict::new(label, disk.reason, next)
+    };
+    verdict.after(&job.text)
 }
 
 /// Returns why the last job was refused, until the operator makes another plan or asks for a new check.

@@ -2,6 +2,7 @@
 //!
 //! It is computed in every frame, so it reads only sums that are kept when the facts change.
 
+mod details;
 mod jobs;
 mod next;
 mod running;
@@ -9,9 +10,10 @@ mod starting;
 mod stopped;
 mod wording;
 
+pub(crate) use self::details::{VERDICT_KEY, details};
 use self::next::{Next, press};
 pub(crate) use self::stopped::start_reason;
-pub(crate) use self::wording::{gist, place, sentence};
+pub(crate) use self::wording::{gist, place, sentence, with_dir_labels};
 use super::state::lifecycle::Phase;
 use super::state::{State, Subject};
 use crate::plan::StopState;
@@ -52,6 +54,10 @@ pub(crate) struct HostVerdict {
     pub(crate) urgency: Urgency,
     /// Why, in full sentences.
     pub(crate) reason: String,
+    /// The part of the reason that the header shows.
+    pub(crate) brief: String,
+    /// Whether a problem that `brief` leaves out also forbids the start.
+    pub(crate) has_more_problems: bool,
     pub(crate) next: Next,
 }
 
@@ -60,7 +66,16 @@ impl HostVerdict {
         let mut verdict = Self::of_facts(state);
         verdict.next.adapt_to(state.view.pane);
 
-        match note(state).or_else(|| old_facts(state)) {
+        if let Some((reason, (key, step))) = note(state) {
+            let verdict = verdict.before(reason);
+            // A step without a key holds a command, which the header must not shorten.
+            return if key.is_some() {
+                verdict.before(step)
+            } else {
+                verdict.with_detail(step)
+            };
+        }
+        match old_facts(state) {
             Some(text) => verdict.before(&text),
             None => verdict,
         }
@@ -86,11 +101,14 @@ impl HostVerdict {
     }
 
     fn new(label: Label, reason: impl Into<String>, next: impl Into<Next>) -> Self {
+        let reason = reason.into();
         Self {
             label: label.text(),
             kind: label,
             urgency: label.urgency(),
-            reason: reason.into(),
+            brief: reason.clone(),
+            reason,
+            has_more_problems: false,
             next: next.into(),
         }
     }
@@ -106,25 +124,36 @@ impl HostVerdict {
     /// Puts `sentence` before the reason.
     fn after(self, sentence: &str) -> Self {
         let reason = format!("{sentence} {}", self.reason);
-        Self { reason, ..self }
+        let brief = format!("{sentence} {}", self.brief);
+        Self {
+            reason,
+            brief,
+            ..self
+        }
     }
 
     /// Puts `sentence` after the reason.
     fn before(self, sentence: &str) -> Self {
+        let brief = format!("{} {sentence}", self.brief);
+        Self { brief, ..self }.with_detail(sentence)
+    }
+
+    /// Puts `sentence` after the reason, but not into the header.
+    fn with_detail(self, sentence: &str) -> Self {
         let reason = format!("{} {sentence}", self.reason);
         Self { reason, ..self }
     }
 }
 
 /// Returns the first note that has words for the screen.
-fn note(state: &State) -> Option<String> {
+fn note(state: &State) -> Option<(&str, &(Option<char>, String))> {
     let world = state.shown();
     let all = match world.presence()? {
         Presence::Running { .. } => world.logs.diagnoses(),
         _ => world.logs.report()?.diagnoses.as_slice(),
     };
     let mut notes = all.iter().filter(|it| it.harm == Harm::Note);
-    notes.find_map(|it| Some(format!("{} {}", it.reason, it.on_screen.as_ref()?.1)))
+    notes.find_map(|it| Some((it.reason.as_str(), it.on_screen.as_ref()?)))
 }
 
 /// Gives the age of the facts that the verdict rests on, if they are old.
@@ -174,7 +203,7 @@ fn without_broker(state: &State) -> HostVerdict {
             "",
         ),
         0 if has_cluster => running::verdict(state),
-        0 | 1 => HostVerdict::new(Label::Checking, "Inspecting the broker on this host.", ""),
+        0 | 1 => HostVerdict::new(Label::Checking, "Inspecting the broker.", ""),
         found => HostVerdict::new(
             Label::Checking,
             format!("Found {} on this host.", plural(found, "broker", "brokers")),

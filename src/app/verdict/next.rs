@@ -68,7 +68,10 @@ pub(super) fn settle_setting(state: &State) -> Next {
     let Some((plan, keep)) = plan.and_then(|it| Some((it, it.keep_request()?))) else {
         return press('U', "to restore the old value.");
     };
-    let keep = shell::join(keep.arguments());
+    let keep = match &*state.shown().in_force {
+        [only] if only.topic().is_some() => "retention keep".to_owned(),
+        _ => shell::join(keep.arguments()),
+    };
     if plan.limits_size() {
         return format!("type :{keep} to keep this limit.").into();
     }
@@ -115,10 +118,9 @@ pub(super) fn advised(state: &State) -> Option<Next> {
             "to enter the broker's Kafka version. The repair depends on it.",
         ),
         (Some(offer), _) => press('R', &format!("to {}.", offer.action())),
-        (None, _) if advice.asks_about_files => press(
-            'F',
-            "to move or delete files that are not Kafka's. That loses no record.",
-        ),
+        (None, _) if advice.asks_about_files => {
+            press('F', "to move or delete files that are not Kafka's.")
+        }
         (None, StepKind::Outside(text)) => service_step(state).unwrap_or_else(|| text.into()),
         (None, _) => return None,
     })
@@ -180,6 +182,6 @@ pub(super) fn start_command(state: &State) -> String {
             "start the broker: systemctl start {}",
             shell::quote(&unit.name)
         ),
-        None => "start the broker. This screen follows its startup.".to_owned(),
+        None => "start the broker.".to_owned(),
     }
 }

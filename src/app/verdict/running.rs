@@ -192,7 +192,7 @@ fn key_of(state: &State, step: HealthStep) -> Next {
         HealthStep::Replicas(purpose, then) => open(PaneId::Replicas, &purpose, &then),
         HealthStep::FollowStartup => press('2', "to watch each partition.")
             .after("wait, or")
-            .in_pane(PaneId::Recovery, "wait. This screen follows the startup."),
+            .in_pane(PaneId::Recovery, "wait for the startup."),
         HealthStep::RecoverOffline(Some(command)) => {
             format!("stop the broker for an offline recovery: {command}").into()
         }

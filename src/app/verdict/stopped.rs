@@ -6,13 +6,15 @@ use super::{CheckStage, HostVerdict, Label, jobs, starting};
 use crate::app::action::PaneId;
 use crate::app::state::forms::service::START_KEY;
 use crate::app::state::{Logs, State, Subject, WorkKind, World};
-use crate::plan::loss::{LossAccount, LossEntry};
+use crate::log::FindingCode;
+use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
 use crate::plan::preflight::StartupEffect;
 use crate::present::host_report::{Stage, StartRisk, skipped_text};
 use crate::present::pressure::{cause_text, filled_text};
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, REFILLS, StartVerdict};
 use crate::present::startup::last_stop::LAST_STOP;
-use crate::present::text::{bytes, finding_sentence, plural};
+use crate::present::text::{bytes, finding_sentence};
+use crate::terms::rights;
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let world = state.shown();
@@ -27,8 +29,13 @@ pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
         return disk.after(unknown);
     }
     let reason = format!("{unknown} {}", sentence(why));
-    let next =
-        advised(state).unwrap_or_else(|| "run krescue as root or as the broker's user.".into());
+    let next = advised(state).unwrap_or_else(|| {
+        rights::by_user(
+            "run krescue as root or as the broker's user.",
+            "check the .lock file of each log dir.",
+        )
+        .into()
+    });
     HostVerdict::new(Label::START_WITH_CARE, reason, next)
 }
 
@@ -37,37 +44,13 @@ fn of_disk(state: &State) -> HostVerdict {
     let verdict = world.logs.assessment().verdict;
     let is_blocked = verdict == StartVerdict::DoNotStart;
     let is_recording = state.setup.subject == Subject::Recording;
-    let assessed = || {
-        let assessed = HostVerdict::new(
-            Label::Start(verdict),
-            world.logs.start_reason(),
-            next_step(state),
-        );
-        let last_stop = world.logs.last_stop().and_then(|it| it.brief.clone());
-        let more = [
-            second_problem(&world.logs),
-            filled_volume(&world.logs),
-            last_stop,
-            world
-                .logs
-                .report()
-                .and_then(|it| skipped_text(it.skipped_bytes, "type :scan.")),
-        ]
-        .into_iter()
-        .flatten();
-        more.fold(assessed, |verdict, more| verdict.before(&more))
-    };
     let check_again = || press('r', "to check again.");
     match (progress(state), world.logs.check_stage()) {
         (Some(progress), _) if is_blocked => {
-            let reason = format!("{} Still checking{progress}.", world.logs.start_reason());
-            HostVerdict::new(
-                Label::DO_NOT_START,
-                reason,
-                advised(state).unwrap_or_else(|| "wait for the end of the check.".into()),
-            )
+            let next = advised(state).unwrap_or_else(|| "wait for the end of the check.".into());
+            of_assessment(world, next).before(&format!("Still checking{progress}."))
         }
-        (None, _) if is_blocked => assessed(),
+        (None, _) if is_blocked => assessed(state),
         _ if let Some(verdict) = measured_full_volume(world) => verdict,
         (Some(progress), _) => checking(state, &progress),
         (None, _) if world.logs.dirs.is_empty() => HostVerdict::new(
@@ -96,8 +79,91 @@ fn of_disk(state: &State) -> HostVerdict {
                 open(PaneId::Recovery, "to see what was recorded.", ""),
             )
         }
-        (None, _) => assessed(),
+        (None, _) => assessed(state),
     }
+}
+
+/// Returns the verdict of a finished check.
+fn assessed(state: &State) -> HostVerdict {
+    let logs = &state.shown().logs;
+    let mut verdict = of_assessment(state.shown(), next_step(state));
+    let second = second_problem(logs);
+    verdict.has_more_problems |= second.is_some();
+    if let Some((stop, text)) = logs
+        .last_stop()
+        .and_then(|it| Some((it, it.brief.as_ref()?)))
+    {
+        let is_cause = logs
+            .assessment()
+            .cause
+            .iter()
+            .any(|it| it.rule == LAST_STOP);
+        verdict = if is_cause || stop.is_error && !stop.is_cause_gone {
+            verdict.before(text)
+        } else {
+            verdict.with_detail(text)
+        };
+    }
+    let skipped = logs
+        .report()
+        .and_then(|it| skipped_text(it.skipped_bytes, "type :scan."));
+    let details = [second, filled_volume(logs), skipped].into_iter().flatten();
+    details.fold(verdict, |verdict, detail| verdict.with_detail(&detail))
+}
+
+fn of_assessment(world: &World, next: Next) -> HostVerdict {
+    let (logs, assessment) = (&world.logs, world.logs.assessment());
+    let is_fatal = assessment
+        .cause
+        .iter()
+        .any(|it| Impact::of(it) == Impact::Fatal);
+    let mut problems = logs.report().into_iter().flat_map(|it| &it.problems);
+    HostVerdict {
+        brief: brief_reason(world),
+        has_more_problems: is_fatal && problems.any(|it| Impact::of(it) == Impact::DataLoss),
+        ..HostVerdict::new(Label::Start(assessment.verdict), logs.start_reason(), next)
+    }
+}
+
+/// Returns the main statement and its cause. A verdict that allows the start also names a loss that comes with it.
+fn brief_reason(world: &World) -> String {
+    let (logs, assessment) = (&world.logs, world.logs.assessment());
+    let has_loss = logs.start_loss().is_some_and(|it| {
+        it.unchecked.contains(&Unchecked::LostWrites)
+            || it.entries.iter().any(LossEntry::is_data_loss)
+    });
+    let sentences = match assessment.cause.as_ref().map(|it| (it, Impact::of(it))) {
+        Some((cause, Impact::Fatal))
+            if cause.finding.code == FindingCode::NoSpace
+                && let Some(dir) = &cause.dir =>
+        {
+            let mut rows = world.volumes.iter().flat_map(|it| &it.report.rows);
+            let is_full = rows.any(|it| it.facts.dir == *dir && it.is_full());
+            let state = if is_full {
+                "is full"
+            } else {
+                "has too little free space"
+            };
+            return format!("{} {state}.", dir_label(world, dir));
+        }
+        Some((cause, Impact::DataLoss)) if cause.rule == LOG_RULE => 1,
+        Some((_, Impact::Fatal | Impact::DataLoss)) => 2,
+        Some((cause, _)) if cause.rule != LAST_STOP => 2 + usize::from(has_loss),
+        _ => 1 + usize::from(has_loss),
+    };
+    // The label already says that no problem was found.
+    let skipped = usize::from(
+        has_loss
+            && assessment.verdict == StartVerdict::SafeToStart
+            && logs.start_reason().contains(". "),
+    );
+    let brief: String = logs
+        .start_reason()
+        .split_inclusive(". ")
+        .take(sentences)
+        .skip(skipped)
+        .collect();
+    brief.trim_end().to_owned()
 }
 
 /// Says what has filled a volume. It leaves out what the verdict says already.
@@ -152,13 +218,13 @@ fn checking(state: &State, progress: &str) -> HostVerdict {
     let total = world.running().map_or(0, |work| work.progress.logs().1);
     let reason = match total {
         _ if world.listed.is_none() => "Listing the log dirs.".to_owned(),
-        0 => "Checking the configuration, the metadata log and the log dirs.".to_owned(),
+        0 => "Checking the configuration and the files.".to_owned(),
         _ => format!("Scanning the partitions for damage{progress}."),
     };
     let risk = world.logs.report().and_then(|it| it.start_risk);
     let next = match risk {
         Some(StartRisk::Nothing) => format!("wait for the verdict, or {}", start_command(state)),
-        _ => "wait for the verdict before you start the broker.".to_owned(),
+        _ => "wait for the verdict.".to_owned(),
     };
     let risk = risk.map(|it| format!(" {}", it.text())).unwrap_or_default();
     HostVerdict::new(Label::Checking, format!("{reason}{risk}"), next)
@@ -196,7 +262,7 @@ pub(crate) fn start_reason(logs: &Logs, assessment: &Assessment) -> String {
     let (main, rest) = reason.split_at(first_sentence(&reason).len());
     let Some(cause) = &assessment.cause else {
         return match assessment.verdict {
-            StartVerdict::SafeToStart => format!("{}{rest}", all_clear(logs)),
+            StartVerdict::SafeToStart => format!("{reason}{}", startup_cost(logs)),
             _ => reason,
         };
     };
@@ -224,14 +290,10 @@ pub(crate) fn start_reason(logs: &Logs, assessment: &Assessment) -> String {
     }
 }
 
-fn all_clear(logs: &Logs) -> String {
-    let dirs = plural(logs.dirs.len() as u64, "log dir", "log dirs");
+fn startup_cost(logs: &Logs) -> String {
     match logs.startup_summary().map_or(0, |sum| sum.boot_reads) {
-        0 => format!("No problems found in {dirs}."),
-        reads => format!(
-            "No problems found in {dirs}. Startup will read {}.",
-            bytes(reads)
-        ),
+        0 => String::new(),
+        reads => format!(" Startup will read {}.", bytes(reads)),
     }
 }
 

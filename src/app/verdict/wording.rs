@@ -38,6 +38,27 @@ pub(super) fn dir_label(world: &World, path: &Path) -> String {
     known.map_or_else(|| path.display().to_string(), |dir| dir.label.clone())
 }
 
+/// Replaces the path of each log dir in `text` with its short name.
+pub(crate) fn with_dir_labels(world: &World, text: &str) -> String {
+    world.logs.dirs.iter().fold(text.to_owned(), |text, dir| {
+        replace_path(&text, &dir.path.to_string_lossy(), &dir.label)
+    })
+}
+
+/// Replaces `path` where it is a whole path or the parent of one.
+fn replace_path(text: &str, path: &str, label: &str) -> String {
+    let mut parts = text.split(path);
+    let mut result = parts.next().unwrap_or_default().to_owned();
+    for after in parts {
+        let rest = after.trim_start_matches(['.', ',', ':', ';', ')']);
+        let ends = after.starts_with('/') || rest.is_empty() || rest.starts_with(' ');
+        let begins = result.is_empty() || result.ends_with([' ', '(']);
+        result.push_str(if begins && ends { label } else { path });
+        result.push_str(after);
+    }
+    result
+}
+
 /// Formats the progress of a scan or a job.
 pub(super) fn work_progress(work: &Work) -> String {
     let (done, total) = match work.progress.phase {
@@ -61,6 +82,15 @@ mod tests {
             "krescue cannot read it."
         );
         assert_eq!(sentence("/data is missing"), "/data is missing.");
+    }
+
+    #[test]
+    fn only_the_log_dir_itself_gets_its_label() {
+        let text = "/k/d1/t-0, /k/d10, /old/k/d1, /k/d1.bak and /k/d1.";
+        assert_eq!(
+            replace_path(text, "/k/d1", "d1"),
+            "d1/t-0, /k/d10, /old/k/d1, /k/d1.bak and d1."
+        );
     }
 
     #[test]

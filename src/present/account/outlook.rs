@@ -4,6 +4,7 @@ use super::{may_hang, partitions_of, total_text};
 use crate::plan::loss::{Cause, Copies, Count, LossAccount, LossEntry, RecordState};
 use crate::present::text;
 use crate::terms::Order;
+use std::collections::BTreeSet;
 
 /// Returns what is lost apart from a plan, as one statement for each cause, worst first and without final periods.
 /// The loss that a repair can still prevent comes first, and then the statements about the partition `first`.
@@ -70,9 +71,14 @@ pub(crate) fn outranked_text(account: &LossAccount) -> String {
 
 /// Sums up entries without their offsets.
 fn brief(entries: &[&LossEntry]) -> String {
-    let partitions = partitions_of(entries);
+    /// A longer list of names gives way to their number.
+    const MAX_LENGTH: usize = 60;
+    let names: BTreeSet<_> = entries.iter().map(|it| &it.partition).collect();
+    let partitions = match partitions_of(entries) {
+        list if names.len() == 1 || list.len() <= MAX_LENGTH => list,
+        _ => text::plural(names.len() as u64, "partition", "partitions"),
+    };
     let total = Count::total(entries.iter().copied());
-    let valid: u64 = entries.iter().filter_map(|it| it.valid_records).sum();
     let all = |state| entries.iter().all(|it| it.state == state);
     let amount = total_text(entries);
     match total {
@@ -82,9 +88,6 @@ fn brief(entries: &[&LossEntry]) -> String {
         }
         Count::Unknown if all(RecordState::Incomplete) => {
             format!("the incomplete last batch of {partitions}")
-        }
-        _ if valid > 0 && total.number() != Some(valid) => {
-            format!("{amount} ({} valid) of {partitions}", text::count(valid))
         }
         _ => format!("{amount} of {partitions}"),
     }

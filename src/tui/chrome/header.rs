@@ -1,19 +1,18 @@
-//! The header: which broker this is, the verdict with the next step, and the tabs.
+//! The header: which broker this is, and the tabs.
 
-use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::Widget as _;
 
 use crate::app::state::{State, Subject};
-use crate::app::verdict::{HostVerdict, broker_state};
+use crate::app::verdict::broker_state;
 use crate::app::{Action, PaneId};
 use crate::plan::version_source::is_guessed;
 use crate::present::text;
 use crate::tui::canvas::{cut_middle, fill};
 use crate::tui::drawn::{Target, clickable};
-use crate::tui::kit::{Prose, cells};
+use crate::tui::kit::cells;
 use crate::tui::theme::Theme;
 
 /// A host name is shortened to this before the parts beside it are dropped.
@@ -98,25 +97,6 @@ fn mode(state: &State, theme: &Theme) -> Vec<Part> {
     parts
 }
 
-/// Returns the verdict and the next step.
-pub(crate) fn verdict(state: &State, theme: &Theme) -> Prose {
-    let verdict = HostVerdict::of(state);
-    let style = theme.urgency(verdict.urgency);
-    let mut text = Prose::default();
-    text.line(vec![
-        Span::styled(format!(" {} ", verdict.label), Theme::badge(style)),
-        Span::styled(format!(" {}", verdict.reason), theme.title),
-    ]);
-    if !verdict.next.text.is_empty() {
-        let label = Span::styled("Next: ", theme.title);
-        text.hanging(vec![label], with_keys(&verdict.next.text, theme));
-        if let Some(key) = verdict.next.key {
-            text.clickable(Target::Key(KeyCode::Char(key)));
-        }
-    }
-    text
-}
-
 /// Highlights each key in `text`, which is the word after "press".
 pub(crate) fn with_keys(text: &str, theme: &Theme) -> Vec<Span<'static>> {
     let mut follows_press = false;
@@ -150,7 +130,10 @@ pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Bu
                 vec![digit, Span::styled(title, theme.text)]
             }
         };
-        PaneId::ALL.map(|pane| (pane, Line::from(tab(pane))))
+        let panes = state.tabs().into_iter();
+        panes
+            .map(|pane| (pane, Line::from(tab(pane))))
+            .collect::<Vec<_>>()
     };
     let full_width: usize = tabs(true).iter().map(|(_, tab)| tab.width()).sum();
     let mut x = area.x;

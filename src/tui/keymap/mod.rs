@@ -11,6 +11,7 @@ use tui_input::InputRequest;
 use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::operation::Operation;
 use crate::app::state::forms::service::{START_KEY, STOP_KEY};
+use crate::app::verdict::VERDICT_KEY;
 use crate::present::deleted::SAVE_KEY;
 
 /// The effect of a key.
@@ -250,7 +251,7 @@ pub(super) static FORMS: [Binding; 9] = [
 ];
 
 /// More keys that mean the same on every pane. The length of [`GLOBAL`] is part of its public type.
-pub(super) static ROW: [Binding; 4] = [
+pub(super) static ROW: [Binding; 5] = [
     binding(
         &[Enter],
         "Enter → l",
@@ -262,6 +263,12 @@ pub(super) static ROW: [Binding; 4] = [
         "d",
         "Show the details of the selected row",
         act(Action::Choose('d')),
+    ),
+    binding(
+        &[Char(VERDICT_KEY)],
+        "D",
+        "Show the whole verdict (on the overview also d)",
+        act(Action::Choose(VERDICT_KEY)),
     ),
     binding(
         &[Char('V')],

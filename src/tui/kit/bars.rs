@@ -15,6 +15,8 @@ fn scaled(part: u64, whole: u64, steps: usize) -> usize {
 }
 
 /// Returns a progress bar of `width` cells. It is full only when all is done, and empty only when nothing is.
+///
+/// It is lower than a cell, so that the bars of two rows stay apart.
 pub(crate) fn gauge(
     done: u64,
     total: u64,
@@ -26,8 +28,8 @@ pub(crate) fn gauge(
     let least = usize::from(done > 0 && total > 0 && width > 1);
     let filled = scaled(done, total, width).max(least);
     vec![
-        Span::styled("█".repeat(filled), style),
-        Span::styled("░".repeat(width - filled), theme.bar_rest),
+        Span::styled("▇".repeat(filled), style),
+        Span::styled("·".repeat(width - filled), theme.bar_rest),
     ]
 }
 
@@ -80,8 +82,8 @@ mod tests {
     fn a_gauge_is_full_only_at_the_end_and_empty_only_at_the_start() {
         let theme = Theme::built_in(false);
         let bar = |done| text(&gauge(done, 1000, 4, theme.bar, &theme));
-        assert_eq!([bar(0), bar(1), bar(999)], ["░░░░", "█░░░", "███░"]);
-        assert_eq!([bar(1000), bar(u64::MAX)], ["████", "████"]);
+        assert_eq!([bar(0), bar(1), bar(999)], ["····", "▇···", "▇▇▇·"]);
+        assert_eq!([bar(1000), bar(u64::MAX)], ["▇▇▇▇", "▇▇▇▇"]);
     }
 
     #[test]

@@ -52,7 +52,10 @@ impl Dashboard {
 
     /// Returns the key that the `Next:` line names for a step. One that only shows details is none.
     pub(super) fn key(&self) -> Option<String> {
-        if self.next.contains("for details, or start the broker") {
+        if ["for details, or start the broker", "to read the step"]
+            .iter()
+            .any(|it| self.next.contains(it))
+        {
             return None;
         }
         if let Some(line) = self.next.strip_prefix("Next: type :") {
@@ -96,9 +99,16 @@ impl Dashboard {
     }
 
     pub(super) fn wait_for_another_step(&mut self) {
-        self.terminal.wait_for("other step", |it| {
-            it.contains("Next:") && !it.contains(&self.next)
+        let old = self.next.clone();
+        let has_other_step = |it: &str| it.contains("Next:") && !it.contains(&old);
+        let screen = self.terminal.wait_for("result", |it| {
+            has_other_step(it) || it.contains(" Applied ")
         });
+        // A dialog hides the step.
+        if !has_other_step(&screen) {
+            self.close_result();
+            self.terminal.wait_for("other step", has_other_step);
+        }
     }
 
     /// Waits for the result of a change to the running cluster, and closes it.
@@ -130,11 +140,13 @@ fn banner(screen: &str, is_running: bool) -> Option<(Option<&'static str>, Strin
         .collect();
     let is_shown = |label: &str| top.iter().any(|line| line.starts_with(label));
     let next = top.iter().find(|line| line.starts_with("Next:"))?;
+    // The key for the rest of the verdict may follow after a gap.
+    let next = next.split("  ").next()?;
     if is_running {
         return (next.contains("press R") || next.starts_with("Next: type :"))
-            .then(|| (None, (*next).to_owned()));
+            .then(|| (None, next.to_owned()));
     }
     let (_, verdict) = STOPPED_VERDICTS.into_iter().find(|it| is_shown(it.0))?;
     let is_checking = CHECKING.iter().any(|it| next.starts_with(it));
-    (!is_checking).then(|| (Some(verdict), (*next).to_owned()))
+    (!is_checking).then(|| (Some(verdict), next.to_owned()))
 }

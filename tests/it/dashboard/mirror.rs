@@ -320,7 +320,7 @@ fn an_unknown_loss_is_not_shown_as_zero() {
     session.type_keys("\n");
     let screen = session.screen(80, 24);
     let row = |name| screen.lines().find(|line| line.contains(name)).unwrap();
-    assert!(row("› orders-0").contains("██████████"), "{screen}");
+    assert!(row("› orders-0").contains("▇▇▇▇▇▇▇▇▇▇"), "{screen}");
     assert!(
         row("  orders-1").contains("unknown") && !row("  orders-1").contains('░'),
         "{screen}"

@@ -47,7 +47,7 @@ fn selected(session: &mut Session) -> String {
 #[test]
 fn the_smallest_pane_shows_the_loss_and_counts_no_option_itself() {
     let screen = scanned().screen(80, 24);
-    line_with(&screen, "Kafka would delete 642 valid records (96.0 KiB)");
+    line_with(&screen, "Kafka would delete 642 records (96.0 KiB)");
     assert!(
         line_with(&screen, "Options").contains("Not compared yet"),
         "{screen}"
@@ -197,7 +197,7 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
     session.type_keys("2");
     let screen = session.screen(80, 24);
     let dir = line_with(&screen, "data1");
-    for fact in ["█░", "29%", "50.0 KiB/s", "8 s left"] {
+    for fact in ["▇·", "29%", "50.0 KiB/s", "8 s left"] {
         assert!(dir.contains(fact), "{fact}: {dir}");
     }
     assert!(line_with(&screen, "Scanning").contains("50%"), "{screen}");

@@ -102,7 +102,9 @@ fn the_screen_shows_the_recorded_cluster_as_it_was_seen() {
     assert!(told.is_empty(), "not on screen: {told:?}");
     let screen = session.screen(200, 50);
     assert!(screen.contains("REPLAY"), "{screen}");
-    assert!(screen.contains("Quorum: controller"), "{screen}");
+    session.type_keys("d");
+    session.assert_readable("Quorum: controller");
+    session.type_keys("\n");
     // Nothing can be done in it.
     session.take();
     session.type_keys("x");

@@ -245,7 +245,7 @@ fn the_pane_opens_on_the_brokers() {
     keep("replicas-cluster", &mut session);
     assert_shows(&mut session, (80, 24), &["live, 2 s ago", "› 3 this"]);
     for text in [
-        "2 partitions are under-replicated, 1 is below min ISR.",
+        "2 under-replicated, 1 below min ISR",
         "At startup this broker will truncate 37 records that its leaders lack.",
         "Replication to broker 2 is throttled to 1.00 MiB/s.",
         "Voter 3 is not fetching. If one more fails, no controller can be elected.",
@@ -288,8 +288,8 @@ fn the_overview_says_who_is_behind_in_two_lines() {
     let mut session = sampled(lagging(healthy(4), |it| (it < 2).then_some(512)));
     session.type_keys("1");
     let lines = [
-        "Broker 3 (this one) is catching up, 1.00 MiB behind.",
-        "2 partitions are under-replicated, none is below min ISR.",
+        "broker 3  catching up  lag  1.00 MiB",
+        "2 under-replicated  ",
     ];
     assert_shows(&mut session, (80, 24), &lines);
     assert_shows(&mut session, (200, 50), &["3 this", "2/4", "in records"]);
@@ -298,7 +298,7 @@ fn the_overview_says_who_is_behind_in_two_lines() {
     assert_shows(
         &mut session,
         (80, 24),
-        &["Broker 3 (this one) is down", "3, 2"],
+        &["broker 3  down", "broker 2  lagging"],
     );
 }
 
@@ -325,7 +325,7 @@ fn the_lag_of_a_broker_that_is_down_comes_from_evidence_or_is_unknown() {
         .into();
     let mut session = sampled(on_disk);
     session.type_keys("1");
-    let line = "Broker 3 (this one) is down, about 500 KiB behind.";
+    let line = "broker 3  down  lag  ~500 KiB";
     assert_shows(&mut session, (80, 24), &[line]);
     session.type_keys("5");
     session.assert_readable("Broker 3's lag is estimated from its logs on disk.");

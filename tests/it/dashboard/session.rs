@@ -75,7 +75,13 @@ impl Session {
     }
 
     pub(super) fn screen(&mut self, width: u16, height: u16) -> String {
-        to_text(&self.buffer(width, height))
+        let screen = to_text(&self.buffer(width, height));
+        let header = screen.lines().position(|it| it.starts_with(" 1 Overview"));
+        assert!(
+            (width, height) != (80, 24) || header <= Some(4),
+            "the header has more than four rows:\n{screen}"
+        );
+        screen
     }
 
     /// Asserts that all of `text` can be read from 80x24 up. It may wrap, and a dialog may be scrolled.

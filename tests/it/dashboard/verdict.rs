@@ -224,7 +224,37 @@ fn a_fatal_rule_is_shown_whole_with_its_cause() {
     begin_check(&mut session, vec![problem]);
     end_check(&mut session, plan_of_nothing());
     assert_label(&session, "DO NOT START");
+    session.type_keys("d");
     session.assert_readable(text);
+}
+
+#[test]
+fn the_header_has_short_names_and_its_details_have_the_whole_ones() {
+    let [dir, _] = dirs();
+    let name = format!("{}v1-3", "payments.eu.".repeat(20));
+    let text = format!(
+        "Kafka cannot load {name}, because {}it is so.",
+        "of a reason and ".repeat(20)
+    );
+    let problem = Problem::new(FindingCode::LogDir, StartupEffect::Exits, &text).dir(&dir);
+    for (pane, key) in [("1", "d"), ("4", "D")] {
+        let mut session = listed();
+        begin_check(&mut session, vec![problem.clone()]);
+        end_check(&mut session, plan_of_nothing());
+        session.type_keys(pane);
+        let screen = session.screen(80, 24);
+        for part in [
+            "because of data1.",
+            "v1-3,",
+            "Next: press 2",
+            &format!("{key} More"),
+        ] {
+            assert!(screen.contains(part), "{part}\n{screen}");
+        }
+        session.type_keys(key);
+        session.assert_readable(&text);
+        session.assert_readable(dir.to_str().unwrap());
+    }
 }
 
 #[test]

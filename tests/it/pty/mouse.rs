@@ -48,7 +48,7 @@ fn a_click_on_a_hint_presses_its_key() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::krescue(&["demo", "retention"], temp.path(), (120, 32));
     terminal.see("SAFE TO START");
-    terminal.click("Demo: clicks-0 needs");
+    terminal.click("Demo: clicks needs");
     terminal.see("Retention time");
     quit(terminal);
 }
@@ -57,8 +57,9 @@ fn a_click_on_a_hint_presses_its_key() {
 fn a_click_on_a_key_in_a_sentence_presses_it() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
-    terminal.click("Press F");
-    terminal.see("┌ Free space");
+    terminal.see("Next: press R");
+    terminal.click("press R");
+    terminal.see("┌ Repair ");
     quit(terminal);
 }
 
@@ -68,6 +69,10 @@ fn clicks_select_and_sort_and_the_selection_stays_on_its_row() {
     let mut terminal = demo(temp.path());
     terminal.click("3 Segments  4");
     terminal.see("RETENTION");
+    terminal.type_keys("/-\r");
+    terminal.wait_for("all partitions", |it| {
+        it.contains("PARTITION") && it.contains("Clear filter")
+    });
     terminal.click("clicks-0 ");
     terminal.see("› clicks-0");
     terminal.click("PARTITION");
@@ -122,7 +127,7 @@ fn a_key_and_a_setting_leave_the_mouse_to_the_terminal() {
 fn the_command_of_a_plan_is_shown_without_borders_and_copied() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
-    terminal.type_keys(":truncate orders-1 --to-offset 1000\r");
+    terminal.type_keys(":truncate orders-1 --delete-from 1000\r");
     terminal.see("c Show command");
     terminal.type_keys("c");
     let copy = regex::bytes::Regex::new(r"\x1b\]52;c;(.*)\x07").unwrap();
@@ -135,7 +140,7 @@ fn the_command_of_a_plan_is_shown_without_borders_and_copied() {
         base64::engine::general_purpose::STANDARD.decode(&copy.captures(&output).unwrap()[1]);
     let copied = String::from_utf8(copied.unwrap()).unwrap();
     assert!(
-        copied.contains("truncate orders-1 --to-offset 1000"),
+        copied.contains("truncate orders-1 --delete-from 1000"),
         "{copied}"
     );
     assert!(!terminal.see_wrapped(&copied).contains('│'));
@@ -163,5 +168,26 @@ fn a_click_on_a_scroll_hint_scrolls() {
     terminal.wait_for("later lines", |it| {
         !it.contains("Corrupt batch at offsets 1660")
     });
+    quit(terminal);
+}
+
+#[test]
+fn a_click_on_a_row_of_the_overview_selects_that_row_in_its_pane() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
+    terminal.see("Next: press R");
+    terminal.see("retention will delete");
+    for (row, selected) in [
+        ("Trim 299 B", "› notifications-0"),
+        ("314 KiB", "› clicks-0"),
+        ("372 KiB", "› payments "),
+        ("data2 ▇", "› data2"),
+        ("truncates 37", "› telemetry-0"),
+    ] {
+        terminal.see("Tab Next pane");
+        terminal.click(row);
+        terminal.see(selected);
+        terminal.type_keys("1");
+    }
     quit(terminal);
 }

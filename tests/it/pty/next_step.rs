@@ -67,11 +67,11 @@ fn follow(terminal: &mut Terminal) -> Vec<String> {
     let (mut confirmed, mut taken) = (Vec::new(), Vec::new());
     loop {
         let screen = terminal.wait_for("a new next step", |it| {
-            let is_step = [START, START_WITH_CARE, "Next: press R"]
+            let is_step = [START, START_WITH_CARE, "Next: press B", "Next: press R"]
                 .iter()
                 .any(|words| step(it).is_some_and(|line| line.contains(words)));
             // The freed volume of the full-disk demo holds less than an hour of its growth.
-            let may_refill = shows_whole(it, "At that rate the free space lasts about")
+            let may_refill = shows_whole(it, "may soon be full.")
                 && it.contains("Next: read the findings, then start the broker");
             (is_step || may_refill) && !taken.contains(&step(it))
         });
@@ -179,6 +179,8 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::krescue(&["demo", "retention"], temp.path(), SIZE);
     terminal.see("SAFE TO START");
+    terminal.see("› clicks ");
+    terminal.type_keys("\r");
     terminal.see("› clicks-0");
     terminal.type_keys("W");
     terminal.see("Retention time");

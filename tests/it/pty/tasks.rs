@@ -132,12 +132,11 @@ fn the_first_screen_answers_four_questions_without_a_key() {
     let mut user = User::launch(&["demo"]);
     let answers = [
         "DO NOT START",
-        "773 valid",
+        "781 records",
         "payments-1",
         "% ",
         " free",
-        "(this one) is down",
-        " behind",
+        "broker 3  down  lag ",
     ];
     user.terminal.wait_for("all answers at once", |screen| {
         answers.iter().all(|answer| screen.contains(answer))
@@ -248,7 +247,7 @@ fn previewing_a_retention_of_one_day_takes_at_most_5_keys() {
     user.terminal.wait_for("the amount", |screen| {
         let mut lines = screen.lines();
         screen.contains("= 1 day")
-            && lines.any(|it| it.contains("Would free") && it.contains("MiB in"))
+            && lines.any(|it| it.contains("Would delete") && it.contains("MiB in"))
     });
     assert!(user.segments() == before);
     user.finish_within(5);
@@ -264,7 +263,7 @@ fn undoing_takes_at_most_6_keys() {
     user.follow("Press U to undo", "U");
     user.follow("Enter Review the undo", ENTER);
     user.apply();
-    user.terminal.see_wrapped("(773 valid) of payments-1");
+    user.terminal.see_wrapped("781 records of payments-1");
     user.terminal.see("press R to salvage");
     assert!(user.segments() == before);
     user.finish_within(6);

@@ -84,18 +84,13 @@ impl Host {
         let (said, reason) = headline.split_once(": ").unwrap();
         assert_eq!(said, label, "{printed}");
         let mut terminal = self.dashboard(&["--read-only"]);
-        let reason = reason
-            .split(". ")
-            .next()
-            .unwrap()
-            .trim_end_matches('.')
-            .to_lowercase();
+        let reason = reason.split(". ").next().unwrap().trim_end_matches('.');
         terminal.wait_for(headline, |screen| {
             let header: String = screen.lines().skip(1).take(2).collect();
-            header.trim_start().starts_with(label)
-                && !header.contains("checking")
-                && header.to_lowercase().contains(&reason)
+            header.trim_start().starts_with(label) && !header.contains("checking")
         });
+        // The dashboard begins with a capital.
+        terminal.see_in_verdict(&reason[1..]);
         quit(terminal);
     }
 }

@@ -163,6 +163,15 @@ impl Terminal {
         self.wait_for(text, |screen| shows_whole(screen, text))
     }
 
+    /// Opens the whole verdict, waits for `text` in it, and closes it.
+    pub(crate) fn see_in_verdict(&mut self, text: &str) {
+        self.type_keys("D");
+        self.see("┌ Verdict ");
+        self.see_wrapped(text);
+        self.press_escape();
+        self.wait_for("closed verdict", |it| !it.contains("┌ Verdict "));
+    }
+
     pub(crate) fn resize(&mut self, cols: u16, rows: u16) {
         self.master
             .resize(PtySize {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::status::{Loss, Status};
+use super::status::Status;
 use crate::app::state::{DirRow, LogId, LogRow, Logs};
 use crate::log::{Finding, Severity};
 use crate::terms::Order;
@@ -86,8 +86,6 @@ pub(crate) struct Digest {
     pub(crate) healthy: Tally,
     /// The partitions that need a decision.
     pub(crate) undecided: Vec<LogId>,
-    /// What Kafka would delete from them; `None` if there are none.
-    pub(crate) at_risk: Option<Loss>,
     /// The findings about log dirs and the host that block startup or lose data.
     pub(crate) host_problems: u64,
     pub(crate) host_warnings: u64,
@@ -96,8 +94,6 @@ pub(crate) struct Digest {
     /// The first of the other partitions, healthy ones first.
     pub(crate) quiet: Vec<LogId>,
     pub(crate) in_progress: Vec<LogId>,
-    /// The partition with the most urgent problem.
-    pub(crate) worst: Option<LogId>,
 }
 
 impl Digest {
@@ -125,8 +121,6 @@ impl Digest {
         digest.quiet.extend(unread);
         digest.quiet.truncate(MAX_TOP_ROWS);
         notable.order_by_cached_key(|row| row.priority());
-        let worst = notable.first().filter(|row| row.status().is_problem());
-        digest.worst = worst.map(|row| row.id);
         notable.truncate(MAX_TOP_ROWS);
         digest.notable = with_findings(logs, &notable, true);
         for finding in logs.dirs.iter().flat_map(|dir| &dir.findings) {
@@ -144,14 +138,7 @@ impl Digest {
         match status {
             Status::Ok => self.healthy.add(row, status),
             Status::InProgress => self.in_progress.push(row.id),
-            Status::NeedsDecision | Status::Postponed => {
-                self.undecided.push(row.id);
-                let loss = row.loss();
-                self.at_risk = Some(self.at_risk.map_or(loss, |sum| Loss {
-                    records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
-                    bytes: sum.bytes.saturating_add(loss.bytes),
-                }));
-            }
+            Status::NeedsDecision | Status::Postponed => self.undecided.push(row.id),
             _ => {}
         }
     }

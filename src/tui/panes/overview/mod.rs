@@ -73,10 +73,7 @@ impl Pane for OverviewPane {
             summary.render(state, theme, inner, buf);
         }
         // The words mark the focus without color too. A border that two panes share has no room for them.
-        let (y, hint) = (
-            focused_area.height.saturating_sub(1),
-            " Enter Open  Tab Next pane ",
-        );
+        let (y, hint) = (focused_area.height.saturating_sub(1), " Enter Open ");
         if layout.has_own_borders && y > 0 {
             put_right(
                 buf,

@@ -1,8 +1,8 @@
 //! A bar for each log dir: its progress while it is read, and its results afterwards.
 //!
 //! ```text
-//! data1  ███████████████░░░░░░░░░  64%  257/401  0.78/1.21 TiB  1.40 GiB/s  4 min left
-//! data2  ████████████████████▓▓▒▒  398 partitions  1.18 TiB  unclean shutdown
+//! data1  ▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇·········  64%  257/401  0.78/1.21 TiB  1.40 GiB/s  4 min left
+//! data2  ▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▅▅▃▃  398 partitions  1.18 TiB  unclean shutdown
 //! ```
 
 use ratatui::buffer::Buffer;
@@ -46,8 +46,19 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
                     vec![Span::styled("unreadable", theme.warn)]
                 })]
             }
-            (Some(it), Some(dir)) if !is_merged => moving(it.dir(dir).unwrap_or_default(), theme),
-            (Some(it), _) => moving(it.total(), theme),
+            (Some(it), _) => {
+                let mut meter = dir
+                    .filter(|_| !is_merged)
+                    .map_or_else(|| it.total(), |dir| it.dir(dir).unwrap_or_default());
+                // A scan also counts the metadata log, which is no partition on screen.
+                if let (Activity::Scan(_), Some(items)) = (it, &mut meter.items)
+                    && items.total == tally.partitions + 1
+                {
+                    (items.done, items.total) =
+                        (items.done.min(tally.partitions), tally.partitions);
+                }
+                moving(meter, theme)
+            }
             (None, _) => still(tally, shutdown(world, dir), theme),
         });
         Row::new(cells)
@@ -58,8 +69,8 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
         (Some(_), ..60) => &[0, 1, 2],
         (Some(_), ..90) => &[0, 1, 2, 3],
         (Some(_), _) => &[0, 1, 2, 3, 4],
-        (None, ..70) => &[1, 0],
-        (None, _) => &[1, 0, 2],
+        (None, 70..) if has_odd_dir(world) => &[1, 0, 2],
+        (None, _) => &[1, 0],
     };
     columns.extend(orders.iter().map(|&it| Column::number("").optional(it)));
     let rows = Rows {
@@ -73,6 +84,15 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
         row,
     };
     DataTable::default().render(&rows, theme, area, buf);
+}
+
+/// Checks whether the log dirs were left in different states. The header shows a state that all share.
+fn has_odd_dir(world: &World) -> bool {
+    let dirs = &world.logs.dirs;
+    let first = shutdown(world, dirs.first());
+    dirs.iter().any(|it| {
+        it.stop.is_none() || world.is_offline(&it.path) || shutdown(world, Some(it)) != first
+    })
 }
 
 fn is_offline(world: &World, dir: &DirRow) -> bool {
@@ -101,15 +121,22 @@ fn moving(meter: Meter, theme: &Theme) -> Vec<Cell<'_>> {
     let cell = |text: Option<String>, width: usize| {
         Cell::text(format!("{:>width$}", text.unwrap_or_default()), theme.text)
     };
+    let digits = meter
+        .items
+        .map_or(0, |it| it.total.to_string().len())
+        .max(2);
     let left = meter
         .seconds_left
         .map(|it| format!("{} left", text::duration(it)));
     vec![
         Cell::drawn(move |width| gauge(done, total, width, style, theme)),
         cell(text::percent(done, total).map(|it| format!("{it}%")), 4),
-        cell(meter.items.map(|it| format!("{}/{}", it.done, it.total)), 5),
+        cell(
+            meter.items.map(|it| format!("{}/{}", it.done, it.total)),
+            2 * digits + 1,
+        ),
         cell(meter.rate.map(text::rate), 10),
-        cell(left.or(is_done.then(|| "done".to_owned())), 11),
+        cell(left.or(is_done.then(|| "done".to_owned())), 15),
         cell(meter.bytes.map(|it| text::bytes_of(it.done, it.total)), 13),
     ]
 }
@@ -119,16 +146,16 @@ fn still<'a>(tally: &Tally, shutdown: &'static str, theme: &'a Theme) -> Vec<Cel
     let unread: u64 = unread.into_iter().map(|it| tally.count(it)).sum();
     let (healthy, problems) = (tally.count(Status::Ok), tally.problems());
     let parts = [
-        (healthy, '█', theme.good),
+        (healthy, '▇', theme.good),
         (
             tally.partitions - healthy - problems - unread,
-            '▓',
+            '▅',
             theme.warn,
         ),
-        (problems, '▒', theme.danger),
+        (problems, '▃', theme.danger),
         (
             unread.max(u64::from(tally.partitions == 0)),
-            '░',
+            '·',
             theme.bar_rest,
         ),
     ];

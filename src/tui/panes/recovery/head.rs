@@ -2,14 +2,16 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::symbols::Marker;
 use ratatui::text::{Line, Span};
-use ratatui::widgets::{Paragraph, Sparkline, Widget as _};
+use ratatui::widgets::{Axis, Chart, Dataset, GraphType, Paragraph, Widget as _};
 
 use super::{bars, notes};
 use crate::app::State;
 use crate::app::recovery_pane::progress;
 use crate::app::state::World;
 use crate::app::state::table::progress::Activity;
+use crate::app::state::table::status::Status;
 use crate::observe::server_log::BootPhase;
 use crate::present::text;
 use crate::tui::canvas::width;
@@ -57,7 +59,9 @@ impl Head {
         let dirs = world.logs.dirs.len();
         let mut bars = usize::from(dirs > 0 && take(1));
         let mut counts = Prose::default().line(counts(state, theme)).lines(width);
-        if digest.total.partitions == 0 || !take(counts.len()) {
+        // The headline says if no partition was scanned.
+        if digest.total.partitions == digest.total.count(Status::NotScanned) || !take(counts.len())
+        {
             counts.clear();
         }
         let is_preflight = matches!(Activity::of(world), Some(Activity::Preflight(_)));
@@ -193,9 +197,16 @@ pub(super) fn render_chart(world: &World, theme: &Theme, area: Rect, buf: &mut B
         Line::from_iter(spans).right_aligned()
     };
     Paragraph::new((0..area.height).map(tick).collect::<Vec<_>>()).render(scale, buf);
-    Sparkline::default()
-        .data(rates.trend(plot.width.into()))
-        .max(rates.peak())
-        .style(theme.busy)
+    let percent = |rate| text::percent(rate, rates.peak()).and_then(|it| u32::try_from(it).ok());
+    let points: Vec<(f64, f64)> = (0..plot.width)
+        .zip(rates.trend(plot.width.into()))
+        .map(|(x, rate)| (f64::from(x), f64::from(percent(rate).unwrap_or(0))))
+        .collect();
+    let line = Dataset::default()
+        .graph_type(GraphType::Line)
+        .marker(Marker::Braille);
+    Chart::new(vec![line.style(theme.busy).data(&points)])
+        .x_axis(Axis::default().bounds([0.0, f64::from(plot.width)]))
+        .y_axis(Axis::default().bounds([0.0, 100.0]))
         .render(plot, buf);
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! ┌ 2 Recovery ───────────────────────────────── 205 records at risk ┐
-//! │ data1  ███████████████████████▓▓▓▒▒▒  11 partitions  1.41 MiB    │
+//! │ data1  ▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▅▅▅▃▃▃  11 partitions  1.41 MiB    │
 //! │ 17 OK, 2 to trim, 1 needs a decision                             │
 //! │   PARTITION        STATE▲              SIZE         LOSS         │
 //! │ › payments-1       Needs decision   256 KiB  205 records         │

@@ -23,6 +23,7 @@ use crate::app::state::{Direction, LogColumn, LogId, LogRow, LogTable, World};
 use crate::log::Finding;
 use crate::present::{recovery, text};
 use crate::tui::canvas::{cut_middle, put, width};
+use crate::tui::drawn::{Target, clickable};
 use crate::tui::kit::{Cell, Column, DataTable, Row, Rows, SortOrder, gauge};
 use crate::tui::theme::Theme;
 
@@ -127,8 +128,8 @@ impl<'a> Listing<'a> {
                 Some(LogColumn::Segments),
             ),
             Field::Size => (Column::number(title("SIZE")), 4, Some(LogColumn::Bytes)),
-            Field::Rate => (Column::number(title("RATE")), 3, None),
-            Field::TimeLeft => (Column::number(title("LEFT")), 2, None),
+            Field::Rate => (Column::number(title("      RATE")), 3, None),
+            Field::TimeLeft => (Column::number(title("  LEFT")), 2, None),
             Field::Loss => (Column::number(title("LOSS")), 1, Some(LogColumn::Offsets)),
             Field::Finding => {
                 let order = if is_moving { 8 } else { 5 };
@@ -219,7 +220,7 @@ impl<'a> Listing<'a> {
                 (format!("{count}+ records"), by_status)
             }
             Field::Loss => (
-                recovery_pane::loss_label(row.loss()).unwrap_or_default(),
+                recovery_pane::loss_label(world.logs.loss_of(row)).unwrap_or_default(),
                 by_status,
             ),
             Field::Finding if width < WIDE_FINDING => {
@@ -329,6 +330,8 @@ impl Grid<'_> {
                 _ => ("·", theme.dim),
             };
             put(buf, area, (x, y), mark, style);
+            let place = Rect::new(area.x + x, area.y + y, cell_width, 1).intersection(area);
+            clickable(place, Target::Listed(index, row.dir_name.clone()));
             put(
                 buf,
                 area,

@@ -11,11 +11,8 @@ use super::head::{self, Head, Trend, lines};
 use super::rows::{Grid, Listing};
 use super::{bars, notes};
 use crate::app::State;
-use crate::app::recovery_pane::{Note, explain, loss_urgency, progress};
+use crate::app::recovery_pane::{Note, progress};
 use crate::app::state::table::status::Status;
-use crate::app::verdict::gist;
-use crate::log::FindingCode;
-use crate::present::recovery;
 use crate::present::urgency::Urgency;
 use crate::tui::kit::DataTable;
 use crate::tui::pane::{Height, Summary};
@@ -182,29 +179,10 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
 /// Returns the candidates for the one sentence of a compact summary, best first.
 fn sentences(state: &State) -> Vec<Note> {
     let (world, digest) = (state.shown(), state.view.table.digest());
-    let mut notes = Vec::new();
-    if let Some(row) = digest.worst.and_then(|id| world.logs.row(id)) {
-        // A long name is shortened, so that the loss is always visible.
-        let name = crate::tui::canvas::cut_middle(&row.dir_name, 36);
-        let text =
-            format!("{}.", progress::worst(&world.logs, row)).replacen(&row.dir_name, &name, 1);
-        notes.push(Note::new("", text).with(loss_urgency(&world.logs, row)));
-    }
-    let first = digest
-        .notable
-        .first()
-        .and_then(|it| it.finding(&world.logs));
-    if let Some((dir, finding)) = first.filter(|_| digest.host_problems > 0) {
-        let subject = explain::subject(dir, finding);
-        // That code names no problem.
-        let text = if finding.code == FindingCode::LogDir {
-            format!("{subject}: {}", gist(&finding.text))
-        } else {
-            format!("{subject}: {}.", recovery::code(finding.code))
-        };
-        notes.push(Note::new("", text).with(Urgency::Danger));
-    }
-    notes.extend(progress::slowest_text(world, digest).map(|it| Note::new("", format!("{it}."))));
-    notes.extend(progress::status(world, digest, state.now));
-    notes
+    let slowest = progress::slowest_text(world, digest).map(|it| Note::new("", it));
+    let mut status = progress::status(world, digest, state.now);
+    // The header shows what is going on, and the pane itself what went well.
+    let is_unscanned = digest.total.count(Status::NotScanned) > 0 && world.running().is_none();
+    status.retain(|it| is_unscanned || it.urgency == Some(Urgency::Danger));
+    slowest.into_iter().chain(status).collect()
 }

@@ -61,7 +61,7 @@ pub(super) fn render(subject: &str, points: &Points, theme: &Theme, area: Rect, 
     };
     let data: Vec<(f64, f64)> = points.iter().map(position).collect();
     let line = Dataset::default()
-        .marker(Marker::HalfBlock)
+        .marker(Marker::Braille)
         .graph_type(GraphType::Line)
         .style(style)
         .data(&data);

@@ -1,15 +1,14 @@
-//! The Replicas pane as the overview shows it: two sentences, or the brokers with the worst partitions and a chart.
+//! The Replicas pane as the overview shows it: the brokers that are behind, or all brokers with the worst partitions and a chart.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::Span;
 
-use super::tables::{ReplicaList, Tables};
+use super::tables::{ReplicaList, Tables, trend_cell};
 use super::{chart, notes};
 use crate::app::State;
-use crate::app::replica_pane::{Note, Sample, Tone, connection, freshness};
-use crate::tui::canvas::width;
-use crate::tui::kit::{DataTable, Prose, cells};
+use crate::app::replica_pane::{Note, Sample, Tone, connection, freshness, lag_size};
+use crate::tui::kit::{Cell, Column, DataTable, Prose, Row, Rows, cells};
 use crate::tui::pane::{Height, Summary};
 use crate::tui::theme::Theme;
 
@@ -17,8 +16,8 @@ use crate::tui::theme::Theme;
 const CHART_HEIGHT: u16 = 8;
 /// From this width on, the chart is beside the worst partitions.
 const SIDE_BY_SIDE: u16 = 88;
-/// The width of the sparkline after the first sentence.
-const TREND_WIDTH: u16 = 8;
+/// The width of the sparkline in the line of a broker.
+const TREND_WIDTH: u16 = 16;
 
 #[derive(Debug, Default)]
 pub(crate) struct ReplicasSummary;
@@ -37,9 +36,9 @@ impl Summary for ReplicasSummary {
             text.height(width)
         };
         let wanted = match Sample::of(state) {
-            None => lines(&status(state, width, u16::MAX)),
+            None => lines(&status(state)),
             Some(sample) => {
-                let text = lines(&status(state, width, u16::MAX)) + lines(&sentences(sample));
+                let text = lines(&status(state)) + lines(&sentences(sample));
                 let below = match cells(state.view.replicas.worst().len()) {
                     0 if !sample.is_current() => 0,
                     0 => 1 + CHART_HEIGHT,
@@ -59,21 +58,20 @@ impl Summary for ReplicasSummary {
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let Some(sample) = Sample::of(state) else {
-            render_whole(&status(state, area.width, area.height), theme, area, buf);
+            render_whole(&status(state), theme, area, buf);
             return;
         };
         let tables = Tables { sample, theme };
-        let essential = [status(state, area.width, 1), vec![sample.health()]].concat();
+        let essential = [status(state), vec![sample.health()]].concat();
         let text_height = notes::prose(&essential, theme).height(area.width);
         let available = area.height.saturating_sub(text_height);
         let brokers = cells(sample.summary.brokers.len());
         // A longer list has its problems first, so its first rows are enough.
         if available < 1 + brokers.min(4) {
-            return render_sentences(tables, area, buf);
+            return render_compact(tables, area, buf);
         }
         let table_height = brokers.saturating_add(1).min(available);
-        let for_status = available - table_height + 1;
-        let text = [status(state, area.width, for_status), sentences(sample)].concat();
+        let text = [status(state), sentences(sample)].concat();
         let needed = notes::prose(&text, theme).height(area.width);
         let gap = u16::from(table_height.saturating_add(needed) < area.height);
         let heights = [Constraint::Length(table_height), Constraint::Fill(1)];
@@ -85,51 +83,32 @@ impl Summary for ReplicasSummary {
     }
 }
 
-/// Returns why no broker answers if that fits in `height` lines, and else a pointer to the full pane.
-fn status(state: &State, width: u16, height: u16) -> Vec<Note> {
-    let mut notes = connection(state);
-    notes.truncate(1);
-    let mut text = Prose::default();
-    for note in &notes {
-        text.text(&note.text, ratatui::style::Style::new());
+/// Says why there is no current answer. The pane itself has the cause.
+fn status(state: &State) -> Vec<Note> {
+    if state.shown().cluster.lost.is_some() {
+        return vec![Tone::Warn.note("No broker answers.")];
     }
-    if text.height(width) > height && state.shown().cluster.lost.is_some() {
-        return vec![Tone::Warn.note("No broker answers. Press 5 for the reason.")];
-    }
-    notes
+    connection(state)
 }
 
-/// Returns the sentences below the table, most important first.
+/// Returns the counts and the dangers. The pane itself has the other notes.
 fn sentences(sample: Sample<'_>) -> Vec<Note> {
-    let mut notes = vec![sample.health()];
-    notes.extend(sample.risks());
-    let troubled = sample.summary.troubled();
-    notes.extend(troubled.first().and_then(|it| Sample::lag_basis(it)));
-    notes.extend(sample.quorum().filter(|note| note.tone != Tone::Plain));
-    notes
-}
-
-/// Breaks a note of two lines between its clauses, so that its last word does not wrap alone.
-fn balanced(note: &Note, available: u16) -> Vec<Note> {
-    let fits = |text: &str| width(text) <= available;
-    let text = note.text.as_str();
-    let clause = text
-        .find(". ")
-        .or_else(|| text.find(", "))
-        .map(|at| at + 1)
-        .or_else(|| text.find(" that "));
-    match clause.and_then(|at| text.split_at_checked(at)) {
-        Some((first, second)) if !fits(text) && fits(first) && fits(second) => {
-            vec![note.tone.note(first), note.tone.note(second.trim_start())]
-        }
-        _ => vec![note.clone()],
-    }
+    let dangers = sample
+        .risks()
+        .into_iter()
+        .filter(|it| it.tone == Tone::Danger);
+    let quorum = sample.quorum().filter(|note| note.tone != Tone::Plain);
+    [sample.health()]
+        .into_iter()
+        .chain(dangers)
+        .chain(quorum)
+        .collect()
 }
 
 /// Draws each note that fits whole, and returns the area below them.
 fn render_whole(notes: &[Note], theme: &Theme, mut area: Rect, buf: &mut Buffer) -> Rect {
     for note in notes {
-        let text = notes::prose(&balanced(note, area.width), theme);
+        let text = notes::prose(std::slice::from_ref(note), theme);
         if text.height(area.width) <= area.height {
             area = text.render(area, buf);
         }
@@ -137,31 +116,54 @@ fn render_whole(notes: &[Note], theme: &Theme, mut area: Rect, buf: &mut Buffer)
     area
 }
 
-/// Answers "who is behind" in one line, with the counts below it.
-fn render_sentences(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Buffer) {
-    let state = sample.state;
-    if !sample.is_current() {
-        let reason = status(state, area.width, area.height.saturating_sub(1));
-        render_whole(&[reason, sentences(sample)].concat(), theme, area, buf);
-        return;
-    }
-    let forms = sample.who_is_behind();
-    let fitting = forms.iter().find(|note| width(&note.text) <= area.width);
-    let Some(first) = fitting.or(forms.last()) else {
-        return;
+/// Draws a line for each broker that is behind, worst first, and the counts.
+fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Buffer) {
+    let mut troubled = sample.summary.troubled();
+    troubled.retain(|_| sample.is_current());
+    let shown = troubled
+        .len()
+        .min(area.height.saturating_sub(1).max(1).into());
+    let row = |index: usize| {
+        let cells = troubled.get(index).map(|broker| {
+            let points = sample
+                .state
+                .view
+                .replicas
+                .history()
+                .broker_points(broker.id);
+            let more = match troubled.len() - shown {
+                hidden @ 1.. if index + 1 == shown => format!("+{hidden} more"),
+                _ => String::new(),
+            };
+            vec![
+                Cell::text(format!("broker {}", broker.id), theme.title),
+                notes::cell(sample.broker_label(broker), theme),
+                Cell::text(format!("lag {:>9}", lag_size(broker.lag)), theme.warn),
+                trend_cell(points, sample.summary.peak_lag, theme.warn),
+                Cell::text(sample.eta_label(broker.eta, broker.lag), theme.warn),
+                Cell::text(more, theme.warn),
+            ]
+        });
+        Row::new(cells.unwrap_or_default())
     };
-    let mut line = vec![notes::span(first.clone(), theme)];
-    let spare = area.width.saturating_sub(width(&first.text) + 1);
-    if let (Some(worst), 4..) = (sample.summary.troubled().first(), spare) {
-        let points = state.view.replicas.history().broker_points(worst.id);
-        let trend = chart::trend(&points, sample.summary.peak_lag, spare.min(2 * TREND_WIDTH));
-        // One or two bars would look like a text cursor.
-        if points.len() > 2 {
-            line.push(Span::styled(format!(" {trend}"), theme.warn));
-        }
-    }
-    let rest = Prose::default().line(line).render(area, buf);
-    render_whole(&sentences(sample), theme, rest, buf);
+    let text = || Column::text("");
+    let trend = Column::flexible("", 4, TREND_WIDTH).optional(2);
+    let columns = [text(), text(), text(), trend, text().optional(1), text()];
+    let [top, rest] =
+        Layout::vertical([Constraint::Length(cells(shown)), Constraint::Fill(1)]).areas(area);
+    let rows = Rows {
+        columns: &columns,
+        len: shown,
+        cursor: None,
+        row,
+    };
+    DataTable::default().render(&rows, theme, top, buf);
+    render_whole(
+        &[status(sample.state), sentences(sample)].concat(),
+        theme,
+        rest,
+        buf,
+    );
 }
 
 /// Fills the rest with the worst partitions and the chart of the worst broker.

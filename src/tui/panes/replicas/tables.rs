@@ -34,7 +34,7 @@ pub(super) struct Tables<'a> {
     pub(super) theme: &'a Theme,
 }
 
-fn trend_cell<'a>(points: Points, peak: u64, style: Style) -> Cell<'a> {
+pub(super) fn trend_cell<'a>(points: Points, peak: u64, style: Style) -> Cell<'a> {
     Cell::drawn(move |width| vec![Span::styled(trend(&points, peak, width), style)])
 }
 
@@ -46,15 +46,16 @@ impl<'a> Tables<'a> {
         area: Rect,
         buf: &mut Buffer,
     ) {
+        // The padding keeps the columns in place while their values change.
         let columns = [
             Column::text("BROKER"),
-            Column::text("STATE"),
+            Column::text("STATE      "),
             Column::number("IN SYNC"),
-            Column::flexible("", 10, 20).optional(4),
-            Column::number("LAG"),
+            Column::flexible("", 6, 20).optional(4),
+            Column::number("      LAG"),
             Column::number("RECORDS").optional(3),
             Column::flexible("TREND", 5, 40).optional(2),
-            Column::number("ETA").optional(1),
+            Column::number("    ETA").optional(1),
         ];
         let brokers = &self.sample.summary.brokers;
         let row = |index: usize| {
@@ -185,6 +186,10 @@ fn column(kind: ReplicaColumn) -> Column {
     match kind {
         ReplicaColumn::Partition => Column::name(kind.title()),
         ReplicaColumn::Isr | ReplicaColumn::Note => Column::text(kind.title()),
+        ReplicaColumn::LagBytes | ReplicaColumn::InSyncIn => {
+            Column::number(format!("{:>9}", kind.title()))
+        }
+        ReplicaColumn::Rate => Column::number(format!("{:>10}", kind.title())),
         _ => Column::number(kind.title()),
     }
 }

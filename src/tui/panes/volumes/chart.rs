@@ -102,11 +102,11 @@ pub(super) fn render(
     };
     let datasets = vec![
         line(&future, Marker::Dot, theme.danger),
-        line(&points, Marker::HalfBlock, theme.bar),
+        line(&points, Marker::Braille, theme.bar),
     ];
     let span = words::span(history.span_seconds);
     let mut times = vec![format!("{span} ago"), "now".to_owned()];
-    times.extend(projection.map(|_| format!("in {span}")));
+    times.extend(projection.map(|_| format!("+{span}")));
     let end = if projection.is_some() { 1.0 } else { 0.0 };
     let axis = |bounds, labels: Vec<String>| {
         let labels = labels
@@ -128,14 +128,10 @@ fn caption(history: &History, projection: Option<Projection>, theme: &Theme) -> 
         Measure::Volume => "USED",
         Measure::Kafka => "TOPICS",
     };
-    let measured = history.points.len().saturating_sub(history.estimated + 1) as u64;
-    let source = match history.span_seconds.saturating_mul(measured) / history.points.len() as u64 {
-        _ if history.estimated == 0 => "measured".to_owned(),
-        0 => "estimated from segment times".to_owned(),
-        seconds => format!(
-            "estimated until {} ago, then measured",
-            words::span(seconds)
-        ),
+    let source = match history.estimated {
+        0 => "measured",
+        count if count + 1 >= history.points.len() => "estimated",
+        _ => "partly estimated",
     };
     let mut prose = Prose::default();
     prose.line(vec![
@@ -143,8 +139,8 @@ fn caption(history: &History, projection: Option<Projection>, theme: &Theme) -> 
         Span::raw(format!("  {source}")),
     ]);
     if let Some(projection) = projection {
-        let (time, rate) = (projection.time(), words::hourly(projection.growth));
-        prose.text(format!("• Full in {time} at {rate}"), theme.danger);
+        let rate = words::hourly(projection.growth);
+        prose.text(format!("• {rate}"), theme.danger);
     }
     prose
 }

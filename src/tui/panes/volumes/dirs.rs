@@ -12,15 +12,14 @@ use crate::app::state::{Direction, VolumeColumn};
 use crate::app::volume_pane::Projection;
 use crate::app::{State, volume_pane as words};
 use crate::log::{Finding, Severity};
-use crate::plan::balance::is_uneven;
 use crate::plan::volumes::VolumeRow;
 use crate::present::text;
 use crate::tui::canvas::cut;
 use crate::tui::kit::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, cells};
 use crate::tui::theme::Theme;
 
-/// The rows that routine notes leave to the largest topics and the chart.
-const PICTURE_HEIGHT: usize = 12;
+/// The age in ms from which the age of the counts is shown.
+const OLD_COUNT_MS: i64 = 60_000;
 
 /// The inputs of the top level.
 pub(super) struct Page<'a> {
@@ -74,12 +73,12 @@ impl<'a> Page<'a> {
             Column::text("STATE").sorted(order(sort, VolumeColumn::State)),
             Column::flexible("USAGE", 24, 120),
             number("SIZE", VolumeColumn::Size, 3),
-            number("FREE", VolumeColumn::Free, 0),
+            number("    FREE", VolumeColumn::Free, 0),
             number("USED", VolumeColumn::Used, 0),
             number("KAFKA", VolumeColumn::Kafka, 2),
             number("OTHER", VolumeColumn::Foreign, 4),
             number("IMBALANCE", VolumeColumn::Imbalance, 5),
-            number("FULL IN", VolumeColumn::FullIn, 1),
+            number("   FULL IN", VolumeColumn::FullIn, 1),
         ]
     }
 
@@ -157,28 +156,20 @@ impl<'a> Page<'a> {
             .border(theme.key)
             .render(theme, area, buf);
         let mut lines = parts::legend(volume, true, inner.width, theme);
-        let mut last =
-            parts::reclaimable(view.reclaimable(volume.dirs(report)), inner.width, theme);
-        if is_uneven(report) {
-            last.push(Line::from(vec![
-                Span::raw("The log dirs are uneven. Press "),
-                Span::styled("b", theme.key.patch(theme.title)),
-                Span::raw(" to balance them."),
-            ]));
-        }
-        let available = usize::from(inner.height).saturating_sub(lines.len() + last.len());
-        let findings = view.notes_of(index).map_or(&[][..], |it| &it.findings);
-        lines.extend(self.findings(row, findings, inner.width, available));
-        let spare = usize::from(inner.height).saturating_sub(lines.len() + last.len());
-        let rows = [
-            Constraint::Length(cells(lines.len())),
-            Constraint::Fill(1),
-            Constraint::Length(cells(last.len())),
-        ];
+        let available = usize::from(inner.height).saturating_sub(lines.len());
+        // The table says that a volume is full, and the details have the routine notes.
+        let full = row.full_finding();
+        let findings = view.notes_of(index).into_iter().flat_map(|it| &it.findings);
+        let findings: Vec<Finding> = findings
+            .filter(|it| it.severity > Severity::Routine && Some(*it) != full.as_ref())
+            .cloned()
+            .collect();
+        lines.extend(self.findings(row, &findings, inner.width, available));
+        let spare = usize::from(inner.height).saturating_sub(lines.len());
+        let rows = [Constraint::Length(cells(lines.len())), Constraint::Fill(1)];
         let gap = u16::from(spare >= usize::from(parts::MIN_CHART_HEIGHT) + 2);
-        let [top, middle, bottom] = Layout::vertical(rows).spacing(gap).areas(inner);
+        let [top, middle] = Layout::vertical(rows).spacing(gap).areas(inner);
         Paragraph::new(lines).render(top, buf);
-        Paragraph::new(last).render(bottom, buf);
         let projection = parts::projection(self.state, self.facts, volume);
         parts::pictures(volume, projection, theme, middle, buf);
     }
@@ -190,9 +181,11 @@ impl<'a> Page<'a> {
             let (done, total) = (text::count(facts.dirs_done), text::count(facts.dirs_total));
             return Span::styled(format!("counting, {done} of {total} dirs"), self.theme.busy);
         }
-        let age = match text::age(facts.at, self.state.now) {
-            _ if view.is_reading => "counting again".to_owned(),
-            age => format!("counted {age}"),
+        let is_old = self.state.now.0 - facts.at.0 >= OLD_COUNT_MS;
+        let age = if view.is_reading {
+            Some("counting again".to_owned())
+        } else {
+            is_old.then(|| format!("counted {}", text::age(facts.at, self.state.now)))
         };
         let size = row.facts.space.map(|space| match space.reserved() {
             0 => text::bytes(space.total),
@@ -202,13 +195,7 @@ impl<'a> Page<'a> {
                 text::bytes(reserved)
             ),
         });
-        let facts = row
-            .facts
-            .fs_type
-            .clone()
-            .into_iter()
-            .chain(size)
-            .chain([age]);
+        let facts = row.facts.fs_type.clone().into_iter().chain(size).chain(age);
         Span::raw(facts.collect::<Vec<_>>().join(", "))
     }
 
@@ -224,31 +211,26 @@ impl<'a> Page<'a> {
         let mut lines = Vec::new();
         let mut shown = 0;
         for finding in findings {
-            let (limit, style) = match finding.severity {
-                Severity::Routine => (available.saturating_sub(PICTURE_HEIGHT), theme.text),
-                severity => (available, theme.severity(severity)),
-            };
+            let style = theme.severity(finding.severity);
             let mut prose = Prose::default();
             prose.text(words::finding_text(finding), style);
             if let Some(remedy) = words::remedy(row, finding) {
                 prose.text(remedy, theme.key);
             }
             let more = prose.lines(width);
-            if lines.len() + more.len() + usize::from(shown + 1 < findings.len()) > limit {
+            if lines.len() + more.len() + usize::from(shown + 1 < findings.len()) > available {
                 break;
             }
             lines.extend(more);
             shown += 1;
         }
-        let is_worth_a_line = |next: &&Finding| {
-            next.severity > Severity::Routine || available > lines.len() + PICTURE_HEIGHT
-        };
-        if let Some(next) = findings.get(shown).filter(is_worth_a_line) {
-            let (one, many, style) = match next.severity {
-                Severity::Routine => ("note", "notes", theme.text),
-                severity => ("more finding", "more findings", theme.severity(severity)),
-            };
-            let count = text::plural((findings.len() - shown) as u64, one, many);
+        if let Some(next) = findings.get(shown) {
+            let style = theme.severity(next.severity);
+            let count = text::plural(
+                (findings.len() - shown) as u64,
+                "more finding",
+                "more findings",
+            );
             lines.push(Line::from(vec![
                 Span::styled("Press ", style),
                 Span::styled("d", theme.key.patch(theme.title)),

@@ -20,6 +20,9 @@ pub(super) const SIDE_BY_SIDE: u16 = 72;
 pub(super) const MIN_CHART_HEIGHT: u16 = 6;
 /// A part that is usually tiny is named from 1/N of the volume on.
 const NAMED_SHARE: u64 = 50;
+/// Below this height only a few topics are listed. Enter lists all.
+const TALL: u16 = 14;
+const FEW_TOPICS: usize = 5;
 const LEGEND_GAP: &str = "   ";
 
 /// One part of a volume's bar.
@@ -30,7 +33,7 @@ struct Part {
     style: Style,
 }
 
-/// Returns the parts of a volume. What was written since the files were counted is not given to any kind of file.
+/// Returns the used parts of a volume. What was written since the files were counted is not given to any kind of file.
 fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
     let space = volume.space;
     let is_nearly_full = space.is_some_and(|it| it.used_percent() >= NEARLY_FULL);
@@ -39,19 +42,17 @@ fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
     let uncounted = space.map(|it| it.used().saturating_sub(counted));
     let is_large = |bytes: u64| space.is_some_and(|it| bytes > it.total / NAMED_SHARE);
     let topics = volume.topics.saturating_sub(volume.system);
-    let free = space.map(|it| it.free);
     let parts = [
-        Some(("topics", Some(topics), '█', used(theme.bar))),
-        is_large(volume.system).then_some(("system", Some(volume.system), '█', theme.dim)),
-        Some(("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
-        (volume.other).map(|it| ("other files", Some(it), '▒', used(theme.busy))),
+        Some(("topics", Some(topics), '▇', used(theme.bar))),
+        is_large(volume.system).then_some(("system", Some(volume.system), '▇', theme.dim)),
+        Some(("stale Kafka files", Some(volume.stale), '▅', theme.warn)),
+        (volume.other).map(|it| ("other files", Some(it), '▃', used(theme.busy))),
         (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some((
             "uncounted",
             uncounted,
-            '▒',
+            '▃',
             theme.dim,
         )),
-        Some(("free", free, '░', theme.bar_rest)),
     ];
     let part = |(name, bytes, glyph, style)| Part {
         name,
@@ -64,16 +65,17 @@ fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
 
 /// Returns the stacked bar of a volume.
 pub(super) fn bar(volume: &Volume, width: u16, theme: &Theme) -> Vec<Span<'static>> {
-    if volume.space.is_none() {
+    let Some(space) = volume.space else {
         let width = usize::from(width);
         return vec![Span::styled(
             format!("{:<width$}", "size unknown"),
             theme.warn,
         )];
-    }
+    };
     let parts = parts(volume, theme).into_iter();
     let parts: Vec<_> = parts
         .map(|it| (it.bytes.unwrap_or(0), it.glyph, it.style))
+        .chain([(space.free, '·', theme.bar_rest)])
         .collect();
     stacked_bar(&parts, width)
 }
@@ -87,7 +89,10 @@ pub(super) fn legend(
 ) -> Vec<Line<'static>> {
     let lines = |name: fn(&'static str) -> &'static str| {
         let mut lines: Vec<Line<'static>> = Vec::new();
-        for part in parts(volume, theme) {
+        for part in parts(volume, theme)
+            .into_iter()
+            .filter(|it| it.bytes != Some(0))
+        {
             let mut entry = Line::from(vec![
                 Span::styled(part.glyph.to_string(), part.style),
                 Span::raw(format!(" {}", name(part.name))),
@@ -153,26 +158,6 @@ pub(super) fn empty_text(state: &State, theme: &Theme) -> Prose {
     let mut prose = Prose::default();
     prose.text(text, style);
     prose
-}
-
-/// Returns how much is proved safe to delete, and the key that does it. `None` is not checked yet.
-pub(super) fn reclaimable(bytes: Option<u64>, width: u16, theme: &Theme) -> Vec<Line<'static>> {
-    let mut fact = match bytes {
-        None => Line::default(),
-        Some(0) => Line::raw("No stale files to delete. "),
-        Some(bytes) => Line::from(vec![
-            Span::raw("Can be freed without losing a record: "),
-            Span::styled(text::bytes(bytes), theme.good.patch(theme.title)),
-            Span::raw(". "),
-        ]),
-    };
-    let key = Span::styled("F", theme.key.patch(theme.title));
-    let is_wide = fact.width() + "Press F to free space.".len() <= usize::from(width);
-    let purpose = if is_wide { " to free space." } else { "." };
-    fact.extend([Span::raw("Press "), key, Span::raw(purpose)]);
-    let mut prose = Prose::default();
-    prose.line(fact.spans);
-    prose.lines(width)
 }
 
 /// Returns the bytes written in 24 hours as a table cell.
@@ -251,7 +236,11 @@ pub(super) fn largest(volume: &Volume, theme: &Theme, area: Rect, buf: &mut Buff
     };
     let rows = Rows {
         columns: &columns,
-        len: volume.largest.len(),
+        len: volume.largest.len().min(if area.height < TALL {
+            FEW_TOPICS
+        } else {
+            usize::MAX
+        }),
         cursor: None,
         row,
     };

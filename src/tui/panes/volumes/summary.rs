@@ -15,6 +15,7 @@ use crate::present::urgency::Urgency;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Order;
 use crate::tui::canvas::{cut_middle, width};
+use crate::tui::drawn::{Target, clickable};
 use crate::tui::kit::{Prose, cells};
 use crate::tui::pane::{Height, Summary};
 use crate::tui::theme::Theme;
@@ -49,7 +50,7 @@ impl Summary for VolumesSummary {
             wanted: count
                 .saturating_mul(2)
                 .saturating_add(pictures)
-                .saturating_add(5),
+                .saturating_add(3),
         }
     }
 
@@ -78,7 +79,7 @@ struct Content<'a> {
 
 impl Content<'_> {
     fn render(&self, area: Rect, buf: &mut Buffer) {
-        let (view, report) = (&self.state.view.volumes, &self.facts.report);
+        let view = &self.state.view.volumes;
         let mut volumes: Vec<&Volume> = view.volumes().iter().collect();
         let Some(&worst) = volumes.iter().min_by_key(|it| Reverse(self.need(it))) else {
             return;
@@ -94,47 +95,33 @@ impl Content<'_> {
             }
             None => Vec::new(),
         };
-        let bytes = view.reclaimable(report.rows.iter());
-        let reclaimable = || parts::reclaimable(bytes, self.width, self.theme);
-        let is_urgent = self.need(worst).0 || bytes > Some(0);
-        let failure = take(self.failure());
-        let mut last = take(if is_urgent { reclaimable() } else { Vec::new() });
         let has_chart = self.width >= CHART_WIDTH
             && volumes.len() == 1
             && area.height >= parts::MIN_CHART_HEIGHT + 7;
         // A trend starts under its bar, unless that leaves too little of it.
         let indent = Some(self.label_width(&volumes) + 1).filter(|it| *it <= self.width / 7);
         let indent = indent.unwrap_or(0);
-        // The sizes and the note on shared volumes give way to the largest topics.
+        // The sizes give way to the largest topics.
         let is_spacious = usize::from(area.height) >= 2 * volumes.len() + SPACIOUS_ROWS;
-        let has_sizes = volumes.len() == 1 && (is_spacious || self.width >= parts::SIDE_BY_SIDE);
+        let has_sizes = volumes.len() == 1 && is_spacious;
         let legend = parts::legend(worst, has_sizes, self.width, self.theme);
         let legend = take(legend);
         let trends = volumes.iter().filter(|_| !has_chart);
         let trends = take(trends.map(|it| self.trend(it, indent)).collect());
-        let shared = take(if is_spacious {
-            self.shared(&volumes)
-        } else {
-            Vec::new()
-        });
-        if !is_urgent {
-            last = take(reclaimable());
-        }
         let mut trends = trends.into_iter();
         let mut lines = Vec::new();
-        for bar in self.bars(&volumes) {
+        for (bar, volume) in self.bars(&volumes).into_iter().zip(&volumes) {
+            let first = volume.dirs(&self.facts.report).next();
+            if let Some((line, row)) = area.rows().nth(lines.len()).zip(first) {
+                clickable(line, Target::Listed(0, row.facts.dir.display().to_string()));
+            }
             lines.extend(std::iter::once(bar).chain(trends.next()));
         }
-        lines.extend([hidden, legend, shared, failure].into_iter().flatten());
+        lines.extend([hidden, legend].into_iter().flatten());
         let gap = u16::from(left > usize::from(parts::MIN_CHART_HEIGHT) + 1);
-        let rows = [
-            Constraint::Length(cells(lines.len())),
-            Constraint::Fill(1),
-            Constraint::Length(cells(last.len())),
-        ];
-        let [top, middle, bottom] = Layout::vertical(rows).spacing(gap).areas(area);
+        let rows = [Constraint::Length(cells(lines.len())), Constraint::Fill(1)];
+        let [top, middle] = Layout::vertical(rows).spacing(gap).areas(area);
         Paragraph::new(lines).render(top, buf);
-        Paragraph::new(last).render(bottom, buf);
         self.pictures(worst, middle, buf);
     }
 
@@ -181,11 +168,8 @@ impl Content<'_> {
         let hidden = volumes.split_off(rows.saturating_sub(1).max(1).min(volumes.len()));
         let count = text::plural(hidden.len() as u64, "more volume", "more volumes");
         let (text, style) = match hidden.iter().filter(|it| self.need(it).0).count() {
-            0 => (format!("{count}. Press 4 to see all."), self.theme.text),
-            bad => (
-                format!("{count}, {bad} failed or full. Press 4 to see all."),
-                self.theme.danger,
-            ),
+            0 => (count, self.theme.text),
+            bad => (format!("{count}, {bad} failed or full"), self.theme.danger),
         };
         vec![Line::styled(text, style)]
     }
@@ -238,33 +222,7 @@ impl Content<'_> {
     fn trend(&self, volume: &Volume, indent: u16) -> Line<'static> {
         let trend = chart::trend(volume, self.width.saturating_sub(indent), self.theme);
         let mut line = Line::raw(" ".repeat(indent.into()));
-        line.extend(trend.unwrap_or_else(|| vec![Span::styled("no history yet", self.theme.dim)]));
+        line.extend(trend.unwrap_or_default());
         line
-    }
-
-    /// Says which log dirs are on one file system.
-    fn shared(&self, volumes: &[&Volume]) -> Vec<Line<'static>> {
-        let mut prose = Prose::default();
-        for volume in volumes.iter().filter(|it| it.rows.len() > 1) {
-            let (label, count) = (self.label(volume), volume.rows.len());
-            prose.text(
-                format!("{label}: {count} log dirs share one file system."),
-                self.theme.text,
-            );
-        }
-        prose.lines(self.width)
-    }
-
-    /// Points to the pane if a log dir has failed or cannot be read.
-    fn failure(&self) -> Vec<Line<'static>> {
-        let rows = &self.facts.report.rows;
-        let mut prose = Prose::default();
-        if let Some(row) = rows.iter().find(|row| words::needs_repair(row)) {
-            let label = words::label(self.state.shown(), &row.facts.dir);
-            let (urgency, word) = words::condition(row);
-            let text = format!("{label} is {word}. Press 4 for the cause and the fix.");
-            prose.text(text, self.theme.urgency(urgency));
-        }
-        prose.lines(self.width)
     }
 }

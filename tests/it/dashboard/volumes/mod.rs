@@ -242,10 +242,10 @@ fn the_pane_shows_a_bar_for_each_volume_and_the_sizes_of_the_selected_one() {
     for size in SIZES {
         let texts = [
             "data1 is offline",
-            "█ topics 1.52 TiB",
-            "▓ stale",
+            "▇ topics 1.52 TiB",
+            "▅ stale",
             "90.8 GiB",
-            "░ free 0 B",
+            "0 B  100%",
             "56%",
         ];
         assert_shows(&mut session, size, &texts);
@@ -356,7 +356,7 @@ fn a_walk_shows_its_progress_and_a_later_one_is_shown_only_when_complete() {
     session.event(Event::Volumes(Ok(Arc::new(half.clone()))));
     assert_shows(&mut session, (80, 24), &["4 of 9 dirs"]);
     session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
-    assert_shows(&mut session, (80, 24), &["counted now"]);
+    assert_shows(&mut session, (80, 24), &["xfs, 1.75 TiB ┤"]);
     session.later(59_000);
     assert_eq!(count(&session, &Effect::ReadVolumes), 1);
     session.later(1_000);
@@ -416,12 +416,7 @@ fn samples_give_a_history_and_the_time_until_the_volume_is_full() {
     );
     session.type_keys("4");
     for size in SIZES {
-        let texts = [
-            headline,
-            "USED  measured",
-            "Full in 3 h 10 min at +17.5 GiB/h",
-            "10 min ago",
-        ];
+        let texts = [headline, "USED  measured", "• +17.5 GiB/h", "10 min ago"];
         assert_shows(&mut session, size, &texts);
     }
     keep("volumes-filling", &mut session);
@@ -446,33 +441,16 @@ fn log_dirs_on_one_file_system_have_one_bar() {
     second.volume = Some("disk 0".to_owned());
     let mut session = with_volumes(vec![volume(0, 900_000, orders(100_000)), second]);
     let count = |session: &mut Session| session.screen(120, 32).matches("52%  ").count();
-    assert_shows(
-        &mut session,
-        (200, 50),
-        &["data1+data2: 2 log dirs share one file system"],
-    );
-    assert_shows(&mut session, (120, 32), &["data1+data2 █", "LARGEST"]);
+    assert_shows(&mut session, (200, 50), &["the shared disk is 52% full"]);
+    assert_shows(&mut session, (120, 32), &["data1+data2 ▇", "LARGEST"]);
     assert_eq!(count(&mut session), 1);
     session.type_keys("4");
     assert_shows(
         &mut session,
         (120, 32),
-        &["same volume as data1", "█ topics 292 GiB"],
+        &["same volume as data1", "▇ topics 292 GiB"],
     );
     assert_eq!(count(&mut session), 1);
-}
-
-#[test]
-fn only_proved_bytes_are_promised() {
-    let mut session = on_pane(false);
-    let promise = "Can be freed without losing a record";
-    assert!(!session.screen(120, 32).contains(promise));
-    let proved = BTreeMap::from([(dirs()[0].clone(), 69 * GIB)]);
-    update(&mut session, VolumeUpdate::Reclaimable(proved));
-    session.assert_readable(&format!("{promise}: 69.0 GiB. Press F to free space."));
-    // The second log dir was not checked, so the host has no total.
-    session.type_keys("1");
-    assert!(!session.screen(200, 50).contains(promise));
 }
 
 #[test]
