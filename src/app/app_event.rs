@@ -40,6 +40,12 @@ pub(crate) enum AppEvent {
     /// What fills each volume, after a walk.
     Pressures(Vec<Pressure>),
     HostChanged,
+    /// A row was clicked in a summary or a preview, which has no cursor.
+    RowClicked {
+        pane: super::PaneId,
+        index: usize,
+        name: String,
+    },
     /// The gate has begun to compare a confirmed plan with the disk.
     GateStarted,
     /// The bytes that the job which is about to end was measured to free.

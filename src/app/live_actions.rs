@@ -10,7 +10,7 @@ use super::action::PaneId;
 use super::cluster_volumes;
 use super::operation::{MenuItem, Operation, RISK_IN_PLAN};
 use super::state::replicas::ReplicaPage;
-use super::state::{HostKey, State, TemporaryChange};
+use super::state::{State, TemporaryChange};
 use crate::present::admin::restore_arguments;
 use crate::present::confirm::class_word;
 use crate::present::facts::BackupFacts;
@@ -57,29 +57,17 @@ fn subject(state: &State) -> LiveSubject {
                 ..of_partition(row.partition.clone())
             })
         }
+        _ if let Some(topic) = super::menu::selected_topic(state) => LiveSubject {
+            topic: Some(topic),
+            broker: here,
+            ..LiveSubject::default()
+        },
         PaneId::Segments => {
-            let view = &state.view.segments;
             let facts = state.shown().retention.as_ref();
-            let open = facts.and_then(|facts| view.open_log(facts));
-            if let Some((_, log)) = open {
-                return of_partition(log.facts.topic_partition.clone());
-            }
-            let topic = match (&view.host_selected, facts) {
-                (Some(HostKey::Topic(topic)), _) => Some(topic.clone()),
-                (Some(HostKey::Log(key)), Some(facts)) => {
-                    let mut logs = facts.host.logs.iter();
-                    let log = logs.find(|log| super::state::log_key(log) == *key);
-                    return log.map_or_else(LiveSubject::default, |log| {
-                        of_partition(log.facts.topic_partition.clone())
-                    });
-                }
-                _ => None,
-            };
-            LiveSubject {
-                topic,
-                broker: here,
-                ..LiveSubject::default()
-            }
+            let log = facts.and_then(|facts| state.view.segments.selected_log(facts));
+            log.map_or_else(LiveSubject::default, |it| {
+                of_partition(it.facts.topic_partition.clone())
+            })
         }
         _ => super::menu::selected_partition(state)
             .and_then(|row| parse_partition(&row.dir_name).ok())
@@ -112,7 +100,10 @@ pub(super) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<
         .filter(|it| *it != "--apply")
         .collect();
     Some(match (name, words.as_slice()) {
-        ("retention", ["keep"]) => ClusterRequest::KeepConfigs(subject(state).topic?),
+        ("retention", ["keep"]) => ClusterRequest::KeepConfigs(match &*state.world.in_force {
+            [only] => only.topic().cloned().or(subject(state).topic)?,
+            _ => subject(state).topic?,
+        }),
         ("retention", [topic, "keep" | "--keep"]) => {
             ClusterRequest::KeepConfigs((*topic).to_owned())
         }
@@ -152,9 +143,19 @@ fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, Strin
 }
 
 fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
-    let (partition, words) = named(words, &["to-offset", "to-time", "free"], subject)?;
+    let (partition, words) = named(
+        words,
+        &[
+            "delete-before",
+            "delete-before-time",
+            "to-offset",
+            "to-time",
+            "free",
+        ],
+        subject,
+    )?;
     let to = match words {
-        ["to-offset", offset] => {
+        ["delete-before" | "to-offset", offset] => {
             let offset = offset
                 .replace(',', "")
                 .parse()
@@ -164,9 +165,13 @@ fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, 
                 offset.ok_or("The offset must be a whole number, 0 or more.")?,
             ))
         }
-        ["to-time", time] => RecordsTo::Time(parse_time(time)?),
+        ["delete-before-time" | "to-time", time] => RecordsTo::Time(parse_time(time)?),
         ["free", size] => RecordsTo::Free(parse_size(size)?),
-        _ => return Err("Expected to-offset N, to-time TIME or free SIZE.".to_owned()),
+        _ => {
+            return Err(
+                "Expected delete-before N, delete-before-time TIME or free SIZE.".to_owned(),
+            );
+        }
     };
     Ok(AdminRequest::DeleteRecords { partition, to })
 }
@@ -281,7 +286,7 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
         add('O', Operation::Live(request), text, RISK_IN_PLAN);
     }
     if let Some(partition) = &subject.partition {
-        let line = format!("delete-records {partition} to-offset ");
+        let line = format!("delete-records {partition} delete-before ");
         add(
             'z',
             ask(line),
@@ -411,9 +416,19 @@ pub(super) fn busy(state: &State) -> Option<String> {
     Some(format!("Wait for the brokers to answer ({}).", work.what))
 }
 
+/// Checks whether the retention form asks for the values of a command. It works on this host's segments, and needs no broker.
+pub(super) fn opens_retention_form(state: &State, line: &str) -> bool {
+    line.split_whitespace().next() == Some("retention")
+        && line.ends_with('=')
+        && matches!(state.view.pane, PaneId::Segments | PaneId::Volumes)
+}
+
 /// Returns why an action on the running cluster is not available now.
 pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
     let world = &state.world;
+    if matches!(act, Operation::AskLive(line) if opens_retention_form(state, line)) {
+        return None;
+    }
     if let Some(why) = busy(state) {
         return Some(why);
     }
@@ -474,7 +489,7 @@ mod tests {
             |words: &[&str]| delete_records(words, subject()).map(|request| request.command_text());
         let line = "delete-records orders-7 --free 1073741824".to_owned();
         assert_eq!(delete(&["free", "1GiB"]), Ok(line));
-        let line = "delete-records a-b-1 --to-offset 12000".to_owned();
+        let line = "delete-records a-b-1 --delete-before 12000".to_owned();
         assert_eq!(delete(&["a-b-1", "to-offset", "12,000"]), Ok(line));
         assert!(delete(&["to-offset", "-1"]).is_err());
         let move_it =

@@ -7,13 +7,13 @@ use super::operation::{
     selected_volume, tried,
 };
 use super::state::replicas::ReplicaPage;
-use super::state::{LogRow, State, UsageKey};
+use super::state::{Detail, DetailItem, LogRow, Overlay, State, UsageKey};
 use super::{PaneId, cluster_volumes, command, failover_actions, live_actions};
 use crate::plan::{AdminRequest, Class, OnLoss};
 use crate::present::cleanup::request::{CleanupAsk, Copies};
 use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
-use crate::terms::shell;
+use crate::terms::{Offset, shell};
 
 /// Returns the partition of this host that the viewer or the pane in front has selected.
 pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
@@ -53,6 +53,79 @@ pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
     }
 }
 
+/// Returns the topic whose own row is selected.
+pub(super) fn selected_topic(state: &State) -> Option<String> {
+    let view = &state.view;
+    match view.pane {
+        _ if view.dialogs.viewer.is_some() => None,
+        PaneId::Segments => {
+            let facts = state.shown().retention.as_ref()?;
+            let is_topic = view.segments.selected_log(facts).is_none();
+            view.segments.topic(facts).filter(|_| is_topic)
+        }
+        PaneId::Volumes if view.cluster_volumes.is_none() => {
+            view.volumes.selected_topic().map(str::to_owned)
+        }
+        _ => None,
+    }
+}
+
+/// Returns the first offset of the selected segment, batch or record.
+pub(super) fn selected_offset(state: &State) -> Option<Offset> {
+    let (view, world, row) = (&state.view, state.shown(), selected_partition(state)?);
+    if let Some(viewer) = &view.dialogs.viewer {
+        return Some(viewer.selected()?.first);
+    }
+    match view.pane {
+        PaneId::Recovery => match *Detail::items(world, row).get(view.detail.as_ref()?.cursor)? {
+            DetailItem::Segment(index) => {
+                Some(world.planned(row)?.segments.get(index)?.base_offset)
+            }
+            DetailItem::Finding(_) => None,
+        },
+        PaneId::Segments => {
+            let (_, log) = view.segments.open_log(world.retention.as_ref()?)?;
+            let segment = log.facts.segments.get(view.segments.segment_cursor(log)?)?;
+            Some(segment.base_offset)
+        }
+        PaneId::Volumes => match view.volumes.items().get(view.volumes.item_cursor()?)?.key {
+            UsageKey::Segment(base) => Some(Offset(base)),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Returns the dialog with the actions that can apply now. If there is none, it says why.
+pub(super) fn dialog(state: &State) -> Overlay {
+    let mut items = menu(state);
+    let why = items.iter().find_map(|it| it.refused.clone());
+    items.retain(|it| it.refused.is_none() && can_apply(state, &it.act));
+    Overlay::Acts {
+        refused: why.filter(|_| items.is_empty()),
+        items,
+        cursor: 0,
+    }
+}
+
+/// Checks whether this host has what an action works on.
+fn can_apply(state: &State, act: &Operation) -> bool {
+    let is_stopped = state.world.presence() == Some(&Presence::Down);
+    let has_other_dir = state.world.logs.dirs.len() > 1;
+    // Only that pane has the replicas of other brokers, and knows which ones are being moved.
+    let is_replica = state.view.pane == PaneId::Replicas;
+    match act {
+        Operation::Balance => has_other_dir,
+        Operation::Live(AdminRequest::Move { .. }) => is_replica,
+        Operation::AskLive(line) => match line.split_whitespace().next() {
+            Some("move") => is_replica || has_other_dir && !is_stopped,
+            Some("preflight") => !is_stopped,
+            _ => true,
+        },
+        _ => true,
+    }
+}
+
 /// Returns the actions for the selected row. Where no row is selected, they are those for the whole broker.
 pub fn menu(state: &State) -> Vec<MenuItem> {
     let (view, partition) = (&state.view, selected_partition(state));
@@ -80,6 +153,7 @@ pub fn menu(state: &State) -> Vec<MenuItem> {
         }
         _ if partition.is_some() => of_partition(),
         PaneId::Volumes if view.cluster_volumes.is_some() => cluster_volumes_menu(state),
+        PaneId::Volumes if selected_topic(state).is_some() => live_actions::items(state),
         PaneId::Volumes => log_dir_menu(state),
         PaneId::Overview | PaneId::Recovery | PaneId::Log => broker_menu(state),
     }
@@ -88,14 +162,15 @@ pub fn menu(state: &State) -> Vec<MenuItem> {
 /// Returns the name of what the menu acts on.
 pub(crate) fn subject(state: &State) -> String {
     let partition = selected_partition(state).map(|row| row.dir_name.clone());
-    let name = partition.or_else(|| match state.view.pane {
-        PaneId::Overview | PaneId::Recovery | PaneId::Log => Some("this broker".to_owned()),
-        PaneId::Volumes if state.view.cluster_volumes.is_none() => Some(super::volume_pane::label(
-            state.shown(),
-            &selected_volume(state)?,
-        )),
-        _ => None,
-    });
+    let name = partition
+        .or_else(|| selected_topic(state))
+        .or_else(|| match state.view.pane {
+            PaneId::Overview | PaneId::Recovery | PaneId::Log => Some("this broker".to_owned()),
+            PaneId::Volumes if state.view.cluster_volumes.is_none() => Some(
+                super::volume_pane::label(state.shown(), &selected_volume(state)?),
+            ),
+            _ => None,
+        });
     name.unwrap_or_else(|| "the selected row".to_owned())
 }
 

@@ -108,8 +108,13 @@ pub(super) fn cut(text: &str, room: u16) -> String {
     cut
 }
 
-/// Shortens text in the middle, because partitions and files differ at the end of their names.
+/// Shortens a name, or the name in a title, and keeps what tells it apart from the host's other topics.
 pub(super) fn cut_middle(text: &str, room: u16) -> String {
+    super::names::shorten(text, room, &[])
+}
+
+/// Shortens text in the middle, because partitions and files differ at the end of their names.
+pub(super) fn cut_in_half(text: &str, room: u16) -> String {
     if width(text) <= room || room < 5 {
         return cut(text, room);
     }

@@ -21,6 +21,8 @@ pub(crate) enum Target {
     Act(Action),
     /// Selects the row this far from the cursor, or opens the selected one.
     Row(isize),
+    /// Shows a row of a table that has no cursor in its pane. The row has this index and name.
+    Listed(usize, String),
     /// Sorts by the column with this index and title.
     Column(usize, String),
 }

@@ -6,14 +6,17 @@ use ratatui::layout::Position;
 use super::drawn::{Drawn, DrawnTable, Resort, Target};
 use super::{Root, dialogs, keymap};
 use crate::app::state::Overlay;
-use crate::app::{Action, State, command};
+use crate::app::{Action, AppEvent, Event, Level, PaneId, State, command};
+use crate::terms::Timestamp;
 
 impl Root {
     /// Returns the action of a key.
     pub fn on_key(&self, state: &State, key: KeyEvent) -> Action {
         let mut drawn = self.drawn.borrow_mut();
         let action = match state.view.top() {
-            Some(overlay) => dialogs::on_key(overlay, key).map(|it| drawn.page(it, key.code)),
+            Some(overlay) => {
+                dialogs::on_key(overlay, state, key).map(|it| drawn.page(it, key.code))
+            }
             None => self.in_pane(state, key, &mut drawn),
         };
         drawn.outdate(action.unwrap_or(Action::Nothing))
@@ -48,35 +51,49 @@ impl Root {
         Some(drawn.follow_order(action))
     }
 
-    /// Returns the action of a click or of the wheel, or why it is refused. A click never confirms a plan.
+    /// Returns the event of a click or of the wheel. A click never confirms a plan.
     pub(crate) fn on_mouse(
         &self,
         state: &State,
         mouse: MouseEvent,
-    ) -> Option<Result<Action, &'static str>> {
+        at: Timestamp,
+    ) -> Option<AppEvent> {
+        let cell = Position::new(mouse.column, mouse.row);
+        let event = |action| Some(AppEvent::from(Event::Action { action, at }));
         let target = match mouse.kind {
             MouseEventKind::ScrollUp => Target::Key(KeyCode::Up),
             MouseEventKind::ScrollDown => Target::Key(KeyCode::Down),
             MouseEventKind::Down(MouseButton::Left) => {
-                let cell = Position::new(mouse.column, mouse.row);
                 let target = self.drawn.borrow().target_at(cell)?;
                 let is_harmless = matches!(
                     target,
                     Target::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown)
                 );
                 if state.view.top().is_some_and(Overlay::has_prompt) && !is_harmless {
-                    return Some(Err("A click never confirms a plan. Use the keyboard."));
+                    let text = "A click never confirms a plan. Use the keyboard.".to_owned();
+                    return Some(
+                        Event::Notice {
+                            level: Level::Note,
+                            text,
+                        }
+                        .into(),
+                    );
                 }
                 target
             }
             _ => return None,
         };
         if let Target::Key(key) = target {
-            return Some(Ok(self.on_key(state, key.into())));
+            return event(self.on_key(state, key.into()));
         }
         let mut drawn = self.drawn.borrow_mut();
         let action = match (target, drawn.table.take()) {
             (Target::Act(action), _) => action,
+            (Target::Listed(index, name), _) => {
+                let pane = drawn.pane_at(state, cell);
+                drawn.targets.clear();
+                return Some(AppEvent::RowClicked { pane, index, name });
+            }
             (Target::Row(0), _) => Action::Enter,
             (Target::Row(step), _) => Action::MoveBy(step),
             (Target::Column(index, _), Some(DrawnTable::SelfSorting { .. })) => {
@@ -93,11 +110,24 @@ impl Root {
             }
             _ => Action::Nothing,
         };
-        Some(Ok(drawn.outdate(action)))
+        event(drawn.outdate(action))
     }
 }
 
 impl Drawn {
+    /// Returns the pane at a cell. The panes of the overview are its rows.
+    fn pane_at(&self, state: &State, cell: Position) -> PaneId {
+        let first = self.targets.iter().find(|(area, _)| area.contains(cell));
+        match (state.view.pane, first) {
+            (PaneId::Overview, Some((_, Target::Row(step)))) => {
+                let mut focus = state.view.focus;
+                focus.step(*step);
+                focus.pane()
+            }
+            (pane, _) => pane,
+        }
+    }
+
     /// Forgets what `action` may change, because more input can arrive before the next frame.
     fn outdate(&mut self, action: Action) -> Action {
         if action != Action::Nothing {

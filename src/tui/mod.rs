@@ -11,6 +11,7 @@ mod drawn;
 mod input;
 pub mod keymap;
 mod kit;
+mod names;
 pub mod pane;
 pub mod panes;
 mod root;

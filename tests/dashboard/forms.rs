@@ -32,12 +32,11 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
     assert!(host.line("Recover the broker").contains("DATA LOSS"));
     let session = &mut host.session;
     keep("recover-plan", session);
-    session.assert_readable("207 records of payments-1 (offsets 333 to 539, 205 valid,");
-    session.assert_readable(
-        "No other copy of payments-1, orders-2 and notifications-0 has these records.",
-    );
+    session.assert_readable("207 records of payments-1 (offsets 333 to 539,");
+    session.assert_readable("No other copy has these records.");
+    session.type_keys("d");
     session.assert_readable("/state/quarantine, so the plan can be undone.");
-    session.type_keys("y");
+    session.type_keys("c");
     session.assert_readable(&format!("--apply --yes {}", &hash(session)[..8]));
     session.press(KeyCode::Esc);
     session.take();
@@ -60,9 +59,9 @@ fn the_whole_loss_is_visible_at_80x24_while_the_plan_is_confirmed() {
     let screen = host.session.screen(80, 24);
     for text in [
         "At least 1 record of orders-2 (from offset 247, corrupt, 6.66 KiB)",
-        "207 records of payments-1 (offsets 333 to 539, 205 valid, 100 KiB)",
+        "207 records of payments-1 (offsets 333 to 539, 100 KiB)",
         "The incomplete last batch of notifications-0",
-        "No other copy of payments-1, orders-2 and notifications-0 has these records.",
+        "No other copy has these records.",
         "To confirm, type:",
     ] {
         assert!(shows_whole(&screen, text), "{text}\n{screen}");
@@ -105,10 +104,10 @@ fn another_startup_mode_keeps_the_choices() {
     let mut host = Host::crashed();
     host.press("R");
     host.press("j\n");
-    host.line("the shutdown is marked as clean");
+    host.line("Kafka skips recovery");
     host.press("A");
     host.session
-        .assert_readable("72 records of payments-1 (offsets 333 to 404, 70 valid,");
+        .assert_readable("72 records of payments-1 (offsets 333 to 404,");
     host.line("Kafka repeats the whole recovery");
 }
 
@@ -135,8 +134,8 @@ fn each_damaged_partition_gets_its_own_choice_and_the_selected_one_comes_first()
     host.line("› Truncate only the damaged segment");
     host.press("a");
     host.session
-        .assert_readable("72 records of payments-1 (offsets 333 to 404, 70 valid,");
-    host.session.assert_readable("orders-1: Corrects");
+        .assert_readable("72 records of payments-1 (offsets 333 to 404,");
+    host.session.assert_readable("Salvages orders-1");
 }
 
 #[test]
@@ -193,11 +192,11 @@ fn write_mode_that_was_enabled_in_a_plan_ends_with_it() {
 #[test]
 fn tab_completes_a_command_word_by_word() {
     let mut session = crashed();
-    for part in [":trunc", "aud", "to-o"] {
+    for part in [":trunc", "aud", "del"] {
         session.type_keys(part);
         session.press(KeyCode::Tab);
     }
-    session.assert_readable(":truncate audit-0 to-offset ▏");
+    session.assert_readable(":truncate audit-0 delete-from ▏");
     session.type_keys("-5\n");
     session.assert_readable("-5 is not a whole number of 0 or more.");
     session.press(KeyCode::Esc);

@@ -34,12 +34,10 @@ pub(crate) fn amount(deletion: Deletion) -> String {
 /// Compares the tried limits with the current settings.
 pub(crate) fn comparison(impact: &Impact) -> String {
     let expired = impact.deleted.bytes.saturating_sub(impact.additional.bytes);
-    let additional = text::bytes(impact.additional.bytes);
     let first = if impact.additional.segments > 0 && expired > 0 {
-        let expired = text::bytes(expired);
-        &format!("That is {additional} more than the {expired} already expired. ")
+        &format!("{} of that has already expired. ", text::bytes(expired))
     } else if impact.additional.segments > 0 {
-        "None of that has expired under the current settings. "
+        "None of that has expired yet. "
     } else if impact.deleted.segments > 0 {
         "All of that has already expired. "
     } else {
@@ -68,10 +66,7 @@ pub(crate) fn exceptions(impact: &Impact) -> String {
 /// Says which plan Enter leads to.
 pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
     if let Operation::Live(_) = act {
-        return format!(
-            "The broker is running, so Enter plans a config change of topic {}. It applies to all its partitions on all brokers.",
-            scope_name(&form.scope)
-        );
+        return "Changes the config of the topic, on all brokers.".to_owned();
     }
     let Impact {
         offline, deleted, ..
@@ -84,8 +79,7 @@ pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
         ),
     };
     format!(
-        "The broker is stopped, so Enter plans to delete these segments once, and changes no setting.{skipped} With their \
-         index files they take {} on disk.",
+        "Frees {} with the index files.{skipped}",
         text::bytes(offline.on_disk)
     )
 }
@@ -97,17 +91,15 @@ pub(crate) fn obstacle(form: &RetentionForm, obstacle: &Obstacle) -> String {
         Obstacle::StillReading => "Reading the segments…".to_owned(),
         Obstacle::InvalidField => "Correct the marked value.".to_owned(),
         Obstacle::NothingTyped => {
-            "Type a limit, such as 1d or 500MiB, to see its effect on the map. Nothing changes until you confirm a plan."
-                .to_owned()
+            "Type a limit, such as 1d or 500MiB.".to_owned()
         }
         Obstacle::EmptyScope => format!("This broker holds no segments of {name}."),
         Obstacle::NeedsTopic => match &form.scope {
             WhatIfScope::Partition(partition) => format!(
-                "Preview only: on a running broker, Kafka sets retention per topic, not per partition. Press ↓ to choose topic {}.",
+                "Preview only: on a running broker, Kafka sets retention per topic, not per partition. On Scope, press → to choose topic {}.",
                 partition.topic
             ),
-            _ => "Preview only: on a running broker, krescue changes one topic at a time. Press ↑ to choose a topic, or \
-                  Shift-Tab to type its name."
+            _ => "Preview only: on a running broker, krescue changes one topic at a time. On Scope, press ← or type its name."
                 .to_owned(),
         },
         Obstacle::NothingToDelete if form.impact.deleted.segments > 0 => {
@@ -119,7 +111,7 @@ pub(crate) fn obstacle(form: &RetentionForm, obstacle: &Obstacle) -> String {
             "There is nothing to delete. To change the setting itself, start the broker first.".to_owned()
         }
         Obstacle::AmbiguousName => format!(
-            "No plan is possible for partition {name} alone, because a topic has the same name. Press ↓ to choose its topic."
+            "No plan is possible for partition {name} alone, because a topic has the same name. On Scope, press → to choose its topic."
         ),
         Obstacle::BrokerStateUnknown(why) => format!(
             "No plan is possible, because it is unknown whether the broker is running: {why}"

@@ -3,6 +3,7 @@
 use crate::app::action::PaneId;
 use crate::app::state::segments::Outlook;
 use crate::app::state::{HostRow, RetentionFacts, State, Subject};
+use crate::app::volume_pane;
 use crate::plan::retention::{RetentionReason, RetentionVerdict};
 use crate::present::facts::Presence;
 use crate::present::retention::fate::{Fate, Tally};
@@ -114,39 +115,44 @@ pub(crate) fn blocker(outlook: &Outlook, row: &HostRow) -> Option<&'static str> 
     }
 }
 
-/// Describes a row of the host map in sentences, the result first.
-pub(crate) fn explain_row(facts: &RetentionFacts, outlook: &Outlook, row: &HostRow) -> String {
+/// Returns what the columns of a row do not show: where it is, its limits, and what blocks it.
+pub(crate) fn explain_row(
+    state: &State,
+    facts: &RetentionFacts,
+    outlook: &Outlook,
+    row: &HostRow,
+) -> String {
     let tally = outlook.tally(row);
-    let part = |fate| {
-        let amount = tally.get(fate);
-        (amount.segments > 0).then(|| text::bytes(amount.bytes))
-    };
-    let segments = text::plural(tally.all().segments, "segment", "segments");
-    let deleted = text::count(tally.get(Fate::Delete).segments);
-    let mut sentences = vec![match part(Fate::Delete) {
-        Some(size) => format!("Kafka will delete {deleted} of {segments} ({size})."),
-        None if tally.unknown_partitions > 0 => "The retention settings are unknown.".to_owned(),
-        None if part(Fate::Blocked).is_some() => "Kafka deletes nothing now.".to_owned(),
-        None => "Nothing has expired.".to_owned(),
-    }];
-    sentences.extend(part(Fate::Soon).map(|size| format!("{size} expires within 24 h.")));
-    let blocked = part(Fate::Blocked).zip(blocker(outlook, row));
-    sentences.extend(blocked.map(|(size, cause)| format!("{size} is blocked by {cause}.")));
-    sentences.extend(part(Fate::Compact).map(|size| format!("{size} waits for compaction.")));
-    if let HostRow::Log(number) = *row
-        && let Some(log) = facts.host.logs.get(number)
-    {
-        if tally.unknown_partitions == 0 {
-            sentences.push(format!("Retention: {}.", limits_label(&log.limits)));
-        }
-        let role = match log.leads {
+    let mut sentences = Vec::from_iter(match *row {
+        HostRow::Topic(number) => outlook.judged.topics.get(number).map(|it| {
+            format!(
+                "{}.",
+                text::plural(it.logs.len() as u64, "partition", "partitions")
+            )
+        }),
+        HostRow::Log(number) => facts.host.logs.get(number).map(|log| {
             // The metadata on the disk of a stopped broker is out of date.
-            Some(_) if !facts.host.is_served => "Stored",
-            Some(true) => "Leader replica",
-            Some(false) => "Follower replica",
-            None => "Stored",
-        };
-        sentences.push(format!("{role} in {}", log.facts.log_dir.display()));
-    }
+            let role = match log.leads.filter(|_| facts.host.is_served) {
+                Some(true) => "Leader, on",
+                Some(false) => "Follower, on",
+                None => "On",
+            };
+            format!(
+                "{role} {}.",
+                volume_pane::label(state.shown(), &log.facts.log_dir)
+            )
+        }),
+    });
+    sentences.push(
+        match outlook
+            .limits(row)
+            .filter(|_| tally.unknown_partitions == 0)
+        {
+            Some(limits) => format!("Retention: {}.", limits_label(limits)),
+            None => "The retention settings are unknown.".to_owned(),
+        },
+    );
+    let size = text::bytes(tally.get(Fate::Blocked).bytes);
+    sentences.extend(blocker(outlook, row).map(|cause| format!("{size} is blocked by {cause}.")));
     sentences.join(" ")
 }

@@ -31,6 +31,11 @@ impl Field {
         self.is_proposed
     }
 
+    /// Checks whether the field holds text of the operator.
+    pub(crate) fn is_typed(&self) -> bool {
+        !self.is_proposed && !self.value().is_empty()
+    }
+
     /// Applies an editing key.
     pub(crate) fn edit(&mut self, request: InputRequest) {
         let replaces = matches!(

@@ -159,13 +159,17 @@ impl Overlay {
 
     /// Checks whether the dialog waits for a confirmation.
     pub(crate) fn has_prompt(&self) -> bool {
+        self.prompt().is_some()
+    }
+
+    pub(crate) fn prompt(&self) -> Option<&Prompt> {
         match self {
-            Self::Plan(it) => it.prompt.is_some(),
-            Self::Live(it) => it.prompt.is_some(),
-            Self::Form(form) => {
-                matches!(&form.0, super::forms::OpenForm::Service(it) if it.prompt.is_some())
+            Self::Plan(it) => it.prompt.as_ref(),
+            Self::Live(it) => it.prompt.as_ref(),
+            Self::Form(form) if let super::forms::OpenForm::Service(it) = &form.0 => {
+                it.prompt.as_ref()
             }
-            _ => false,
+            _ => None,
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jiff::tz::TimeZone;
 
+use crate::app::action::PaneId;
 use crate::app::effect::PlanRequest;
 use crate::app::session::Session;
 use crate::app::verdict::ClusterHealth;
@@ -303,6 +304,17 @@ impl State {
     /// Returns the space that a live plan has freed so far; `None` before the first measurement.
     pub fn freeing(&self, hash: &str) -> Option<&Freeing> {
         self.shown().freeing.iter().find(|of| of.hash == hash)
+    }
+
+    /// Returns the panes that have a tab. The Mirror pane has one only if there is a sign of a mirror.
+    pub(crate) fn tabs(&self) -> Vec<PaneId> {
+        let has_mirror = self.view.pane == PaneId::Mirror
+            || self.view.mirror.reading
+            || self.world.mirror.is_some()
+            || self.world.logs.has_mirror_topic();
+        let all = PaneId::ALL.into_iter();
+        all.filter(|it| *it != PaneId::Mirror || has_mirror)
+            .collect()
     }
 
     /// Returns the partition that is open or under the cursor.

@@ -13,7 +13,8 @@ use crate::app::state::free_space::{ADD_RECORDS, AfterRead, CANCEL, FreeFacts, F
 use crate::app::state::{
     Field, FreeDialog, FreeStage, Overlay, Pending, State, Subject, Work, row_of,
 };
-use crate::app::{Effects, volume_pane};
+use crate::app::verdict::HostVerdict;
+use crate::app::{Effects, menu, volume_pane};
 use crate::plan::cleanup::{LiveWay, Way};
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
@@ -31,7 +32,7 @@ fn form(state: &mut State) -> Option<&mut FreeDialog> {
     }
 }
 
-/// Opens the form. Without `dir` it uses the selected volume, the one with marks, or else the fullest one.
+/// Opens the form. Without `dir` it uses the selected volume, the one with marks, that of the selected partition, or else the fullest one.
 pub(super) fn open(
     state: &mut State,
     target: Option<u64>,
@@ -82,8 +83,13 @@ pub(super) fn start_if_waiting(state: &mut State, effects: &mut Effects) {
         .or(world.list_error.as_ref());
     let marks = state.view.volumes.marks_in(|_| true);
     let marked = marks.first().map(|it| it.log_dir.as_path());
+    // A next step that asks for this form means the fullest volume, whatever row is selected.
+    let partition =
+        menu::selected_partition(state).filter(|_| HostVerdict::of(state).next.key != Some('F'));
+    let of_partition = partition.and_then(|row| row_of(report?, &world.logs.dir_of(row)?.path));
     match selected
         .or(marked)
+        .or(of_partition.map(|row| &*row.facts.dir))
         .or_else(|| volume_pane::fullest_dir(world))
     {
         Some(dir) => read(state, dir.to_owned(), effects),
@@ -214,6 +220,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
     dialog.next = AfterRead::Show;
     match (action, dialog.fields.focus) {
         (Action::Enter, _) => submit(state, effects),
+        (Action::Choose('d'), _) => dialog.fields.is_unfolded = !dialog.fields.is_unfolded,
         (Action::Choose(CANCEL), _) => close(state),
         (Action::OpenForm(FormKind::Retention), _) => {
             let topic = dialog.focused_topic();
@@ -257,8 +264,6 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Choose(' '), FreeFocus::Way(at)) => dialog.toggle_way(at),
         (Action::Choose('+' | 'l'), FreeFocus::Lines) => dialog.mark_by(1),
         (Action::Choose('-' | 'h'), FreeFocus::Lines) => dialog.mark_by(-1),
-        (Action::Choose('j'), _) => move_cursor(dialog, 1),
-        (Action::Choose('k'), _) => move_cursor(dialog, -1),
         (Action::First, _) => move_cursor(dialog, isize::MIN),
         (Action::Last, _) => move_cursor(dialog, isize::MAX),
         _ => {}

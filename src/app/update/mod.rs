@@ -3,6 +3,7 @@
 mod acts;
 mod boot;
 mod check;
+mod clicks;
 mod forms;
 mod free_space;
 mod keys;
@@ -50,6 +51,9 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
         AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
         AppEvent::Pressures(all) => state.view.volumes.loads.on_pressures(all),
+        AppEvent::RowClicked { pane, index, name } => {
+            clicks::on_row(state, pane, index, &name, effects)
+        }
         AppEvent::HostChanged => volumes::read(state, effects),
         AppEvent::SpaceFreed(bytes) => {
             if let Some(work) = &mut state.world.work {
@@ -192,7 +196,15 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     volumes::on_tick(state, now, effects);
     segments::on_tick(state, now, effects);
     let old = super::state::NOTICE_MS;
-    let notice = &mut state.view.notice;
+    let (world, notice) = (&state.world, &mut state.view.notice);
+    // The result of a job is read together with the next verdict, however long its check takes.
+    if let (Some(notice), Some(job)) = (notice.as_mut(), &world.ended)
+        && notice.at >= job.at
+        && world.presence() == Some(&Presence::Down)
+        && world.logs.awaits_verdict()
+    {
+        notice.at = now;
+    }
     notice.take_if(|notice| now.0.saturating_sub(notice.at.0) > old);
 }
 

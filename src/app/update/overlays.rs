@@ -39,7 +39,7 @@ pub(super) fn on_action(
         }
         (Overlay::WhatIf, _) => segments::on_form_action(state, &action, effects),
         (Overlay::Form(_), _) => forms::on_action(state, &action, effects),
-        (_, Action::Back) | (Overlay::Lines { .. }, Action::Enter) => {
+        (_, Action::Back) | (Overlay::Lines { .. }, Action::Enter | Action::Choose('d')) => {
             state.view.overlays.pop();
         }
         (Overlay::FreeSpace(_), _) => free_space::on_action(state, &action, effects),
@@ -86,29 +86,26 @@ fn choose_undo(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Starts an action of the menu, or selects it and shows why it is not available.
+/// Starts an action of the menu, or shows why it is not available. The letter of a hidden action works too.
 fn choose_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(Overlay::Acts { items, cursor, .. }) = state.view.top() else {
         return;
     };
-    let index = match action {
-        Action::Choose(letter) => items.iter().position(|item| item.letter == *letter),
-        _ => Some(*cursor),
+    let all = operation::menu(state);
+    let item = match action {
+        Action::Choose(letter) => items.iter().chain(&all).find(|it| it.letter == *letter),
+        _ => items.get(*cursor),
     };
-    let Some((index, item)) = index.and_then(|index| Some((index, items.get(index)?))) else {
+    let Some(act) = item.map(|it| it.act.clone()) else {
         return;
     };
-    let act = item.act.clone();
     // The host may have changed since the menu was opened.
     let why = operation::refusal(state, &act);
     if why.is_none() {
         state.view.overlays.pop();
         acts::on_operation(state, act, effects);
-    } else if let Some(Overlay::Acts {
-        cursor, refused, ..
-    }) = state.view.top_mut()
-    {
-        (*cursor, *refused) = (index, why);
+    } else if let Some(Overlay::Acts { refused, .. }) = state.view.top_mut() {
+        *refused = why;
     }
 }
 
@@ -231,7 +228,7 @@ fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
             state.view.overlays.pop();
         }
         // A job outlives the dashboard, so a second Ctrl-C leaves it running.
-        (_, None) | (Action::Choose('l') | Action::Quit, Some(WorkKind::Apply { .. })) => {
+        (_, None) | (Action::Choose('y' | 'l') | Action::Quit, Some(WorkKind::Apply { .. })) => {
             effects.push(Effect::Quit);
         }
         (Action::Choose('t'), Some(WorkKind::Apply { .. })) => {
@@ -240,7 +237,7 @@ fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
             acts::stop(state, effects);
         }
         (_, Some(WorkKind::Apply { .. })) => {}
-        (Action::Choose('e') | Action::Quit, Some(_)) => {
+        (Action::Choose('y' | 'e') | Action::Quit, Some(_)) => {
             effects.extend([Effect::CancelPlan, Effect::Quit]);
         }
         (_, Some(_)) => {}

@@ -407,17 +407,11 @@ impl Dashboard {
                 let at = self.now();
                 self.update(Event::Action { action, at });
             }
-            Input::Mouse(mouse) => match self.root.on_mouse(&self.state, *mouse) {
-                Some(Ok(action)) => {
-                    let at = self.now();
-                    self.update(Event::Action { action, at });
+            Input::Mouse(mouse) => {
+                if let Some(event) = self.root.on_mouse(&self.state, *mouse, self.now()) {
+                    self.update(event);
                 }
-                Some(Err(why)) => self.update(Event::Notice {
-                    level: Level::Note,
-                    text: why.to_owned(),
-                }),
-                None => {}
-            },
+            }
             Input::Resized => self.flags.draw = true,
             // A job continues without its terminal.
             Input::Gone => self.flags.quit = true,

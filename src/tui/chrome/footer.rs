@@ -7,6 +7,8 @@ use ratatui::widgets::Widget as _;
 
 use super::header::with_keys;
 use super::mentions::first_key;
+use crate::app::state::Subject;
+use crate::app::verdict::HostVerdict;
 use crate::app::{PaneId, State};
 use crate::present::facts::Presence;
 use crate::tui::drawn::Target;
@@ -17,10 +19,10 @@ use crate::tui::theme::Theme;
 /// The keys that follow those of the pane as far as they fit, most useful first.
 const GLOBAL: [KeyHint; 8] = [
     KeyHint::new("R", "Recover"),
+    KeyHint::new("U", "Undo"),
     KeyHint::new("T", "Truncate"),
     KeyHint::new("W", "Retention"),
     KeyHint::new("F", "Free space"),
-    KeyHint::new("U", "Undo"),
     KeyHint::new("x", "Actions"),
     KeyHint::new("/", "Filter"),
     KeyHint::new(":", "Command"),
@@ -83,9 +85,8 @@ pub(crate) fn render_keys(
             _ => KeyHint::new("H", "Stop"),
         });
     }
-    let is_mirror_only = state.world.broker.is_none() && state.view.pane == PaneId::Mirror;
-    let applies = |hint: &KeyHint| !is_mirror_only || matches!(hint.key, "/" | ":");
-    optional.extend(GLOBAL.into_iter().filter(is_new).filter(applies));
+    optional.extend(GLOBAL.into_iter().filter(is_new));
+    optional.retain(|hint| can_apply(state, hint.key));
     let advice = state.shown().logs.advice();
     if advice.is_some_and(|it| it.offer.is_some() && !it.is_recovery) {
         for hint in optional.iter_mut().filter(|it| it.key == NEXT_STEP.key) {
@@ -111,5 +112,33 @@ pub(crate) fn render_keys(
     }
     if state.session.is_armed() {
         buf.set_style(area, theme.armed);
+    }
+}
+
+/// Checks whether the action of a key can apply to what is on screen. The key of a hidden action still explains itself.
+fn can_apply(state: &State, key: &str) -> bool {
+    let (world, pane) = (&state.world, state.view.pane);
+    let is_live = state.setup.subject == Subject::Host;
+    let is_host = is_live && world.broker.is_some();
+    let is_stopped = is_host && world.presence() == Some(&Presence::Down);
+    let advice = world.logs.advice();
+    match key {
+        "R" => {
+            is_stopped && advice.is_none_or(|it| !it.repairs.is_empty())
+                || is_live && advice.is_some_and(|it| it.offer.is_some())
+                || HostVerdict::of(state).next.key == Some('R')
+        }
+        "T" => is_stopped,
+        "U" => {
+            let has_backup = world
+                .ended
+                .as_ref()
+                .is_some_and(|it| it.quarantine.is_some());
+            is_stopped && has_backup || is_live && !world.in_force.is_empty()
+        }
+        "V" | "W" | "F" => is_host,
+        "x" => is_live,
+        "/" => pane != PaneId::Log || state.view.dialogs.viewer.is_some(),
+        _ => true,
     }
 }

@@ -14,17 +14,22 @@ use super::{CLOSE, input_spans};
 
 const TERM_WIDTH: usize = 18;
 
-const PLAN_KEYS: [(&str, &str); 7] = [
+const DIALOG_KEYS: [(&str, &str); 9] = [
+    ("↑ ↓ k j", "Move to another row, or scroll"),
+    (
+        "← →",
+        "Change the value of the row. Without one, go back or on",
+    ),
     ("w", "Enable changes and go to the confirmation"),
-    ("Enter a", "Go to the confirmation if changes are enabled"),
+    ("y", "Say yes to a plan or a question"),
     ("V", "Show the records that are lost"),
-    ("d", "Show or hide the file operations"),
+    ("d", "Show or hide the details"),
     ("c", "Show the plan as a shell command, and copy it"),
     (
         "A",
         "Choose how much Kafka rechecks at startup after a recovery",
     ),
-    ("Esc", "Return to the form, with its values"),
+    ("Esc q", "Go back. A form keeps its values"),
 ];
 
 const GLOSSARY: [(&str, &str); 10] = [
@@ -94,7 +99,7 @@ pub(super) fn dialog(
         ("Actions", keymap::FORMS.iter().map(key).collect()),
         ("This pane", of_pane.iter().copied().map(key).collect()),
         ("Everywhere", everywhere.map(key).collect()),
-        ("In a plan", PLAN_KEYS.map(entry).into()),
+        ("In a dialog", DIALOG_KEYS.map(entry).into()),
         ("Glossary", GLOSSARY.map(entry).into()),
         ("Commands", commands.collect()),
     ];
@@ -102,7 +107,10 @@ pub(super) fn dialog(
         sections[..4].rotate_right(1);
     }
     let mut dialog = Dialog::new("Help", 100);
-    let wanted = input.value().to_lowercase();
+    let wanted = input.value();
+    // A slash starts a search for a word whose first letter is a key.
+    let word = wanted.strip_prefix('/').filter(|it| !it.is_empty());
+    let wanted = word.unwrap_or(wanted).to_lowercase();
     for (title, mut entries) in sections {
         entries.retain(|(term, text)| format!("{term} {text}").to_lowercase().contains(&wanted));
         add_section(&mut dialog.body, title, entries, theme);
@@ -115,7 +123,11 @@ pub(super) fn dialog(
     dialog
         .pinned
         .hanging(vec![label], input_spans(input, theme));
-    dialog.keys = vec![KeyHint::new("↑↓ PgUp PgDn", "Scroll"), CLOSE];
+    dialog.keys = vec![
+        KeyHint::new("↑↓ PgUp PgDn", "Scroll"),
+        KeyHint::new("/", "Search"),
+        CLOSE,
+    ];
     dialog
 }
 

@@ -7,8 +7,10 @@ use crate::app::live_actions::change_of;
 use crate::app::operation::MenuItem;
 use crate::app::state::State;
 use crate::app::{Action, menu};
+use crate::plan::Class;
 use crate::present::admin;
 use crate::present::command_line::short_hash;
+use crate::present::confirm::class_word;
 use crate::present::facts::{BackupFacts, BrokerChoice};
 use crate::present::loss::names_text;
 use crate::present::text;
@@ -20,8 +22,6 @@ use crate::tui::theme::Theme;
 
 use super::{CANCEL, CHOOSE, CLOSE, fit, row_mark};
 
-const NOT_AVAILABLE: &str = "Not available";
-
 pub(super) fn actions(
     (items, cursor): (&[MenuItem], usize),
     refused: Option<&str>,
@@ -31,32 +31,30 @@ pub(super) fn actions(
 ) -> Dialog {
     let mut dialog = Dialog::new(format!("Actions for {}", menu::subject(state)), 96);
     if items.is_empty() {
-        dialog.body.text("This row has no actions.", theme.text);
+        dialog
+            .body
+            .text(refused.unwrap_or("This row has no actions."), theme.text);
         dialog.keys = vec![CLOSE];
         return dialog;
     }
     let risks = items.iter().map(|item| item.class.len());
-    let risk_width = risks.fold(NOT_AVAILABLE.len(), usize::max);
+    let risk_width = risks.fold("RISK".len(), usize::max);
     let text_width = usize::from(dialog.inner_width(screen)).saturating_sub(9 + risk_width);
     let heading = format!("  KEY  {}  RISK", fit("ACTION", text_width));
     dialog.body.text(heading, theme.heading());
     for (index, item) in items.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
-        let (risk, risk_style) = match (&item.refused, item.class) {
-            (Some(_), _) => (NOT_AVAILABLE, theme.dim),
-            (None, "DATA LOSS") => (item.class, theme.danger),
-            (None, risk) => (risk, theme.text),
-        };
+        let is_loss = item.class == class_word(Some(Class::C));
+        let risk_style = if is_loss { theme.danger } else { theme.text };
         let styled =
             |text: String, own| Span::styled(text, if index == cursor { style } else { own });
-        let text_style = item.refused.as_ref().map_or(theme.text, |_| theme.dim);
         dialog
             .body
             .line(vec![
                 mark,
                 styled(format!("{:<5}", item.letter), theme.key.patch(theme.title)),
-                styled(fit(&item.text, text_width) + "  ", text_style),
-                styled(fit(risk, risk_width), risk_style),
+                styled(fit(&item.text, text_width) + "  ", theme.text),
+                styled(fit(item.class, risk_width), risk_style),
             ])
             .clickable(Target::Act(Action::Choose(item.letter)));
     }

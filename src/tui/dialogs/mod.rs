@@ -3,6 +3,7 @@
 mod command;
 mod free_space;
 mod help;
+mod keys;
 mod lists;
 mod next_step;
 mod plan;
@@ -11,14 +12,14 @@ mod retention;
 mod service;
 mod truncate;
 
-use crossterm::event::{KeyCode, KeyEvent};
+pub(super) use keys::on_key;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 use tui_input::Input;
 
-use crate::app::action::Action;
 use crate::app::plan_text::PlanLine;
 use crate::app::state::forms::OpenForm;
 use crate::app::state::{Overlay, State, WorkKind};
@@ -26,74 +27,15 @@ use crate::present::text::capitalized;
 
 use super::canvas::{cut_middle, width};
 use super::chrome::header::with_keys;
-use super::keymap::{self, Binding};
+use super::keymap::Binding;
 use super::kit::{Dialog, Prose, cells};
 use super::pane::KeyHint;
 use super::theme::Theme;
 
-/// The number of rows that a page key moves in a dialog.
-const PAGE: u16 = 10;
 const CANCEL: KeyHint = KeyHint::new("Esc", "Cancel");
 const BACK: KeyHint = KeyHint::new("Esc", "Back");
 const CLOSE: KeyHint = KeyHint::new("Esc", "Close");
 const CHOOSE: KeyHint = KeyHint::new("↑↓", "Choose");
-
-/// Returns the action of a key in a dialog.
-pub(super) fn on_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
-    if keymap::is_interrupt(key) {
-        return Some(Action::Quit);
-    }
-    match overlay {
-        Overlay::Command(_) => match key.code {
-            KeyCode::Down => Some(Action::Complete(1)),
-            KeyCode::Up => Some(Action::Complete(-1)),
-            _ => text_key(key),
-        },
-        Overlay::FreeSpace(dialog) => free_space::on_key(dialog, key),
-        Overlay::WhatIf => retention::on_key(key),
-        Overlay::Help { .. } | Overlay::Filter { .. } => text_key(key),
-        _ if overlay.has_prompt() => text_key(key),
-        Overlay::Form(form) => match (&form.0, key.code) {
-            (OpenForm::Truncate(_) | OpenForm::Version(_), _) => text_key(key),
-            (OpenForm::Commands(_), _) => viewer_key(key),
-            (_, KeyCode::Backspace) => Some(Action::Complete(-1)),
-            _ => list_key(key),
-        },
-        Overlay::Plan(_) | Overlay::Live(_) => viewer_key(key),
-        Overlay::Lines { .. } => keymap::find(&keymap::FORMS, key, 1).or_else(|| viewer_key(key)),
-        Overlay::Acts { .. } => keymap::find(&keymap::FORMS, key, 1).or_else(|| list_key(key)),
-        Overlay::Quit if key.code == KeyCode::Char('l') => Some(Action::Choose('l')),
-        Overlay::Chooser { .. } | Overlay::Kept { .. } | Overlay::Quit => list_key(key),
-    }
-}
-
-fn text_key(key: KeyEvent) -> Option<Action> {
-    match key.code {
-        KeyCode::Down | KeyCode::Up | KeyCode::PageDown | KeyCode::PageUp => {
-            keymap::find(&keymap::MOVES, key, PAGE)
-        }
-        _ => keymap::edit(key),
-    }
-}
-
-fn viewer_key(key: KeyEvent) -> Option<Action> {
-    match key.code {
-        KeyCode::Char(':') => Some(Action::OpenCommand),
-        KeyCode::Char('s') => Some(Action::SaveScreen),
-        _ => list_key(key),
-    }
-}
-
-fn list_key(key: KeyEvent) -> Option<Action> {
-    let key = keymap::level_key(key);
-    keymap::find(&keymap::MOVES, key, PAGE).or(match key.code {
-        KeyCode::Esc => Some(Action::Back),
-        KeyCode::Enter => Some(Action::Enter),
-        KeyCode::Char('?') => Some(Action::OpenHelp),
-        KeyCode::Char(letter) => Some(Action::Choose(letter)),
-        _ => None,
-    })
-}
 
 /// Draws a dialog over the panes in `screen`. A loss that does not fit there also gets the verdict's lines, in `tall`.
 pub(super) fn render(
@@ -174,7 +116,7 @@ fn quit(state: &State, theme: &Theme) -> Dialog {
             ),
             &const {
                 [
-                    KeyHint::new("l", "Leave it running and quit"),
+                    KeyHint::new("y", "Leave it running and quit"),
                     KeyHint::new("t", "Stop it after this step and quit"),
                 ]
             },
@@ -182,11 +124,11 @@ fn quit(state: &State, theme: &Theme) -> Dialog {
         Some(_) => (
             "A scan is running. It changes nothing, but its results are lost if you quit."
                 .to_owned(),
-            &const { [KeyHint::new("e", "End the scan and quit")] },
+            &const { [KeyHint::new("y", "End the scan and quit")] },
         ),
         None => (
             "The work has finished.".to_owned(),
-            &const { [KeyHint::new("q", "Quit")] },
+            &const { [KeyHint::new("y", "Quit")] },
         ),
     };
     dialog.body.text(text, theme.text);

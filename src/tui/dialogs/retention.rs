@@ -1,6 +1,5 @@
 //! The retention form. It stands across the bottom of the screen, so that the map above shows the effect of each key.
 
-use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -15,10 +14,10 @@ use crate::present::facts::Presence;
 use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
 use crate::present::text;
 use crate::tui::chrome::header::with_keys;
+use crate::tui::drawn::{self, Target};
 use crate::tui::kit::{Anchor, Dialog, Prose, field_spans};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
-use crate::tui::{drawn, keymap};
 
 /// The width of the labels, and the least width of the values.
 const LABEL_WIDTH: usize = 16;
@@ -27,18 +26,6 @@ const VALUE_WIDTH: usize = 15;
 const SPACIOUS: u16 = 24;
 /// From this age on, in ms, the preview says how old its segments are.
 const OLD_MS: i64 = 15_000;
-/// The step that a page key reports. Any step above 1 scrolls the form.
-const PAGE: u16 = 2;
-
-/// Returns the action of a key in the form.
-pub(super) fn on_key(key: KeyEvent) -> Option<Action> {
-    match key.code {
-        KeyCode::Down | KeyCode::Up | KeyCode::PageDown | KeyCode::PageUp => {
-            keymap::find(&keymap::MOVES, key, PAGE)
-        }
-        _ => keymap::edit(key),
-    }
-}
 
 /// Draws the form over `screen`.
 pub(super) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffer) {
@@ -47,6 +34,10 @@ pub(super) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
     };
     let mut dialog = Dialog::new("Retention", screen.width);
     dialog.anchor = Anchor::Bottom;
+    if state.world.presence() == Some(&Presence::Down) {
+        let text = "Stopped broker: deletes once, changes no setting";
+        dialog.badge = Some(Span::styled(text, theme.warn));
+    }
     dialog.scroll = form.scroll;
     let view = FormView { state, form, theme };
     view.add_fields(&mut dialog.body);
@@ -75,15 +66,15 @@ pub(super) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
             .is_ok()
             .then_some(KeyHint::new("Enter", "Review the plan")),
     );
-    dialog.keys.extend([
-        KeyHint::new("Tab", "Next field"),
-        KeyHint::new("↑↓", "Scope"),
-        KeyHint::new("Esc", "Cancel"),
-    ]);
+    dialog.keys.push(KeyHint::new("↑↓", "Move"));
+    if matches!(form.focus, FormRow::Scope | FormRow::Backup) {
+        dialog.keys.push(KeyHint::new("←→", "Change"));
+    }
+    dialog.keys.push(super::CANCEL);
     // The height of the form may not depend on how many lines the header takes.
     let from_top = Rect::new(screen.x, 0, screen.width, screen.bottom());
     dialog.render(theme, from_top, buf);
-    // The form scrolls by single paragraphs, and a step of 1 would change its scope.
+    // The form scrolls by single paragraphs, and a step of 1 would move its focus.
     drawn::note(|drawn| drawn.paging = None);
 }
 
@@ -153,7 +144,7 @@ impl FormView<'_> {
             Ok(Some(value)) => {
                 format!("= {} ({})", format(*value), words::current(current, format))
             }
-            Ok(None) if field.is_proposed() => "current value".to_owned(),
+            Ok(None) if field.is_proposed() => String::new(),
             Ok(None) => words::current(current, format),
         };
         Span::styled(text, self.theme.text)
@@ -184,7 +175,9 @@ impl FormView<'_> {
             " ".repeat(VALUE_WIDTH.saturating_sub(used).max(2)),
         ));
         spans.push(note);
-        body.hanging(vec![label], spans);
+        let step = row as isize - self.form.focus as isize;
+        body.hanging(vec![label], spans)
+            .clickable(Target::Act(Action::Complete(step)));
     }
 
     /// Adds what the typed limits would free. Without any, it adds what has expired.
@@ -195,7 +188,7 @@ impl FormView<'_> {
         let (theme, impact) = (self.theme, &self.form.impact);
         let is_preview = self.state.view.segments.is_preview();
         let name = if is_preview {
-            "Would free"
+            "Would delete"
         } else {
             "Expired now"
         };

@@ -12,9 +12,11 @@
 
 use ratatui::text::Span;
 
+use crate::app::Action;
 use crate::app::state::forms::truncate::{TruncateEffect, TruncateField, TruncateForm};
 use crate::app::state::{Field, State};
 use crate::present::text;
+use crate::tui::canvas::cut_middle;
 use crate::tui::drawn::Target;
 use crate::tui::kit::{Dialog, Prose, field_spans};
 use crate::tui::pane::KeyHint;
@@ -25,6 +27,8 @@ use super::{CANCEL, CHOOSE, add_labelled, row_mark};
 const LABEL_WIDTH: usize = 11;
 /// The number of partition names that are listed at once.
 const LISTED_NAMES: usize = 6;
+/// The width of a listed name on a screen of 80 columns.
+const NAME_WIDTH: u16 = 63;
 
 pub(super) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Truncate a partition", 88);
@@ -59,7 +63,7 @@ pub(super) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialo
         vec![CHOOSE, KeyHint::new("Tab", "Complete"), CANCEL]
     } else {
         let review = KeyHint::new("Enter", "Review the plan");
-        vec![review, KeyHint::new("Tab", "Other partition"), CANCEL]
+        vec![review, KeyHint::new("↑↓", "Move"), CANCEL]
     };
     dialog
 }
@@ -68,6 +72,9 @@ fn add_field(body: &mut Prose, name: &str, field: &Field, has_focus: bool, theme
     let (mark, _) = row_mark(has_focus, theme);
     let label = Span::styled(format!("{name:LABEL_WIDTH$}"), theme.title);
     body.hanging(vec![mark, label], field_spans(field, has_focus, theme));
+    if !has_focus {
+        body.clickable(Target::Act(Action::Complete(1)));
+    }
 }
 
 fn add_note(body: &mut Prose, note: Vec<Span<'static>>) {
@@ -79,7 +86,10 @@ fn add_names(body: &mut Prose, form: &TruncateForm, theme: &Theme) {
     let names = form.matches.iter().enumerate();
     for (index, name) in names.skip(first).take(LISTED_NAMES) {
         let (_, style) = row_mark(index == form.selected, theme);
-        add_note(body, vec![Span::styled(name.clone(), style)]);
+        add_note(
+            body,
+            vec![Span::styled(cut_middle(name, NAME_WIDTH), style)],
+        );
         body.clickable(Target::row(index, form.selected));
     }
     let more = form.matches.len().saturating_sub(first + LISTED_NAMES);

@@ -10,8 +10,9 @@ use ratatui::widgets::{
 
 use super::cells;
 use super::order::{self, Sort, SortColumn};
-use crate::tui::canvas::{cut, cut_middle, put, width};
+use crate::tui::canvas::{cut, put, width};
 use crate::tui::drawn::{self, DrawnTable, Target, clickable};
+use crate::tui::names::shorten;
 use crate::tui::theme::Theme;
 
 /// The spaces between two columns.
@@ -133,10 +134,12 @@ impl<'a> Cell<'a> {
         }
     }
 
-    fn line(&self, kind: Kind, width: u16) -> Line<'static> {
+    fn line(&self, kind: Kind, width: u16, names: &[String]) -> Line<'static> {
         let line = match (self, kind) {
             (Self::Drawn(draw), _) => Line::from(draw(width)),
-            (Self::Text(it), Kind::Name) => Line::styled(cut_middle(&it.content, width), it.style),
+            (Self::Text(it), Kind::Name) => {
+                Line::styled(shorten(&it.content, width, names), it.style)
+            }
             (Self::Text(it), _) => Line::styled(cut(&it.content, width), it.style),
         };
         line.alignment(match kind {
@@ -167,6 +170,30 @@ impl<'a> Row<'a> {
         Self {
             banner: Some(text),
             ..Self::new(Vec::new())
+        }
+    }
+
+    /// Returns the texts in the columns of names. A table without one has its names in the first column.
+    fn names(&self, columns: &[Column]) -> Vec<String> {
+        let has_names = columns.iter().any(|it| it.kind == Kind::Name);
+        let cells = self.cells.iter().zip(columns).enumerate();
+        let names = cells.filter_map(|(at, (cell, column))| match cell {
+            Cell::Text(it) if column.kind == Kind::Name || at == 0 && !has_names => {
+                Some(it.content.trim().to_owned())
+            }
+            _ => None,
+        });
+        names.collect()
+    }
+
+    /// Returns what a click on the row does.
+    fn target(&self, index: usize, cursor: Option<usize>, columns: &[Column]) -> Target {
+        match cursor {
+            Some(cursor) => Target::row(index, cursor),
+            None => Target::Listed(
+                index,
+                self.names(columns).into_iter().next().unwrap_or_default(),
+            ),
         }
     }
 
@@ -278,10 +305,14 @@ impl DataTable {
             ..area
         };
         let widths = fit(columns, &rows, table_area.width);
+        let mut names: Vec<_> = rows.iter().flat_map(|it| it.names(columns)).collect();
+        names.sort_unstable();
         let lines = |cells: &[Cell<'_>]| -> Vec<widgets::Cell<'static>> {
             let all = cells.iter().zip(columns).zip(&widths);
-            all.filter_map(|((cell, column), width)| Some(cell.line(column.kind, (*width)?).into()))
-                .collect()
+            all.filter_map(|((cell, column), width)| {
+                Some(cell.line(column.kind, (*width)?, &names).into())
+            })
+            .collect()
         };
         let body = rows.iter().map(|row| widgets::Row::new(lines(&row.cells)));
         let constraints = widths.iter().flatten().map(|&it| Constraint::Length(it));
@@ -297,12 +328,8 @@ impl DataTable {
 
         let first_width = widths.iter().flatten().next().copied().unwrap_or(0);
         for ((index, row), y) in shown.zip(&rows).zip(header..) {
-            if let Some(cursor) = content.cursor {
-                clickable(
-                    Rect::new(area.x, area.y + y, area.width, 1),
-                    Target::row(index, cursor),
-                );
-            }
+            let line = Rect::new(area.x, area.y + y, area.width, 1);
+            clickable(line, row.target(index, content.cursor, columns));
             if let Some(banner) = &row.banner {
                 put(
                     buf,

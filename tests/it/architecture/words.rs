@@ -22,11 +22,7 @@ const FOREIGN_TEXT: &[&str] = &[
 ];
 
 /// The modules that parse what the operator typed.
-const TYPED_TEXT: &[&str] = &[
-    "app/state/replicas/table.rs",
-    "app/state/segments/form.rs",
-    "app/update/acts/mod.rs",
-];
+const TYPED_TEXT: &[&str] = &["app/state/replicas/table.rs", "app/state/segments/form.rs"];
 
 /// The one reader of each sentence or keyword that a stored file or public type holds in place of a value.
 const STORED_SENTENCES: &[&str] = &[

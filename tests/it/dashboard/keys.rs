@@ -2,10 +2,16 @@
 
 use crossterm::event::KeyCode;
 use krescue::app::command::{COMMANDS, complete, parse};
-use krescue::app::{Action, PaneId};
+use krescue::app::state::{Overlay, PROMPT_GUARD_MS};
+use krescue::app::{Action, Event, PaneId};
+use krescue::plan::StopState;
+use krescue::present::facts::Presence;
 use krescue::tui::theme::Theme;
 use ratatui::style::Color;
 
+use super::fixtures::{
+    broker, kept, listed, listing, plan, plan_like_kafka, plan_of_indexes, with_plan,
+};
 use super::session::Session;
 
 #[test]
@@ -86,5 +92,115 @@ fn the_default_colors_are_legible_on_black_and_on_white() {
             luminance / 0.05 >= 3.0 && 1.05 / luminance >= 3.0,
             "{style:?}"
         );
+    }
+}
+
+#[test]
+fn the_common_keys_are_the_same_in_every_dialog() {
+    use KeyCode::{Char, Down, Esc, Up};
+    let forms = [
+        "x",
+        "c",
+        "?",
+        "R",
+        "T",
+        "Torders-2\n",
+        "W",
+        "Wk",
+        "Wjj",
+        "F",
+        "Fk",
+        "U",
+        "B",
+        ":plan\n",
+    ];
+    let prompts = [plan_of_indexes(), plan_like_kafka()].map(|it| (it, ":plan\nw"));
+    for (plan, opens) in forms.map(|it| (plan(), it)).into_iter().chain(prompts) {
+        let mut session = with_plan(plan);
+        // The name of the host confirms some plans, so its first letter is text.
+        "node-07".clone_into(&mut session.state.setup.host);
+        session.type_keys(opens);
+        session.event(Event::Kept(kept()));
+        assert!(session.state.view.top().is_some(), "{opens:?}");
+        let action = |code: KeyCode| session.root.on_key(&session.state, code.into());
+        for (code, step) in [(Down, 1), (Char('j'), 1), (Up, -1), (Char('k'), -1)] {
+            assert_eq!(action(code), Action::MoveBy(step), "{code} after {opens:?}");
+        }
+        assert_eq!(action(Char('q')), action(Esc), "{opens:?}");
+        // The help has no details, so there the letter starts a search.
+        assert_eq!(
+            action(Char('d')) == Action::Choose('d'),
+            opens != "?",
+            "{opens:?}"
+        );
+        let dialogs = session.state.view.overlays.len();
+        session.type_keys(if opens == "?" { "" } else { "y" });
+        assert_eq!(
+            session.state.view.overlays.len(),
+            dialogs,
+            "y after {opens:?}"
+        );
+        session.type_keys(if opens.ends_with('w') { "qq" } else { "q" });
+        assert!(session.state.view.top().is_none(), "q after {opens:?}");
+    }
+}
+
+#[test]
+fn y_on_a_plan_leads_to_its_confirmation_and_never_skips_it() {
+    let mut session = with_plan(plan_of_indexes());
+    session.type_keys(":plan\ny");
+    session.assert_readable("Press w to enable changes.");
+    session.type_keys(":write\n");
+    session.take();
+    session.type_keys("yyy");
+    session.later(PROMPT_GUARD_MS);
+    session.type_keys("jd");
+    assert!(matches!(session.state.view.top(), Some(Overlay::Plan(it)) if it.prompt.is_some()));
+    assert!(!session.state.world.plan.as_ref().unwrap().applied);
+    session.type_keys("y");
+    assert!(session.state.world.plan.as_ref().unwrap().applied);
+}
+
+#[test]
+fn actions_that_cannot_apply_are_hidden() {
+    for presence in [Presence::Down, Presence::Running { pid: Some(7) }] {
+        let is_stopped = presence == Presence::Down;
+        let (mut session, mut broker) = (listed(), broker());
+        broker.presence = presence;
+        session.event(Event::Opened(Box::new(broker)));
+        let mut screens = session.screen(200, 50);
+        session.type_keys("x");
+        screens += &session.screen(200, 50);
+        for (text, is_shown) in [
+            ("R Recover", is_stopped),
+            ("T Truncate", is_stopped),
+            ("Recover all log dirs", is_stopped),
+            ("safe to stop", !is_stopped),
+            ("U Undo", false),
+            ("Show the newest plan", false),
+        ] {
+            assert_eq!(screens.contains(text), is_shown, "{text}\n{screens}");
+        }
+    }
+}
+
+#[test]
+fn the_mirror_tab_needs_a_mirror_but_its_key_always_works() {
+    for (partition, next) in [
+        ("connect-offsets-0", PaneId::Log),
+        ("a.checkpoints.internal-0", PaneId::Mirror),
+    ] {
+        let (mut session, mut dirs) = (listed(), listing(StopState::Unclean));
+        partition.clone_into(&mut dirs[0].partitions[0].dir_name);
+        session.event(Event::Listed(dirs));
+        assert_eq!(
+            session.screen(80, 24).contains("6 Mirror"),
+            next == PaneId::Mirror
+        );
+        session.type_keys("5");
+        session.press(KeyCode::Tab);
+        assert_eq!(session.state.view.pane, next);
+        session.type_keys("6");
+        assert!(session.screen(80, 24).contains("6 Mirror  7 Log"));
     }
 }

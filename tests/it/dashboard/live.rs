@@ -274,13 +274,14 @@ fn a_deletion_names_its_risks_and_is_confirmed_by_partition_and_records() {
         "Not read yet by billing. Other groups are unknown.",
         "Not checked: the groups of broker 3: not authorized.",
         "so it may miss 49,899 offsets",
-        "All replicas of orders-7 delete these records, so no other copy remains.",
+        "All replicas delete these records.",
         "Not possible. There is no backup.",
-        "cluster MkU3OEVBNTcwNTJENDM2Qg",
     ] {
         session.assert_readable(text);
     }
-    session.type_keys("y");
+    session.type_keys("d");
+    session.assert_readable("cluster MkU3OEVBNTcwNTJENDM2Qg");
+    session.type_keys("c");
     session.assert_readable("kafka-delete-records.sh --bootstrap-server kafka-07:9092");
     session.press(KeyCode::Esc);
     session.take();
@@ -406,4 +407,23 @@ fn neither_a_longer_retention_nor_a_change_to_another_cluster_is_an_emergency() 
         session.event(Event::InForce(vec![TemporaryChange { plan, since }]));
         assert!(!session.screen(80, 24).contains("EMERGENCY"));
     }
+}
+
+#[test]
+fn a_lower_retention_announces_its_verdict_and_one_key_plans_to_keep_it() {
+    let mut session = at_orders();
+    let hash = planned(&mut session, shortened());
+    session.assert_readable("retention.ms: 7 days → 1 h");
+    session.assert_readable("DEGRADED until you keep or undo");
+    session.type_keys("K");
+    assert_eq!(session.take_acts(), []);
+    session.type_keys(":arm\n");
+    confirm(&mut session, "orders");
+    let result = Ok(Vec::new());
+    session.event(Event::LiveEnded { hash, result });
+    session.assert_readable("K Keep the change");
+    session.take();
+    session.type_keys("K");
+    let effects = format!("{:?}", session.take());
+    assert!(effects.contains(r#"KeepConfigs("orders")"#), "{effects}");
 }

@@ -2,9 +2,11 @@
 
 pub(crate) mod rates;
 mod results;
+mod topics;
 
 use std::collections::HashMap;
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
 
 use self::rates::Rates;
 use self::results::Results;
@@ -215,6 +217,9 @@ pub struct Logs {
     pub dirs: Vec<DirRow>,
     rows: Vec<LogRow>,
     longest_name: usize,
+    /// The topics that were seen in this session, sorted.
+    topics: Arc<Vec<String>>,
+    has_mirror_topic: bool,
     by_name: HashMap<(usize, String), LogId>,
     results: Results,
     /// The read rates of the running scan or startup.
@@ -432,6 +437,7 @@ impl Logs {
     }
 
     fn add(&mut self, dir: usize, dir_name: &str) -> LogId {
+        self.add_topic(dir_name);
         let id = LogId(u32::try_from(self.rows.len()).unwrap_or(u32::MAX));
         self.rows.push(LogRow {
             id,

@@ -286,6 +286,36 @@ impl ReplicaTable {
         self.pinned = row.map(|row| (row.partition.clone(), row.broker));
     }
 
+    /// Selects a row of the overview or of a broker's preview: the replica of the partition `name`, or else a broker.
+    pub(crate) fn select_listed(
+        &mut self,
+        cluster: &ClusterView,
+        is_overview: bool,
+        index: usize,
+        name: &str,
+    ) {
+        let listed = if is_overview {
+            &self.worst
+        } else {
+            &self.order
+        };
+        // A newer sample may have moved the row.
+        let indexes = listed.get(index).into_iter().chain(listed);
+        let mut rows = indexes.filter_map(|it| self.facts(cluster)?.rows.get(*it));
+        let row = rows.find(|it| it.partition.to_string() == name);
+        self.pinned = row.map(|it| (it.partition.clone(), it.broker));
+        let id = || {
+            name.split_whitespace()
+                .find_map(|it| it.parse::<i32>().ok())
+        };
+        (self.page, self.pinned_broker) = match self.pinned {
+            Some((_, broker)) => (ReplicaPage::Broker(broker), Some(broker)),
+            None => (ReplicaPage::Brokers, id().or(self.pinned_broker)),
+        };
+        self.scope = ReplicaScope::Cluster;
+        self.touch();
+    }
+
     /// Returns the cursor to the first row, whichever replica is there.
     pub(crate) fn unpin(&mut self) {
         (self.pinned, self.place) = (None, 0);

@@ -3,9 +3,9 @@
 use tui_input::{Input, InputRequest};
 
 use super::{Impact, WhatIfEdit, WhatIfExtent, WhatIfField};
-use crate::app::PaneId;
 use crate::app::state::Field;
 use crate::app::state::free_space::BackupRoom;
+use crate::app::{Action, PaneId};
 use crate::plan::retention::{HostRetention, RetentionLimits, WhatIfScope};
 use crate::present::cleanup::request::Copies;
 use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
@@ -184,21 +184,34 @@ impl RetentionForm {
         }
     }
 
-    /// Moves the focus to the next or the previous row.
-    pub(crate) fn step_focus(&mut self, step: isize, has_backup: bool) {
+    /// Moves the focus to another row. Tab wraps around, and the arrows stop at both ends.
+    pub(crate) fn step_focus(&mut self, action: &Action, has_backup: bool) {
         let all = [
             FormRow::Scope,
             FormRow::Time,
             FormRow::Size,
             FormRow::Backup,
         ];
-        let len = all.len() - usize::from(!has_backup);
-        let next = (self.focus as usize + if step < 0 { len - 1 } else { 1 }) % len;
-        self.focus = all.get(next).copied().unwrap_or(FormRow::Time);
+        let len = (all.len() - usize::from(!has_backup)).cast_signed();
+        let next = match *action {
+            Action::Complete(step) => (self.focus as isize + step).rem_euclid(len),
+            Action::MoveBy(step) => (self.focus as isize + step).clamp(0, len - 1),
+            _ => return,
+        };
+        self.focus = all
+            .get(next.cast_unsigned())
+            .copied()
+            .unwrap_or(FormRow::Time);
+        if self.scope_error.is_none() {
+            self.scope_name = Field::proposed(scope_name(&self.scope));
+        }
     }
 
-    /// Widens or narrows the scope: the partition, its topic, all topics.
-    pub(crate) fn step_scope(&mut self, step: isize, host: &HostRetention) {
+    /// Widens or narrows the scope: the partition, its topic, all topics. It stops at both ends.
+    fn step_scope(&mut self, step: isize, host: &HostRetention) {
+        if let (WhatIfExtent::Partition, ..0) | (WhatIfExtent::Host, 1..) = (self.reach(), step) {
+            return;
+        }
         let first = host.logs.first().map(|log| &log.facts.topic_partition);
         let Some(anchor) = self.anchor.as_ref().or(first) else {
             return;
@@ -215,7 +228,18 @@ impl RetentionForm {
 
     /// Applies an editing key to the row that has the focus.
     pub(crate) fn edit(&mut self, request: InputRequest, host: Option<&HostRetention>) {
+        let step = match request {
+            InputRequest::GoToPrevChar => Some(-1),
+            InputRequest::GoToNextChar => Some(1),
+            _ => None,
+        };
         match self.focus {
+            FormRow::Scope
+                if !self.scope_name.is_typed()
+                    && let Some((step, host)) = step.zip(host) =>
+            {
+                self.step_scope(step, host);
+            }
             FormRow::Time => self.time.edit(request),
             FormRow::Size => self.size.edit(request),
             FormRow::Scope => {
@@ -226,10 +250,7 @@ impl RetentionForm {
                 }
             }
             FormRow::Backup => {
-                if let InputRequest::InsertChar(' ')
-                | InputRequest::GoToPrevChar
-                | InputRequest::GoToNextChar = request
-                {
+                if step.is_some() || request == InputRequest::InsertChar(' ') {
                     self.is_backup_chosen = true;
                     self.copies = match self.copies {
                         Copies::Kept => Copies::None,

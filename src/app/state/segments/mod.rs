@@ -139,7 +139,7 @@ pub(crate) struct LastRead {
 pub struct SegmentsView {
     /// The open partition. `None` shows the host map.
     pub open: Option<LogKey>,
-    /// The topic whose partitions are listed, on a host that is listed by topic.
+    /// The topic whose partitions are listed. `None` lists the topics.
     pub unfolded: Option<String>,
     /// The selected row of the host map.
     pub host_selected: Option<HostKey>,
@@ -203,9 +203,19 @@ impl SegmentsView {
             }
             self.tried = Some(tried);
         }
+        let topics = &self.actual.judged.topics;
+        self.unfolded
+            .take_if(|name| topics.iter().all(|it| it.topic != *name));
         self.rows = self.list_rows(facts);
         if self.form.is_none() && self.host_cursor(facts).is_none() {
-            self.host_selected = self.rows.first().and_then(|row| self.key_of(facts, row));
+            // The cursor stays with its topic when the level changes.
+            let topic = self.topic(facts);
+            let same = self
+                .rows
+                .iter()
+                .find(|it| self.outlook().topic(&facts.host, it) == topic.as_deref());
+            let row = same.or(self.rows.first());
+            self.host_selected = row.and_then(|row| self.key_of(facts, row));
         }
     }
 
@@ -241,31 +251,44 @@ impl SegmentsView {
             let listed = numbers.filter(|&it| facts.host.logs.get(it).is_some_and(is_listed));
             listed.map(HostRow::Log).collect()
         };
+        let topic = self.listed_topic();
+        let is_of_topic =
+            |log: &RetainedLog| topic.is_none_or(|it| it == log.facts.topic_partition.topic);
         // A form shows everything in its scope, so the filter must not hide any of it.
+        if self.form.is_none() && self.filter.is_active() {
+            logs_where(&|log| {
+                let names = [&log.facts.dir_name, &log.facts.topic_partition.topic];
+                is_of_topic(log) && self.filter.lets_pass(names.into_iter().map(String::as_str))
+            })
+        } else if topic.is_some() {
+            logs_where(&is_of_topic)
+        } else {
+            outlook.by_topic.clone()
+        }
+    }
+
+    /// Returns the topic whose partitions the pane lists: that of the retention form, or else the open one.
+    pub(crate) fn listed_topic(&self) -> Option<&str> {
         match self.form.as_ref().map(|form| &form.scope) {
-            Some(WhatIfScope::Host) => return outlook.ranked.clone(),
-            Some(_) => return logs_where(&|_| true),
-            None if self.filter.is_active() => {
-                return logs_where(&|log| {
-                    let names = [&log.facts.dir_name, &log.facts.topic_partition.topic];
-                    self.filter.lets_pass(names.into_iter().map(String::as_str))
-                });
-            }
-            None => {}
+            Some(WhatIfScope::Host) => None,
+            Some(WhatIfScope::Topic(topic)) => Some(topic),
+            Some(WhatIfScope::Partition(it)) => Some(&it.topic),
+            None => self.unfolded.as_deref(),
         }
-        let mut rows = Vec::new();
-        for row in &outlook.ranked {
-            rows.push(row.clone());
-            if let HostRow::Topic(number) = *row
-                && let Some(topic) = outlook.judged.topics.get(number)
-                && self.unfolded.as_ref() == Some(&topic.topic)
-            {
-                rows.extend(logs_where(&|it| {
-                    it.facts.topic_partition.topic == topic.topic
-                }));
-            }
+    }
+
+    /// Puts the cursor on a row, and goes to the level that lists it.
+    pub(crate) fn select(&mut self, facts: &RetentionFacts, key: HostKey) {
+        (self.open, self.host_selected) = (None, Some(key));
+        if !self.filter.is_active() {
+            let name = self
+                .selected_log(facts)
+                .map(|it| &it.facts.topic_partition.topic);
+            let mut topics = self.judged().topics.iter();
+            let has_level = topics.any(|it| Some(&it.topic) == name && it.logs.len() > 1);
+            self.unfolded = name.filter(|_| has_level).cloned();
         }
-        rows
+        self.touch();
     }
 
     /// Returns the partition that is open or selected. A topic's row selects none.

@@ -7,7 +7,7 @@ use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope
 use crate::present::retention::fate::Tally;
 use crate::terms::Order;
 
-/// A host with more partitions than this is listed by topic.
+/// The overview lists a host with more partitions than this by topic.
 const MAX_PARTITION_ROWS: usize = 100;
 
 /// What retention does on a host.
@@ -17,7 +17,9 @@ pub(crate) struct Outlook {
     pub(crate) total: Tally,
     /// The bytes that wait for the log cleaner.
     pub(crate) compaction_backlog: u64,
-    /// The top level of the host map, most to delete first: partitions, or topics on a large host.
+    /// The top level of the pane, most to delete first. A topic with one partition on this host has the row of that partition.
+    pub(super) by_topic: Vec<HostRow>,
+    /// The rows of the overview, most to delete first: partitions, or topics on a large host.
     pub(crate) ranked: Vec<HostRow>,
     /// The numbers of all partitions, most to delete first.
     pub(super) ranked_logs: Vec<usize>,
@@ -72,22 +74,35 @@ impl Outlook {
             let urgency = self.tally(&HostRow::Log(number)).urgency();
             (Reverse((in_scope(number), urgency)), partition(number))
         });
+        let mut topics: Vec<_> = self.judged.topics.iter().enumerate().collect();
+        topics.order_by_cached_key(|(number, topic)| {
+            let urgency = self.tally(&HostRow::Topic(*number)).urgency();
+            Reverse((topic.logs.iter().copied().any(in_scope), urgency))
+        });
         self.ranked = if logs.len() <= MAX_PARTITION_ROWS {
             logs.iter().copied().map(HostRow::Log).collect()
         } else {
-            let mut topics: Vec<_> = self.judged.topics.iter().enumerate().collect();
-            topics.order_by_cached_key(|(number, topic)| {
-                let urgency = self.tally(&HostRow::Topic(*number)).urgency();
-                Reverse((topic.logs.iter().copied().any(in_scope), urgency))
-            });
             topics.iter().map(|it| HostRow::Topic(it.0)).collect()
         };
+        let rows = topics.iter().map(|(number, topic)| match topic.logs[..] {
+            [only] => HostRow::Log(only),
+            _ => HostRow::Topic(*number),
+        });
+        self.by_topic = rows.collect();
         self.ranked_logs = logs;
     }
 
-    /// Checks whether the top level of the host map lists topics.
+    /// Checks whether the overview lists topics.
     pub(crate) fn is_by_topic(&self) -> bool {
         matches!(self.ranked.first(), Some(HostRow::Topic(_)))
+    }
+
+    /// Returns the topic of a row.
+    pub(crate) fn topic<'a>(&'a self, host: &'a HostRetention, row: &HostRow) -> Option<&'a str> {
+        Some(match *row {
+            HostRow::Topic(number) => self.judged.topics.get(number)?.topic.as_str(),
+            HostRow::Log(number) => host.logs.get(number)?.facts.topic_partition.topic.as_str(),
+        })
     }
 
     /// Returns the limits of a row. The partitions of a topic share them.

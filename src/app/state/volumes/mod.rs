@@ -386,6 +386,23 @@ impl VolumesView {
         }
     }
 
+    /// Selects the log dir with this path, or else the topic with this name. The selected log dir is searched first.
+    pub(crate) fn select_named(&mut self, report: &VolumeReport, name: &str) {
+        let mut rows = self.dir(report).into_iter().chain(&report.rows);
+        let found = rows.find_map(|row| {
+            let mut logs = row.facts.usage.logs.iter();
+            let log = logs.find(|it| !it.kind.is_leftover() && it.topic().as_deref() == Some(name));
+            (log.is_some() || row.facts.dir == Path::new(name)).then_some((&row.facts.dir, log))
+        });
+        if let Some((dir, log)) = found {
+            self.dir_selected = Some(dir.clone());
+            self.open = log.map(|_| dir.clone());
+            self.path.clear();
+            self.step_in(log.map(|it| UsageKey::Kind(it.kind)));
+            self.selected = log.map(|_| UsageKey::Topic(name.to_owned()));
+        }
+    }
+
     fn step_in(&mut self, key: Option<UsageKey>) {
         self.path.extend(key);
         self.selected = None;

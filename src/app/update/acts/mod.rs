@@ -142,8 +142,7 @@ fn run_command(state: &mut State, line: String, effects: &mut Effects) {
     if let Some(Ok(task)) = command::parse_task(&line, state) {
         return tasks::run(state, task, effects);
     }
-    // The retention form works on this host's segments. The Replicas pane also lists topics that are not on this host.
-    if line.starts_with("retention ") && state.view.pane == PaneId::Segments {
+    if live_actions::opens_retention_form(state, &line) {
         return keys::dispatch(state, Action::OpenForm(FormKind::Retention), effects);
     }
     state.view.overlays.push(Overlay::Command(CommandLine {

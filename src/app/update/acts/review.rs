@@ -84,7 +84,7 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
     let is_applied = matches!(state.view.top(), Some(Overlay::Live(dialog)) if dialog.applied);
     let leads_on = |offer: &Offer| match action {
         Action::Choose('R') => true,
-        Action::Enter | Action::Choose('a' | 'w') => *offer == Offer::Version,
+        Action::Enter | Action::Choose('a' | 'w' | 'y') => *offer == Offer::Version,
         _ => false,
     };
     if forms::after_refusal(state, leads_on, effects) {
@@ -97,7 +97,7 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
             close(state);
             forms::step_back(state);
         }
-        Action::Enter | Action::Choose('a') => ask(state, effects),
+        Action::Enter | Action::Choose('a' | 'y') => ask(state, effects),
         Action::Choose('w') => {
             if obstacle(state).is_none() {
                 enable(state, EnabledBy::Key);
@@ -105,7 +105,7 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
             ask(state, effects);
         }
         Action::Choose('d') => toggle_details(state),
-        Action::Choose('c' | 'y') if !is_applied => {
+        Action::Choose('c') if !is_applied => {
             let command = state
                 .view
                 .dialogs
@@ -116,6 +116,7 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
             forms::open_commands(state, lines.collect(), effects);
         }
         Action::Choose('V' | 'v') => viewer::open_plan(state, effects),
+        Action::Choose('K') => live::keep(state, effects),
         Action::Choose('t') => live::next_throttle(state, effects),
         Action::Choose('A') if leaders::shown(state).is_none() => next_hand_over(state, effects),
         Action::OpenCommand => keys::open_command(state),
@@ -274,8 +275,10 @@ enum Answer {
 }
 
 fn on_prompt(state: &mut State, action: &Action, effects: &mut Effects) {
-    if matches!(action, Action::MoveBy(_)) {
-        return scroll(state, action);
+    match action {
+        Action::MoveBy(_) => return scroll(state, action),
+        Action::Choose('d') => return toggle_details(state),
+        _ => {}
     }
     let view = &mut state.view;
     let controls = view.overlays.last_mut().and_then(Overlay::plan_controls);
@@ -364,7 +367,7 @@ fn apply(state: &mut State, effects: &mut Effects) {
     view.detail = None;
     view.dialogs.chosen_plan = None;
     view.pane = match (view.pane, shown.plan.act) {
-        (PaneId::Overview, _) => PaneId::Overview,
+        (PaneId::Overview, _) | (PaneId::Segments, PlanKind::CleanUp) => view.pane,
         (_, PlanKind::CleanUp | PlanKind::Move) => {
             view.cluster_volumes = None;
             PaneId::Volumes

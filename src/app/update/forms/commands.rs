@@ -44,7 +44,7 @@ pub(super) fn on_action(
     effects: &mut Effects,
 ) {
     match action {
-        Action::Enter | Action::Choose('c' | 'y') => close(state),
+        Action::Enter | Action::Choose('c') => close(state),
         Action::OpenCommand => keys::open_command(state),
         Action::SaveScreen => keys::save_screen(state, effects),
         Action::Choose('M') => keys::dispatch(state, action.clone(), effects),

@@ -27,7 +27,7 @@ pub(super) use next_step::{
 };
 pub(super) use recover::{on_scanned, plan, plan_choices_again};
 pub(super) use service::{on_service, open_service};
-pub(super) use truncate::{open_truncate, open_truncate_at};
+pub(super) use truncate::open_truncate;
 
 /// Opens the list of plans that can be undone.
 pub(super) fn open_undo(state: &mut State, effects: &mut Effects) {

@@ -54,12 +54,14 @@ pub(super) fn on_action(
         (_, Action::Back) => return cancel(state, &form),
         (_, Action::MoveBy(_)) => overlays::shift(&mut form.scroll, action, usize::MAX),
         (None, Action::Choose('w')) => ask(state, &mut form, effects),
-        (None, Action::Enter) if state.session.is_armed() => ask(state, &mut form, effects),
+        (None, Action::Enter | Action::Choose('y')) if state.session.is_armed() => {
+            ask(state, &mut form, effects)
+        }
         (Some(prompt), _) if !prompt.is_deaf(state.now) => match (prompt.phrase.clone(), action) {
             (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) => {
                 return confirm(state, form, &Phrase::Yes, effects);
             }
-            (Phrase::Yes, _) => return cancel(state, &form),
+            (Phrase::Yes, Action::Edit(_) | Action::Enter) => return cancel(state, &form),
             (phrase, Action::Enter) if phrase.accepts(prompt.input.value()) => {
                 return confirm(state, form, &phrase, effects);
             }
@@ -124,10 +126,20 @@ pub(in crate::app::update) fn on_service(
         (ServiceEvent::StopChecked(id, check), Some(OpenForm::Service(form))) if form.id == id => {
             form.stop_check = Some(check);
         }
+        (ServiceEvent::Replayed, _) => on_replayed(state),
         (ServiceEvent::Available(it), _) => state.view.dialogs.has_service = it,
         (ServiceEvent::Ended(order, result), _) => on_ended(state, &order, result, effects),
         _ => {}
     }
+}
+
+fn on_replayed(state: &mut State) {
+    close(state);
+    state.setup.subject = Subject::Recording;
+    state.session.forbid("this is a recording");
+    let hint = "Demo: a recording of real Kafka, started on these recovered files.";
+    (state.view.notice, state.view.hint) = (None, Some(hint.to_owned()));
+    state.view.dialogs.hint_after_job = Some(hint.to_owned());
 }
 
 fn on_ended(

@@ -8,22 +8,22 @@ use crate::app::state::forms::{FormAnswer, FormRequest, OpenForm, PartitionDir};
 use crate::app::update::acts;
 use crate::app::update::overlays::shift;
 use crate::app::verdict::sentence;
-use crate::app::{Action, Effects, State, operation};
+use crate::app::{Action, Effects, State, menu, operation};
 use crate::present::facts::Presence;
-use crate::terms::Offset;
 
-use super::{cancel_request, close, current, explain, leave, open, replace, request};
+use super::{cancel_request, close, explain, leave, open, replace, request};
 
-/// Opens the truncation form. `partition` is the dir name of the selected partition.
+/// Opens the truncation form. `partition` is a dir name or its start. The offset is that of the selected segment or record.
 pub(in crate::app::update) fn open_truncate(
     state: &mut State,
     partition: Option<String>,
-    _effects: &mut Effects,
+    effects: &mut Effects,
 ) {
     if let Some(why) = operation::refusal(state, &Operation::Recover(Target::All)) {
         let mut lines = vec![why];
         if matches!(state.world.presence(), Some(Presence::Running { .. })) {
-            lines.extend(alternatives(partition.as_deref().unwrap_or("PARTITION")));
+            let whole = partition.as_deref().filter(|it| !it.ends_with('-'));
+            lines.extend(alternatives(whole.unwrap_or("PARTITION")));
         }
         return explain(state, "Cannot truncate now", lines);
     }
@@ -35,22 +35,14 @@ pub(in crate::app::update) fn open_truncate(
     if form.log.is_some() {
         form.focus = TruncateField::Offset;
     }
-    open(state, OpenForm::Truncate(form));
-}
-
-/// Opens the form with the offset filled in.
-pub(in crate::app::update) fn open_truncate_at(
-    state: &mut State,
-    partition: String,
-    offset: Offset,
-    effects: &mut Effects,
-) {
-    open_truncate(state, Some(partition), effects);
-    if let Some(OpenForm::Truncate(mut form)) = current(state).cloned() {
+    let selected = menu::selected_partition(state).map(|row| row.id);
+    if let Some(offset) = menu::selected_offset(state).filter(|_| selected == form.log) {
+        // The oldest segment can begin before the log start offset.
+        let offset = form.range(state).map_or(offset, |it| offset.max(it.start));
         form.offset = Field::proposed(offset.to_string());
         check(state, &mut form, effects);
-        replace(state, OpenForm::Truncate(form));
     }
+    open(state, OpenForm::Truncate(form));
 }
 
 /// Returns what can be done while the broker is running.
@@ -60,7 +52,7 @@ fn alternatives(partition: &str) -> [String; 6] {
         String::new(),
         "# What you can do".to_owned(),
         "To remove the newest records, stop the broker and press T again.".to_owned(),
-        format!("To remove the oldest records, type :delete-records {partition} to-offset N"),
+        format!("To remove the oldest records, type :delete-records {partition} delete-before N"),
         "To make Kafka delete old segments, press W and shorten the retention.".to_owned(),
     ]
 }
@@ -71,13 +63,16 @@ pub(super) fn on_action(
     action: &Action,
     effects: &mut Effects,
 ) {
+    // The offset is the row below the last name.
+    let goes_on = matches!(action, Action::Enter | Action::Complete(_))
+        || *action == Action::MoveBy(1) && form.selected + 1 == form.matches.len();
     match (form.focus, action) {
         (TruncateField::Partition, Action::Edit(edit)) => {
             form.partition.edit(*edit);
             form.find_partition(state);
             check(state, &mut form, effects);
         }
-        (TruncateField::Partition, Action::Enter | Action::Complete(_)) => {
+        (TruncateField::Partition, _) if goes_on => {
             if let Some(name) = form.matches.get(form.selected) {
                 form.partition = Field::proposed(name);
                 form.focus = TruncateField::Offset;

@@ -151,8 +151,15 @@ pub(in crate::app::update) fn on_form_action(
                 .min(MAX_SCROLL);
             return;
         }
-        Action::MoveBy(step) if let Some(host) = host => form.step_scope(step, host),
-        Action::Complete(step) => form.step_focus(step, is_stopped),
+        Action::MoveBy(_) | Action::Complete(_) => form.step_focus(action, is_stopped),
+        Action::Choose('d') => {
+            let topic = match &form.scope {
+                WhatIfScope::Partition(it) => it.topic.clone(),
+                WhatIfScope::Topic(topic) => topic.clone(),
+                WhatIfScope::Host => return,
+            };
+            return super::show_settings(state, &topic);
+        }
         Action::Edit(request) if is_stopped || form.focus != FormRow::Backup => {
             form.edit(request, host);
         }

@@ -10,7 +10,7 @@ use crate::app::Effects;
 use crate::app::action::Action;
 use crate::app::retention_pane::advice;
 use crate::app::state::{
-    Filter, HostKey, HostRow, LogKey, Overlay, RetentionFacts, State, log_key, segment_keys,
+    Filter, HostKey, LogKey, Overlay, RetentionFacts, State, log_key, segment_keys,
 };
 use crate::plan::retention::RetainedLog;
 use crate::present::retention;
@@ -94,60 +94,50 @@ pub(super) fn enter(state: &mut State) {
     if view.open_log(&facts).is_some() {
         return;
     }
-    let number = match view.host_cursor(&facts).and_then(|it| view.rows().get(it)) {
-        Some(&HostRow::Log(number)) => number,
-        Some(&HostRow::Topic(number)) => match view.judged().topics.get(number) {
-            Some(topic) if let [only] = topic.logs[..] => only,
-            topic => {
-                let name = topic.map(|it| it.topic.clone());
-                view.unfolded = name.filter(|name| view.unfolded.as_ref() != Some(name));
-                return view.touch();
-            }
-        },
-        None => return,
-    };
-    if let Some(log) = facts.host.logs.get(number) {
-        open(state, log_key(log));
+    match view.host_selected.clone() {
+        Some(HostKey::Log(key)) => open(state, key),
+        Some(HostKey::Topic(topic)) => {
+            view.unfolded = Some(topic);
+            view.touch();
+        }
+        None => {}
     }
 }
 
-/// Closes the partition, else drops the filter, else folds the topic. Returns `false` if there is nothing to close.
+/// Closes the partition, else drops the filter, else closes the topic. Returns `false` if there is nothing to close.
 pub(super) fn back(state: &mut State) -> bool {
     let facts = state.shown().retention.clone();
     let view = &mut state.view.segments;
-    let topic = facts.as_ref().and_then(|facts| view.topic(facts));
-    if let Some(open) = view.open.take() {
-        let is_topic_selected = view.host_selected == topic.clone().map(HostKey::Topic);
-        if !is_topic_selected {
-            view.host_selected = Some(HostKey::Log(open));
-            view.unfolded = topic.filter(|_| view.actual().is_by_topic());
-        }
+    if let Some((open, facts)) = view.open.take().zip(facts) {
+        view.select(&facts, HostKey::Log(open));
     } else if view.filter.is_active() {
         view.filter = Filter::default();
-        view.unfolded = topic.filter(|_| view.actual().is_by_topic());
-    } else if let Some(unfolded) = view.unfolded.take() {
-        view.host_selected = Some(HostKey::Topic(unfolded));
-    } else {
+    } else if view.unfolded.take().is_none() {
         return false;
     }
     view.touch();
     true
 }
 
-/// Shows every setting of the selected topic, and the sources of the facts.
+/// Shows the settings of the selected topic.
 pub(super) fn open_settings(state: &mut State) {
-    let view = &state.view.segments;
+    let facts = state.shown().retention.as_ref();
+    if let Some(topic) = facts.and_then(|it| state.view.segments.topic(it)) {
+        show_settings(state, &topic);
+    }
+}
+
+/// Shows every setting of a topic, and the sources of the facts.
+fn show_settings(state: &mut State, topic: &str) {
     let Some(facts) = state.shown().retention.clone() else {
         return;
     };
-    let Some(topic) = view.topic(&facts) else {
-        return;
-    };
     let mut lines = vec![format!("Source: {}", facts.settings_source)];
-    let sources = |log| retention::sources(log, &facts.sources, state.now);
-    lines.extend(view.selected_log(&facts).map(sources));
+    let log = state.view.segments.selected_log(&facts);
+    let log = log.filter(|it| it.facts.topic_partition.topic == topic);
+    lines.extend(log.map(|it| retention::sources(it, &facts.sources, state.now)));
     lines.push(String::new());
-    lines.extend(facts.settings.of(&topic).iter().map(retention::setting));
+    lines.extend(facts.settings.of(topic).iter().map(retention::setting));
     state.view.overlays.push(Overlay::Lines {
         title: format!("Settings of {topic}"),
         lines,

@@ -9,8 +9,8 @@ use crate::app::event::Level;
 use crate::app::state::Field;
 use crate::app::state::forms::query::Question;
 use crate::app::state::viewer::{InputKind, Purpose, Sought, Viewer};
-use crate::app::update::forms;
 use crate::app::update::tasks::ask;
+use crate::app::update::{forms, segments};
 use crate::app::{Action, Effects, State};
 use crate::plan::parse_time;
 use crate::present::records::{Anchor, Entry, Grain};
@@ -124,7 +124,11 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ef
                 );
             }
         }
-        Action::OpenForm(FormKind::Truncate) => forms::open_truncate_at(state, name, here, effects),
+        Action::OpenForm(FormKind::Truncate) => forms::open_truncate(state, Some(name), effects),
+        Action::OpenForm(FormKind::Retention) => {
+            close(state, effects);
+            segments::open_form(state, Some(name), None, effects);
+        }
         Action::OpenForm(FormKind::Recover) if !viewer.covered.is_empty() => {
             state.view.overlays = close(state, effects);
         }

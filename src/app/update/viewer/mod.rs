@@ -12,7 +12,7 @@ use crate::app::event::Level;
 use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::Question;
 use crate::app::state::viewer::{InputKind, Page, Purpose, Sought, Viewer};
-use crate::app::state::{Detail, DetailItem, Field, Overlay, SegmentKey, State, Subject};
+use crate::app::state::{Detail, DetailItem, Field, Overlay, State, Subject};
 use crate::app::{Effects, PaneId, command, menu};
 use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
 use crate::present::records::{Anchor, Grain, Window};
@@ -156,20 +156,11 @@ pub(super) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) ->
                             Grain::Records,
                         )
                     }
-                    DetailItem::Segment(index) => {
-                        (world.planned(row)?.segments.get(index)?.base_offset, rows)
-                    }
+                    DetailItem::Segment(_) => (menu::selected_offset(state)?, rows),
                 }
             }
-            (PaneId::Segments, _) => {
-                let (_, log) = view.segments.open_log(world.retention.as_ref()?)?;
-                let cursor = view.segments.segment_cursor(log)?;
-                match crate::app::state::segment_keys(log).nth(cursor)? {
-                    SegmentKey::Segment(base) => (base, rows),
-                    SegmentKey::Leftover(..) => return None,
-                }
-            }
-            _ => return None,
+            (PaneId::Volumes, _) => (menu::selected_offset(state)?, Grain::Records),
+            _ => (menu::selected_offset(state)?, rows),
         };
         Some((
             PartitionDir::of_row(&world.logs, row)?,

@@ -17,11 +17,11 @@ pub(super) fn start(scenario: Scenario) -> Start {
     let (pane, hint) = match scenario {
         Scenario::Crashed => (
             PaneId::Overview,
-            "Demo: a crashed broker that is safe to play with. To recover it, press R.",
+            "Demo: real files on simulated volumes. Brokers 1 and 2 are recorded.",
         ),
         Scenario::Retention => (
             PaneId::Segments,
-            "Demo: clicks-0 needs only one day. Press W and type 1d to free the rest.",
+            "Demo: clicks needs only one day. Press W and type 1d to free the rest.",
         ),
         Scenario::FullDisk => (
             PaneId::Volumes,

@@ -47,9 +47,10 @@ impl Page<'_> {
             };
             let body = &mut self.dialog.body;
             body.hanging(start, vec![Span::raw(what(way))])
-                .clickable(target);
+                .clickable(target.clone());
             let effect = format!("{}, on {}", when(way), brokers(way));
-            body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)]);
+            body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)])
+                .clickable(target);
         }
         if let hidden @ 1.. = all.len().saturating_sub(height) {
             self.dialog

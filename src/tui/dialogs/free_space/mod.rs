@@ -17,16 +17,15 @@
 
 mod live;
 
-use crossterm::event::{KeyCode, KeyEvent};
+use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use crate::app::action::FormKind;
-use crate::app::state::free_space::{ADD_RECORDS, AfterRead, CANCEL, FreeFocus, LiveList};
+use crate::app::state::free_space::{ADD_RECORDS, AfterRead, FreeFocus, LiveList};
 use crate::app::state::{FreeDialog, FreeStage, State, row_of};
-use crate::app::{Action, volume_pane};
+use crate::app::volume_pane;
 use crate::plan::Class;
 use crate::plan::cleanup::Way;
 use crate::present::cleanup::lasting::lasts_text;
@@ -38,7 +37,6 @@ use crate::present::facts::Presence;
 use crate::present::{cleanup as words, text};
 use crate::tui::canvas::{cut_middle, width};
 use crate::tui::drawn::Target;
-use crate::tui::keymap;
 use crate::tui::kit::{Dialog, Prose, field_spans};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
@@ -46,8 +44,6 @@ use crate::tui::theme::Theme;
 const MAX_WIDTH: u16 = 116;
 /// The fields above the rows.
 const FIELD_COUNT: usize = 3;
-/// The rows that a page key moves.
-const PAGE: u16 = 10;
 /// The lines of the form that are not used for the rows of the list.
 const OTHER_LINES: u16 = 13;
 /// The lines for the details of the row that has the focus.
@@ -55,24 +51,6 @@ const DETAIL_LINES: u16 = 4;
 /// A name is not shortened below this width. A row that is then too long wraps.
 const MIN_NAME_WIDTH: u16 = 12;
 const ADD_WAY: &str = "Press Space if this is no longer needed here.";
-
-/// Returns the action of a key.
-pub(super) fn on_key(dialog: &FreeDialog, key: KeyEvent) -> Option<Action> {
-    let moves = || keymap::find(&keymap::MOVES, key, PAGE);
-    match key.code {
-        KeyCode::Esc => Some(Action::Choose(CANCEL)),
-        KeyCode::Char(ADD_RECORDS) => Some(Action::Choose(ADD_RECORDS)),
-        KeyCode::Char('?') => Some(Action::OpenHelp),
-        KeyCode::Char('W') => Some(Action::OpenForm(FormKind::Retention)),
-        KeyCode::Up | KeyCode::Down | KeyCode::PageUp | KeyCode::PageDown => moves(),
-        KeyCode::Enter | KeyCode::Tab | KeyCode::BackTab => keymap::edit(key),
-        _ if dialog.fields.focus == FreeFocus::Amount => keymap::edit(key),
-        KeyCode::Left => Some(Action::Choose('-')),
-        KeyCode::Right => Some(Action::Choose('+')),
-        KeyCode::Char(letter) if !matches!(letter, 'g' | 'G') => Some(Action::Choose(letter)),
-        _ => moves(),
-    }
-}
 
 /// Draws the form over `screen`, or over `tall` if its list needs the room.
 pub(super) fn render(
@@ -124,6 +102,9 @@ fn key_hints(focus: FreeFocus) -> Vec<KeyHint> {
         FreeFocus::Lines => keys.extend([("Space", "Select"), ("←→", "Segments")]),
         FreeFocus::Way(_) => keys.push(("Space", "Select")),
         FreeFocus::Note(_) => keys.push(("r", "Update for this amount")),
+    }
+    if matches!(focus, FreeFocus::Lines | FreeFocus::Way(_)) {
+        keys.push(("d", "Details"));
     }
     keys.push(("Esc", "Cancel"));
     keys.into_iter()
@@ -187,7 +168,7 @@ impl Page<'_> {
         self.clickable_field(0, FreeFocus::Volume);
         let mut amount = field_spans(&form.fields.amount, focus == FreeFocus::Amount, theme);
         if focus == FreeFocus::Amount {
-            let hint = "  type to replace it, such as 500k or 1.5 GiB";
+            let hint = "  such as 500k or 1.5 GiB";
             amount.push(Span::styled(hint, theme.dim));
         } else if let Some(all) = &form.fields.candidates
             && (1..form.fields.target.unwrap_or(0)).contains(&all.missing)
@@ -326,7 +307,12 @@ impl Page<'_> {
             return;
         };
         let loses_records = row.risk().1 == Class::C && row.is_marked();
-        for (index, (label, text)) in list.details(*row).into_iter().enumerate() {
+        let mut details = list.details(*row);
+        if !form.fields.is_unfolded {
+            // The mark of a row that loses records needs its replicas and consumers too.
+            details.truncate(if row.risk().1 == Class::C { 3 } else { 1 });
+        }
+        for (index, (label, text)) in details.into_iter().enumerate() {
             let style = if loses_records && index == 0 {
                 theme.danger
             } else {
@@ -427,7 +413,13 @@ impl Page<'_> {
             Span::styled(format!("Frees {}. ", text::bytes(freed)), theme.title),
             Span::styled(loss, risk_style(class, theme)),
         ];
-        if gain < offer.target {
+        let missing = words::still_missing(offer, gain).filter(|_| {
+            form.fields
+                .candidates
+                .as_ref()
+                .is_none_or(|it| gain < it.blocking)
+        });
+        if gain < offer.target && missing.is_none() {
             let short = text::bytes(offer.target - gain);
             spans.push(Span::styled(
                 format!(" That is {short} less than the amount."),
@@ -438,7 +430,7 @@ impl Page<'_> {
         let lasts = inflow.and_then(|it| lasts_text(it, gain));
         spans.extend(lasts.map(|it| Span::raw(format!(" The space {it}."))));
         pinned.line(spans);
-        if let Some(missing) = words::still_missing(offer, gain) {
+        if let Some(missing) = missing {
             pinned.text(format!("{missing}."), theme.warn);
         }
         if let FreeFocus::Way(at) = form.fields.focus

@@ -28,7 +28,6 @@ use crate::app::state::ReplicaScope;
 use crate::app::state::replicas::ReplicaPage;
 use crate::app::{Action, PaneId, State};
 use crate::present::text::{count, plural};
-use crate::tui::drawn::{Target, clickable};
 use crate::tui::keymap::{self, Binding, KeyEffect};
 use crate::tui::kit::{DataTable, PaneFrame, cells};
 use crate::tui::pane::{KeyHint, Pane};
@@ -271,7 +270,6 @@ fn render_broker(tables: Tables<'_>, id: i32, area: Rect, buf: &mut Buffer) {
         is_of_one_broker: true,
     };
     tables.replicas(&mut DataTable::default(), preview, list, buf);
-    clickable(list, Target::Key(KeyCode::Enter));
     if !graph.is_empty() {
         chart::render(&format!("broker {id}"), &points, theme, graph, buf);
     }

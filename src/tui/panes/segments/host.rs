@@ -1,4 +1,4 @@
-//! The map of the whole host: one row for each partition, or for each topic on a large host.
+//! The map of the host's topics, or of the partitions of one topic.
 //!
 //! ```text
 //!   PARTITION     SIZE  OLDEST → NEWEST                 EXPIRED
@@ -33,6 +33,7 @@ pub(super) struct HostMap<'a> {
     theme: &'a Theme,
     outlook: &'a Outlook,
     rows: &'a [HostRow],
+    lists_topics: bool,
 }
 
 impl<'a> HostMap<'a> {
@@ -42,6 +43,8 @@ impl<'a> HostMap<'a> {
         Self {
             outlook: view.outlook(),
             rows: view.rows(),
+            lists_topics: view.listed_topic().is_none()
+                && (view.form.is_some() || !view.filter.is_active()),
             ..Self::of_overview(state, facts, theme)
         }
     }
@@ -59,6 +62,7 @@ impl<'a> HostMap<'a> {
             theme,
             outlook,
             rows: &outlook.ranked,
+            lists_topics: outlook.is_by_topic(),
         }
     }
 
@@ -66,24 +70,39 @@ impl<'a> HostMap<'a> {
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
         let (view, theme) = (&self.state.view.segments, self.theme);
         let mut frame = PaneFrame::of(PaneId::Segments).border(theme.key);
+        let mut tally = self.outlook.total;
+        if let Some(topic) = view.listed_topic() {
+            frame = frame.inside(topic);
+            let number = self
+                .outlook
+                .judged
+                .topics
+                .iter()
+                .position(|it| it.topic == topic);
+            tally =
+                number.map_or_else(Tally::default, |it| self.outlook.tally(&HostRow::Topic(it)));
+        }
         if view.filter.is_active() && view.form.is_none() {
             frame = frame.inside(&format!("/{}", view.filter.text()));
         }
         if !self.facts.host.logs.is_empty() {
-            frame = frame.headline(headline(&self.outlook.total, view.is_preview(), theme));
+            frame = frame.headline(headline(&tally, view.is_preview(), theme));
         }
         let mut area = frame.render(theme, area, buf);
-        let legend = legend::with_counts(&self.outlook.total, area.width, theme);
+        let legend = legend::with_counts(&tally, area.width, theme);
         let legend_height = cells(legend.len());
         if view.form.is_some() {
             // The form covers the bottom of the pane.
             Paragraph::new(legend).render(take_top(&mut area, legend_height), buf);
-            return self.render_table(table, None, area, buf);
+            if !self.rows.is_empty() {
+                self.render_table(table, None, area, buf);
+            }
+            return;
         }
         let is_spacious = area.height >= SPACIOUS;
         let cursor = view.host_cursor(self.facts);
         render_detail(&self.detail(cursor), 2, theme, &mut area, buf);
-        if is_spacious {
+        if is_spacious && view.listed_topic().is_none() {
             area = self.totals().render(area, buf);
             take_top(&mut area, 1);
         }
@@ -129,7 +148,7 @@ impl<'a> HostMap<'a> {
         let theme = self.theme;
         let mut detail = Prose::default();
         if let Some(row) = cursor.and_then(|index| self.rows.get(index)) {
-            let text = retention_pane::explain_row(self.facts, self.outlook, row);
+            let text = retention_pane::explain_row(self.state, self.facts, self.outlook, row);
             detail.line(vec![
                 Span::styled(format!("{}: ", self.name(row)), theme.title),
                 Span::styled(text, theme.text),
@@ -178,10 +197,6 @@ impl<'a> HostMap<'a> {
         table.render(&rows, self.theme, area, buf);
     }
 
-    fn lists_topics(&self) -> bool {
-        matches!(self.rows.first(), Some(HostRow::Topic(_)))
-    }
-
     /// Returns the columns. Titles are padded to the usual content, so that the map keeps its place while the rows scroll.
     fn columns(&self, has_titles: bool, width: u16) -> Vec<Column> {
         // The map keeps almost half of the width, and the optional columns share the rest.
@@ -199,8 +214,8 @@ impl<'a> HostMap<'a> {
                 Column::number(""),
             ];
         }
-        let (name, map_title) = match (self.lists_topics(), self.state.view.segments.scale) {
-            (true, _) => ("TOPIC", "BYTES BY VERDICT"),
+        let (name, map_title) = match (self.lists_topics, self.state.view.segments.scale) {
+            (true, _) => ("TOPIC", "OLDEST → NEWEST"),
             (false, MapScale::Bytes) => ("PARTITION", "OLDEST → NEWEST"),
             (false, MapScale::Time) => ("PARTITION", "OLD → NEW, BY TIME"),
         };
@@ -229,15 +244,24 @@ impl<'a> HostMap<'a> {
             return Row::new(Vec::new());
         };
         let (theme, tally) = (self.theme, self.outlook.tally(row));
-        let name = match row {
-            HostRow::Log(_) if self.lists_topics() => format!("  {}", self.name(row)),
-            _ => self.name(row).to_owned(),
+        let topic = self.outlook.topic(&self.facts.host, row);
+        let name = topic
+            .filter(|_| self.lists_topics)
+            .unwrap_or_else(|| self.name(row));
+        let numbers = match row {
+            HostRow::Log(number) => std::slice::from_ref(number),
+            HostRow::Topic(number) => self
+                .outlook
+                .judged
+                .topics
+                .get(*number)
+                .map(|it| it.logs.as_slice())
+                .unwrap_or_default(),
         };
-        let log = match *row {
-            HostRow::Log(number) => self.facts.host.logs.get(number),
-            HostRow::Topic(_) => None,
-        };
-        let torn = log.map_or(0, |log| torn_bytes(self.state.shown(), log));
+        let logs = numbers
+            .iter()
+            .filter_map(|it| self.facts.host.logs.get(*it));
+        let torn: u64 = logs.map(|log| torn_bytes(self.state.shown(), log)).sum();
         let mut cells = vec![
             Cell::text(name, theme.text),
             Cell::text(
@@ -312,7 +336,7 @@ fn expired_cell(tally: &Tally, has_title: bool, theme: &Theme) -> Cell<'static> 
         () if has(Fate::Blocked) => ("blocked".to_owned(), Fate::Blocked),
         () if has_title => return Cell::text("-", theme.dim),
         () if has(Fate::Soon) => (format!("{} in 24 h", size(Fate::Soon)), Fate::Soon),
-        () => return Cell::text("none expired", theme.text),
+        () => return Cell::text("", theme.text),
     };
     Cell::text(text, map::style(fate, theme))
 }

@@ -14,29 +14,16 @@ const GAP: &str = "  ";
 enum Detail {
     Name,
     Count,
-    CountAndSize,
 }
 
-/// Returns the legend with the counts of segments, and with their sizes if that needs no further line.
+/// Returns the legend with the counts of segments.
 pub(super) fn with_counts(tally: &Tally, width: u16, theme: &Theme) -> Vec<Line<'static>> {
-    let short = lines(tally, Detail::Count, width, theme);
-    let long = lines(tally, Detail::CountAndSize, width, theme);
-    if long.len() > short.len() {
-        short
-    } else {
-        long
-    }
+    lines(tally, Detail::Count, width, theme)
 }
 
-/// Returns the legend with as much as fits into the lines that the names alone need.
+/// Returns the legend with the names alone.
 pub(super) fn compact(tally: &Tally, width: u16, theme: &Theme) -> Vec<Line<'static>> {
-    let short = lines(tally, Detail::Name, width, theme);
-    let long = with_counts(tally, width, theme);
-    if long.len() > short.len() {
-        short
-    } else {
-        long
-    }
+    lines(tally, Detail::Name, width, theme)
 }
 
 /// Returns the number of lines of [`compact`].
@@ -70,7 +57,6 @@ fn lines(tally: &Tally, detail: Detail, width: u16, theme: &Theme) -> Vec<Line<'
         let label = match detail {
             Detail::Name => format!(" {name}"),
             Detail::Count => format!(" {count} {name}"),
-            Detail::CountAndSize => format!(" {count} {name} ({})", text::bytes(amount.bytes)),
         };
         let glyph = Span::styled(map::glyph(fate).to_string(), map::style(fate, theme));
         Line::from(vec![glyph, Span::styled(label, theme.text)])

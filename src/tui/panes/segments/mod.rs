@@ -84,13 +84,20 @@ impl Pane for SegmentsPane {
             MapScale::Time => KeyHint::new("b", "By size"),
         };
         let retention = KeyHint::new("W", "Retention");
-        let settings = KeyHint::new("e", "Settings");
+        let settings = KeyHint::new("d", "Details");
         let (open, back) = (KeyHint::new("Enter", "Open"), KeyHint::new("Esc", "Back"));
         if state.shown().retention.is_none() {
             vec![back]
         } else if view.open.is_some() {
             let batches = KeyHint::new("Enter", "Batches");
-            vec![batches, back, retention, scale, settings]
+            vec![
+                batches,
+                back,
+                KeyHint::new("T", "Truncate"),
+                retention,
+                scale,
+                settings,
+            ]
         } else if view.filter.is_active() {
             vec![
                 open,
@@ -99,15 +106,10 @@ impl Pane for SegmentsPane {
                 scale,
                 settings,
             ]
+        } else if view.unfolded.is_some() {
+            vec![open, back, retention, scale, settings]
         } else {
-            vec![
-                open,
-                retention,
-                KeyHint::new("/", "Filter"),
-                scale,
-                settings,
-                back,
-            ]
+            vec![open, retention, KeyHint::new("/", "Filter"), settings]
         }
     }
 }

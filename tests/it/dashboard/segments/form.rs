@@ -140,13 +140,14 @@ fn a_limit_for_one_partition_leaves_the_rest_of_its_topic_alone() {
     );
     facts.host.logs.push(sibling);
     let mut session = with_facts(facts);
-    session.type_keys("3W1d");
+    session.type_keys("3\nW1d");
     assert_eq!(map_of(&session.screen(120, 32), "orders-3"), "▃▃▶");
     assert_shows(&mut session, "700 MiB in 7 segments");
-    session.press(KeyCode::Down);
+    session.press(KeyCode::Up);
+    session.press(KeyCode::Right);
     assert_eq!(map_of(&session.screen(120, 32), "orders-3"), "▇▇▶");
     assert_shows(&mut session, "720 MiB in 9 segments");
-    session.press(KeyCode::Up);
+    session.press(KeyCode::Left);
     session.type_keys("\n");
     assert_eq!(
         cleanups(&mut session),
@@ -259,15 +260,19 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
     session.type_keys("W1d");
     session.take();
     session.press(KeyCode::Up);
+    session.press(KeyCode::Left);
     session.type_keys("\n");
     session.assert_readable(
-        "Preview only: on a running broker, Kafka sets retention per topic, not per partition. Press ↓ to choose topic orders.",
+        "Preview only: on a running broker, Kafka sets retention per topic, not per partition. On Scope, press → to choose topic orders.",
     );
-    session.press(KeyCode::Up);
+    session.press(KeyCode::Right);
+    session.press(KeyCode::Right);
     session.type_keys("\n");
-    session.assert_readable("krescue changes one topic at a time. Press ↑ to choose a topic, or Shift-Tab to type its name.");
+    session.assert_readable(
+        "krescue changes one topic at a time. On Scope, press ← or type its name.",
+    );
     assert_eq!(session.take_acts(), []);
-    session.press(KeyCode::Up);
+    session.press(KeyCode::Left);
     session.assert_readable(
         "The broker is running, so Enter plans a config change of topic orders. It applies to all its partitions on all brokers.",
     );
@@ -307,4 +312,28 @@ fn a_form_that_opens_before_the_facts_arrive_keeps_what_was_typed() {
     assert_eq!(session.state.view.pane, PaneId::Segments);
     session.event(Event::Retention(Ok(Arc::new(facts()))));
     assert_shows(&mut session, "1000 MiB in 10 segments");
+}
+
+#[test]
+fn up_and_down_never_change_the_scope_and_left_never_widens_it() {
+    use KeyCode::{Char, Down, Left, Up};
+    for keys in [
+        [Down; 3],
+        [Up; 3],
+        [Char('j'); 3],
+        [Char('k'); 3],
+        [Up, Left, Left],
+    ] {
+        let mut session = on_pane();
+        session.type_keys("W1d");
+        for key in keys {
+            session.press(key);
+        }
+        session.type_keys("\n");
+        assert_eq!(
+            cleanups(&mut session),
+            [one_day(&["orders-2"], Copies::Kept)],
+            "{keys:?}"
+        );
+    }
 }

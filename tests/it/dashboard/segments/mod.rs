@@ -3,6 +3,7 @@
 mod advice;
 mod form;
 mod host;
+mod rows;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -136,6 +137,7 @@ fn the_overview_shows_what_kafka_will_delete_at_every_size() {
 fn the_host_map_ranks_partitions_by_what_is_deleted() {
     let mut session = on_pane();
     keep("segments-host", &mut session);
+    session.type_keys("/-\n");
     let screen = session.screen(200, 50);
     let names = [
         "orders-2 ",
@@ -161,9 +163,9 @@ fn size_is_the_bytes_of_the_log_files() {
     }
     let mut session = with_facts(facts);
     session.type_keys("3");
-    let row = line_with(&session.screen(120, 32), "orders-2 ");
+    let row = line_with(&session.screen(120, 32), "› orders ");
     assert!(
-        row.contains("orders-2 760 MiB") && row.contains("▶ 200 MiB"),
+        row.contains("orders 760 MiB") && row.contains("▶ 200 MiB"),
         "{row}"
     );
     session.type_keys("\n");
@@ -186,8 +188,8 @@ fn the_size_of_a_partition_includes_its_torn_tail_and_says_so() {
     let mut session = with_facts(facts);
     session.event(Event::Listed(dirs));
     session.type_keys("3");
-    let row = line_with(&session.screen(120, 32), "orders-2 ");
-    assert!(row.contains("orders-2 765 MiB"), "{row}");
+    let row = line_with(&session.screen(120, 32), "› orders ");
+    assert!(row.contains("orders 765 MiB"), "{row}");
     session.type_keys("\n");
     assert_shows(&mut session, "765 MiB in 8 segments (Kafka trims 5.00 MiB)");
 }
@@ -217,9 +219,9 @@ fn unknown_retention_is_never_shown_as_safe() {
     assert_shows(&mut session, "retention settings are unknown");
     session.type_keys("3");
     let screen = session.screen(120, 32);
-    assert_eq!(map_of(&screen, "audit-0 "), "··▶");
+    assert_eq!(map_of(&screen, "› audit "), "··▶");
     assert!(
-        line_with(&screen, "audit-0 ").contains("▶ unknown"),
+        line_with(&screen, "› audit ").contains("▶ unknown"),
         "{screen}"
     );
     session.type_keys("\n");
@@ -253,7 +255,7 @@ fn the_filter_applies_to_this_pane_and_esc_drops_it() {
     );
     session.press(KeyCode::Esc);
     assert_eq!(session.state.view.pane, PaneId::Segments);
-    assert_shows(&mut session, "users-0");
+    assert_shows(&mut session, "users ");
     session.type_keys("/nothing\n");
     session.assert_readable("No partition matches the filter. Press Esc to clear it.");
 }
@@ -278,7 +280,7 @@ fn a_large_host_is_listed_by_topic() {
         screen.contains("TOPIC") && !screen.contains("big-0"),
         "{screen}"
     );
-    session.type_keys("\njj\n");
+    session.type_keys("\nj\n");
     assert_shows(&mut session, "3 Segments › big-1 ");
     session.press(KeyCode::Esc);
     session.press(KeyCode::Esc);
