@@ -10,8 +10,6 @@ use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::terms::Order;
 
-/// How many entries of one kind a brief section shows.
-const MAX_SIMILAR: usize = 10;
 /// How many places a brief entry names.
 const MAX_PLACES: usize = 5;
 
@@ -51,7 +49,7 @@ impl Occasion {
 /// How much is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Layout {
-    /// Harmless notes and long runs of similar findings are only counted.
+    /// Harmless notes are only counted.
     Brief,
     /// Nothing is hidden.
     Verbose,
@@ -105,21 +103,13 @@ fn section(problems: &[&Problem], impact: Impact, occasion: Occasion, layout: La
         entries.order_by_key(|entry| Reverse(entry.lost_bytes()));
     }
     let total = entries.iter().map(Entry::findings).sum();
-    let mut seen: HashMap<FindingCode, usize> = HashMap::new();
-    let (shown, hidden): (Vec<_>, Vec<_>) = entries.iter().partition(|entry| {
-        let similar = seen.entry(entry.first.finding.code).or_default();
-        *similar += 1;
-        layout == Layout::Verbose || (impact != Impact::Note && *similar <= MAX_SIMILAR)
-    });
-    let hidden = match (hidden.into_iter().map(Entry::findings).sum(), impact) {
-        (0, _) => None,
-        (notes, Impact::Note) => Some(plural(notes, "harmless note is", "harmless notes are")),
-        (more, _) => Some(plural(more, "similar finding is", "similar findings are")),
-    };
+    let is_hidden = layout == Layout::Brief && impact == Impact::Note;
+    let hidden = is_hidden.then(|| plural(total, "harmless note is", "harmless notes are"));
+    let shown = entries.iter().filter(|_| !is_hidden);
     Section {
         impact,
         title: format!("{} ({})", occasion.title(impact), count(total)),
-        rows: shown.into_iter().map(|entry| entry.row(layout)).collect(),
+        rows: shown.map(|entry| entry.row(layout)).collect(),
         hidden: hidden.map(|what| format!("{what} hidden. Show all with --verbose.")),
     }
 }
@@ -238,20 +228,14 @@ impl Entry<'_> {
     }
 
     fn dropped_line(&self) -> String {
-        let findings = || self.dropped.iter().map(|problem| &problem.finding);
         let segments = plural(self.dropped.len() as u64, "later segment", "later segments");
-        let size = bytes(findings().map(|finding| finding.lost_bytes).sum());
-        let records: Option<u64> = findings().map(|finding| finding.lost_records).sum();
-        let records = records.map_or_else(String::new, |records| {
-            format!(", {}", plural(records, "valid record", "valid records"))
-        });
-        format!("Kafka would also delete {segments} ({size}{records}).")
+        format!("Kafka would also delete {segments}.")
     }
 
     fn places_line(&self, layout: Layout) -> Option<String> {
         let mut places = self.places();
         let more = match layout {
-            Layout::Brief => places.len().saturating_sub(MAX_PLACES),
+            Layout::Brief => places.len() - super::loss::fitting_names(&places, MAX_PLACES),
             Layout::Verbose => 0,
         };
         places.truncate(places.len() - more);

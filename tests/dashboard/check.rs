@@ -20,7 +20,7 @@ fn the_verdict_comes_with_the_scan_and_the_step_after_it() {
     session.run_to(Stage::Complete);
     assert_eq!(session.labels, ["CHECKING", "DO NOT START"]);
     assert!(
-        session.banner().reason.contains("205 valid"),
+        session.banner().reason.contains("208 records"),
         "{:?}",
         session.banner()
     );

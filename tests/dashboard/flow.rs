@@ -244,3 +244,18 @@ fn a_hand_over_is_chosen_in_the_plan() {
     };
     assert_eq!(request.hand_over, HandOver::Clean);
 }
+
+#[test]
+fn the_result_of_a_job_outlasts_a_slow_check() {
+    let mut session = armed_with(Plan::Indexes);
+    let kind = WorkKind::Apply {
+        job: "1".to_owned(),
+        plan: hash(&session),
+    };
+    session.event(Event::WorkStarted { kind, at: NOW });
+    session.event(Event::Work(JobEvent::Ended {
+        outcome: JobOutcome::Done,
+    }));
+    session.later(60_000);
+    assert!(session.state.view.notice.is_some());
+}

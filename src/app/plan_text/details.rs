@@ -1,9 +1,10 @@
-//! The details of a plan: every entry of its loss account, what happens to each partition, then every file operation.
+//! The details of a plan: its whole review, every entry of its loss account, each partition, and every file operation.
 
 use crate::app::state::{ShownPlan, State, shortens};
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, Verdict};
 use crate::present::command_line::short_hash;
 use crate::present::offline::effect::{dir_label, remaining_problem};
+use crate::present::offline::review::PlanReview;
 use crate::present::{account, recovery, text};
 
 use super::{PlanLine, Tone, applied, line};
@@ -11,7 +12,12 @@ use super::{PlanLine, Tone, applied, line};
 /// Returns the details of a plan.
 pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     let plan = &shown.plan;
-    let mut lines = account::detail_lines(&state.view.dialogs.facts_of(shown).loss);
+    let facts = state.view.dialogs.facts_of(shown);
+    let review = PlanReview::of(plan, &facts.loss);
+    let backup = Vec::from_iter(review.backup);
+    let mut lines = [review.loss, review.effect, backup, review.next_startup].concat();
+    lines.push(line("", Tone::Plain, ""));
+    lines.extend(account::detail_lines(&facts.loss));
     for (dir, log) in applied(plan) {
         let place = format!("{} on {}", log.dir_name, dir_label(plan, &dir.path));
         lines.push(line("Partition", Tone::Warn, place));

@@ -2,6 +2,8 @@
 
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, LiveAction, LivePlan};
+use crate::present::account::brief;
+use crate::present::admin::report::readable_value;
 use crate::present::command_line::short_hash;
 use crate::present::{account, admin, text};
 
@@ -9,14 +11,14 @@ use super::{PlanLine, PlanText, Tone, first_few, line};
 use crate::present::text::with_period;
 
 impl PlanText {
-    pub(crate) fn of_live(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Self {
+    pub(crate) fn of_live(plan: &LivePlan, loss: &LossAccount) -> Self {
         let risk_tone = match plan.class() {
             Class::A => Tone::Good,
             Class::B => Tone::Warn,
             Class::C => Tone::Danger,
         };
-        let mut effect = vec![line("Changes", Tone::Plain, plan.description())];
-        effect.extend(account::admin_lines(loss));
+        let mut effect = vec![line("Changes", Tone::Plain, change_text(plan))];
+        effect.extend(brief::lines(loss, "Afterwards"));
         let risks = [
             ("Groups", Tone::Warn, admin::unchecked_groups(plan)),
             ("Mirrors", Tone::Danger, admin::mirror_risks(&plan.mirrors)),
@@ -32,17 +34,44 @@ impl PlanText {
         effect
             .extend((!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, 3))));
         effect.push(undo(plan, loss));
-        let notes = admin::notes(plan).into_iter();
-        let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
+        if is_temporary(plan) {
+            let text = "The verdict is DEGRADED until you keep or undo the change.";
+            effect.push(line("Then", Tone::Plain, text));
+        }
+        let notes = admin::warnings(plan).into_iter();
         Self {
             title: title(plan),
             risk: admin::risk_label(plan),
             risk_tone,
             effect,
             notes: notes.map(|note| line("", Tone::Warn, note)).collect(),
-            fold: format!("Details of plan {} for cluster {cluster}", short_hash(hash)),
+            fold: "Details".to_owned(),
         }
     }
+}
+
+/// Checks whether the verdict reminds of a change until it is kept or restored.
+pub(crate) fn is_temporary(plan: &LivePlan) -> bool {
+    plan.can_be_restored() && plan.keep_request().is_some() && !plan.only_keeps_more()
+}
+
+/// Describes the change. That of a config leaves out the topic, which the title names.
+pub(crate) fn change_text(plan: &LivePlan) -> String {
+    let LiveAction::TopicConfigs { changes, .. } = &plan.act else {
+        return plan.description();
+    };
+    let each = changes.iter().map(|change| {
+        let key = &change.key;
+        let text = |value: Option<&String>, absent: &str| match value {
+            Some(value) => readable_value(key, value).unwrap_or_else(|| value.clone()),
+            None => absent.to_owned(),
+        };
+        let inherited = change.in_force.as_ref().map(|(value, _)| value);
+        let old = text(change.before.as_ref().or(inherited), "unknown");
+        let new = text(change.value.as_ref(), "the broker's default");
+        format!("{key}: {old} → {new}")
+    });
+    each.collect::<Vec<_>>().join(", ")
 }
 
 fn title(plan: &LivePlan) -> String {
@@ -79,16 +108,11 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
         }
         LiveAction::TopicConfigs { .. } if plan.can_be_restored() && !loss.is_empty() => (
             Tone::Warn,
-            format!(
-                "Deleted records do not come back. To restore the config, press U or run krescue {command}"
-            ),
+            "U restores the config. Deleted records do not come back.".to_owned(),
         ),
-        _ if plan.can_be_restored() && plan.restore_request().is_some() => (
-            Tone::Plain,
-            format!(
-                "krescue saves the old values. To restore them, press U or run krescue {command}"
-            ),
-        ),
+        _ if plan.can_be_restored() && plan.restore_request().is_some() => {
+            (Tone::Plain, "U restores the old values.".to_owned())
+        }
         _ if plan.can_be_restored() => (
             Tone::Plain,
             format!("krescue saves the old values. To restore them: krescue {command}"),
@@ -99,11 +123,27 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
 }
 
 /// Returns everything that is known about the plan, for the unfolded details.
-pub(crate) fn details(plan: &LivePlan, loss: &LossAccount) -> Vec<PlanLine> {
+pub(crate) fn details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine> {
     let groups = admin::unchecked_groups(plan).into_iter();
     let mirrors = admin::mirror_risks(&plan.mirrors).into_iter();
     let offsets = admin::offset_changes(plan).into_iter();
-    let mut lines = vec![line("Risk", Tone::Plain, admin::class_text(plan))];
+    let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
+    let mut lines = vec![
+        line("Changes", Tone::Plain, plan.description()),
+        line("Risk", Tone::Plain, admin::class_text(plan)),
+        line(
+            "Plan",
+            Tone::Plain,
+            format!("{} for cluster {cluster}", short_hash(hash)),
+        ),
+    ];
+    if plan.can_be_restored() {
+        let command = format!("krescue {} --apply", admin::restore_arguments(plan));
+        lines.push(line("Restore", Tone::Plain, command));
+    }
+    let notes = admin::deletion_notes(plan).into_iter();
+    lines.extend(notes.map(|text| line("Note", Tone::Plain, text)));
+    lines.extend(account::admin_lines(loss));
     lines.extend(account::detail_lines(loss));
     lines.extend(groups.map(|text| line("Groups", Tone::Warn, text)));
     lines.extend(mirrors.map(|text| line("Mirror", Tone::Warn, text)));

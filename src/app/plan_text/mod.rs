@@ -2,13 +2,13 @@
 
 mod details;
 pub(crate) mod live;
+mod summary;
 
 use crate::plan::loss::LossAccount;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
 use crate::terms::Order;
 
 use super::state::{ShownPlan, State, shortens};
-use crate::present::command_line::short_hash;
 use crate::present::offline::is_changed;
 use crate::present::offline::review::PlanReview;
 use crate::present::text;
@@ -23,7 +23,7 @@ pub(crate) struct PlanText {
     pub(crate) title: String,
     pub(crate) risk: &'static str,
     pub(crate) risk_tone: Tone,
-    /// A few labelled lines, the loss first.
+    /// A few labelled lines: what the plan does, then what that loses.
     pub(crate) effect: Vec<PlanLine>,
     /// Unlabelled remarks below the effect.
     pub(crate) notes: Vec<PlanLine>,
@@ -37,7 +37,7 @@ impl PlanText {
         let review = PlanReview::of(plan, loss);
         let steps: usize = applied(plan).iter().map(|(_, log)| log.steps.len()).sum();
         let fixes: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
-        let hash = short_hash(&shown.hash);
+        let (own, other_losses) = summary::own_loss(plan, loss);
         let undone = plan.undoes.as_ref();
         let undone = undone.and_then(|hash| state.view.dialogs.applied_titles.get(hash));
         let supervisor = state
@@ -52,18 +52,22 @@ impl PlanText {
             );
             line("", Tone::Warn, text)
         });
-        let backup = Vec::from_iter(review.backup);
+        let effect = summary::lines(plan, &review, &own);
+        let operations = match (steps + fixes) as u64 {
+            0 => "Details".to_owned(),
+            count => text::plural(count, "file operation", "file operations"),
+        };
         Self {
             title: undone.map_or(review.title, |title| format!("Undo: {title}")),
             risk: review.risk.label,
             risk_tone: review.risk.tone,
-            effect: [review.loss, review.effect, review.remains, backup].concat(),
-            notes: review.next_startup.into_iter().chain(hold).collect(),
-            fold: match (steps + fixes) as u64 {
-                0 => format!("Details of plan {hash}"),
+            effect,
+            notes: Vec::from_iter(hold),
+            fold: match other_losses {
+                0 => operations,
                 count => {
-                    let operations = text::plural(count, "file operation", "file operations");
-                    format!("{operations} in plan {hash}")
+                    let losses = text::plural(count, "loss", "losses");
+                    format!("{operations}, and {losses} that this plan does not change")
                 }
             },
         }

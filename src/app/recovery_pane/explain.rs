@@ -248,12 +248,10 @@ fn startup_events(world: &World, row: &LogRow) -> Vec<Note> {
 }
 
 fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
-    let bytes = text::bytes(ask.lost_bytes);
-    let amount = match ask.lost_records {
-        Some(count) => format!(
-            "{} ({bytes})",
-            text::plural(count, "valid record", "valid records")
-        ),
+    let loss = state.shown().logs.loss_of(row);
+    let bytes = text::bytes(loss.bytes);
+    let amount = match loss.records {
+        Some(count) => format!("{} ({bytes})", text::plural(count, "record", "records")),
         None => format!("{bytes} of records"),
     };
     let logs = &state.shown().logs;

@@ -40,9 +40,10 @@ pub(super) fn show(state: &mut State, made: Arc<ClusterReview>, effects: &mut Ef
     state.world.live_work = None;
     let (plan, loss) = (&made.plan, &made.loss);
     let ((risk, risk_tone), changes) = (leaders::risk(plan), leaders::change_lines(plan));
-    let mut effect = account::admin_lines(loss);
+    let mut effect: Vec<_> = changes.iter().take(1).cloned().collect();
+    effect.extend(account::brief::lines(loss, "Afterwards"));
     effect.extend(plan.notes.iter().map(|it| line("Note", Tone::Warn, it)));
-    effect.extend(changes.iter().take(MAX_CHANGES).cloned());
+    effect.extend(changes.iter().take(MAX_CHANGES).skip(1).cloned());
     let content = Review {
         text: PlanText {
             title: capitalized(&leaders::action_text(plan)),

@@ -18,7 +18,7 @@ use crate::present::confirm::Confirmation;
 use crate::present::facts::Presence;
 
 use super::acts::review;
-use super::{mirror, notify, segments};
+use super::{leaders, mirror, notify, segments};
 
 /// The throttles that the plan of a balance offers in turn, in bytes per second.
 const THROTTLES: [u64; 5] = [200 << 20, 100 << 20, 50 << 20, 10 << 20, 1 << 20];
@@ -84,8 +84,8 @@ fn dialog(plan: Arc<LivePlan>, hash: String) -> LiveDialog {
 fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Effects) {
     let loss = state.view.dialogs.admin_loss(&dialog.hash, &dialog.plan);
     let content = Review {
-        text: PlanText::of_live(&dialog.plan, &loss, &dialog.hash),
-        details: plan_text::live::details(&dialog.plan, &loss).into(),
+        text: PlanText::of_live(&dialog.plan, &loss),
+        details: plan_text::live::details(&dialog.plan, &loss, &dialog.hash).into(),
         command,
         confirmation: Confirmation::of_live(&dialog.plan, &loss, &state.setup.host),
         is_recovery: false,
@@ -94,6 +94,17 @@ fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Ef
         blocked_by: None,
     };
     review::open(state, Overlay::Live(dialog), content, effects);
+}
+
+/// Plans to keep the change whose result is on screen.
+pub(super) fn keep(state: &mut State, effects: &mut Effects) {
+    if let Some(Overlay::Live(dialog)) = state.view.top()
+        && matches!(dialog.outcome, Some(Ok(_)))
+        && plan_text::live::is_temporary(&dialog.plan)
+        && let Some(request) = dialog.plan.keep_request()
+    {
+        leaders::plan(state, request, effects);
+    }
 }
 
 /// Reports why no plan could be made.

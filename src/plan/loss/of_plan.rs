@@ -5,11 +5,11 @@ use super::{
     Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail,
     signs_of_lost_writes, span,
 };
-use crate::format::file_name::DirName;
+use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
 use crate::plan::{
-    LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Truncation, Verdict,
+    LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Step, Truncation, Verdict,
 };
 use crate::terms::{Offset, TopicPartition};
 
@@ -383,7 +383,11 @@ impl<'a> LogLosses<'a> {
                 (deletion.lost_bytes, copies)
             }
             RecordState::Replica => (deletion.lost_bytes, Copies::Unknown),
-            RecordState::Expired => (deletion.freed, Copies::None),
+            RecordState::Expired => {
+                let steps = self.log.steps.iter();
+                let logs = steps.filter(|it| PartitionFile::parse(&it.file).is_log());
+                (logs.map(Step::removed_bytes).sum(), Copies::None)
+            }
             // The other replicas adopt the new log start offset.
             _ => (deletion.lost_bytes, Copies::None),
         };

@@ -306,14 +306,12 @@ pub(super) fn refetched_from(leader: i32, end: Offset, high_watermark: Offset) -
 
 /// Returns the finding for a log that ends below its high watermark.
 pub(super) fn end_below_high_watermark(end: Offset, high_watermark: Offset) -> Finding {
-    let missing = high_watermark.0.saturating_sub(end.0);
     Finding::new(
         FindingCode::EndBelowHighWatermark,
         Severity::Loss,
         format!(
-            "After startup, this replica lacks at least {} of acknowledged records: it ends at {end}, below the \
-             high watermark {high_watermark}. That checkpoint is some seconds older than the last write.",
-            counted(missing, "offset")
+            "After startup, this replica lacks acknowledged records: it ends at {end}, below the \
+             high watermark {high_watermark}. That checkpoint is some seconds older than the last write."
         ),
     )
     .offset(end)

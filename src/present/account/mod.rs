@@ -1,5 +1,6 @@
 //! The text of a loss account. Every statement about lost records comes from here.
 
+pub(crate) mod brief;
 mod groups;
 mod outlook;
 
@@ -50,7 +51,7 @@ fn total_text(entries: &[&LossEntry]) -> String {
     }
 }
 
-/// Describes one entry: `207 records of payments-1 (offsets 333 to 539, 205 valid, 96.0 KiB)`.
+/// Describes one entry: `207 records of payments-1 (offsets 333 to 539, 96.0 KiB)`.
 pub(crate) fn entry_text(entry: &LossEntry) -> String {
     let offsets = match (entry.first_offset, entry.last_offset) {
         _ if entry.state == RecordState::Replica => None,
@@ -65,13 +66,10 @@ pub(crate) fn entry_text(entry: &LossEntry) -> String {
         (Some(first), None) => Some(format!("from offset {}", text::offset(first))),
         (None, _) => None,
     };
-    let state = match (entry.state, entry.valid_records) {
-        (RecordState::Valid, Some(valid)) if entry.count.number() != Some(valid) => {
-            Some(format!("{} valid", text::count(valid)))
-        }
-        (RecordState::Damaged, _) => Some("corrupt".to_owned()),
-        (RecordState::Expired, _) => Some("expired".to_owned()),
-        (RecordState::Uncommitted, _) => Some("uncommitted".to_owned()),
+    let state = match entry.state {
+        RecordState::Damaged => Some("corrupt".to_owned()),
+        RecordState::Expired => Some("expired".to_owned()),
+        RecordState::Uncommitted => Some("uncommitted".to_owned()),
         _ => None,
     };
     let size = (entry.bytes > 0).then(|| text::bytes(entry.bytes));
@@ -157,6 +155,13 @@ pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
 fn lines_with(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = record_lines(account);
     lines.extend(groups_line(account));
+    lines.extend(caveat_lines(account, when));
+    lines
+}
+
+/// Returns what may be lost beyond the entries.
+fn caveat_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
+    let mut lines = Vec::new();
     lines.extend(may_hang(account).map(|what| {
         let text = format!(
             "{}, if its marker is lost. Ending it discards its records too. {when}, run krescue transactions.",
@@ -167,7 +172,7 @@ fn lines_with(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     if account.unchecked.contains(&Unchecked::LostWrites) {
         let text = "The host may have lost writes, so any partition can lack its newest records.";
         lines.push(line("Unknown", Tone::Warn, text));
-    } else if account.unchecked.contains(&Unchecked::LogEnds) && !lines.is_empty() {
+    } else if account.unchecked.contains(&Unchecked::LogEnds) && !account.entries.is_empty() {
         lines.push(line("Unknown", Tone::Warn, NO_HIGH_WATERMARK));
     }
     let shown = [
@@ -199,6 +204,15 @@ fn may_hang(account: &LossAccount) -> Option<String> {
 
 /// Returns one line for each cause, and one for the other copies.
 pub(crate) fn record_lines(account: &LossAccount) -> Vec<PlanLine> {
+    [
+        cause_lines(account),
+        copies_lines(account),
+        offline_lines(account),
+    ]
+    .concat()
+}
+
+fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
     let mut lines = Vec::new();
     for of_cause in account.entries.chunk_by(|a, b| a.cause == b.cause) {
         let entries: Vec<_> = of_cause.iter().collect();
@@ -220,8 +234,7 @@ pub(crate) fn record_lines(account: &LossAccount) -> Vec<PlanLine> {
         };
         lines.push(line(label(cause), tone(&entries), text));
     }
-    lines.extend(copies_lines(account));
-    lines.extend(offline_lines(account));
+
     lines
 }
 

@@ -116,19 +116,33 @@ pub(crate) fn moves(plan: &LivePlan) -> Vec<String> {
 
 /// Returns what else the operator should know before applying a plan.
 pub(crate) fn notes(plan: &LivePlan) -> Vec<String> {
+    [warnings(plan), deletion_notes(plan)].concat()
+}
+
+/// Explains how much and how soon Kafka frees.
+pub(crate) fn deletion_notes(plan: &LivePlan) -> Vec<String> {
+    let whole_segments = (plan.loss.bytes > Some(0)).then_some(
+        "Each replica frees at most this size, because Kafka deletes whole segments only.",
+    );
+    let is_delayed = matches!(&plan.act, LiveAction::TopicConfigs { changes, .. }
+        if !plan.loses_nothing() && changes.iter().all(|it| it.key != "file.delete.delay.ms"));
+    let delay = is_delayed.then_some(
+        "Kafka removes the files 60 s after its retention check, by default. To skip the wait, also set \
+         file.delete.delay.ms=0.",
+    );
+    whole_segments
+        .into_iter()
+        .chain(delay)
+        .map(str::to_owned)
+        .collect()
+}
+
+/// Returns the side effects of a plan.
+pub(crate) fn warnings(plan: &LivePlan) -> Vec<String> {
     let recreated = plan.made_anew.then_some(
         "The topic was deleted and created again. The saved values belong to the earlier topic.",
     );
     let of_action = match &plan.act {
-        LiveAction::TopicConfigs { changes, .. }
-            if !plan.loses_nothing()
-                && changes.iter().all(|it| it.key != "file.delete.delay.ms") =>
-        {
-            Some(
-                "Kafka removes the files 60 s after its retention check, by default. To skip the wait, also set \
-                 file.delete.delay.ms=0.",
-            )
-        }
         LiveAction::ProducerQuota {
             client_id: None,
             bytes_per_s: Some(_),
@@ -144,16 +158,8 @@ pub(crate) fn notes(plan: &LivePlan) -> Vec<String> {
         }
         _ => None,
     };
-    let whole_segments = (plan.loss.bytes > Some(0)).then_some(
-        "Each replica frees at most this size, because Kafka deletes whole segments only.",
-    );
     let is_restore = plan.restores.is_some() && plan.topic().is_some();
-    let own = [
-        is_restore.then_some(NOT_RESTORED),
-        recreated,
-        whole_segments,
-        of_action,
-    ];
+    let own = [is_restore.then_some(NOT_RESTORED), recreated, of_action];
     let own = own.into_iter().flatten().map(str::to_owned);
     let pace = match &plan.act {
         LiveAction::Balance(planned) => pace_notes(planned),

@@ -5,7 +5,7 @@ use super::{
     unchecked_mirrors,
 };
 use crate::plan::{KeyChange, LiveAction, LivePlan};
-use crate::present::text::{bytes, duration, offset, rate, sentence};
+use crate::present::text::{bytes, duration, offset, plural, rate, sentence};
 
 /// Returns what a plan does, as one sentence.
 pub(crate) fn plan_title(plan: &LivePlan) -> String {
@@ -92,6 +92,9 @@ pub(crate) fn readable_value(key: &str, value: &str) -> Option<String> {
         return (name == "retention").then(|| "unlimited".to_owned());
     };
     match unit {
+        "ms" if number > 0 && number.is_multiple_of(86_400_000) => {
+            Some(plural(number / 86_400_000, "day", "days"))
+        }
         "ms" if number >= 1000 => Some(duration(number / 1000)),
         "bytes" if number >= 1024 => Some(bytes(number)),
         _ => None,

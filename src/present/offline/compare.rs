@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::decision::cut_of;
 use super::options::{PartitionRepairs, Repair};
 use super::salvage::repairs_text;
 use crate::log::{Finding, FindingCode, Severity};
@@ -202,7 +203,6 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
         Verdict::Ask(ask) => ask,
         _ => return String::new(),
     };
-    let size = text::bytes(ask.lost_bytes);
     match option {
         OnLoss::SetAside => {
             let source = ask.replicas.as_ref().map_or_else(String::new, |replicas| {
@@ -213,7 +213,7 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
                     age_text(replicas.as_of, plan.now)
                 )
             });
-            format!("Kafka copies {size}{source}.")
+            format!("Kafka copies {}{source}.", text::bytes(ask.lost_bytes))
         }
         OnLoss::CutHere
             if log
@@ -226,6 +226,7 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
         OnLoss::CutHere => "Deletes the rest of the damaged segment.".to_owned(),
         OnLoss::Leave => "Consumers and followers get stuck at the damage.".to_owned(),
         OnLoss::LikeKafka | OnLoss::Salvage | OnLoss::Ask => {
+            let size = text::bytes(cut_of(log).1.max(ask.lost_bytes));
             let deleted = match ask.lost_segments {
                 0 => size,
                 count => format!("{size} with {}", text::plural(count, "segment", "segments")),

@@ -1,11 +1,11 @@
 //! The partitions from which Kafka would delete acknowledged or valid records, and the names of the repair options.
 
-use crate::plan::loss::{Holders, LossAccount};
+use crate::plan::loss::{Cause, Count, Holders, LossAccount};
 use crate::plan::preflight::verdict::is_refetched;
-use crate::plan::{LossDecision, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
+use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::account;
 use crate::present::start_verdict::StartVerdict;
-use crate::present::text::{self, plural};
+use crate::present::text;
 use crate::terms::TopicPartition;
 
 /// Says what startup would delete, if `plan` has open decisions.
@@ -26,17 +26,13 @@ pub(crate) fn start_warning(
     })
 }
 
-/// Returns the amount that a repair deletes: `205 valid records (96.0 KiB)`.
-pub(super) fn loss_text(ask: &LossDecision) -> String {
-    let size = text::bytes(ask.lost_bytes);
-    match ask.lost_records {
-        Some(0) => format!("{size} of damaged records"),
-        Some(count) => format!(
-            "{} ({size})",
-            plural(count, "valid record", "valid records")
-        ),
-        None => format!("{size} of valid records"),
-    }
+/// Returns the records and the bytes that Kafka or the plan cuts from `log`, as the loss account counts them.
+pub(super) fn cut_of(log: &PartitionPlan) -> (Count, u64) {
+    let loss = LossAccount::of_log(log, &|_| Holders::default());
+    let cuts = loss
+        .of_cause(Cause::Plan)
+        .chain(loss.of_cause(Cause::StartupRecovery));
+    (Count::total(cuts.clone()), cuts.map(|it| it.bytes).sum())
 }
 
 /// Returns the value of `--decide` for an option.

@@ -1,11 +1,12 @@
 //! Describes what a plan does to one partition.
 
-use super::decision::loss_text;
+use super::decision::cut_of;
 use super::salvage::repairs_text;
 use super::{PartitionState, known_ends};
 use crate::log::UsageKind;
 use crate::plan::cleanup::{Deletion, DeletionCost};
 use crate::plan::{LossDecision, OnLoss, PartitionPlan, PlanKind, Step, StepAction, Verdict};
+use crate::present::account::count_text;
 use crate::present::text::{self, bytes, plural, with_period};
 use crate::terms::Order;
 
@@ -38,7 +39,7 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
             };
         }
         Verdict::Salvage(salvage) => format!("will be salvaged. {}", repairs_text(salvage)),
-        Verdict::Ask(ask) => repair_text(ask),
+        Verdict::Ask(ask) => repair_text(log, ask),
         Verdict::Refused { cause } if act == PlanKind::Recover => {
             return with_period(&format!(
                 "stays unchanged, because Kafka cannot load it: {cause}"
@@ -61,8 +62,11 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
     }
 }
 
-fn repair_text(ask: &LossDecision) -> String {
-    let loss = loss_text(ask);
+fn repair_text(log: &PartitionPlan, ask: &LossDecision) -> String {
+    let loss = match cut_of(log) {
+        (count, size @ 1..) => format!("{} ({})", count_text(count), bytes(size)),
+        _ => format!("{} of damaged records", bytes(ask.lost_bytes)),
+    };
     match ask.decided {
         OnLoss::Leave => "keeps its damage, and no record is deleted (leave).".to_owned(),
         OnLoss::CutHere => format!("will lose {loss} and keep its later segments (cut-here)."),

@@ -35,7 +35,8 @@ pub(crate) fn freed_text(planned: u64, measured: Option<u64>) -> String {
     match measured {
         None => format!("Freed about {}", bytes(planned)),
         Some(freed) if planned.saturating_sub(freed) <= TOLERANCE + planned / 10 => {
-            format!("Freed {}", bytes(freed))
+            // Anything beyond the plan was freed by the file system or by another program.
+            format!("Freed {}", bytes(freed.min(planned)))
         }
         Some(freed) => format!(
             "Freed only {} of the planned {}. New writes, a snapshot, a link or an open file took the rest",

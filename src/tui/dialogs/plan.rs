@@ -3,9 +3,9 @@
 //! ```text
 //! ┌ Truncate orders-1 at offset 100 ───────────────────────────────── DATA LOSS ┐
 //! │ Deletes    165 records of orders-1 (offsets 100 to 264, 64.3 KiB).          │
-//! │ Replicas   No other copy of orders-1 has these records.                     │
+//! │ Replicas   No other copy has these records.                                 │
 //! │                                                                             │
-//! │ ▸ 12 file operations in plan 7f3a91c2                                       │
+//! │ ▸ 12 file operations                                                        │
 //! │                                                                             │
 //! │ To confirm, type:  165                                                      │
 //! │ > ▏  (the number of records that orders-1 loses)                            │
@@ -17,6 +17,7 @@
 use crossterm::event::KeyCode;
 use ratatui::text::Span;
 
+use crate::app::plan_text::live::is_temporary;
 use crate::app::plan_text::{Tone, line};
 use crate::app::state::forms::review::{Review, Unfolded};
 use crate::app::state::{LiveDialog, Overlay, PlanDialog, Prompt, State};
@@ -89,7 +90,7 @@ fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Th
         Some(Ok(done)) => {
             for (kind, label, mut text) in state.result_lines(live, done) {
                 if kind == OutcomeKind::Next && live.plan.restore_request().is_some() {
-                    text = format!("Close this dialog and press U, or run {text}");
+                    "Close this dialog and press U.".clone_into(&mut text);
                 }
                 let tone = match kind {
                     OutcomeKind::Act | OutcomeKind::Freed | OutcomeKind::Next => Tone::Plain,
@@ -105,7 +106,12 @@ fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Th
     if let Some(why) = &live.refused {
         dialog.pinned.text(why, theme.warn);
     }
-    dialog.keys = vec![KeyHint::new("s", "Save the screen"), CLOSE];
+    if matches!(live.outcome, Some(Ok(_))) && is_temporary(&live.plan) {
+        dialog.keys.push(KeyHint::new("K", "Keep the change"));
+    }
+    dialog
+        .keys
+        .extend([KeyHint::new("s", "Save the screen"), CLOSE]);
 }
 
 impl PlanView<'_> {
@@ -149,21 +155,23 @@ impl PlanView<'_> {
         let mut lines = text.effect.iter();
         let last_warning = lines.rposition(|it| matches!(it.tone, Tone::Warn | Tone::Danger));
         dialog.essential = last_warning.map_or(0, |index| index + 1);
-        body.blank();
+        dialog.scroll = self.scroll;
         for note in &text.notes {
             let mark = Span::styled("• ", theme.dim);
             let note = Span::styled(note.text.clone(), theme.tone(note.tone));
             body.hanging(vec![mark], vec![note]);
         }
+        // No key unfolds the details while a confirmation is typed.
+        if self.prompt.is_some() {
+            return;
+        }
+        body.blank();
         let mark = Span::styled(if is_unfolded { "▾ " } else { "▸ " }, theme.key);
         body.hanging(
             vec![mark],
             vec![Span::styled(text.fold.clone(), theme.text)],
         );
-        if self.prompt.is_none() {
-            body.clickable(Target::Key(KeyCode::Char('d')));
-        }
-        dialog.scroll = self.scroll;
+        body.clickable(Target::Key(KeyCode::Char('d')));
         match review.unfolded {
             Unfolded::Nothing => {}
             Unfolded::Details => {

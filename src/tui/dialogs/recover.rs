@@ -4,7 +4,7 @@
 //! ┌ Repair payments-1 ─────────────────────────────────────────────────────────────────────────┐
 //! │   OPTION                              RECORDS LOST  WHAT HAPPENS                           │
 //! │ › Move it away and refetch it (best)             0  Kafka copies 412 KiB from broker 1.    │
-//! │   Do what Kafka would do                       773  Deletes 3 segments (96.0 KiB).         │
+//! │   Do what Kafka would do                       781  Deletes 3 segments (96.0 KiB).         │
 //! └────────────────────────────────────────────────────────────────────────────────────────────┘
 //! ```
 
@@ -27,7 +27,7 @@ use super::{BACK, CANCEL, CHOOSE, fit, row_mark};
 const TITLE: &str = "Recover the broker";
 const LABEL_WIDTH: usize = 41;
 const LOST_WIDTH: usize = 15;
-/// Below this width, the outcome of an option gets a line of its own.
+/// Below this width, only the selected option shows its outcome.
 const MIN_WIDTH_OF_THREE_COLUMNS: u16 = 100;
 
 pub(super) fn dialog(form: &RecoverForm, state: &State, theme: &Theme, screen: Rect) -> Dialog {
@@ -84,10 +84,13 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
     let mut dialog = Dialog::new(format!("Repair {}", repair.dir_name), 120);
     dialog.badge = (count > 1).then(|| Span::raw(format!("Partition {} of {count}", index + 1)));
     let is_wide = dialog.inner_width(screen) >= MIN_WIDTH_OF_THREE_COLUMNS;
-    dialog.body.text(&repair.problem, theme.text);
-    if is_wide {
-        dialog.body.blank();
+    if repair.dir_name.len() > LABEL_WIDTH {
+        // A title would shorten the name.
+        "Repair".clone_into(&mut dialog.title);
+        dialog.body.text(&repair.dir_name, theme.title);
     }
+    dialog.body.text(&repair.problem, theme.text).blank();
+
     let last_column = if is_wide { "  WHAT HAPPENS" } else { "" };
     let heading = format!(
         "  {}{:>LOST_WIDTH$}{last_column}",
@@ -100,6 +103,9 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
         if position == choice.selected {
             dialog.keep_visible = Some(dialog.body.len() - 1);
         }
+    }
+    if let Some(option) = repair.options.get(choice.selected).filter(|_| !is_wide) {
+        dialog.pinned.line(vec![outcome(option, theme)]);
     }
     dialog.essential = dialog.body.len();
     let is_last = index + 1 == count;
@@ -148,20 +154,26 @@ fn add_option(
         Span::styled(label, label_style),
         Span::styled(format!("{:>LOST_WIDTH$}", lost_text(option)), lost_style),
     ];
-    let outcome = match &option.outcome {
-        Ok(text) => Span::styled(text.clone(), theme.text),
-        Err(why) => Span::styled(format!("Not available: {why}"), theme.warn),
-    };
-    let target = Target::row(position, choice.selected);
     if is_wide {
         row.push(Span::raw("  "));
-        body.hanging(row, vec![outcome]);
+        body.hanging(row, vec![outcome(option, theme)]);
     } else {
-        body.line(row)
-            .clickable(target.clone())
-            .hanging(vec![Span::raw("    ")], vec![outcome]);
+        row.extend(
+            option
+                .outcome
+                .is_err()
+                .then(|| Span::styled("  Not available", theme.dim)),
+        );
+        body.line(row);
     }
-    body.clickable(target);
+    body.clickable(Target::row(position, choice.selected));
+}
+
+fn outcome(option: &Repair, theme: &Theme) -> Span<'static> {
+    match &option.outcome {
+        Ok(text) => Span::styled(text.clone(), theme.text),
+        Err(why) => Span::styled(format!("Not available: {why}"), theme.warn),
+    }
 }
 
 fn lost_text(option: &Repair) -> String {

@@ -203,7 +203,7 @@ fn a_postponed_decision_is_named_in_the_plan() {
     host.press("G\n");
     host.session.assert_readable("payments-1 needs a decision.");
     host.session.assert_readable(
-        "207 records of payments-1 (offsets 333 to 539, 205 valid, 100 KiB), at the next startup.",
+        "207 records of payments-1 (offsets 333 to 539, 100 KiB), at the next startup.",
     );
 }
 
@@ -262,7 +262,7 @@ fn a_running_broker_is_explained_with_the_alternatives() {
     session.type_keys("T");
     session.assert_readable(cause);
     session.assert_readable("To remove the newest records, stop the broker and press T again.");
-    session.assert_readable("type :delete-records PARTITION to-offset N");
+    session.assert_readable("type :delete-records PARTITION delete-before N");
     session.press(KeyCode::Esc);
     session.type_keys("xa");
     session.assert_readable(cause);

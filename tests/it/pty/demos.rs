@@ -13,7 +13,7 @@ const PANES: [&str; 4] = [
 ];
 
 /// Starts a demo in the time zone UTC.
-fn demo(words: &[&str], size: (u16, u16)) -> (TempDir, Terminal) {
+pub(super) fn demo(words: &[&str], size: (u16, u16)) -> (TempDir, Terminal) {
     demo_with(words, size, &[])
 }
 
@@ -55,7 +55,7 @@ fn assert_opens_on(words: &[&str], panes: &[&str], hint: &str) {
 
 #[test]
 fn the_demo_opens_on_the_overview() {
-    assert_opens_on(&[], &PANES, "To recover it, press R.");
+    assert_opens_on(&[], &PANES, "Brokers 1 and 2 are recorded.");
 }
 
 #[test]
@@ -72,7 +72,12 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
     terminal.see("Next: press R");
     terminal.type_keys(":cleanup --stale-files\r");
     let screen = terminal.see("Adds no loss");
-    assert!(screen.contains("37 records of telemetry-0"), "{screen}");
+    assert!(
+        screen.contains("2 losses that this plan does not change"),
+        "{screen}"
+    );
+    terminal.type_keys("d");
+    terminal.see("37 records of telemetry-0");
 }
 
 #[test]
@@ -154,7 +159,7 @@ fn the_demo_fills_all_four_panes_without_a_key_press() {
     for text in [
         "broker 3 on kafka-03",
         "DO NOT START",
-        "(773 valid) of payments-1",
+        "781 records of payments-1",
         "clicks-0",
         "data2",
         "37 records",
@@ -183,7 +188,7 @@ fn the_demo_ignores_the_log_dirs_that_the_environment_names() {
     let env = [("KRESCUE_LOG_DIRS", tree.log_dirs[0].as_path())];
     let (_temp, mut terminal) = demo_with(&[], (120, 32), &env);
     terminal.see("broker 3 on kafka-03");
-    terminal.see("(773 valid) of payments-1");
+    terminal.see("781 records of payments-1");
     quit(terminal);
 }
 
@@ -297,12 +302,16 @@ fn the_headline_of_the_large_demo_counts_all_partitions() {
     let losses: Vec<_> = rows.filter_map(|it| number_after(it, "iB ")).collect();
     assert_eq!(losses.len(), 5, "{screen}");
     let total = losses.iter().sum();
-    assert_eq!(number_after(&screen, " records ("), Some(total), "{screen}");
+    assert_eq!(
+        number_after(&screen, "would delete "),
+        Some(total),
+        "{screen}"
+    );
     let config = folder_of(&temp, &terminal).join("server.properties");
     let words = ["--config", config.to_str().unwrap(), "preflight"];
     let printed = run(temp.path(), &words).out;
     assert_eq!(
-        number_after(&printed, " records ("),
+        number_after(&printed, "would delete "),
         Some(total),
         "{printed}"
     );
@@ -398,6 +407,8 @@ fn the_plan_and_the_segment_map_count_the_same_expired_bytes() {
     terminal.type_keys("R");
     terminal.see("(best)");
     terminal.type_keys("\r");
+    terminal.see("w Enable changes");
+    terminal.type_keys("d");
     terminal.see_wrapped("281 KiB), soon after the next startup");
     terminal.type_keys("\x03");
     assert!(terminal.end());

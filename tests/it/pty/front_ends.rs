@@ -38,7 +38,7 @@ const TRUNCATION: Case = Case {
     name: "a truncation of a sole replica",
     host: sole_replicas,
     quarantine: "backup",
-    command: "truncate orders-1 --to-offset 100",
+    command: "truncate orders-1 --delete-from 100",
     keys: &[("DO NOT START", ":truncate orders-1 to-offset 100\r")],
     risk: "DATA LOSS",
     loss: "165 records of orders-1 (offsets 100 to 264,",
@@ -54,7 +54,7 @@ const CASES: [Case; 7] = [
         command: "recover --hand-over clean",
         keys: &[(CHECKED, ":recover\r")],
         risk: "Same as Kafka would delete",
-        loss: "207 records of payments-1 (offsets 333 to 539, 205 valid,",
+        loss: "207 records of payments-1 (offsets 333 to 539,",
         options: &[
             ("salvage", "0"),
             ("cut-here", "72"),
@@ -214,7 +214,9 @@ fn assert_same(case: &Case) {
         terminal.see(awaited);
         terminal.type_keys(keys);
     }
-    let screen = terminal.see("c Show command");
+    let summary = terminal.see("c Show command");
+    terminal.type_keys("d");
+    let screen = summary + "\n" + &terminal.see("d Hide");
     let both = format!("{name}\n{printed}\n{screen}");
     let in_both = |text: &str| printed.contains(text) && shows_whole(&screen, text);
 

@@ -84,7 +84,7 @@ fn a_key_typed_while_the_size_changes_is_not_lost() {
 #[test]
 fn every_pane_of_a_host_and_of_a_recording_can_be_ascii() {
     for (scenario, ready) in [
-        ("crashed", "773 valid"),
+        ("crashed", "781 records"),
         ("cluster", "IN SYNC"),
         ("boot", "Recovering"),
     ] {

@@ -1,9 +1,11 @@
 //! The facts about a plan for the running cluster that the plan itself does not hold.
 
 use super::DialogsView;
+use crate::app::plan_text::live::change_text;
 use crate::app::state::{LiveDialog, State};
 use crate::plan::loss::LossAccount;
 use crate::plan::{BrokerResult, ClusterPlan, ClusterRequest, LivePlan};
+use crate::present::account::brief;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::{OutcomeKind, freed, result_lines};
 
@@ -57,7 +59,13 @@ impl State {
         let loss = dialogs.admin_loss(&dialog.hash, &dialog.plan);
         let brokers = freeing.map_or_else(Vec::new, |it| dialogs.results_of(it));
         let freeing = freeing.map(|it| (it, brokers.as_slice()));
-        result_lines((&dialog.plan, &loss), done, freeing, self.now)
+        let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(&dialog.plan))];
+        if !loss.entries.is_empty() {
+            lines.push((OutcomeKind::Act, "Records", brief::result_text(&loss)));
+        }
+        let all = result_lines((&dialog.plan, &loss), done, freeing, self.now);
+        lines.extend(all.into_iter().filter(|it| it.0 != OutcomeKind::Act));
+        lines
     }
 }
 

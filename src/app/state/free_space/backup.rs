@@ -34,10 +34,7 @@ impl BackupRoom {
             (Copies::Kept, true) => ("keep a copy", "allows undo"),
             (Copies::Kept, false) => ("keep a copy", "needs --quarantine DIR on another volume"),
             (Copies::None, true) => ("keep no copy", "cannot be undone"),
-            (Copies::None, false) => (
-                "keep no copy",
-                "cannot be undone: no other volume has space",
-            ),
+            (Copies::None, false) => ("keep no copy", "cannot be undone: no spare volume"),
         };
         (value, note.to_owned())
     }

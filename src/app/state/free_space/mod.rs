@@ -59,6 +59,8 @@ pub(crate) enum FreeFocus {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FreeFields {
     pub(crate) focus: FreeFocus,
+    /// Whether all details of the focused row are shown.
+    pub(crate) is_unfolded: bool,
     pub(crate) amount: Field,
     /// The amount in bytes; `None` while the field is empty or invalid.
     pub(crate) target: Option<u64>,

@@ -2,9 +2,10 @@
 
 use std::cmp::Reverse;
 
-use crate::app::state::{Choice, LogRow};
+use crate::app::state::{Choice, LogId, LogRow, Logs};
 use crate::engine::LogState;
 use crate::log::{Finding, Severity};
+use crate::plan::loss::{Cause, Count};
 use crate::plan::{OnLoss, Verdict};
 
 /// The state of a partition, most urgent first.
@@ -42,9 +43,63 @@ impl Status {
 /// What Kafka or a plan removes from the `.log` files of a partition. Indexes never count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(crate) struct Loss {
-    /// The valid records; `None` if they could not be counted.
+    /// The records; `None` if they could not be counted.
     pub(crate) records: Option<u64>,
     pub(crate) bytes: u64,
+}
+
+impl Logs {
+    /// Returns the loss of `row`. What Kafka would cut has the numbers of the verdict's loss account.
+    pub(crate) fn loss_of(&self, row: &LogRow) -> Loss {
+        let own = row.loss();
+        if !matches!(row.status(), Status::NeedsDecision | Status::Postponed) {
+            return own;
+        }
+        let entries = self
+            .report()
+            .map(|it| it.loss.entries.as_slice())
+            .unwrap_or_default();
+        let key = (Cause::StartupRecovery, &row.dir_name);
+        let rest = entries
+            .iter()
+            .skip(entries.partition_point(|it| (it.cause, &it.partition) < key));
+        let cuts = rest.take_while(|it| (it.cause, &it.partition) == key);
+        match Count::total(cuts.clone()).number() {
+            Some(0) if self.is_judged_by_rows() || !self.awaits_verdict() => own,
+            // The row counts only valid records, so its number would change when the account arrives.
+            Some(0) => {
+                let cuts = row.findings.iter().filter(|it| it.is_cut());
+                Loss {
+                    records: None,
+                    bytes: own.bytes.max(cuts.map(|it| it.lost_bytes).sum()),
+                }
+            }
+            records => Loss {
+                records,
+                bytes: cuts.map(|it| it.bytes).sum(),
+            },
+        }
+    }
+
+    /// Returns what Kafka would cut from `rows`, or the records without a proved copy if the verdict counts any.
+    pub(crate) fn at_risk(&self, rows: &[LogId]) -> Option<Loss> {
+        let losses = rows
+            .iter()
+            .filter_map(|id| Some(self.loss_of(self.row(*id)?)));
+        let sum = losses.reduce(|sum, loss| Loss {
+            records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
+            bytes: sum.bytes.saturating_add(loss.bytes),
+        })?;
+        let cuts = self
+            .report()
+            .into_iter()
+            .flat_map(|it| it.loss.of_cause(Cause::StartupRecovery));
+        let lost = Count::total(cuts.filter(|it| it.is_data_loss())).number();
+        Some(Loss {
+            records: lost.filter(|it| *it > 0).or(sum.records),
+            ..sum
+        })
+    }
 }
 
 impl LogRow {

@@ -85,7 +85,7 @@ fn changes((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -> Str
         PlanKind::Move => format!("Moved {}", bytes(sum.moved_bytes)),
     };
     let outcomes: Vec<_> = plan.partitions().filter_map(partition_outcome).collect();
-    let result = account::result_text(loss);
+    let result = account::brief::result_text(loss);
     match outcomes.as_slice() {
         [outcome] => format!("{main}. {outcome} {result}"),
         _ => format!("{main}. {result}"),

@@ -13,6 +13,7 @@ use crate::app::state::{
 };
 use crate::app::verdict::sentence;
 use crate::engine::{JobEvent, JobOutcome};
+use crate::plan::loss::Count;
 use crate::plan::{PlanKind, RecoveryPlan};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
@@ -232,6 +233,14 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
         applied.zip(facts.as_ref().map(|it| &it.loss)),
         work.freed,
     );
+    // The summary of a plan counts only valid records, and every screen gives the account's number.
+    let lost = facts
+        .as_ref()
+        .and_then(|it| Count::total(it.loss.deleted_by_plan()).number());
+    let did = applied.map(|shown| PlanSummary {
+        lost_records: lost.filter(|it| *it > 0).or(shown.sum.lost_records),
+        ..shown.sum
+    });
     if let Some(facts) = facts.filter(|_| !matches!(outcome, JobOutcome::Refused { .. })) {
         let due = crate::present::account::reports_after(&facts.loss);
         state.view.dialogs.due_reports.extend(due);
@@ -239,7 +248,7 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     state.world.ended = Some(FinishedJob {
         job,
         outcome: outcome.clone(),
-        did: applied.map(|shown| shown.sum),
+        did,
         hand_over: applied.map(|shown| reached_hand_over(&shown.plan)),
         quarantine: applied.and_then(|shown| shown.plan.quarantine.clone()),
         at: state.now,

@@ -63,13 +63,10 @@ pub(super) fn finding(
         ..place.damage
     };
     let outcome = match (fate, finding.lost_records) {
-        (Fate::Truncated, Some(1)) => {
-            " Kafka would truncate the segment here and delete the valid record after it."
+        (Fate::Truncated, Some(_)) => {
+            " Kafka would truncate the segment here and delete the valid records after it."
                 .to_owned()
         }
-        (Fate::Truncated, Some(records)) => format!(
-            " Kafka would truncate the segment here and delete the {records} valid records after it."
-        ),
         (Fate::Truncated, None) => " Kafka would truncate the segment here.".to_owned(),
         (Fate::Unread, _) => {
             " Kafka does not check this segment at startup, and consumers fail here.".to_owned()

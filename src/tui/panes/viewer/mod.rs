@@ -1,7 +1,7 @@
 //! The record viewer: the batches or the records of a partition, and one record in full.
 //!
 //! ```text
-//! ┌ payments-1 › segment 1,531 › records ───────────── 773 records at risk ┐
+//! ┌ payments-1 › segment 1,531 › records ───────────── 781 records at risk ┐
 //! │   OFFSET▲  TIME            KEY        VALUE                 NOTE       │
 //! │     1,659  11-30 09:41:08  card-7730  (null)                tombstone  │
 //! │   ▒ Corrupt data at offsets 1,660 to 1,667 (1.10 KiB).                 │

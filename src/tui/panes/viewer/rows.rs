@@ -42,13 +42,7 @@ impl Shown<'_> {
             .selected()
             .and_then(|it| viewer.loss_of(self.state, it));
         let loss = selected.or_else(|| losses.find(|it| it.partition == viewer.partition.name))?;
-        let amount = match (loss.count, loss.valid_records) {
-            (Count::Unknown, _) => return None,
-            (count, Some(valid @ 1..)) if count.number() != Some(valid) => {
-                format!("{} ({} valid)", count_text(count), text::count(valid))
-            }
-            (count, _) => count_text(count),
-        };
+        let amount = (loss.count != Count::Unknown).then(|| count_text(loss.count))?;
         Some(Span::styled(
             format!("{amount} {}", loss_labels(loss).0),
             self.style(loss),

@@ -5,7 +5,7 @@ use crate::support::fake_broker::unreachable_cluster;
 use crate::support::terminal::{Terminal, confirm};
 
 const LOSS: &str =
-    "DO NOT START  Kafka would delete at least 208 records (205 valid) of payments-1 and orders-2";
+    "DO NOT START  Kafka would delete at least 208 records of payments-1 and orders-2";
 const PARTITIONS: [&str; 2] = ["payments-1 ", "notifications-0 "];
 
 /// Opens the dashboard and waits for the end of the automatic check.

@@ -158,6 +158,15 @@ impl Logs {
             && self.results.check.stage == CheckStage::Done
     }
 
+    /// Checks whether the check has yet to give its verdict or its next step.
+    pub(crate) fn awaits_verdict(&self) -> bool {
+        match self.check_stage() {
+            CheckStage::Preparing | CheckStage::Scanning => true,
+            CheckStage::Done => !self.is_judged_by_rows() && self.advice().is_none(),
+            CheckStage::Stopped | CheckStage::Failed(_) => false,
+        }
+    }
+
     /// Returns what the preflight rules found, if they have run since the last change.
     pub(crate) fn rule_results(&self) -> Option<&RuleResults> {
         match &self.results.check.rules {

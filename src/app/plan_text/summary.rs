@@ -1,0 +1,160 @@
+//! The lines that an offline plan opens with: what it does, what that loses, and whether it can be undone.
+
+use std::collections::HashSet;
+
+use super::{PlanLine, Tone, applied, line};
+use crate::app::state::shortens;
+use crate::plan::cleanup::DeletionCost;
+use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState, Unchecked};
+use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
+use crate::present::account::brief;
+use crate::present::confirm::PlanSummary;
+use crate::present::loss::{decision, partitions};
+use crate::present::offline::effect::reread_bytes;
+use crate::present::offline::has_work;
+use crate::present::offline::review::PlanReview;
+use crate::present::text::{bytes, plural, sentence};
+
+/// From this size on, a cleanup says how long its backup takes.
+const SLOW_BACKUP: u64 = 1 << 30;
+
+/// Returns the part of `loss` that `plan` causes or makes final, and the number of the other losses.
+pub(super) fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, u64) {
+    // These plans decide about the whole broker. A new metadata log also sets the retention.
+    let owns_all = plan.accepts_losses()
+        || plan.undoes.is_some()
+        || plan.evacuation().is_some()
+        || matches!(plan.act, PlanKind::Metadata(_));
+    let logs = plan.partitions().filter(|log| {
+        let is_cut =
+            matches!(log.verdict, Verdict::Recover | Verdict::Truncate(_)) && shortens(log);
+        is_cut || decision(log).is_some()
+    });
+    let repaired: HashSet<&str> = logs.map(|log| log.dir_name.as_str()).collect();
+    let is_own = |it: &LossEntry| match it.cause {
+        Cause::Plan | Cause::OtherBrokers => true,
+        _ => it.is_data_loss() && (owns_all || repaired.contains(&*it.partition)),
+    };
+    let (entries, others): (Vec<_>, Vec<_>) = loss.entries.iter().cloned().partition(is_own);
+    let mut unchecked = loss.unchecked.clone();
+    unchecked.retain(|it| owns_all || !matches!(it, Unchecked::LostWrites | Unchecked::LogEnds));
+    let others = others.iter().filter(|it| it.is_data_loss()).count();
+    (LossAccount { entries, unchecked }, others as u64)
+}
+
+pub(super) fn lines(plan: &RecoveryPlan, review: &PlanReview, own: &LossAccount) -> Vec<PlanLine> {
+    let mut effect = review.effect.clone();
+    let is_forward = has_work(plan) && plan.undoes.is_none();
+    match plan.act {
+        PlanKind::Recover if is_forward => effect = Vec::from_iter(repairs(plan)),
+        // The first line has the freed size, as the title has.
+        PlanKind::CleanUp if is_forward => {
+            let rest = effect.into_iter().skip(1);
+            effect = removals(plan).into_iter().chain(rest).collect();
+        }
+        _ => {}
+    }
+    // The line of a cleanup has counted the expired segments.
+    let mut own = own.clone();
+    own.entries.retain(|it| it.state != RecordState::Expired);
+    // One line comes before the loss, so that the loss is visible on a small screen.
+    let rest = effect.split_off(effect.len().min(1));
+    effect.extend(brief::lines(&own, "After the start"));
+    effect.extend(rest);
+    effect.extend(review.remains.iter().cloned());
+    effect.extend(review.backup.iter().map(|it| backup(plan, it)));
+    effect.extend(
+        review
+            .next_startup
+            .iter()
+            .filter_map(|it| startup(plan, it)),
+    );
+    effect
+}
+
+fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
+    let mut kinds = [
+        "salvages",
+        "truncates",
+        "moves away",
+        "keeps the damage in",
+        "trims",
+        "reindexes",
+    ]
+    .map(|verb| (verb, Vec::new()));
+    let [salvaged, truncated, moved, left, trimmed, reindexed] = &mut kinds;
+    for log in plan.partitions() {
+        let names = match decision(log) {
+            Some(OnLoss::Salvage) => &mut salvaged.1,
+            Some(OnLoss::SetAside) => &mut moved.1,
+            Some(OnLoss::Leave) => &mut left.1,
+            Some(_) => &mut truncated.1,
+            None if log.verdict != Verdict::Recover || log.steps.is_empty() => continue,
+            None if shortens(log) => &mut trimmed.1,
+            None => &mut reindexed.1,
+        };
+        names.push(log.dir_name.as_str());
+    }
+    let parts = kinds
+        .iter()
+        .filter_map(|(verb, names)| match names.as_slice() {
+            [] => None,
+            [name] => Some(format!("{verb} {name}")),
+            names => Some(format!("{verb} {}", partitions(names.len()))),
+        });
+    listed("Repairs", &parts.collect::<Vec<_>>())
+}
+
+fn removals(plan: &RecoveryPlan) -> Option<PlanLine> {
+    let (mut stale, mut uploaded, mut expired, mut oldest, mut replicas) = (0, 0, 0, 0, 0);
+    let is_kafkas = |log: &&PartitionPlan| !log.is_outside();
+    for log in applied(plan).into_iter().map(|it| it.1).filter(is_kafkas) {
+        if let Verdict::Delete(it) = &log.verdict {
+            match it.cost {
+                DeletionCost::Leftover(_) => stale += 1,
+                DeletionCost::Uploaded => uploaded += it.deleted_segments,
+                DeletionCost::PastRetention => expired += it.deleted_segments,
+                DeletionCost::Records => oldest += it.deleted_segments,
+                DeletionCost::Stray => replicas += 1,
+            }
+        }
+    }
+    let counted = [
+        (uploaded, "uploaded segment", "uploaded segments"),
+        (expired, "expired segment", "expired segments"),
+        (oldest, "oldest segment", "oldest segments"),
+        (replicas, "replica", "replicas"),
+    ];
+    let counted = counted.into_iter().filter(|it| it.0 > 0);
+    let counted = counted.map(|(count, one, many)| plural(count, one, many));
+    let stale = (stale > 0).then(|| format!("stale files of {}", partitions(stale)));
+    listed(
+        "Removes",
+        &stale.into_iter().chain(counted).collect::<Vec<_>>(),
+    )
+}
+
+fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {
+    (!parts.is_empty()).then(|| line(label, Tone::Plain, sentence(&parts.join(", "))))
+}
+
+fn backup(plan: &RecoveryPlan, full: &PlanLine) -> PlanLine {
+    let is_slow =
+        plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes >= SLOW_BACKUP;
+    if plan.quarantine.is_none() || plan.has_move() || plan.evacuation().is_some() || is_slow {
+        return full.clone();
+    }
+    line(full.label, full.tone, "Kept, for an undo.")
+}
+
+/// A recovery always has this line, because a key changes it.
+fn startup(plan: &RecoveryPlan, full: &PlanLine) -> Option<PlanLine> {
+    let text = match (plan.hand_over, reread_bytes(plan)) {
+        _ if full.tone != Tone::Plain => full.text.clone(),
+        _ if plan.act != PlanKind::Recover => return None,
+        (_, size @ 1..) => format!("Kafka rereads {}.", bytes(size)),
+        (HandOver::Clean, _) => "Kafka skips recovery.".to_owned(),
+        _ => full.text.clone(),
+    };
+    Some(line("Startup", full.tone, text))
+}

@@ -1,0 +1,146 @@
+//! One fact has one number, on every screen of a demo and in every command.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use super::demos::demo;
+use super::*;
+use crate::support::namespace::needs_root;
+
+const SIZE: (u16, u16) = (160, 45);
+
+/// Returns the numbers of `text` that are in `range` and are followed by one of `units`.
+fn numbers(text: &str, range: Range<f64>, units: &[&str]) -> BTreeSet<String> {
+    let words: Vec<_> = text
+        .split([' ', '\n', '('])
+        .filter(|it| !it.is_empty())
+        .collect();
+    let pairs = words.windows(2).filter(|pair| {
+        let number = pair[0].replace(',', "").parse::<f64>();
+        number.is_ok_and(|it| range.contains(&it)) && units.iter().any(|it| pair[1].starts_with(it))
+    });
+    pairs.map(|pair| pair[0].to_owned()).collect()
+}
+
+/// Kafka cuts offsets 1,660 to 2,440 of payments-1: 781 records, of which 773 are valid and 775 checkpointed.
+fn assert_counts_the_cut(text: &str) {
+    let counts = numbers(text, 600.0..900.0, &["record", "valid", "offset"]);
+    assert_eq!(Vec::from_iter(counts), ["781"], "{text}");
+    let lines = text.lines().filter(|it| it.contains("781"));
+    let sizes = numbers(&lines.collect::<Vec<_>>().join("\n"), 78.0..82.0, &["KiB"]);
+    assert!(sizes.iter().all(|it| it == "80.2"), "{text}");
+}
+
+/// Returns the size that follows `words`.
+fn size_after(text: &str, words: &str) -> String {
+    let rest = text
+        .split_once(words)
+        .unwrap_or_else(|| panic!("{words}: {text}"))
+        .1;
+    format!("{}iB", rest.split_once("iB").unwrap().0.trim())
+}
+
+#[test]
+fn every_command_gives_the_cut_one_count() {
+    let home = tempfile::tempdir().unwrap();
+    let tree = krescue::demo::write_broker(home.path()).unwrap();
+    for command in [
+        "preflight",
+        "preflight --verbose",
+        "recover",
+        "recover --verbose",
+        "recover --decide payments-1=like-kafka",
+    ] {
+        let mut words = vec![
+            "--config",
+            tree.config.to_str().unwrap(),
+            "--kafka-version",
+            "4.4.0",
+        ];
+        words.extend(command.split(' '));
+        assert_counts_the_cut(&run(home.path(), &words).out);
+    }
+}
+
+#[test]
+fn every_screen_gives_the_cut_one_count() {
+    let (_temp, mut terminal) = demo(&[], SIZE);
+    assert_counts_the_cut(&terminal.see("Next: press R"));
+    for (keys, awaited) in [
+        ("2", "› payments-1"),
+        ("R", "(best)"),
+        ("jj\r", "w Enable changes"),
+        ("d", "d Hide"),
+        ("V", "OFFSET"),
+    ] {
+        terminal.type_keys(keys);
+        assert_counts_the_cut(&terminal.see(awaited));
+    }
+    terminal.press_escape();
+    terminal.see("w Enable changes");
+    confirm(&mut terminal);
+    assert_counts_the_cut(&terminal.see_wrapped("Press U to undo"));
+}
+
+#[test]
+fn the_step_the_form_the_plan_and_the_result_free_the_same_size() {
+    if !needs_root() {
+        return;
+    }
+    let (_temp, mut terminal) = demo(&["full-disk"], SIZE);
+    let first = terminal.see("Next: press R");
+    let size = size_after(&first, "R to free ");
+    assert!(!first.contains("be freed"), "{first}");
+    terminal.type_keys("F");
+    assert_eq!(size_after(&terminal.see("Frees "), "Frees "), size);
+    terminal.cancel_dialog();
+    terminal.type_keys("R");
+    assert_eq!(
+        size_after(&terminal.see("w Enable changes"), "┌ Free "),
+        size
+    );
+    confirm(&mut terminal);
+    assert_eq!(size_after(&terminal.see("Press U to undo"), "Freed "), size);
+}
+
+#[test]
+fn the_retention_form_and_its_plan_agree() {
+    let (_temp, mut terminal) = demo(&["retention"], SIZE);
+    terminal.see("SAFE TO START");
+    terminal.see("delete now");
+    terminal.type_keys("W");
+    terminal.see("changes no setting");
+    terminal.type_keys("1d");
+    let form = terminal.see("= 1 day");
+    terminal.type_keys("\r");
+    let plan = terminal.see("w Enable changes");
+    assert_eq!(size_after(&plan, "┌ Free "), size_after(&form, "Frees "));
+    let deleted = size_after(&form, "Would delete");
+    assert!(plan.contains(&format!("{deleted})")), "{form}\n{plan}");
+    let records = |text| numbers(text, 1000.0..f64::MAX, &["records"]);
+    assert_eq!(records(&form).len(), 1, "{form}");
+    assert_eq!(records(&plan), records(&form));
+}
+
+#[test]
+fn a_plan_shows_its_own_loss_and_folds_the_others() {
+    let (_temp, mut terminal) = demo(&[], (80, 24));
+    terminal.see("Next: press R");
+    terminal.type_keys("R");
+    terminal.see("(best)");
+    terminal.type_keys("\r");
+    let plan = terminal.see("w Enable changes");
+    let first = plan.lines().find(|it| it.starts_with('│')).unwrap();
+    assert!(first.contains("Salvages payments-1"), "{plan}");
+    assert!(plan.contains("5 records of orders-2"), "{plan}");
+    assert!(
+        plan.contains("1 loss that this plan does not change"),
+        "{plan}"
+    );
+    assert!(
+        !plan.contains("telemetry-0") && !plan.contains("↓ more"),
+        "{plan}"
+    );
+    terminal.type_keys("d");
+    terminal.see("37 records of telemetry-0");
+}
