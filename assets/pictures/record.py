@@ -81,19 +81,26 @@ def overview(program: str) -> None:
 
 def recovery(program: str) -> None:
     frames: list[tuple[Image.Image, int]] = []
-    with Demo(program, 110, 30) as demo:
+    with Demo(program, 120, 32) as demo:
 
         def step(keys: str, pattern: str, milliseconds: int) -> None:
             demo.press(keys)
             frames.append((demo.picture(pattern), milliseconds))
 
-        step("", r"10:03:2\d.*DO NOT START", 3500)
-        step("V", "Corrupt data", 3500)
-        step("jj\r", "Value +JSON", 2500)
-        step("hhR", "RECORDS LOST", 3500)
+        for percent in ("[1-9]", "[4-9]", "[7-9]"):
+            step("", rf"CHECKING[^\n]*{percent}\d%|DO NOT START", 700)
+        step("", "Next: press R", 3500)
+        step("V", "Corrupt data", 3000)
+        step("hR", "RECORDS LOST", 3500)
         step("\r", "w Enable changes", 3500)
-        step("w", r"\A(?!.*\(wait\)).*Apply this plan", 1500)
-        step("y", r"\A(?!.*Next: wait).*SAFE TO START", 4000)
+        step("w", r"\A(?!.*\(wait\)).*y/N", 1200)
+        step("y", "Next: press B", 3500)
+        step("B", "STARTING", 700)
+        # The startup is shown at about twice its speed.
+        while "HEALTHY" not in demo.screen.display[1]:
+            time.sleep(1)
+            step("", "STARTING|CHECKING|CATCHING UP|HEALTHY", 500)
+        step("", "HEALTHY", 4000)
     images = [image.quantize(32, dither=Image.Dither.NONE) for image, _ in frames]
     durations = [milliseconds for _, milliseconds in frames]
     images[0].save(ASSETS / "pictures/recovery.gif", save_all=True, append_images=images[1:], duration=durations, loop=0)

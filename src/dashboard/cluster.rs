@@ -77,6 +77,13 @@ impl ClusterWatch {
     }
 }
 
+/// The thread notices the closed channel only while it waits for a demand.
+impl Drop for ClusterWatch {
+    fn drop(&mut self) {
+        self.set(false);
+    }
+}
+
 fn run(
     mut sampler: Sampler,
     messages: &UnboundedSender<Message>,

@@ -194,7 +194,8 @@ impl InspectionThread {
         }
         self.send(Message::Inspected(Arc::clone(&inspection)));
         self.emit(Event::Opened(Box::new(facts)));
-        let is_available = control::is_available(context, &inspection);
+        let is_available =
+            control::is_available(context, &inspection) || super::demo_startup::is_available();
         self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
         let checks = inspection.presence.is_down() && !is_job_running;
         if checks {

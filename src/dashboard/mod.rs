@@ -11,6 +11,7 @@ mod check;
 mod cleanup;
 mod clock;
 mod cluster;
+mod demo_startup;
 mod effects;
 mod failover;
 mod host_watch;

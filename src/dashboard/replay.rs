@@ -54,7 +54,12 @@ impl ReplayClock {
         let longest = PAUSE_MS.saturating_mul(i64::from(self.speed));
         let skipped = left.saturating_sub(longest).max(0);
         self.skipped.fetch_add(skipped, Ordering::Relaxed);
-        let ms = u64::try_from(left - skipped).unwrap_or(0);
+        self.time_to(time)
+    }
+
+    /// Returns how long it takes until the recorded `time`.
+    pub(super) fn time_to(&self, time: Timestamp) -> Duration {
+        let ms = u64::try_from(time.0.saturating_sub(self.now().0)).unwrap_or(0);
         Duration::from_millis(ms / u64::from(self.speed))
     }
 }

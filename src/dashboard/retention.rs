@@ -55,7 +55,7 @@ fn ask(context: &Context, inspection: &Inspection) -> Result<ReportedLogs, OpErr
     })
 }
 
-fn facts(context: &Context, read: HostLogs) -> RetentionFacts {
+pub(super) fn facts(context: &Context, read: HostLogs) -> RetentionFacts {
     let at = now();
     let mut host = read.host;
     // The dashboard may have been open for hours, so the time of its launch is too old.

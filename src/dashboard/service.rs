@@ -8,13 +8,24 @@ use super::run::Dashboard;
 use crate::app::AppEvent;
 use crate::app::state::forms::service::{ServiceEvent, StopCheck};
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
+use crate::ops::context::story;
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::{command, control};
 use crate::ops::{Context, OpError};
 use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
 
 impl Dashboard {
-    pub(super) fn offer_service(&self, id: u64, action: ServiceAction) {
+    pub(super) fn offer_service(&mut self, id: u64, action: ServiceAction) {
+        if let (Some(folder), ServiceAction::Start) = (story::folder(), action) {
+            if let Err(error) = self.replay_startup(folder) {
+                let offer = ServiceOffer {
+                    command: None,
+                    refusal: Some(error_text(&error)),
+                };
+                self.update(AppEvent::Service(ServiceEvent::Offered(id, offer)));
+            }
+            return;
+        }
         self.with_broker(self.inspection.clone(), move |context, inspection| {
             let command = inspection.as_ref().ok().and_then(|it| command(it, action));
             let checked = inspection.and_then(|it| control::check(context, &it, action));

@@ -72,6 +72,7 @@ fn write_with_answers(archive: &[u8], folder: &Path) -> Result<DemoTree, DemoErr
     let marker = Marker {
         clock_start: Some(tree.now),
         host: Some(HOST.to_owned()),
+        ..Marker::default()
     };
     marker.write(folder)?;
     Ok(tree)

@@ -12,6 +12,7 @@ use crate::disk::{
 use crate::format::file_name::PARTITION_METADATA;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::terms::Uuid;
+use crate::terms::rights;
 
 /// The size of the volume while it is being filled.
 const CAPACITY: u64 = 64 << 20;
@@ -48,7 +49,8 @@ impl FullVolume {
         match self {
             Self::Own(_) => None,
             Self::Limited(why) => Some(format!(
-                "data1 is not full, because no volume of its own could be mounted ({why}). Run the demo as root to see a full disk."
+                "data1 is not full, because no volume of its own could be mounted ({why}).{}",
+                rights::by_user(" Run the demo as root to see a full disk.", "")
             )),
         }
     }
@@ -142,7 +144,7 @@ fn find(tree: &DemoTree, name: &str) -> Result<PathBuf, DemoError> {
         .ok_or(DemoError::Missing("topic to copy as a stale partition"))
 }
 
-fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
+pub(super) fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir).map_err(DemoError::at(dir))? {
         found.push(entry.map_err(DemoError::at(dir))?.path());

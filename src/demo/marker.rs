@@ -1,4 +1,4 @@
-//! The file that marks the folder of a demo and gives every process that works on it the same clock and host name.
+//! The file that marks the folder of a demo and gives every process that works on it the same view of its host.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -7,12 +7,14 @@ use std::time::UNIX_EPOCH;
 
 use super::tree::{DemoError, read_properties};
 use crate::disk::files;
-use crate::terms::Timestamp;
+use crate::terms::{KafkaVersion, Timestamp};
 
 /// The name of the file.
 pub(crate) const MARKER: &str = ".krescue-demo";
 const CLOCK_KEY: &str = "clock.start.ms";
 const HOST_KEY: &str = "host";
+pub(crate) const VERSION_KEY: &str = "kafka.version";
+const VOLUMES_KEY: &str = "simulated.bytes";
 
 /// The contents of a demo folder's marker file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,6 +23,9 @@ pub(crate) struct Marker {
     pub(crate) clock_start: Option<Timestamp>,
     /// The host name that the demo shows.
     pub(crate) host: Option<String>,
+    pub(crate) kafka_version: Option<KafkaVersion>,
+    /// The capacities of the two log dirs, if their volumes are simulated.
+    pub(crate) capacities: Option<[u64; 2]>,
 }
 
 impl Marker {
@@ -29,6 +34,12 @@ impl Marker {
         let mut text =
             "# krescue opens no network connection while it works on files in this folder.\n"
                 .to_owned();
+        if let Some(version) = self.kafka_version {
+            let _ = writeln!(text, "{VERSION_KEY}={version}");
+        }
+        if let Some([first, second]) = self.capacities {
+            let _ = writeln!(text, "{VOLUMES_KEY}={first},{second}");
+        }
         if let Some(start) = self.clock_start {
             let _ = writeln!(text, "{CLOCK_KEY}={}", start.0);
         }
@@ -47,6 +58,11 @@ impl Marker {
         let marker = Self {
             clock_start: start.map(Timestamp),
             host: properties.get(HOST_KEY).map(str::to_owned),
+            kafka_version: properties.get(VERSION_KEY).and_then(|it| it.parse().ok()),
+            capacities: properties.get(VOLUMES_KEY).and_then(|it| {
+                let (first, second) = it.split_once(',')?;
+                Some([first.parse().ok()?, second.parse().ok()?])
+            }),
         };
         let written = fs::metadata(&path).ok()?.modified().ok()?;
         let written = i64::try_from(written.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()?;
@@ -69,6 +85,8 @@ mod tests {
         let marker = Marker {
             clock_start: Some(Timestamp(5_000)),
             host: Some("kafka-03".to_owned()),
+            kafka_version: Some(KafkaVersion::new(4, 4, 0)),
+            capacities: Some([100, 200]),
         };
         marker.write(folder.path()).unwrap();
         let file = fs::File::open(folder.path().join(MARKER)).unwrap();

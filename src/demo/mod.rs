@@ -17,8 +17,11 @@ mod metadata_batch;
 mod mirror;
 mod recordings;
 mod retention;
+#[cfg(feature = "tui")]
+pub(crate) mod startup;
 mod template;
 mod tree;
+pub(crate) mod volumes;
 
 pub(crate) use broker::ANSWERS;
 pub use broker::write_broker;
@@ -32,7 +35,7 @@ pub use full_disk::{FullDisk, FullVolume, write_full_disk};
 pub use large::{LargeSpec, write_large};
 #[cfg(feature = "tui")]
 pub(crate) use large_metadata::register_partitions;
-pub(crate) use marker::{MARKER, Marker};
+pub(crate) use marker::{MARKER, Marker, VERSION_KEY};
 #[cfg(feature = "tui")]
 pub(crate) use metadata::write_lost_metadata;
 pub use mirror::{DemoMirror, write_mirror};

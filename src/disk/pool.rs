@@ -4,6 +4,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use super::mounts::{Mount, mount_of, read_mounts};
+use super::simulated::SimulatedVolume;
 use super::volume::{Volume, VolumeSpace};
 
 const BTRFS_MAGIC: u32 = 0x9123_683E;
@@ -13,6 +14,9 @@ const DRIFT: u64 = 16 << 20;
 
 /// Returns a number that is equal for all paths that share their free space.
 pub(crate) fn pool_of(path: &Path) -> Option<u64> {
+    if let Some(simulated) = SimulatedVolume::of(path) {
+        return Some(simulated.device);
+    }
     let device = std::fs::metadata(path).ok()?.dev();
     // Subvolumes and datasets have anonymous devices. Reading the mount table for others would be wasted.
     let is_pooled = rustix::fs::major(device) == 0

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::error::{DiskAction, DiskError};
 use super::hang::{Care, guarded};
 use super::mounts::{missing_mount, mount_of, read_mounts};
+use super::simulated::SimulatedVolume;
 
 /// The file system that holds a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,6 +56,9 @@ impl Volume {
     }
 
     fn of_here(dir: &Path) -> Result<Self, DiskError> {
+        if let Some(simulated) = SimulatedVolume::of(dir) {
+            return Ok(simulated.volume());
+        }
         let stat = DiskError::of(DiskAction::Stat, dir);
         let real = std::fs::canonicalize(dir).map_err(stat)?;
         let device = std::fs::metadata(&real)
@@ -79,7 +83,7 @@ impl Volume {
     /// Returns the mount point that `/etc/fstab` lists for `dir` if nothing is mounted there.
     pub fn missing_mount(dir: &Path) -> Option<PathBuf> {
         let real = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
-        missing_mount(&read_mounts(), &real)
+        missing_mount(&read_mounts(), &real).filter(|_| SimulatedVolume::of(dir).is_none())
     }
 
     /// Returns a key that is equal for volumes that share free space, such as subvolumes of one device.
@@ -140,6 +144,9 @@ impl VolumeSpace {
     }
 
     fn of_here(path: &Path) -> Result<Self, DiskError> {
+        if let Some(simulated) = SimulatedVolume::of(path) {
+            return Ok(simulated.space());
+        }
         let stat = rustix::fs::statvfs(path)
             .map_err(|error| DiskError::new(DiskAction::Stat, path, error.into()))?;
         let block = stat.f_frsize.max(1);

@@ -7,7 +7,7 @@ use crate::settings::parse_size;
 /// The situation that the demo shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(in crate::cli) enum Scenario {
-    /// One broker of three crashed and has three damaged partitions
+    /// A crashed broker of three, from its scan to a recorded startup
     Crashed,
     /// The same broker, undamaged, with segments past their limits
     Retention,

@@ -40,6 +40,8 @@ pub(crate) struct PlanSources {
     pub(crate) usage: PlanUse,
     /// The scans of earlier runs. Without them, every segment is read.
     pub(crate) stored: Option<Arc<ScanStore>>,
+    /// Limits the reads although the broker is stopped.
+    pub(crate) bytes_per_second: Option<u64>,
 }
 
 impl Default for PlanSources {
@@ -50,6 +52,7 @@ impl Default for PlanSources {
             earlier: None,
             stored: None,
             usage: PlanUse::Apply,
+            bytes_per_second: None,
         }
     }
 }

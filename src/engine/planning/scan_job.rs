@@ -254,7 +254,7 @@ impl ScanJob<'_> {
         reusable: &Reusable<'_>,
     ) -> Result<Vec<Vec<PartitionPlan>>, EngineError> {
         let pace = match self.spec.beside {
-            BrokerActivity::Nobody => ReadRateLimiter::unlimited(),
+            BrokerActivity::Nobody => ReadRateLimiter::limited(self.sources.bytes_per_second),
             BrokerActivity::LiveBroker { bytes_per_second } => {
                 ReadRateLimiter::limited(bytes_per_second)
             }

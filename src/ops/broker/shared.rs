@@ -13,6 +13,7 @@ use crate::engine::{
     PlanUse, ScanCache, ScanStore, StoredScan, read_commits, start_plan_from,
 };
 use crate::mirror::{GROUPS_TOPIC, Thinning};
+use crate::ops::context::story;
 use crate::ops::metadata::substitute_settings;
 use crate::ops::startup::last_stop::stopped_with_disk_error;
 use crate::ops::volumes::usage::has_disk_errors;
@@ -87,6 +88,7 @@ impl Inspection {
             earlier: None,
             stored: None,
             usage,
+            bytes_per_second: None,
         }
     }
 
@@ -141,6 +143,7 @@ impl Inspection {
     ) -> Result<PlanHandle, EngineError> {
         let mut sources = self.plan_sources(PlanUse::Report);
         sources.stored = self.scan_store(context, &spec).map(Arc::new);
+        sources.bytes_per_second = story::take_scan_rate();
         lock(&self.shared.checked_with).clone_from(&sources.stored);
         start_plan_from(spec, sources)
     }

@@ -23,9 +23,10 @@ pub(crate) fn disable_network() {
     network::disable(REASON);
 }
 
-/// Disables the network for this process if one of `paths` is inside the folder of a demo.
+/// Disables the network for this process if one of `paths` is inside the folder of a demo, and simulates its volumes.
 pub(crate) fn disable_network_inside(paths: impl IntoIterator<Item: AsRef<Path>>) {
     for folder in paths.into_iter().filter_map(|it| folder_of(it.as_ref())) {
+        crate::demo::volumes::simulate(&folder);
         let marker = folder.join(MARKER);
         network::disable(&format!("{REASON} ({} marks one)", marker.display()));
     }

@@ -1,13 +1,15 @@
 //! The settings, the clock and the host that every command runs with.
 
 pub(crate) mod demo_folder;
+pub(crate) mod story;
 
 use std::path::PathBuf;
 
 use super::mirror::MirrorSources;
 use super::{OpError, clock};
+use crate::demo::{MARKER, VERSION_KEY};
 use crate::engine::Who;
-use crate::settings::{Settings, Sourced};
+use crate::settings::{Settings, Source, Sourced};
 use crate::terms::Timestamp;
 
 /// The settings and the environment of one run.
@@ -51,6 +53,16 @@ impl Context {
         self.whose = DataOrigin::Demo;
         if let Some(host) = marker.host {
             self.host = host;
+        }
+        if let Some(version) = marker.kafka_version {
+            let source = Source::File {
+                path: MARKER.into(),
+                key: VERSION_KEY.to_owned(),
+                line: 2,
+            };
+            self.settings
+                .kafka_version
+                .get_or_insert(Sourced::new(version, source));
         }
         if !self.now_given {
             self.now = clock::now();

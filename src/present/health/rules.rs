@@ -226,9 +226,7 @@ fn activity(report: &BootReport) -> String {
             };
             let bytes = report.progress.filter(|it| it.bytes_total > 0);
             let (done, total) = bytes.map_or((done, total), |it| (it.bytes_done, it.bytes_total));
-            let left = report
-                .progress
-                .and_then(|it| u64::try_from(it.left?.likely_ms).ok());
+            let left = bytes.and_then(|it| u64::try_from(it.left?.likely_ms).ok());
             let progress = progress(percent(done, total), left.map(|ms| ms.div_ceil(1000)));
             format!("Kafka is {verb} {subject}{progress}.")
         }

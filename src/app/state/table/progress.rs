@@ -48,7 +48,10 @@ impl Meter {
     }
 
     fn of_startup(progress: Option<BootProgress>, items: Option<Fraction>) -> Self {
-        let left = progress.and_then(|it| u64::try_from(it.left?.likely_ms).ok());
+        // The estimate is about bytes, and a clean startup reads none.
+        let left = progress
+            .filter(|it| it.bytes_total > 0)
+            .and_then(|it| u64::try_from(it.left?.likely_ms).ok());
         Self {
             bytes: progress.and_then(|it| Fraction::of(it.bytes_done, Some(it.bytes_total))),
             items,

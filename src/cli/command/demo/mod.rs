@@ -16,7 +16,7 @@ use crate::demo::{
     DemoError, DemoTree, FullVolume, Marker, fill_disk, write_lost_metadata, write_mirror,
     write_no_leader, write_only_copy, write_size_limited,
 };
-use crate::ops::context::demo_folder;
+use crate::ops::context::{demo_folder, story};
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::Flags;
@@ -53,7 +53,11 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
         volume,
         mirror,
     } = write(scenario, args.size, folder.path())?;
-    let mut context = context(global, tree, folder.path())?;
+    let capacities = (scenario == Scenario::Crashed).then(|| {
+        story::begin(folder.path());
+        crate::demo::volumes::capacities(folder.path())
+    });
+    let mut context = context(global, tree, folder.path(), capacities)?;
     context.mirror = mirror;
     let limit = volume.as_ref().and_then(FullVolume::limit);
     if let Some(limit) = &limit {
@@ -116,16 +120,23 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
 }
 
 /// Starts the demo's clock and returns the context that points at its files.
-fn context(global: &GlobalArgs, tree: DemoTree, folder: &Path) -> Result<Context, OpError> {
+fn context(
+    global: &GlobalArgs,
+    tree: DemoTree,
+    folder: &Path,
+    capacities: Option<[u64; 2]>,
+) -> Result<Context, OpError> {
     let host = Marker::read(folder).and_then(|(marker, _)| marker.host);
     let marker = Marker {
         clock_start: Some(global.now.unwrap_or(tree.now)),
         host: host.or_else(|| Some(HOST.to_owned())),
+        kafka_version: Some(global.kafka_version.unwrap_or(tree.kafka_version)),
+        capacities,
     };
     marker.write(folder).map_err(failed)?;
     let global = GlobalArgs {
         config: Some(tree.config),
-        kafka_version: Some(global.kafka_version.unwrap_or(tree.kafka_version)),
+        kafka_version: marker.kafka_version,
         state_dir: Some(folder::state_dir(folder)),
         ..global.clone()
     };

@@ -1,0 +1,100 @@
+//! Answers the start key of the default demo with a recorded startup.
+//!
+//! The recording feeds the Recovery and Replicas panes. Kafka's changes to the files are repeated in the demo's folder, where
+//! the other two panes read them.
+
+use std::ops::ControlFlow;
+use std::path::Path;
+use std::sync::Arc;
+
+use super::clock::now;
+use super::inspect::{Message, with_current_time};
+use super::replay::{ReplayClock, spawn_replay};
+use super::run::Dashboard;
+use crate::app::state::forms::service::ServiceEvent;
+use crate::app::{AppEvent, Event};
+use crate::demo::startup::{FileChange, RecordedStartup, is_recorded};
+use crate::engine::volume_facts;
+use crate::ops::broker::Inspection;
+use crate::ops::context::story;
+use crate::ops::recording::Recording;
+use crate::ops::retention::read_logs_with_answers;
+use crate::ops::volumes::walk::Walk;
+use crate::ops::{Context, OpError, clock};
+use crate::present::volumes::VolumesFacts;
+
+/// Checks whether the start key replays the startup now.
+pub(super) fn is_available() -> bool {
+    story::folder().is_some_and(is_recorded)
+}
+
+impl Dashboard {
+    /// Turns the session into a replay of the startup of the broker in `folder`.
+    pub(super) fn replay_startup(&mut self, folder: &Path) -> Result<(), OpError> {
+        let is_ready = self.gate.is_none() && self.job.is_none() && is_recorded(folder);
+        let inspection = self.inspection.clone().filter(|_| is_ready).ok_or_else(|| {
+            OpError::refused("a demo has no broker to start, only a recording of the startup after the recommended recovery")
+                .hint("Undo any other change with U, then recover with R.")
+        })?;
+        let startup = RecordedStartup::unpack(folder, now()).map_err(|error| {
+            OpError::failed("cannot unpack the recorded startup").because(&error)
+        })?;
+        let recording = Recording::read(startup.recording.as_bytes(), "the demo")?;
+        self.abandon_inspection();
+        self.stop_check();
+        // Nothing polls the host or the cluster without these.
+        (self.candidates, self.inspection, self.cluster) = (Vec::new(), None, None);
+        clock::skip_to(startup.begins);
+        let replay = ReplayClock::new(startup.begins, 1);
+        self.replay = Some(replay.clone());
+        self.update(Event::Tick(startup.begins));
+        self.update(AppEvent::Service(ServiceEvent::Replayed));
+        if let Some(facts) = self.state.world.volumes.as_deref().cloned() {
+            self.update(without_forecast(facts));
+        }
+        spawn_replay(recording.facts, replay.clone(), &self.messages);
+        let (context, messages) = (Arc::clone(&self.context), self.messages.clone());
+        std::thread::spawn(move || {
+            for (at, changes) in startup.changes {
+                std::thread::sleep(replay.time_to(at));
+                if messages.is_closed() {
+                    return;
+                }
+                if let Err(error) = changes.iter().try_for_each(FileChange::apply) {
+                    tracing::warn!(target: "krescue", "The demo cannot repeat Kafka's changes: {error}");
+                    return;
+                }
+                clock::skip_to(replay.now());
+                for event in read_files(&with_current_time(&context), &inspection.unshared()) {
+                    // Sending fails only after the dashboard has closed.
+                    let _ = messages.send(Message::of(event));
+                }
+            }
+        });
+        Ok(())
+    }
+}
+
+/// Reads the facts of the Segments and Volumes panes.
+fn read_files(context: &Context, inspection: &Inspection) -> [Event; 2] {
+    let segments = read_logs_with_answers(context, inspection, (None, None), &|| true)
+        .map(|read| Arc::new(super::retention::facts(context, read)))
+        .map_err(|error| error.to_string());
+    let mut walk = Walk::new(context, volume_facts(&inspection.log_dirs));
+    walk.run(inspection.disk(), |_| ControlFlow::Continue(()));
+    let volumes = VolumesFacts {
+        report: walk.report(100),
+        dirs_done: walk.done,
+        dirs_total: walk.total,
+        at: now(),
+    };
+    [Event::Retention(segments), without_forecast(volumes)]
+}
+
+/// A replay projects the trend. Here that is only the catch-up, because no producer wrote during the recording.
+fn without_forecast(mut facts: VolumesFacts) -> Event {
+    for row in &mut facts.report.rows {
+        row.full_in = [None; 2];
+    }
+    Event::Volumes(Ok(Arc::new(facts)))
+}
