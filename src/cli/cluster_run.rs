@@ -18,11 +18,8 @@ use crate::present::command_line::short_hash;
 use crate::present::confirm::Confirmation;
 use crate::present::next_step::NextStep;
 use crate::present::plan_line::{Tone, line};
-use crate::present::text::{count, sentence};
+use crate::present::text::sentence;
 use crate::present::{account, leaders};
-
-/// The number of changes that a plan lists without `--verbose`.
-const MAX_CHANGES: usize = 24;
 
 /// Makes and shows the plan of a request. With `--apply`, confirms and applies it.
 pub(crate) fn run_cluster_request(
@@ -107,16 +104,7 @@ impl Reviewed for ClusterPlan {
             tone,
             format!("{risk} (class {:?})", plan.class),
         )];
-        let mut changes = leaders::change_lines(plan);
-        if changes.len() > MAX_CHANGES && !output::verbose() {
-            let more = count(changes.split_off(MAX_CHANGES).len() as u64);
-            changes.push(line(
-                "",
-                Tone::Plain,
-                format!("{more} more. Show them with --verbose."),
-            ));
-        }
-        rows.extend(changes);
+        rows.extend(leaders::change_lines(plan));
         rows.extend(if output::verbose() && !made.loss.is_empty() {
             account::detail_lines(&made.loss)
         } else {

@@ -5,8 +5,8 @@ use std::io::{self, Write};
 
 use super::args::command::Command;
 use super::args::{
-    GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineAction, QuarantineCommand,
-    StatusArgs,
+    ElectArgs, GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineAction,
+    QuarantineCommand, StatusArgs,
 };
 use super::cluster_run::run_cluster_request;
 use super::command;
@@ -16,8 +16,10 @@ use super::output::{self, AsciiWriter, IgnoreBrokenPipe, TextWriter, status_line
 use super::report::JsonReport;
 use crate::log::Finding;
 use crate::ops::broker::encoding::hidden_settings;
+use crate::ops::broker::names::select_on_host;
 use crate::ops::broker::partition_paths::check_partition_paths;
 use crate::ops::broker::topic_file::topic_config_problems;
+use crate::ops::cluster::names::select_for_election;
 use crate::ops::mirror::input_files::halted_connectors;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::ClusterRequest;
@@ -27,7 +29,11 @@ use crate::terms::printable::{is_unprintable, printable};
 /// Parses `words` (the program's name first), runs the command and prints any error. Returns the exit code.
 pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     let words: Vec<OsString> = words.into_iter().collect();
-    let invocation = match Invocation::parse_leniently(&words) {
+    // This must happen before any thread starts.
+    if let Some(path) = crate::settings::jvm_properties().get("-Djava.security.krb5.conf") {
+        crate::client::use_kerberos_config(path.as_ref());
+    }
+    let mut invocation = match Invocation::parse_leniently(&words) {
         Ok(invocation) => invocation,
         Err(error) => {
             // clap reports `--help` and `--version` as errors with exit code 0.
@@ -39,13 +45,19 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
             };
         }
     };
-    // This must happen before any thread starts.
-    if let Some(path) = crate::settings::jvm_properties().get("-Djava.security.krb5.conf") {
-        crate::client::use_kerberos_config(path.as_ref());
-    }
     let options = invocation.output_options();
     output::configure(options);
+    crate::terms::rights::set_root(nix::unistd::geteuid().is_root());
     let stdout = IgnoreBrokenPipe::new(io::BufWriter::new(status_line::stdout()));
+    // The audit log is a listing, and the choices of an incomplete command go to standard error.
+    let is_whole = matches!(
+        invocation.command,
+        Some(Command::Audit(_) | Command::Incomplete(_))
+    );
+    let stdout = output::Page::new(
+        stdout,
+        !(is_whole || output::verbose() || invocation.prints_data()),
+    );
     let mut out: Box<dyn Write> = if options.ascii && !invocation.prints_data() {
         Box::new(TextWriter(AsciiWriter(stdout)))
     } else if invocation.is_for_programs() {
@@ -54,7 +66,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
         Box::new(TextWriter(stdout))
     };
     let heartbeat = invocation.heartbeat().map(status_line::start);
-    let result = execute(&invocation, &mut out);
+    let result = execute(&mut invocation, &mut out);
     drop(heartbeat);
     let exit = result.unwrap_or_else(|error| {
         if invocation.ends_in_summary() {
@@ -88,7 +100,7 @@ fn print_usage_error(error: &clap::Error, words: &[OsString]) {
     };
 }
 
-fn execute(invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
+fn execute(invocation: &mut Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
     let log_file = invocation.output.log_file.as_deref();
     output::start_logging(log_file, invocation.console())?;
     if invocation.console() == output::Console::Text {
@@ -107,13 +119,39 @@ fn execute(invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError
         "Starting"
     );
     let unreported = check_options(invocation)?;
-    let exit = match &invocation.command {
-        Some(command) => dispatch(command, &invocation.global, out),
+    let exit = narrow(invocation).and_then(|()| match &invocation.command {
+        Some(command) => dispatch(command, invocation, out),
         None => without_command(&invocation.global, out),
-    };
+    });
     let exit = exit.inspect_err(|_| unreported.iter().for_each(warn))?;
     out.flush()?;
     Ok(exit)
+}
+
+/// Adds the topics and partitions among the plain arguments to the command's own selection.
+fn narrow(invocation: &mut Invocation) -> Result<(), OpError> {
+    let names = &invocation.names;
+    let selected =
+        match invocation.command.as_mut().filter(|_| !names.is_empty()) {
+            Some(Command::Scan(args)) => &mut args.partition,
+            Some(Command::Verify(args)) => &mut args.partition,
+            Some(Command::Segments(args)) => &mut args.partition,
+            Some(Command::Recover { args, .. }) => &mut args.partition,
+            Some(Command::Cleanup { args, .. }) => {
+                let only = args.what.past_retention.as_mut().ok_or_else(|| {
+OpError::usage("only cleanup --past-retention can be narrowed to a topic or partition")
+.hint("With --free, --from-topic TOPIC names the topic that may lose valid records.")
+})?;
+                only.extend_from_slice(names);
+                return Ok(());
+            }
+            _ => return Ok(()),
+        };
+    select_on_host(
+        &Context::read(&invocation.global, Flags::default())?,
+        names,
+        selected,
+    )
 }
 
 /// Checks the options that all commands share. Returns a warning to print if the command fails.
@@ -238,16 +276,17 @@ fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
 
 fn quarantine(
     action: &QuarantineAction,
-    global: &GlobalArgs,
+    invocation: &Invocation,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    let global = &invocation.global;
     let plain = || Context::read(global, Flags::default());
     match action {
         QuarantineAction::Backups(QuarantineCommand::Ls(args)) => {
             command::quarantine_ls(&plain()?, args, out)
         }
         QuarantineAction::Backups(QuarantineCommand::Purge(args)) => {
-            command::quarantine_purge(&plain()?, args, out)
+            command::quarantine_purge(&plain()?, args, invocation.is_dry_run, out)
         }
         QuarantineAction::Save(args) => {
             let flags = Flags {
@@ -260,7 +299,21 @@ fn quarantine(
     }
 }
 
-fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+fn elect(context: &Context, args: &ElectArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let partitions = match args.names.as_slice() {
+        [] => Vec::new(),
+        names => select_for_election(context, names, args.broker)?,
+    };
+    let request = ClusterRequest::elect(partitions, args.broker);
+    run_cluster_request(context, &request, (&args.answers, args.json), out)
+}
+
+fn dispatch(
+    command: &Command,
+    invocation: &Invocation,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let global = &invocation.global;
     let with_rate = |rate, quarantine| {
         let flags = Flags {
             quarantine,
@@ -324,7 +377,7 @@ fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Resu
         Command::Balance(args) => command::balance(&plain()?, args, out),
         Command::Transactions(args) => command::transactions(&plain()?, args, out),
         Command::Cordon(args) => command::cordon(&plain()?, args, out),
-        Command::Quarantine(action) => quarantine(action, global, out),
+        Command::Quarantine(action) => quarantine(action, invocation, out),
         Command::Mirror(args) => command::mirror(&plain()?, args, out),
         Command::Audit(args) => command::audit(&plain()?, args, out),
         Command::Jobs(args) => command::jobs(&plain()?, args, out),
@@ -338,10 +391,7 @@ fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Resu
         Command::Evacuate(args) => {
             command::evacuate(&with_quarantine(args.quarantine.clone())?, args, out)
         }
-        Command::Elect(args) => {
-            let request = ClusterRequest::elect(args.partitions.clone(), args.broker);
-            run_cluster_request(&plain()?, &request, (&args.answers, args.json), out)
-        }
+        Command::Elect(args) => elect(&plain()?, args, out),
         Command::Groups(args) => command::groups(&plain()?, args, out),
         Command::Explain { code, json } => command::explain(code.as_deref(), *json, out),
         Command::Json => print_topic("json", out),

@@ -5,6 +5,7 @@
 
 use crate::format::argument::{parse_duration_ms, parse_percent};
 pub(super) use crate::format::argument::{parse_partition, parse_time};
+use crate::ops::offline::request::REST_BEST;
 use crate::plan::OnLoss;
 use crate::terms::TopicPartition;
 
@@ -42,11 +43,19 @@ pub(super) fn parse_topic_or_partition(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Parses `orders-7=cut-here`.
+/// Parses `orders-7=cut-here`. `rest=best` names no repair, so it has [`OnLoss::Ask`].
 pub(super) fn parse_decision(text: &str) -> Result<(TopicPartition, OnLoss), String> {
-    let (partition, name) = text
-        .rsplit_once('=')
-        .ok_or_else(|| "expected PARTITION=HOW, such as orders-7=cut-here".to_owned())?;
+    if [REST_BEST, "best"].contains(&text) {
+        return Ok((TopicPartition::new("rest", 0), OnLoss::Ask));
+    }
+    if text.starts_with("rest=") {
+        return Err(format!(
+            "the rest can only get its best option: use {REST_BEST}"
+        ));
+    }
+    let (partition, name) = text.rsplit_once('=').ok_or_else(|| {
+        "expected PARTITION=HOW, such as orders-7=cut-here, or rest=best".to_owned()
+    })?;
     let repair = match name {
         "like-kafka" => OnLoss::LikeKafka,
         "cut-here" => OnLoss::CutHere,

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use super::ErrorCode;
 use crate::engine::EngineError;
 use crate::settings::SettingsError;
+use crate::terms::rights;
 
 /// The exit code of the process. Scripts rely on these numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -196,7 +197,7 @@ fn settings_hint(error: &SettingsError) -> &'static str {
         SettingsError::LogDirNoDirectory { .. } => {
             "Use the directory that contains the partition directories."
         }
-        SettingsError::LogDirUnreadable { .. } => "Run krescue as root or as the broker's user.",
+        SettingsError::LogDirUnreadable { .. } => rights::access_advice(),
         SettingsError::LogDirIsPartition { .. } => {
             "Use its parent directory, which is the log dir."
         }

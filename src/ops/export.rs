@@ -15,6 +15,7 @@ use crate::format::file_name::{DirName, PARTITION_METADATA};
 use crate::ops::broker::hung_dirs::check_answering;
 use crate::present::text::{plural, rate};
 use crate::settings::{BrokerConfig, Source, Sourced};
+use crate::terms::rights;
 use crate::terms::{TopicPartition, shell};
 
 /// Where to look for the partitions.
@@ -308,7 +309,10 @@ fn unreadable(error: DiskError) -> OpError {
     OpError::failed(format!("cannot list {}", path.display()))
         .code(ErrorCode::FileUnreadable)
         .because(&source)
-        .hint("Check the path, and run krescue as root or as the broker's user.")
+        .hint(rights::by_user(
+            "Check the path, and run krescue as root or as the broker's user.",
+            "Check the path and the disk.",
+        ))
 }
 
 fn has_segments(dir: &Path) -> Result<bool, OpError> {

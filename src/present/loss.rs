@@ -15,11 +15,24 @@ pub(crate) fn age_text(as_of: Timestamp, now: Timestamp) -> String {
 /// A summary names this many partitions and counts the rest.
 pub(crate) const MAX_NAMES: usize = 3;
 
+/// The names of a list have at most this many bytes, unless there is only one.
+const MAX_LIST_BYTES: usize = 120;
+
+/// Returns how many of `names` a short list has room for, up to `max`.
+pub(crate) fn fitting_names(names: &[impl AsRef<str>], max: usize) -> usize {
+    let mut bytes = 0;
+    let fitting = names.iter().take(max).take_while(|name| {
+        bytes += name.as_ref().len();
+        bytes <= MAX_LIST_BYTES
+    });
+    fitting.count().max(1).min(names.len())
+}
+
 /// Returns a few names as a list, or the number of partitions if there are many.
 pub(crate) fn names_text(names: &[&str]) -> String {
     match names {
         [one] => (*one).to_owned(),
-        [first @ .., last] if names.len() <= MAX_NAMES => {
+        [first @ .., last] if names.len() == fitting_names(names, MAX_NAMES) => {
             format!("{} and {last}", first.join(", "))
         }
         _ => partitions(names.len()),

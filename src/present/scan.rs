@@ -4,7 +4,7 @@ use super::facts::Presence;
 use super::findings::summary;
 use super::start_verdict::Impact;
 use super::status::segment_bytes;
-use super::text::plural;
+use super::text::{bytes, plural};
 use crate::format::file_name::DirName;
 use crate::plan::preflight::Problem;
 use crate::plan::{PartitionPlan, RecoveryPlan};
@@ -17,6 +17,7 @@ pub(crate) fn scan_summary(
     selected: &[TopicPartition],
     has_problem: impl Fn(&PartitionPlan) -> bool,
     problems: &[Problem],
+    skipped_batches: bool,
 ) -> String {
     let (mut partitions, mut with_problems, mut total_bytes) = (0, 0, 0);
     for log in plan.partitions() {
@@ -28,7 +29,15 @@ pub(crate) fn scan_summary(
             total_bytes += segment_bytes(log);
         }
     }
-    let mut text = summary(with_problems, partitions, total_bytes);
+    let mut text = if skipped_batches && with_problems == 0 {
+        format!(
+            "Listed {} ({}).",
+            plural(partitions, "partition", "partitions"),
+            bytes(total_bytes)
+        )
+    } else {
+        summary(with_problems, partitions, total_bytes)
+    };
     let is_metadata = |log: &PartitionPlan| DirName::parse(&log.dir_name).is_cluster_metadata();
     if selected.is_empty() && plan.partitions().any(is_metadata) {
         text.push_str(" The table also counts the metadata log, which scan does not read.");

@@ -318,8 +318,8 @@ pub(crate) fn damage_text(partition: &str, damage: Damage, more: usize) -> Strin
 fn caution_reason(warnings: usize, unchecked: usize) -> String {
     let warned = plural(warnings as u64, "warning", "warnings");
     match (warnings, unchecked) {
-        (0, 0) => "no problems found".to_owned(),
-        (0, _) => "no problems found, but not everything was checked".to_owned(),
+        (0, 0) => "no problems in what Kafka reads at startup".to_owned(),
+        (0, _) => "not everything was checked".to_owned(),
         (_, 0) => format!("Kafka will start, with {warned}"),
         _ => format!("{warned}, and not everything was checked"),
     }

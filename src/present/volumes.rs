@@ -171,7 +171,7 @@ pub(crate) fn headline(rows: &[&VolumeRow], troubled: &[&VolumeRow]) -> String {
         format!(" The fullest volume is {used}% full.")
     });
     match troubled.len() {
-        0 => format!("No problems found in {all}.{usage}"),
+        0 => format!("No volume problems in {all}.{usage}"),
         1 => format!("1 of {all} needs attention.{usage}"),
         count => format!("{count} of {all} need attention.{usage}"),
     }
@@ -191,7 +191,7 @@ pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at
         0 if nearly_full == 1 => Some(format!("1 of {all} is nearly full.")),
         0 if nearly_full > 1 => Some(format!("{nearly_full} of {all} are nearly full.")),
         0 if unanswered > 0 => None,
-        0 => Some(format!("No problems found in {all}.")),
+        0 => Some(format!("No volume problems in {all}.")),
         1 => Some(format!("1 of {all} is offline or full.")),
         count => Some(format!("{count} of {all} are offline or full.")),
     };

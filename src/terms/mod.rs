@@ -28,6 +28,7 @@ mod partition;
 pub(crate) mod printable;
 mod producer;
 mod recurrence;
+pub(crate) mod rights;
 pub(crate) mod shell;
 mod timestamp;
 

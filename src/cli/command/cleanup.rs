@@ -136,7 +136,7 @@ fn write_offer(
     let too_full: Vec<_> = too_full.collect();
     let is_listed = matches!(request.ask, CleanupAsk::Free(_) | CleanupAsk::Marked(_));
     if run.json && is_listed {
-        offer.ways.extend(cleanup.single_moves(made, offer.target));
+        offer.ways = cleanup.single_commands(made, offer.target);
         offer
             .costless
             .extend(cleanup.selection.ways.iter().filter_map(file_finding));
@@ -164,7 +164,6 @@ fn write_offer(
             offer: &offer,
             list,
             findings: &findings,
-            options: &options,
         };
         return Ok(text.write(run.out)?);
     }
@@ -226,7 +225,7 @@ pub(super) fn warn_if_still_full(
     {
         if let Some(it) = still_missing(
             "Do not start the broker yet:",
-            (need, need.missing()),
+            (need, need.missing_after(0)),
             &options,
         ) {
             run.note(&format!("{} {}", it.text, it.next))?;

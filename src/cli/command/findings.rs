@@ -1,7 +1,9 @@
 //! Prints the parts that `status`, `preflight`, `scan` and `verify` share: the answer, the findings and the provenance.
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 
+use crate::cli::output::Fold;
 use crate::cli::output::{self, Style};
 use crate::cli::report::{Report as _, RunLine, TextReport, write_lines};
 use crate::ops::Context;
@@ -16,6 +18,7 @@ use crate::present::pressure::filled_text;
 use crate::present::start_verdict::{Impact, StartVerdict};
 use crate::present::startup::last_stop::LastStop;
 use crate::present::urgency::Urgency;
+use crate::terms::Order;
 
 /// A longer subject gets a line of its own.
 const MAX_SUBJECT_WIDTH: usize = 26;
@@ -72,13 +75,16 @@ pub(super) fn write_filled_volume(out: &mut dyn Write, report: &HostReport) -> i
 
 /// Prints the diagnoses that the verdict does not show, each after an empty line.
 pub(super) fn write_diagnoses(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
-    for found in report.other_diagnoses() {
-        writeln!(out)?;
-        let code = output::dim(format!("[{}]", found.code));
-        output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
-        if found.step != *report.next_step() {
-            output::paragraph(out, 2, printable(&found.step_text()))?;
-        }
+    for (index, found) in report.other_diagnoses().enumerate() {
+        Fold::Item(index).write(out, |out| {
+            writeln!(out)?;
+            let code = output::dim(format!("[{}]", found.code));
+            output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
+            if found.step != *report.next_step() {
+                output::paragraph(out, 2, printable(&found.step_text()))?;
+            }
+            Ok(())
+        })?;
     }
     Ok(())
 }
@@ -101,7 +107,7 @@ pub(super) fn write_findings(
     occasion: Occasion,
     layout: Layout,
 ) -> io::Result<()> {
-    for section in sections(problems, occasion, layout) {
+    for (index, section) in sections(problems, occasion, layout).iter().enumerate() {
         writeln!(out)?;
         if !section.rows.is_empty() {
             let style = match section.impact {
@@ -109,34 +115,45 @@ pub(super) fn write_findings(
                 impact => impact_style(impact),
             };
             writeln!(out, "{}", style.paint(&section.title))?;
-            write_rows(out, &section.rows)?;
+            write_rows(out, &section.rows, index)?;
         }
         if let Some(hidden) = &section.hidden {
-            let indent = if section.rows.is_empty() { 0 } else { 2 };
-            output::paragraph(out, indent, output::dim(hidden))?;
+            output::paragraph(out, 0, output::dim(hidden))?;
         }
     }
     Ok(())
 }
 
-fn write_rows(out: &mut dyn Write, rows: &[Row]) -> io::Result<()> {
+/// Prints the rows of a section. A full page keeps the first row of each code before any second one.
+fn write_rows(out: &mut dyn Write, rows: &[Row], rank: usize) -> io::Result<()> {
     let widths = rows.iter().map(|row| output::width(&row.subject));
     let width = widths.filter(|width| *width <= MAX_SUBJECT_WIDTH).max();
     let width = width.unwrap_or(0).max(2);
     let indent = width + 4;
+    let mut seen = HashMap::<&str, usize>::new();
+    let mut ranked = Vec::new();
     for row in rows {
-        let code = output::dim(format!("[{}]", row.code));
-        let text = format!("{} {code}", row.text);
-        if let Some(padding) = width.checked_sub(output::width(&row.subject)) {
-            let prefix = format!("  {}{}  ", row.subject, " ".repeat(padding));
-            output::hanging(out, prefix, text)?;
-        } else {
-            writeln!(out, "  {}", row.subject)?;
-            output::paragraph(out, indent, text)?;
-        }
-        for line in &row.details {
-            output::paragraph(out, indent, line)?;
-        }
+        let similar = seen.entry(&row.code).or_default();
+        ranked.push((rank + 3 * *similar, row));
+        *similar += 1;
+    }
+    ranked.order_by_key(|(rank, _)| *rank);
+    for (rank, row) in ranked {
+        let text = format!("{} {}", row.text, output::dim(format!("[{}]", row.code)));
+        Fold::Item(rank).write(out, |out| {
+            if let Some(padding) = width.checked_sub(output::width(&row.subject)) {
+                let prefix = format!("  {}{}  ", row.subject, " ".repeat(padding));
+                output::hanging(out, prefix, text)?;
+            } else {
+                writeln!(out, "  {}", row.subject)?;
+                output::paragraph(out, indent, text)?;
+            }
+            Fold::Detail(2).write(out, |out| {
+                row.details
+                    .iter()
+                    .try_for_each(|line| output::paragraph(out, indent, line))
+            })
+        })?;
     }
     Ok(())
 }

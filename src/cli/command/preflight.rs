@@ -11,6 +11,7 @@ use super::findings::{
 use super::plan_run::PlanRun;
 use crate::cli::args::{FailOn, PreflightArgs};
 use crate::cli::output::Style;
+use crate::cli::output::flush_keeping;
 use crate::cli::output::next_command;
 use crate::cli::planning::follow;
 use crate::cli::planning::only_candidate_with_notes;
@@ -36,6 +37,10 @@ use crate::present::text::plural;
 /// The answer for a running broker whose next startup nothing forbids.
 const RUNNING: &str = "The broker is running, and preflight checks a stopped one. Use krescue status for its health, \
     or krescue preflight --stop before you stop it. Anything below is about its next startup.";
+
+/// The verdict is printed early. It leaves these lines for the next step, and for the loss account or the plan.
+const CLOSING_LINES: usize = 8;
+const TABLE_LINES: usize = 9;
 
 /// How long the scan may take before the risk of a start, or a step that is already certain, is printed.
 const EARLY_STEP_DELAY: Duration = Duration::from_secs(1);
@@ -186,7 +191,7 @@ impl CheckObserver for Printer<'_, '_> {
             .filter(|_| outlasts(&handle, EARLY_STEP_DELAY))
         {
             self.run.note(&printable(&note))?;
-            self.run.out.flush()?;
+            flush_keeping(self.run.out, 0)?;
         } else if let Some(risk) = self
             .start_risk
             .filter(|_| outlasts(&handle, EARLY_STEP_DELAY))
@@ -205,7 +210,11 @@ impl CheckObserver for Printer<'_, '_> {
             (Stage::Rules, Some(_)) => self.early_step = early_step(report),
             _ => write_verdict(self.run, partial)?,
         }
-        Ok(self.run.out.flush()?)
+        let has_table = !self.wants_step || !report.loss.entries.is_empty();
+        Ok(flush_keeping(
+            self.run.out,
+            CLOSING_LINES + if has_table { TABLE_LINES } else { 0 },
+        )?)
     }
 
     fn on_late(&mut self, problems: &[Problem]) -> Result<(), OpError> {

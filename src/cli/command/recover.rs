@@ -10,9 +10,10 @@ use crate::cli::args::{
 use crate::engine::plan_undo;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Draft;
-use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::ops::offline::stored::inspect_broker_of;
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::OnLoss;
 use crate::plan::salvage::choices::SalvageChoices;
 
 pub(in crate::cli) fn recover(
@@ -20,10 +21,26 @@ pub(in crate::cli) fn recover(
     (args, donor): (&RecoverArgs, &RecoverDonorArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    let (rest, decisions): (Vec<_>, Vec<_>) = args
+        .decide
+        .iter()
+        .cloned()
+        .partition(|(_, it)| *it == OnLoss::Ask);
+    if args.like_kafka && !rest.is_empty() {
+        return Err(
+            OpError::usage("--decide rest=best cannot be combined with --like-kafka")
+                .hint("Both choose for the remaining partitions. Leave out one of them."),
+        );
+    }
     let request = Request::Recover(Recovery {
         hand_over: args.hand_over.map(Into::into),
         partitions: args.partition.clone(),
-        decisions: args.decide.clone(),
+        decisions,
+        rest: if rest.is_empty() {
+            Rest::Undecided
+        } else {
+            Rest::Best
+        },
         like_kafka: args.like_kafka,
         distrusts_marker: args.distrust_marker,
         from: donor.from.clone(),

@@ -2,13 +2,14 @@
 
 use std::io::{self, Write};
 
+use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Table, heading, paragraph};
 use crate::plan::OnLoss;
 use crate::present::offline::decision::option_name;
 use crate::present::offline::options::PartitionRepairs;
 
 /// How many partitions are listed without `--verbose`.
-const MAX_PARTITIONS: usize = 3;
+const MAX_PARTITIONS: usize = 1;
 
 /// Prints a table for each partition, the option that loses the least first.
 pub(super) fn write_options(
@@ -42,6 +43,9 @@ pub(super) fn write_options(
                 option.lost_text(),
                 result,
             ]);
+            if option.outcome.is_err() {
+                table.fold(Fold::Detail(2));
+            }
         }
         table.write(out)?;
     }
@@ -53,6 +57,11 @@ pub(super) fn write_options(
             format!("--verbose shows the options of {hidden} more."),
         )?;
     }
+    let all = if repairs.len() > 1 {
+        ", or --decide rest=best"
+    } else {
+        ""
+    };
     let rest = if can_apply_rest {
         " With --apply and no decision, krescue recovers only the other partitions."
     } else {
@@ -61,6 +70,6 @@ pub(super) fn write_options(
     paragraph(
         out,
         0,
-        format!("Choose with --decide PARTITION=OPTION.{rest}"),
+        format!("Choose with --decide PARTITION=OPTION{all}.{rest}"),
     )
 }

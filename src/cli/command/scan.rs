@@ -104,7 +104,13 @@ impl Scanned<'_> {
         if let Some(danger) = &danger {
             write_answer(out, Style::Danger, danger)?;
         }
-        let summary = scan_summary(plan, &args.partition, has_problem, &found);
+        let summary = scan_summary(
+            plan,
+            &args.partition,
+            has_problem,
+            &found,
+            self.reading == Reading::Structure,
+        );
         write_answer(out, worst_style(&found), &summary)?;
         let presence = inspection.presence.summary();
         if let Some(text) = unread_text(&presence, self.reading == Reading::Structure) {

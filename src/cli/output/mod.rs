@@ -6,6 +6,7 @@
 mod ascii;
 mod bar;
 mod escape;
+mod fold;
 mod logging;
 mod paragraph;
 mod pipe;
@@ -23,6 +24,8 @@ pub(super) use ascii::AsciiWriter;
 pub(crate) use bar::{bar, usage_bar};
 pub(super) use escape::TextWriter;
 pub(crate) use escape::lines;
+pub(super) use fold::Page;
+pub(crate) use fold::{Fold, flush_keeping};
 pub(super) use logging::{Console, start_logging};
 pub(crate) use paragraph::{hanging, next, next_command, paragraph, width};
 pub(super) use pipe::IgnoreBrokenPipe;

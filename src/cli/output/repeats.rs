@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::fmt::Display;
 use std::hash::Hash;
 
+use crate::present::loss::fitting_names;
 use crate::present::text::count;
 
 /// Groups items by a key. Groups and their items keep the order in which they first appear.
@@ -26,14 +27,13 @@ pub(crate) fn group_by<T, K: Eq + Hash + Clone>(
 
 /// Lists the first `max` names and counts the rest: "a-0, a-1 and 7 more". With `--verbose`, lists all of them.
 pub(crate) fn name_some(names: impl IntoIterator<Item = impl Display>, max: usize) -> String {
-    let max = if super::verbose() { usize::MAX } else { max };
-    let mut names = names.into_iter();
-    let shown: Vec<String> = names
-        .by_ref()
-        .take(max)
-        .map(|name| name.to_string())
-        .collect();
-    match names.count() {
+    let mut shown: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
+    let fitting = if super::verbose() {
+        shown.len()
+    } else {
+        fitting_names(&shown, max)
+    };
+    match shown.drain(fitting..).count() {
         0 => shown.join(", "),
         rest => format!("{} and {} more", shown.join(", "), count(rest as u64)),
     }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use super::escape::escape;
 use super::paragraph::layout;
-use super::{heading, options, width};
+use super::{Fold, heading, options, width};
 
 /// The alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,6 +32,7 @@ struct Row {
     cells: Vec<String>,
     /// Lines after the row, which do not affect the widths of the columns.
     under: Vec<String>,
+    fold: Option<Fold>,
 }
 
 impl Table {
@@ -69,6 +70,7 @@ impl Table {
         self.rows.push(Row {
             cells,
             under: Vec::new(),
+            fold: None,
         });
     }
 
@@ -76,6 +78,13 @@ impl Table {
     pub(crate) fn under(&mut self, line: String) {
         if let Some(row) = self.rows.last_mut() {
             row.under.push(line);
+        }
+    }
+
+    /// Lets a full page leave out the last row.
+    pub(crate) fn fold(&mut self, fold: Fold) {
+        if let Some(row) = self.rows.last_mut() {
+            row.fold = Some(fold);
         }
     }
 
@@ -102,12 +111,15 @@ impl Table {
             lines.extend(self.row_lines(headings, &widths, None));
         }
         for row in &self.rows {
+            let (begin, end) = row.fold.and_then(Fold::marks).unzip();
+            lines.extend(begin);
             lines.extend(self.row_lines(&row.cells, &widths, columns));
             for line in &row.under {
                 let text = line.trim_start_matches(' ');
                 let indent = " ".repeat(self.indent + line.len() - text.len());
                 lines.extend(layout(&indent, text, columns));
             }
+            lines.extend(end);
         }
         lines
     }

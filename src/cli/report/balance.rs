@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use super::{JsonReport, Line, Report as _, Summary};
+use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Table};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Exit;
@@ -52,11 +53,13 @@ pub(crate) fn write_balance(
     for it in dirs {
         let [now, after, share] = [it.bytes, it.bytes_after, it.share].map(bytes);
         table.row(vec![it.dir.display().to_string(), now, after, share]);
+        table.fold(Fold::Item(1));
     }
     writeln!(out)?;
     table.write(out)?;
-    for text in &report.left_out {
-        output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+    for (index, text) in report.left_out.iter().enumerate() {
+        let label = format!("{} ", output::warning("Warning:"));
+        Fold::Item(index).write(out, |out| output::hanging(out, label, text))?;
     }
     Ok(())
 }

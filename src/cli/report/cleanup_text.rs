@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use super::{Report as _, TextReport};
+use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::engine::CleanupDraft;
 use crate::log::Finding;
@@ -20,8 +21,6 @@ use crate::present::text::{bytes, finding_sentence, sentence};
 use crate::terms::Order;
 use crate::terms::shell;
 
-/// How many rows of one kind are listed without `--verbose`.
-const MAX_ROWS: usize = 5;
 /// How many partitions of a group are named without `--verbose`.
 const MAX_NAMES: usize = 4;
 
@@ -34,8 +33,6 @@ pub(crate) struct CleanupText<'a> {
     pub(crate) findings: &'a [&'a Finding],
     /// The lowest risk that the text may name.
     pub(crate) least_risk: Class,
-    /// The global options that printed commands need, each after a space.
-    pub(crate) options: &'a str,
 }
 
 impl CleanupText<'_> {
@@ -70,9 +67,10 @@ impl CleanupText<'_> {
         for finding in self.findings {
             TextReport::new(out).finding(None, None, finding)?;
         }
-        for note in &offer.notes {
+        for (index, note) in offer.notes.iter().enumerate() {
             let note = finding_sentence(note);
-            output::hanging(out, format!("{} ", output::warning("Warning:")), note)?;
+            let label = format!("{} ", output::warning("Warning:"));
+            Fold::Item(index / 4).write(out, |out| output::hanging(out, label, note))?;
         }
         output::detail(
             out,
@@ -81,25 +79,17 @@ impl CleanupText<'_> {
     }
 
     fn write_alternatives(&self, out: &mut dyn Write) -> io::Result<()> {
-        let offer = self.offer;
-        let harmless = offer
-            .costless
-            .iter()
-            .map(|it| (sentence(&it.text), it.next.clone()));
-        let ways = offer.ways.iter().map(|way| {
-            let (what, command) = cleanup::way_with_options(way, self.options);
-            let risk = risk_style(way.class).paint(class_word(Some(way.class)));
-            let text = format!("Free {}: {what} ({risk}).", bytes(way.freed));
-            (text, command)
-        });
-        for (index, (text, command)) in harmless.chain(ways).enumerate() {
-            if index == 0 {
-                writeln!(out, "\n{}", output::heading("Other ways to free space"))?;
-            }
-            output::paragraph(out, 2, text)?;
-            writeln!(out, "    {}", output::command(command))?;
+        if self.offer.costless.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        Fold::Detail(1).write(out, |out| {
+            writeln!(out, "\n{}", output::heading("Other ways to free space"))?;
+            for way in &self.offer.costless {
+                output::paragraph(out, 2, sentence(&way.text))?;
+                writeln!(out, "    {}", output::command(&way.next))?;
+            }
+            Ok(())
+        })
     }
 }
 
@@ -127,7 +117,7 @@ fn write_groups(
             "  {}",
             risk_style(class).paint(class_word(Some(class)))
         )?;
-        for group in groups {
+        for (index, group) in groups.into_iter().enumerate() {
             let mut text = group.text();
             let is_harmless = matches!(group.cost, DeletionCost::Leftover(_));
             let is_named = group.dirs.len() == 1 && group.cost != DeletionCost::Stray;
@@ -136,7 +126,8 @@ fn write_groups(
                     output::name_some(group.dirs.iter().map(|dir| short_dir(dir)), MAX_NAMES);
                 text = output::lines([text, output::dim(names).to_string()]);
             }
-            output::hanging(out, format!("{:>12}  ", bytes(group.freed)), text)?;
+            let size = format!("{:>12}  ", bytes(group.freed));
+            Fold::Item(index).write(out, |out| output::hanging(out, size, text))?;
         }
     }
     Ok(())
@@ -161,16 +152,9 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
     ];
     let mut table = Table::new(&columns);
     for group in rows.chunk_by(|a, b| a.order() == b.order()) {
-        let (mut group, limit) = (
-            group.to_vec(),
-            if output::verbose() {
-                usize::MAX
-            } else {
-                MAX_ROWS
-            },
-        );
+        let mut group = group.to_vec();
         group.order_by_key(|row| !row.is_marked());
-        for row in group.iter().take(limit) {
+        for (index, row) in group.iter().enumerate() {
             let (risk, class) = row.risk();
             let name = shell::quote(list.name(*row).to_string());
             table.row(vec![
@@ -181,17 +165,14 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
                 list.remark(*row)
                     .map_or(name.clone(), |it| format!("{name} ({it})")),
             ]);
+            table.fold(Fold::Item(match (row.is_marked(), class) {
+                (true, _) => 2 * index,
+                (false, Class::C) => 6 + 14 * index,
+                (false, _) => 2 + 6 * index,
+            }));
             for (label, text) in list.details(*row).into_iter().filter(|_| output::verbose()) {
                 table.under(format!("     {label}: {text}"));
             }
-        }
-        if let Some(hidden @ [_, ..]) = group.get(limit..) {
-            table.under(format!(
-                "     and {} more with {}, {} of them in this plan (--verbose lists them)",
-                hidden.len(),
-                bytes(hidden.iter().map(|row| row.freed()).sum()),
-                hidden.iter().filter(|row| row.is_marked()).count()
-            ));
         }
     }
     table.write(out)?;
@@ -208,7 +189,10 @@ fn write_kept(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
         let size = bytes(kept.iter().map(|kept| kept.allocated).sum());
         let names = output::name_some(kept.iter().map(|kept| short_dir(&kept.dir_name)), MAX_NAMES);
         let reason = crate::present::text::capitalized(&why);
-        output::hanging(out, format!("{size:>12}  "), output::lines([names, reason]))?;
+        let text = output::lines([names, reason]);
+        Fold::Item(3).write(out, |out| {
+            output::hanging(out, format!("{size:>12}  "), text)
+        })?;
     }
     Ok(())
 }

@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::cleanup_text::risk_style;
 use super::{JsonReport, Line};
 use crate::cli::output;
+use crate::cli::output::Fold;
 use crate::ops::Context;
 use crate::ops::cleanup::way_arguments;
 use crate::plan::Class;
@@ -89,24 +90,28 @@ pub(crate) fn write_rows(
     let groups = list.ways.chunk_by(|a, b| kind(a) == kind(b));
     let shown: Vec<&LiveWay> = groups.flat_map(|it| it.iter().take(limit)).collect();
     for way in &shown {
-        let (risk, class) = live::risk(way);
-        let (what, risk) = (
-            sentence(&live::what(way)),
-            risk_style(class).paint(capitalized(risk)),
-        );
-        writeln!(out)?;
-        output::paragraph(out, 2, what)?;
-        let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
-        output::paragraph(
-            out,
-            4,
-            format!("{risk}. Frees {size} {when}. Affects {brokers}."),
-        )?;
-        let command = format!(
-            "krescue {}",
-            shell::join(way_arguments(context, &list.dir, way))
-        );
-        writeln!(out, "    {}", output::command(command))?;
+        let earlier = shown.iter().take_while(|it| !std::ptr::eq(**it, *way));
+        let rank = earlier.filter(|it| kind(it) == kind(way)).count();
+        Fold::Detail(rank).write(out, |out| {
+            let (risk, class) = live::risk(way);
+            let (what, risk) = (
+                sentence(&live::what(way)),
+                risk_style(class).paint(capitalized(risk)),
+            );
+            writeln!(out)?;
+            output::paragraph(out, 2, what)?;
+            let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
+            output::paragraph(
+                out,
+                4,
+                format!("{risk}. Frees {size} {when}. Affects {brokers}."),
+            )?;
+            let command = format!(
+                "krescue {}",
+                shell::join(way_arguments(context, &list.dir, way))
+            );
+            writeln!(out, "    {}", output::command(command))
+        })?;
     }
     Ok(list.ways.len() - shown.len())
 }

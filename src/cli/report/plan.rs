@@ -1,12 +1,12 @@
 //! Prints an offline plan as text. Partitions with a problem are named, and the others are counted.
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 
 use super::json::log_bytes;
 use super::text::write_finding;
-use crate::cli::output::{
-    self, Align, Style, Table, group_by, hanging, heading, name_some, paragraph,
-};
+use crate::cli::output::Fold;
+use crate::cli::output::{self, Align, Style, Table, group_by, hanging, heading, paragraph};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::LossAccount;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
@@ -17,13 +17,17 @@ use crate::present::offline::partition::{planned_text, steps_text};
 use crate::present::offline::review::PlanReview;
 use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::recovery;
-use crate::present::text::{bytes, capitalized, plural, sentence};
+use crate::present::text::{bytes, capitalized, sentence};
 use crate::terms::Order;
 
-/// How many partitions of a log dir are described in full if they have only warnings. `--verbose` lifts all limits.
-const MAX_WARNED: usize = 10;
-/// How many findings with the same code are printed for one partition.
-const MAX_REPEATS: usize = 2;
+/// The lines of a review that a full page may leave out, unless they are about a loss of valid data.
+const SIDE_LINES: [&str; 5] = [
+    "Leader cuts",
+    "Retention",
+    "Refetch",
+    "Repairs",
+    "Next startup",
+];
 /// How many names are listed before the rest is counted.
 pub(in crate::cli) const MAX_NAMES: usize = 3;
 
@@ -36,30 +40,25 @@ pub(super) fn write_log_dirs(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Re
     for dir in &plan.log_dirs {
         let mut body = output::TextWriter(Vec::new());
         write_findings(&mut body, 2, &dir.findings)?;
-        // A repair of the metadata log can rename thousands of directories.
-        let is_brief = matches!(plan.act, PlanKind::Metadata(_)) && !output::verbose();
-        let shown = if is_brief { MAX_NAMES } else { usize::MAX };
-        for repair in dir.mends.iter().take(shown) {
+        for (index, repair) in dir.mends.iter().enumerate() {
             let text = format!(
                 "{}: {}",
                 capitalized(&recovery::mend(repair)),
                 repair.reason()
             );
-            paragraph(&mut body, 2, sentence(&text))?;
-        }
-        if let hidden @ 1.. = dir.mends.len().saturating_sub(shown) {
-            let hidden = plural(hidden as u64, "more rename is", "more renames are");
-            paragraph(
-                &mut body,
-                2,
-                output::dim(format!("{hidden} shown with --verbose.")),
-            )?;
+            Fold::Item(2 * index).write(&mut body, |out| paragraph(out, 2, sentence(&text)))?;
         }
         write_partitions(&mut body, plan.act, dir)?;
         if !body.0.is_empty() || output::verbose() {
-            writeln!(out)?;
-            paragraph(out, 0, dir_heading(plan, dir))?;
-            out.write_all(&body.0)?;
+            let is_notable = dir
+                .partitions
+                .iter()
+                .any(|log| worst(log) > Severity::Routine);
+            Fold::Detail(usize::from(!is_notable)).write(out, |out| {
+                writeln!(out)?;
+                paragraph(out, 0, dir_heading(plan, dir))?;
+                out.write_all(&body.0)
+            })?;
         }
     }
     Ok(())
@@ -68,22 +67,20 @@ pub(super) fn write_log_dirs(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Re
 fn write_warnings(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Result<()> {
     for dir in &plan.log_dirs {
         write_findings(out, 0, &dir.findings)?;
-        for log in &dir.partitions {
+    }
+    let notable = plan
+        .partitions()
+        .filter(|log| log.verdict.is_unresolved() || worst(log) > Severity::Routine);
+    for (index, log) in notable.enumerate() {
+        Fold::Item(1 + 4 * index).write(out, |out| {
+            let name = heading(&log.dir_name);
             if log.verdict.is_unresolved() {
-                paragraph(
-                    out,
-                    0,
-                    format!(
-                        "{}: {}",
-                        heading(&log.dir_name),
-                        planned_text(plan.act, log)
-                    ),
-                )?;
-            } else if worst(log) > Severity::Routine {
-                writeln!(out, "{}", heading(&log.dir_name))?;
+                paragraph(out, 0, format!("{name}: {}", planned_text(plan.act, log)))?;
+            } else {
+                writeln!(out, "{name}")?;
             }
-            write_findings(out, 2, &log.findings)?;
-        }
+            write_findings(out, 2, &log.findings)
+        })?;
     }
     Ok(())
 }
@@ -114,7 +111,7 @@ fn worst(log: &PartitionPlan) -> Severity {
 }
 
 fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io::Result<()> {
-    let (mut warned, mut routine) = (Vec::new(), Vec::new());
+    let (mut notable, mut routine) = (Vec::new(), Vec::new());
     let mut logs: Vec<&PartitionPlan> = dir.partitions.iter().collect();
     logs.order_by_key(|log| std::cmp::Reverse((log.verdict.is_unresolved(), worst(log))));
     for log in logs {
@@ -125,29 +122,24 @@ fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io:
         match worst(log) {
             Severity::Routine if matches!(log.verdict, Verdict::Skipped { .. }) => {}
             Severity::Routine if is_ordinary => routine.extend(is_changed(log).then_some(log)),
-            Severity::Warning if is_ordinary => warned.push(log),
-            _ => write_partition(out, act, log)?,
+            _ => notable.push(log),
         }
     }
     // A single partition needs no summary.
-    if output::verbose() || routine.len() == 1 && warned.len() < MAX_WARNED {
-        warned.append(&mut routine);
+    if output::verbose() || routine.len() == 1 {
+        notable.append(&mut routine);
     }
-    let shown = if output::verbose() {
-        warned.len()
-    } else {
-        warned.len().min(MAX_WARNED)
-    };
-    let hidden = warned.split_off(shown);
-    for log in warned {
-        write_partition(out, act, log)?;
+    for (index, log) in notable.into_iter().enumerate() {
+        Fold::Item(3 * index).write(out, |out| write_partition(out, act, log))?;
     }
-    write_group(out, "with warnings, which --verbose shows", &hidden)?;
-    write_group(
-        out,
-        "with routine changes (indexes, snapshots and stale files)",
-        &routine,
-    )
+    if routine.is_empty() {
+        return Ok(());
+    }
+    let text = format!(
+        "{} with routine changes (indexes, snapshots and stale files)",
+        heading(partitions(routine.len()))
+    );
+    Fold::Detail(0).write(out, |out| paragraph(out, 2, text))
 }
 
 fn write_partition(out: &mut dyn Write, act: PlanKind, log: &PartitionPlan) -> io::Result<()> {
@@ -165,27 +157,10 @@ fn write_partition(out: &mut dyn Write, act: PlanKind, log: &PartitionPlan) -> i
         damaged.for_each(|it| it.next.clear());
     }
     write_findings(out, 4, &findings)?;
-    if is_changed(log) {
+    if is_changed(log) && output::verbose() {
         hanging(out, "    Steps: ", steps_text([log.steps.as_slice()]))?;
     }
     Ok(())
-}
-
-fn write_group(out: &mut dyn Write, what: &str, logs: &[&PartitionPlan]) -> io::Result<()> {
-    if logs.is_empty() {
-        return Ok(());
-    }
-    let names = name_some(logs.iter().map(|log| &log.dir_name), MAX_NAMES);
-    paragraph(
-        out,
-        2,
-        format!("{} {what}: {names}", heading(partitions(logs.len()))),
-    )?;
-    let changed = logs.iter().filter(|log| is_changed(log));
-    match steps_text(changed.map(|log| log.steps.as_slice())).as_str() {
-        "" => Ok(()),
-        steps => hanging(out, "    Steps: ", steps),
-    }
 }
 
 fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> io::Result<()> {
@@ -194,36 +169,20 @@ fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> i
         it.code != FindingCode::UncleanStop
             && (it.severity > Severity::Routine || output::verbose())
     };
-    let max = if output::verbose() {
-        usize::MAX
-    } else {
-        MAX_REPEATS
-    };
     for (code, group) in group_by(findings.iter().filter(is_shown), |it| it.code) {
-        // These findings do not repeat each other.
-        let max = match code {
-            FindingCode::MetadataLost
-            | FindingCode::FactsMissing
-            | FindingCode::ManualStep
-            | FindingCode::RangeRepaired
-            | FindingCode::RangeDropped
-            | FindingCode::SalvageEffect => usize::MAX,
-            _ => max,
-        };
-        for finding in group.iter().take(max) {
-            write_finding(out, indent, finding)?;
-        }
-        if let hidden @ 1.. = group.len().saturating_sub(max) {
-            let hidden = plural(
-                hidden as u64,
-                "more finding of this kind is",
-                "more findings of this kind are",
-            );
-            paragraph(
-                out,
-                indent,
-                output::dim(format!("{hidden} shown with --verbose.")),
-            )?;
+        for (index, finding) in group.into_iter().enumerate() {
+            let rank = match code {
+                // These findings do not repeat each other.
+                FindingCode::MetadataLost | FindingCode::FactsMissing | FindingCode::ManualStep => {
+                    0
+                }
+                FindingCode::RangeRepaired
+                | FindingCode::RangeDropped
+                | FindingCode::SalvageEffect => index,
+                FindingCode::SegmentDropped | FindingCode::EndBelowHighWatermark => 8 + 10 * index,
+                _ => 10 * index,
+            };
+            Fold::Item(rank).write(out, |out| write_finding(out, indent, finding))?;
         }
     }
     Ok(())
@@ -254,6 +213,7 @@ pub(in crate::cli) fn write_lines<'a>(
     lines: impl IntoIterator<Item = &'a PlanLine>,
 ) -> io::Result<()> {
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
+    let (mut seen, mut label) = (HashMap::<&str, usize>::new(), "");
     for line in lines {
         let style = match line.tone {
             Tone::Plain => Style::Plain,
@@ -265,6 +225,16 @@ pub(in crate::cli) fn write_lines<'a>(
             line.label.to_owned(),
             style.paint(&line.text).to_string(),
         ]);
+        if !line.label.is_empty() {
+            label = line.label;
+        }
+        let repeats = seen.entry(label).or_default();
+        if *repeats > 0 {
+            table.fold(Fold::Item(*repeats - 1));
+        } else if line.tone != Tone::Danger && SIDE_LINES.contains(&label) {
+            table.fold(Fold::Detail(2));
+        }
+        *repeats += 1;
     }
     table.write(out)
 }

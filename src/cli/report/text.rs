@@ -6,6 +6,7 @@ use std::path::Path;
 use super::line::RunLine;
 use super::plan::write_log_dirs;
 use super::{PartitionState, Parts, Report, Summary};
+use crate::cli::output::Fold;
 use crate::cli::output::{self, Style, detail, dim, hanging, paragraph};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Problem;
@@ -81,7 +82,12 @@ impl Report for TextReport<'_> {
         if is_noise && !output::verbose() {
             return Ok(());
         }
-        write_finding(self.out, 0, finding)
+        let rank = if finding.severity == Severity::Routine {
+            8
+        } else {
+            1
+        };
+        Fold::Item(rank).write(self.out, |out| write_finding(out, 0, finding))
     }
 
     fn problem(&mut self, problem: &Problem) -> io::Result<()> {

@@ -12,6 +12,7 @@ use super::new_owner::new_owner;
 use super::repair::entry_path;
 use crate::disk::{Storage, files};
 use crate::plan::{FileOwner, LogDirPlan, Step, StepAction};
+use crate::terms::rights;
 
 /// Checks that a log dir's top-level files can be changed.
 pub(in crate::engine) fn check_dir_permissions(dir: &LogDirPlan) -> Result<(), String> {
@@ -158,7 +159,10 @@ fn refusal(path: &Path, error: &io::Error) -> String {
         None => return format!("{} cannot be changed: {error}", path.display()),
         Some(nix::libc::EPERM) => "check its attributes with lsattr",
         Some(nix::libc::EROFS) => "remount the volume read-write",
-        _ => "run as the broker's user or as root",
+        _ => rights::by_user(
+            "run as the broker's user or as root",
+            "check the disk and its mount, or run as the broker's user",
+        ),
     };
     format!("{} cannot be changed: {error}; {hint}", path.display())
 }

@@ -78,19 +78,29 @@ impl CleanupInspection {
         inspection: &Inspection,
         offer: &mut FreeOffer,
     ) {
-        if let CleanupGoal::Free(target @ 1..) = self.spec.wish {
+        if let CleanupGoal::Free(1..) = self.spec.wish {
             offer.costless = without_data_loss(context, inspection, &offer.dir);
-            offer.ways = self.shorter_retention(target);
         }
     }
 
-    /// Returns the best moves as commands of their own.
-    pub(crate) fn single_moves(&self, made: &CleanupDraft, target: u64) -> Vec<Alternative> {
+    /// Returns shorter retentions and the best moves as commands of their own, which only JSON lists.
+    pub(crate) fn single_commands(&self, made: &CleanupDraft, target: u64) -> Vec<Alternative> {
         let class = |partition: &TopicPartition| {
             let evidence = (self.spec.replicas)(partition)?;
             Some(evidence.others_text().map_or(Class::C, |_| Class::B))
         };
-        move_alternatives(&made.partitions, &self.others.rooms, target, class)
+        let mut ways = if target > 0 {
+            self.shorter_retention(target)
+        } else {
+            Vec::new()
+        };
+        ways.extend(move_alternatives(
+            &made.partitions,
+            &self.others.rooms,
+            target,
+            class,
+        ));
+        ways
     }
 
     /// Returns the need of each volume, with the bytes that it still lacks once `made` is applied.
@@ -112,7 +122,7 @@ impl CleanupInspection {
                 1 => self.selection.gain,
                 _ => freed.sum(),
             };
-            (need, need.missing().saturating_sub(gain))
+            (need, need.missing_after(gain))
         })
     }
 
@@ -139,6 +149,7 @@ impl CleanupInspection {
             quarantine: self.spec.quarantine.clone(),
             others: self.others.clone(),
             missing: self.needs.iter().map(SpaceNeed::missing).sum(),
+            blocking: self.needs.iter().map(SpaceNeed::blocking).sum(),
             headroom: super::headroom(dir),
         }
     }

@@ -9,6 +9,7 @@ use crate::disk::{
     Storage as _, VolumeSpace, files,
 };
 use crate::engine::Save;
+use crate::format::argument::is_named;
 use crate::format::file_name::DirName;
 use crate::ops::broker::config_edits::dropped_log_dirs;
 use crate::ops::broker::hung_dirs::check_answering;
@@ -17,6 +18,7 @@ use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::present::text::bytes;
 use crate::settings::Source;
+use crate::terms::rights;
 
 /// A save leaves 5% of its volume free, or this many bytes if that is less. The broker may need the volume too.
 const MAX_RESERVE: u64 = 1 << 30;
@@ -73,7 +75,7 @@ pub(crate) fn save(
             .map(|it| format!(" of topic {it}"))
             .unwrap_or_default();
         let error = OpError::refused(format!("no deleted segment{of} was found"))
-            .hint("Try the other brokers, also stopped ones. To see the files that a broker has open, run krescue as root on its host.");
+            .hint(format!("Try the other brokers, also stopped ones. To see the files that a broker has open, run krescue {}on its host.", rights::by_user("as root ", "")));
         return Err(failures.into_iter().fold(error, OpError::hint));
     }
 
@@ -145,7 +147,7 @@ fn hold(
             Err(error) => errors.push(error),
         }
     }
-    named.retain(|(name, _)| matches!(name, DirName::Normal(it) | DirName::Delete(it) if topic.is_none_or(|topic| it.topic == topic)));
+    named.retain(|(name, _)| matches!(name, DirName::Normal(it) | DirName::Delete(it) if topic.is_none_or(|name| is_named(it, name))));
     // Listing every partition can take long, so the `-delete` dirs come first.
     let dirs: BTreeSet<_> = named
         .into_iter()

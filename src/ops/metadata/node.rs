@@ -13,6 +13,7 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{GUARD_FILE, LocalNode, NodeFacts};
 use crate::plan::preflight::{LockFacts, LogContents, METADATA_LOG_DIR};
 use crate::settings::input::read_input;
+use crate::terms::rights;
 
 /// Finds the node. Its log dirs may be unusable, as on a controller that has only a metadata log dir.
 pub(crate) fn inspect(context: &Context) -> Result<Inspection, OpError> {
@@ -141,5 +142,8 @@ pub(crate) fn export(context: &Context) -> Result<NodeFacts, OpError> {
 pub(super) fn unreadable(error: &DiskError) -> OpError {
     OpError::failed(error.message())
         .code(ErrorCode::FileUnreadable)
-        .hint("Run krescue as root or as the broker's user, and check the disk.")
+        .hint(rights::by_user(
+            "Run krescue as root or as the broker's user, and check the disk.",
+            "Check the disk.",
+        ))
 }

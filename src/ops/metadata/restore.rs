@@ -14,6 +14,7 @@ use crate::ops::preflight::Ports;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Advice, Backup, LocalNode, advise};
 use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
+use crate::terms::rights;
 use crate::terms::shell;
 
 /// The directory in `packaging/krescue-metadata-backup.service`.
@@ -126,7 +127,7 @@ pub(super) fn newest_backup(
             dir.display()
         ))
         .code(ErrorCode::FileUnreadable)
-        .hint("Run krescue as root.")
+        .hint(format!("{}.", rights::unless_root("Run krescue as root")))
         .hint(format!(
             "To give up the settings and ACLs instead: krescue{} metadata rebuild",
             repeated_options(context)

@@ -11,14 +11,14 @@ use crate::ops::cluster::running::peers;
 use crate::ops::offline::options::repair_options;
 use crate::ops::offline::prepare::{Planner, Purpose};
 use crate::ops::offline::repeated_options;
-use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::plan::loss::{Copies, LossEntry, RecordState};
 use crate::plan::{
     EvidenceSource, HandOver, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict,
 };
 use crate::present::findings::code_name;
 use crate::present::leaders::export_command;
-use crate::present::loss::{decision, names_text};
+use crate::present::loss::{MAX_NAMES, decision, fitting_names, names_text};
 use crate::present::next_step::NextStep;
 use crate::present::offline::compare::damaged;
 use crate::present::offline::has_steps;
@@ -62,10 +62,7 @@ impl Advisor<'_> {
             }
             self.scan = Some(Arc::clone(&scan));
         }
-        let is_open = |log: &PartitionPlan| {
-            let partition = log.topic_partition.as_ref();
-            !base.decisions.iter().any(|(it, _)| Some(it) == partition)
-        };
+        let is_open = |log: &PartitionPlan| base.leaves_open(log);
         let mut step = self.step(Request::Fix);
         let sources = (&step.context, self.inspection);
         let mut repairs = repair_options(sources, (&scan, &base), is_open, &mut self.observer)?;
@@ -110,11 +107,17 @@ impl Advisor<'_> {
             }));
         }
         let action = action(&base, &chosen) + &self.export_first(&repairs).unwrap_or_default();
-        base.decisions.extend(
-            chosen
-                .iter()
-                .map(|(it, choice)| (it.partition.clone(), *choice)),
-        );
+        let best = chosen
+            .iter()
+            .map(|(it, choice)| (it.partition.clone(), *choice));
+        let names: Vec<_> = chosen.iter().map(|(it, _)| &it.dir_name).collect();
+        if base.rest == Rest::Undecided
+            && !base.like_kafka
+            && fitting_names(&names, MAX_NAMES) < names.len()
+        {
+            base.rest = Rest::Found(best.clone().collect());
+        }
+        base.decisions.extend(best);
         if base.hand_over.is_none() {
             base = base.preferring(HandOver::Clean);
         }

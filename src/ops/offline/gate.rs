@@ -17,6 +17,7 @@ use crate::ops::service::hold_line;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{PolicyRequest, RecoveryPlan};
 use crate::settings::{Source, is_writable};
+use crate::terms::rights;
 
 /// The proof that a plan has passed the gate.
 #[derive(Debug)]
@@ -224,7 +225,10 @@ pub(crate) fn check_stopped(inspection: &Inspection) -> Result<(), OpError> {
             "it is unknown whether a broker is using these log dirs: {why}"
         ))
         .code(ErrorCode::BrokerStateUnknown)
-        .hint("If this user lacks the permission, run krescue as root or as the broker's user.")),
+        .hint(rights::by_user(
+            "If this user lacks the permission, run krescue as root or as the broker's user.",
+            "Check the .lock file of each log dir, and its disk.",
+        ))),
     }
 }
 

@@ -1,7 +1,10 @@
 //! Finds the repair options of each damaged partition, by making a trial plan for every one.
 
+use std::sync::Arc;
+
 use super::prepare::{Observer, Planner, Purpose};
-use super::request::Recovery;
+use super::request::{Recovery, Rest};
+use crate::engine::{DraftPlan, EarlierScan};
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, OpError};
 use crate::plan::{HandOver, PartitionPlan, RecoveryPlan};
@@ -38,6 +41,7 @@ pub(crate) fn repair_options(
             hand_over: base.hand_over.filter(|it| *it != HandOver::Clean),
             decisions: partitions.iter().map(|it| (it.clone(), option)).collect(),
             partitions,
+            rest: Rest::Undecided,
             like_kafka: false,
             distrusts_marker: base.distrusts_marker,
             from: base.from.clone(),
@@ -45,4 +49,44 @@ pub(crate) fn repair_options(
         tried.push((option, planner.recovery(&recovery)?.plan));
     }
     Ok(compare(&damaged, &tried, &inspection.holders()))
+}
+
+impl Planner<'_> {
+    /// Plans a recovery. With [`Rest::Best`], each damaged partition without a decision gets its best option.
+    pub(super) fn decided_recovery(&mut self, recovery: &Recovery) -> Result<DraftPlan, OpError> {
+        let made = self.recovery(recovery)?;
+        if recovery.rest != Rest::Best {
+            return Ok(made);
+        }
+        let sources = (self.context, self.inspection);
+        let repairs = repair_options(
+            sources,
+            (&made.plan, recovery),
+            |log| recovery.leaves_open(log),
+            self.observer,
+        )?;
+        let best = repairs
+            .iter()
+            .filter_map(|it| Some((it.partition.clone(), it.best()?.decision)));
+        let mut decided = recovery.clone();
+        decided.decisions.extend(best);
+        if decided == *recovery {
+            return Ok(made);
+        }
+        self.earlier = Some(EarlierScan {
+            plan: Arc::new(made.plan),
+            is_for_gate: self.purpose == Purpose::Trial,
+        });
+        self.recovery(&decided)
+    }
+}
+
+impl Recovery {
+    /// Checks whether no decision names `log`.
+    pub(crate) fn leaves_open(&self, log: &PartitionPlan) -> bool {
+        !self
+            .decisions
+            .iter()
+            .any(|(it, _)| Some(it) == log.topic_partition.as_ref())
+    }
 }

@@ -250,7 +250,7 @@ impl Planner<'_> {
         check_before_planning(inspection, request, self.purpose)?;
         let made = match request {
             Request::Recover(recovery) => {
-                let made = self.recovery(recovery)?;
+                let made = self.decided_recovery(recovery)?;
                 check_selection(&recovery.partitions, &made.plan)?;
                 check_decisions(&recovery.decisions, &made.plan)?;
                 made

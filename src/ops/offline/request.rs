@@ -1,12 +1,13 @@
 //! The offline operations, and the command line of each.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::commands::{flag, global_arguments};
 use super::evacuation::EvacuationRequest;
 use crate::engine::WrongIndex;
 use crate::ops::Context;
+use crate::ops::broker::names::topic_arguments;
 use crate::ops::metadata::Sources;
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::cleanup::Choices;
@@ -69,6 +70,7 @@ pub(crate) struct Recovery {
     /// No partitions means all.
     pub(crate) partitions: Vec<TopicPartition>,
     pub(crate) decisions: Vec<(TopicPartition, OnLoss)>,
+    pub(crate) rest: Rest,
     /// Whether the partitions without a decision get Kafka's result.
     pub(crate) like_kafka: bool,
     /// Whether to recover as after a crash, even where a clean shutdown marker exists.
@@ -77,7 +79,38 @@ pub(crate) struct Recovery {
     pub(crate) from: Option<PathBuf>,
 }
 
+/// The value of `--decide` that gives each other damaged partition the option that loses the least.
+pub(crate) const REST_BEST: &str = "rest=best";
+
+/// What becomes of the damaged partitions that the operator has not named.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) enum Rest {
+    #[default]
+    Undecided,
+    /// Planning finds the best option of each.
+    Best,
+    /// These are their best options. They are among the decisions, and a command need not list them.
+    Found(BTreeMap<TopicPartition, OnLoss>),
+}
+
 impl Recovery {
+    /// Returns the values of `--decide`.
+    fn decision_values(&self) -> Vec<String> {
+        let mut listed: Vec<_> = self.decisions.iter().collect();
+        let decided: BTreeSet<_> = self.decisions.iter().map(|(it, _)| it).collect();
+        // The dashboard's form can take a decision back.
+        if let Rest::Found(best) = &self.rest
+            && best.keys().all(|it| decided.contains(it))
+        {
+            listed.retain(|(it, choice)| best.get(it) != Some(choice));
+        }
+        let has_rest = self.rest == Rest::Best || listed.len() < self.decisions.len();
+        let values = listed
+            .iter()
+            .map(|(it, choice)| format!("{it}={}", option_name(*choice)));
+        values.chain(switch(REST_BEST, has_rest)).collect()
+    }
+
     /// Returns the recovery of the whole broker after which Kafka rereads nothing.
     pub(crate) fn handing_over_clean() -> Self {
         Self::default().preferring(HandOver::Clean)
@@ -227,11 +260,8 @@ impl Request {
                         .iter()
                         .flat_map(|it| option("--from", it.display())),
                 );
-                for (partition, choice) in &recovery.decisions {
-                    words.extend(option(
-                        "--decide",
-                        format!("{partition}={}", option_name(*choice)),
-                    ));
+                for value in recovery.decision_values() {
+                    words.extend(option("--decide", value));
                 }
             }
             Self::Truncate {
@@ -317,5 +347,5 @@ fn selection(partitions: &[TopicPartition]) -> Vec<String> {
         return Vec::new();
     }
     let names: Vec<String> = partitions.iter().map(ToString::to_string).collect();
-    option("--partition", names.join(","))
+    topic_arguments(partitions).unwrap_or_else(|| option("--partition", names.join(",")))
 }

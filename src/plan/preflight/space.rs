@@ -157,15 +157,13 @@ impl OnVolume<'_> {
 /// sizes of the segments that a recovery reads.
 pub(crate) fn log_need(block: u64, scanned: &[u64]) -> u64 {
     // At most 20 bytes of indexes for 4 KiB of batches.
-    let indexes = scanned
-        .iter()
-        .map(|len| (len / 200).next_multiple_of(block.max(1)));
-    let recoveries = if scanned.is_empty() { 0 } else { 2 };
+    let indexes = scanned.iter().map(|len| len / 200);
+    // Kafka's startup replaces the files that krescue's recovery wrote. Each further segment gets a snapshot.
+    let recovery = (scanned.len() as u64)
+        .checked_sub(1)
+        .map_or(0, |further| BLOCKS_PER_LOG + further);
     // The first append writes to both indexes of the active segment.
-    indexes.fold(
-        (recoveries * BLOCKS_PER_LOG + 2) * block,
-        u64::saturating_add,
-    )
+    indexes.fold((recovery + 2) * block, u64::saturating_add)
 }
 
 /// The free space that one volume has and needs. Every command shows this figure.
@@ -227,6 +225,22 @@ impl SpaceNeed {
 
     pub(crate) fn missing(&self) -> u64 {
         self.needed().saturating_sub(self.free)
+    }
+
+    /// Returns the bytes that must be freed before the volume has no [`Self::problem`].
+    pub(crate) fn blocking(&self) -> u64 {
+        self.minimum
+            .saturating_add(self.catch_up)
+            .saturating_sub(self.free)
+    }
+
+    /// Returns what is missing once `gain` is freed. That is nothing if the verdict would then allow the start.
+    pub(crate) fn missing_after(&self, gain: u64) -> u64 {
+        if gain < self.blocking() {
+            self.missing().saturating_sub(gain)
+        } else {
+            0
+        }
     }
 
     /// Returns the need as a clause: `Kafka needs about 2 MiB free to start`.

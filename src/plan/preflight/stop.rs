@@ -107,7 +107,7 @@ pub(crate) fn judge_stop(facts: &StartupFacts, problems: &[Problem]) -> (bool, S
     let unclean = "the broker would not shut down cleanly";
     let offline = |topics: usize| format!("{} would go offline", counted(topics, "topic"));
     match counts {
-        [0, 0, 0] => (false, "SAFE TO STOP: no problems found.".to_owned()),
+        [0, 0, 0] => (false, "SAFE TO STOP: no risk was found.".to_owned()),
         [0, 0, _] if facts.image.is_none() || facts.config.node_id.is_none() => (
             false,
             "UNKNOWN: krescue cannot tell whether the other replicas are in sync. Check the \

@@ -10,6 +10,7 @@ use super::{
 
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
+use crate::terms::rights;
 use crate::terms::{Timestamp, permission_denied, shell};
 
 /// The free bytes that Kafka needs to start. With less, its first write to a mapped index faults.
@@ -433,7 +434,7 @@ fn problem(problem: &DirProblem) -> Finding {
     match problem {
         DirProblem::Missing { cause } if permission_denied(cause).is_some() => {
             Finding::new(FindingCode::Unreadable, Severity::Warning, cause.clone())
-                .next("Run krescue as root or as the broker's user.")
+                .next(rights::access_advice())
         }
         DirProblem::Missing { cause } => dir(Severity::Fatal, cause.clone())
             .next("Mount or repair the volume, or remove the dir from log.dirs."),

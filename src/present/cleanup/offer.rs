@@ -272,6 +272,8 @@ pub struct CleanupCandidates {
     pub(crate) others: OtherWays,
     /// The bytes that the volume lacks for the broker to start and catch up.
     pub(crate) missing: u64,
+    /// The part of those without which the start is forbidden.
+    pub(crate) blocking: u64,
     /// The bytes to free beyond those, as far as that loses nothing.
     pub(crate) headroom: u64,
 }

@@ -183,9 +183,9 @@ impl Risk {
 
     /// Returns the label, the class and the explanation as sentences.
     pub(crate) fn text(&self) -> String {
-        let class = self.class.map_or_else(String::new, |class| {
-            format!(" (class {class:?} on a scale of A to C)")
-        });
+        let class = self
+            .class
+            .map_or_else(String::new, |class| format!(" (class {class:?})"));
         format!("{}{class}. {}", self.label, self.explanation)
     }
 }

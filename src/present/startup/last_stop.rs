@@ -13,6 +13,7 @@ use crate::observe::{TimedPhase, UnitTimeout};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::text::{bytes, date_time, sentence};
 use crate::terms::Timestamp;
+use crate::terms::rights;
 
 /// The rule that reports a failure whose cause may remain.
 pub(crate) const LAST_STOP: &str = "last_stop";
@@ -159,7 +160,7 @@ impl LastStop {
         let text = format!(
             "Why the broker stopped is unknown, because krescue cannot read {source}: {error}."
         );
-        let next = "Run krescue as root or as the broker's user.";
+        let next = rights::access_advice();
         Self {
             source: Some(source),
             problem: Some(

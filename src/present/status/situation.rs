@@ -10,6 +10,7 @@ use crate::present::facts::Presence;
 use crate::present::findings::problem_text;
 use crate::present::start_verdict::failure_text;
 use crate::present::text::{bytes, with_period};
+use crate::terms::rights;
 
 /// Describes whether the broker is running and, if it is stopped, how much startup will scan. `listing` has the names and sizes
 /// of the log dirs, and `unreadable` those that this user cannot read completely.
@@ -24,9 +25,9 @@ pub(crate) fn state_text(
             "A log dir is locked, so the broker or a krescue job is running.".to_owned()
         }
         (_, Some(dir)) => format!(
-            "The state is unknown, because this user cannot read all of {}. Run krescue as root \
-             or as the broker's user.",
-            dir.display()
+            "The state is unknown, because this user cannot read all of {}. {}",
+            dir.display(),
+            rights::access_advice()
         ),
         (Presence::Unknown { why }, None) => with_period(&format!(
             "It is unknown whether the broker is running: {why}"

@@ -251,7 +251,9 @@ fn no_way_promises_the_space_of_linked_partitions() {
     let broker = Broker::sole_on_one_volume();
     let offers_retention = || {
         let text = || cleanup(&broker, &[], EVERYTHING).out;
-        let stopped = text().contains("shorten the retention");
+        let stopped = cleanup(&broker, &[], &format!("{EVERYTHING} --json"))
+            .out
+            .contains("--what-if");
         let _locks = ["data1", "data2"].map(|it| hold_lock_as_broker(&broker.path(it)));
         [stopped, text().contains("delete-records")]
     };

@@ -114,7 +114,8 @@ fn an_undamaged_crash_without_a_configuration_has_no_problems() {
     )
     .exits(0);
     assert!(
-        ran.out.starts_with("START WITH CARE: no problems found"),
+        ran.out
+            .starts_with("START WITH CARE: not everything was checked"),
         "{}",
         ran.out
     );

@@ -5,6 +5,7 @@ mod cases;
 pub(crate) mod clusters;
 mod fastest_step;
 mod node;
+mod output;
 pub(crate) mod reads;
 
 use std::fs;

@@ -8,6 +8,7 @@ use super::failed;
 use super::folder::has_running_job;
 use crate::demo::{DemoTree, FullVolume, is_evacuated, retire_disk, write_dying_disk};
 use crate::ops::OpError;
+use crate::terms::rights;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the dashboard gets to show the instruction before the demo follows it.
@@ -17,7 +18,10 @@ pub(super) fn write(folder: &Path) -> Result<(DemoTree, FullVolume), OpError> {
     write_dying_disk(folder).map_err(failed)?.map_err(|error| {
         OpError::refused("cannot mount the read-only volume of this demo")
             .because(&error)
-            .hint("Run it as root, or on a host that allows user namespaces.")
+            .hint(rights::by_user(
+                "Run it as root, or on a host that allows user namespaces.",
+                "Run it on a host that allows mounts.",
+            ))
     })
 }
 

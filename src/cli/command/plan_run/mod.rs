@@ -293,10 +293,14 @@ impl<'a> PlanRun<'a> {
         let next = advisor
             .repair(base)
             .map_or(NextStep::NOTHING, |it| it.shown);
+        // The text of a plan that is only shown has opened with the warning.
+        let repeats_warning = self.json || self.answers.apply;
         let can_apply_rest = !is_applied && has_work(shown.plan);
         self.with_text(shown, |text| {
-            writeln!(text.out)?;
-            output::paragraph(text.out, 0, output::danger(&warning))?;
+            if repeats_warning {
+                writeln!(text.out)?;
+                output::paragraph(text.out, 0, output::danger(&warning))?;
+            }
             write_options(text.out, &advisor.repairs, can_apply_rest)?;
             write_next_step(text.out, &next)
         })?;

@@ -6,6 +6,7 @@ use crate::cli::command::findings::{
     headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume,
     write_findings, write_last_stop, write_provenance,
 };
+use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
 use crate::ops::broker::{Inspection, Presence};
@@ -81,6 +82,9 @@ pub(in crate::cli::command) fn write_log_dirs(
         let mut cells = vec![printable(&dir.dir), state.to_string()];
         cells.extend(totals.map(|total| total.unwrap_or_else(|| "unknown".to_owned())));
         table.row(cells);
+        let is_failed =
+            matches!(dir.state, ShutdownState::Unreadable) || presence.is_offline(dir.dir.as_ref());
+        table.fold(Fold::Item(if is_failed { 0 } else { 3 }));
     }
     writeln!(out)?;
     table.write(out)
@@ -94,8 +98,8 @@ fn write_work(out: &mut dyn Write, status: &Status) -> io::Result<()> {
     if !lines.is_empty() {
         writeln!(out, "\n{}", output::warning("Unfinished work"))?;
     }
-    for line in lines {
-        output::paragraph(out, 2, line)?;
+    for (index, line) in lines.iter().enumerate() {
+        Fold::Item(index).write(out, |out| output::paragraph(out, 2, line))?;
     }
     Ok(())
 }

@@ -13,6 +13,7 @@ use crate::ops::broker::{Candidate, Inspection};
 use crate::plan::preflight::{
     DirState, LogDirFacts, Problem, SmallFile, StartupEffect, StartupFacts,
 };
+use crate::terms::rights;
 use crate::terms::{lead_in, permission_denied};
 
 /// The rule name of the problems that stand for unreadable files.
@@ -136,6 +137,5 @@ fn unknown(error: &str, others: usize) -> Finding {
         count => format!(", and {count} more"),
     };
     let text = format!("{}{error}{others}", lead_in::DENIED_READ);
-    Finding::new(FindingCode::Unreadable, Severity::Warning, text)
-        .next("Run krescue as root or as the broker's user.")
+    Finding::new(FindingCode::Unreadable, Severity::Warning, text).next(rights::access_advice())
 }

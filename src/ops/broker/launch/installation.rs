@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::{Launch, in_dir};
 use crate::observe::{USUAL_CONFIGS, jar_dirs_in, open_under, version_of_jar_dir};
 use crate::ops::broker::candidate::real_path;
+use crate::terms::rights;
 
 /// The directories that Kafka is unpacked or installed into.
 const HOMES: [&str; 18] = [
@@ -72,8 +73,9 @@ pub(crate) fn expand(root: &Path, pattern: &str, notes: &mut Vec<String>) -> Vec
                 Ok(paths) => found.extend(paths),
                 Err(error) if error.kind() == ErrorKind::PermissionDenied && is_kafkas => {
                     let note = format!(
-                        "{} cannot be read: {error}. Run krescue as root, or pass --config.",
-                        dir.display()
+                        "{} cannot be read: {error}. {}, or pass --config.",
+                        dir.display(),
+                        rights::unless_root("Run krescue as root")
                     );
                     if !notes.contains(&note) {
                         notes.push(note);

@@ -16,6 +16,7 @@ use crate::ops::broker::Candidate;
 use crate::ops::broker::candidate::real_path;
 use crate::ops::{Context, DataOrigin};
 use crate::terms::Order;
+use crate::terms::rights;
 
 /// The files in which other service managers than systemd have a broker's command.
 const SERVICE_SCRIPTS: [&str; 7] = [
@@ -176,15 +177,13 @@ impl Launches {
             ProcessConfig::Elsewhere { inside } => {
                 return self.notes.push(format!(
                     "Process {pid} is a broker in a container (config: {}), whose files are hidden from this user. Run \
-                     krescue as root or inside the container, or pass --config and --log-dirs with this host's paths.",
-                    inside.display()
+                     krescue {}inside the container, or pass --config and --log-dirs with this host's paths.", inside.display(), rights::by_user("as root or ", "")
                 ));
             }
             ProcessConfig::UnknownDir { named } => {
                 return self.notes.push(format!(
                     "Process {pid} is another user's broker. Its working directory is hidden, so {} \
-                     cannot be found. Run krescue as root or as that user, or pass --config.",
-                    named.display()
+                     cannot be found. Run krescue {}as that user, or pass --config.", named.display(), rights::by_user("as root or ", "")
                 ));
             }
             ProcessConfig::Unnamed => {
@@ -281,7 +280,7 @@ impl Launches {
         unreadable: &[(PathBuf, io::Error)],
     ) {
         self.notes.extend(unreadable.iter().map(|(file, error)| {
-let step = if error.kind() == io::ErrorKind::NotFound { "Restore it" } else { "Run krescue as root" };
+let step = if error.kind() == io::ErrorKind::NotFound { "Restore it" } else { rights::unless_root("Run krescue as root") };
             format!(
                 "The command of {service} depends on {}, which cannot be read: {error}. {step}, or pass --config.",
                 file.display()

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use crate::client::Client;
 use crate::ops::broker::{Candidate, Identity, find_candidates};
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::terms::rights;
 
 /// The cluster that a client must be talking to.
 #[derive(Debug, Default)]
@@ -105,7 +106,7 @@ pub(crate) fn confirm_cluster(
         return Err(OpError::refused(format!(
             "cannot confirm that cluster {live} is the cluster of this host's broker: {reason}"
         )).code(ErrorCode::ClusterMismatch)
-        .hint("Nothing was changed. Run krescue as root or as the broker's user, or name an intact log dir with --log-dirs DIR.")
+        .hint(format!("Nothing was changed. {} an intact log dir with --log-dirs DIR.", rights::by_user("Run krescue as root or as the broker's user, or name", "Name")))
         .hint("To change the cluster without this check, run the command with --bootstrap on a host that has no broker."));
     }
     if planned == Some(live) {

@@ -8,6 +8,7 @@ use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection};
 use crate::cluster::release_support::{METADATA_VERSION, is_newer_than_known};
 use crate::format::file_name::{FileKind, QUORUM_STATE, segment_file_name};
 use crate::plan::metadata::GUARD_FILE;
+use crate::terms::rights;
 use crate::terms::shell;
 
 const BACK_UP: &str = "With the node stopped, back up __cluster_metadata-0.";
@@ -60,7 +61,7 @@ fn cause_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
         ),
         Cause::InUse => format!("Check it with: krescue verify --partition {METADATA_LOG_DIR}"),
         Cause::Unreadable { .. } if outcome == Outcome::Misbehaves => "Check the disk.".to_owned(),
-        Cause::Unreadable { .. } => "Run krescue as the broker's user or as root.".to_owned(),
+        Cause::Unreadable { .. } => rights::access_advice().to_owned(),
         _ if outcome == Outcome::DependsOnRelease && is_newer_than_known(node.facts.version) => {
             "Check it with a version of krescue that supports this release.".to_owned()
         }

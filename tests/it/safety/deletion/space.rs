@@ -65,3 +65,22 @@ fn a_cleanup_that_frees_enough_does_not_warn() {
     let ran = cleanup(&full_volume(20 * PAGE), "--apply --yes-to-all").exits(0);
     assert!(!ran.out.contains("Kafka needs about"), "{}", ran.out);
 }
+
+#[test]
+fn a_cleanup_reports_a_shortage_only_if_the_verdict_after_it_does() {
+    if !inside() {
+        return;
+    }
+    for (pages, is_short) in [(3, true), (6, false)] {
+        let tree = full_volume(pages * PAGE);
+        let ran = cleanup(&tree, "--apply --yes-to-all").exits(0);
+        assert_eq!(
+            ran.out.contains("Kafka needs about"),
+            is_short,
+            "{}",
+            ran.out
+        );
+        let ran = run(&tree.path("."), &["--log-dirs", "volume/d1", "preflight"]);
+        assert_eq!(ran.out.contains("[no_space]"), is_short, "{}", ran.out);
+    }
+}

@@ -1,0 +1,229 @@
+//! Keeps a verdict or a plan within [`MAX_LINES`].
+//!
+//! A command prints everything, and marks the parts that may be left out. [`Page`] holds the text back until the next
+//! flush, and then shows as many parts as fit, lowest rank first. Text without a mark is always shown.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::io::{self, Write};
+use std::sync::OnceLock;
+
+use crate::present::text::count;
+use crate::terms::Order;
+
+const MAX_LINES: usize = 40;
+/// A part of a higher rank is left out even if it would fit.
+const MAX_RANK: usize = 19;
+
+/// Begins each line that is meant for the [`Page`], if there is one. It is random, so no name can imitate it.
+static MARK: OnceLock<String> = OnceLock::new();
+
+/// A part that may be left out, with its rank. A part inside another one adds its rank to that one's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fold {
+    /// An entry of a list. A line counts the entries that are left out.
+    Item(usize),
+    Detail(usize),
+}
+
+impl Fold {
+    /// Marks the whole lines that `write` prints.
+    pub(crate) fn write(
+        self,
+        out: &mut dyn Write,
+        write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let Some((begin, end)) = self.marks() else {
+            return write(out);
+        };
+        writeln!(out, "{begin}")?;
+        write(out)?;
+        writeln!(out, "{end}")
+    }
+
+    /// Returns the lines before and after the part.
+    pub(super) fn marks(self) -> Option<(String, String)> {
+        let mark = MARK.get()?;
+        let begin = match self {
+            Self::Item(rank) => format!("{mark}item {rank}"),
+            Self::Detail(rank) => format!("{mark}detail {rank}"),
+        };
+        Some((begin, format!("{mark}end 0")))
+    }
+}
+
+/// Shows the text so far, and keeps `lines` of the page for the rest. A plain flush begins a new page.
+pub(crate) fn flush_keeping(out: &mut dyn Write, lines: usize) -> io::Result<()> {
+    if let Some(mark) = MARK.get() {
+        writeln!(out, "{mark}keep {lines}")?;
+    }
+    out.flush()
+}
+
+/// A writer that leaves out marked parts.
+pub(in crate::cli) struct Page<W> {
+    out: W,
+    mark: Option<&'static str>,
+    /// The text from the first mark on.
+    held: Vec<u8>,
+    /// The lines of this page that are written already.
+    used: usize,
+}
+
+impl<W> Page<W> {
+    pub(in crate::cli) fn new(out: W, folds: bool) -> Self {
+        let random = || format!("{:x}:", RandomState::new().hash_one(0));
+        Self {
+            out,
+            mark: folds.then(|| MARK.get_or_init(random).as_str()),
+            held: Vec::new(),
+            used: 0,
+        }
+    }
+}
+
+impl<W: Write> Write for Page<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let Some(mark) = self.mark else {
+            return self.out.write(bytes);
+        };
+        let text = String::from_utf8_lossy(bytes);
+        if self.held.is_empty() && !text.contains(mark) {
+            self.used += text.matches('\n').count();
+            self.out.write_all(bytes)?;
+        } else {
+            self.held.extend_from_slice(bytes);
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let held = std::mem::take(&mut self.held);
+        let held = String::from_utf8_lossy(&held);
+        let text = MarkedText::parse(&held, self.mark.unwrap_or_default());
+        let lines = text.fit(MAX_LINES.saturating_sub(self.used + text.kept.unwrap_or(0)));
+        self.used = text.kept.map_or(0, |_| self.used + lines.len());
+        self.out.write_all(lines.concat().as_bytes())?;
+        self.out.flush()
+    }
+}
+
+/// The place of a part in the order of showing: its summed rank, then its position.
+type Turn = (usize, usize);
+
+const ALWAYS: Turn = (0, 0);
+const NEVER: usize = usize::MAX;
+
+struct MarkedLine<'a> {
+    text: &'a str,
+    turn: Turn,
+    /// For the first line of an item, the turn of the part around it.
+    list: Option<Turn>,
+}
+
+#[derive(Default)]
+struct MarkedText<'a> {
+    lines: Vec<MarkedLine<'a>>,
+    kept: Option<usize>,
+}
+
+impl<'a> MarkedText<'a> {
+    fn parse(all: &'a str, mark: &str) -> Self {
+        let (mut parsed, mut open, mut list) = (Self::default(), Vec::<Turn>::new(), None);
+        for (position, text) in all.split_inclusive('\n').enumerate() {
+            let turn = open.last().copied().unwrap_or(ALWAYS);
+            let words = text
+                .strip_prefix(mark)
+                .and_then(|it| it.trim_end().split_once(' '));
+            match words.map(|(kind, number)| (kind, number.parse().unwrap_or(NEVER))) {
+                None => parsed.lines.push(MarkedLine {
+                    text,
+                    turn,
+                    list: list.take(),
+                }),
+                Some(("keep", lines)) => parsed.kept = Some(lines),
+                Some(("end", _)) => {
+                    open.pop();
+                    list = None;
+                }
+                Some((kind, rank)) => {
+                    let rank = if rank > MAX_RANK { NEVER } else { rank };
+                    open.push((turn.0.saturating_add(rank), position + 1));
+                    list = list.or((kind == "item").then_some(turn));
+                }
+            }
+        }
+        parsed
+    }
+
+    /// Returns the fullest text that has at most `max` lines, or else the shortest one.
+    fn fit(&self, max: usize) -> Vec<String> {
+        let mut turns: Vec<Turn> = self
+            .lines
+            .iter()
+            .map(|it| it.turn)
+            .filter(|it| it.0 != NEVER)
+            .collect();
+        turns.order_by_key(|it| *it);
+        turns.truncate(max);
+        turns.dedup();
+        let mut texts = turns.into_iter().rev().map(|last| self.up_to(last));
+        texts
+            .find(|it| it.len() <= max)
+            .unwrap_or_else(|| self.up_to(ALWAYS))
+    }
+
+    /// Returns the lines whose turn is not after `last`, and those that say what is left out.
+    fn up_to(&self, last: Turn) -> Vec<String> {
+        let mut shown: Vec<String> = Vec::new();
+        // The list, the indent and the number of the items that were left out since the last line.
+        let mut run: Option<(Turn, usize, u64)> = None;
+        let (mut gap, mut is_counted) = (None, false);
+        for line in &self.lines {
+            if line.turn <= last {
+                shown.push(line.text.to_owned());
+                run = None;
+                continue;
+            }
+            gap = Some(shown.len());
+            let Some(list) = line.list.filter(|it| *it <= last) else {
+                continue;
+            };
+            let (indent, items) = match run {
+                Some((same, indent, items)) if same == list => {
+                    shown.pop();
+                    (indent, items + 1)
+                }
+                _ => (line.text.len() - line.text.trim_start_matches(' ').len(), 1),
+            };
+            shown.push(format!(
+                "{:indent$}... {} more (--verbose)\n",
+                "",
+                count(items)
+            ));
+            (run, is_counted) = (Some((list, indent, items)), true);
+        }
+        if let Some(gap) = gap.filter(|_| !is_counted) {
+            let rest = shown.iter().skip(gap).take_while(|it| *it != "\n").count();
+            shown.insert(gap + rest, "--verbose shows more details.\n".to_owned());
+        }
+        shown
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_highest_ranks_are_left_out_first_and_counted() {
+        let text = "top\n#item 0\n a\n#detail 9\n x\n y\n#end 0\n#end 0\n#item 2\n b\n#end 0\n#item 1\n c\n#end 0\n\nnext\n";
+        let fit = |max| MarkedText::parse(text, "#").fit(max).concat();
+        assert_eq!(fit(8), "top\n a\n x\n y\n b\n c\n\nnext\n");
+        assert_eq!(
+            fit(7),
+            "top\n a\n b\n c\n--verbose shows more details.\n\nnext\n"
+        );
+        assert_eq!(fit(5), "top\n a\n ... 2 more (--verbose)\n\nnext\n");
+        assert_eq!(fit(0), "top\n ... 3 more (--verbose)\n\nnext\n");
+    }
+}

@@ -1,0 +1,35 @@
+//! Words the advice for missing rights, which differs for root.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+static IS_ROOT: AtomicBool = AtomicBool::new(false);
+
+/// Records whether the reader of the advice is root.
+pub(crate) fn set_root(is_root: bool) {
+    IS_ROOT.store(is_root, Ordering::Relaxed);
+}
+
+/// Returns the advice that fits the reader.
+pub(crate) fn by_user(ordinary: &'static str, root: &'static str) -> &'static str {
+    if IS_ROOT.load(Ordering::Relaxed) {
+        root
+    } else {
+        ordinary
+    }
+}
+
+/// Returns `advice`, or for root what else can deny access. Neither has a final period.
+pub(crate) fn unless_root(advice: &'static str) -> &'static str {
+    by_user(
+        advice,
+        "Check what denies root the access (the disk, NFS, SELinux, a container)",
+    )
+}
+
+/// Returns the sentence for a file that cannot be read.
+pub(crate) fn access_advice() -> &'static str {
+    by_user(
+        "Run krescue as root or as the broker's user.",
+        "Check what denies root the access (the disk, NFS, SELinux, a container).",
+    )
+}

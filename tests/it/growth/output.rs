@@ -1,0 +1,116 @@
+//! The text of a verdict or a plan does not grow with the number of partitions.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::cases::{self, PLANS};
+use super::clusters::Shape;
+use crate::support::volumes::fast_tempdir;
+
+const TOPICS: i32 = 50;
+
+fn text(folder: &Path, words: &str) -> String {
+    let mut command = cases::command(Path::new(env!("CARGO_BIN_EXE_krescue")), folder, words);
+    cases::check_exit(folder, words, command.status().unwrap().code());
+    fs::read_to_string(folder.join("out")).unwrap()
+}
+
+fn summary(folder: &Path, words: &str) -> Value {
+    serde_json::from_str(
+        text(folder, &format!("{words} --json"))
+            .lines()
+            .last()
+            .unwrap(),
+    )
+    .unwrap()
+}
+
+fn broker() -> TempDir {
+    let folder = fast_tempdir();
+    Shape::of("topics", TOPICS).write(folder.path());
+    folder
+}
+
+/// Flips one bit in the first batch of every topic.
+fn damage(folder: &Path) {
+    for topic in 0..TOPICS {
+        let path = folder.join(format!("primary/data1/t{topic}-0/{:020}.log", 0));
+        let mut bytes = fs::read(&path).unwrap();
+        bytes[70] ^= 1;
+        fs::write(path, bytes).unwrap();
+    }
+}
+
+#[test]
+fn verdicts_and_plans_take_at_most_40_lines() {
+    let folder = broker();
+    let check = |words: &str| {
+        let text = text(folder.path(), words);
+        assert!((1..=40).contains(&text.lines().count()), "{words}\n{text}");
+        assert!(text.lines().all(|it| it.len() < 600), "{words}\n{text}");
+    };
+    PLANS.into_iter().for_each(check);
+    damage(folder.path());
+    let verdicts = [
+        "status",
+        "preflight",
+        "preflight --fix",
+        "preflight --stop",
+        "scan",
+        "verify",
+    ];
+    let plans = [
+        "recover",
+        "recover --like-kafka",
+        "recover --decide rest=best",
+    ];
+    verdicts.into_iter().chain(plans).for_each(check);
+    let all = text(folder.path(), "recover --verbose");
+    assert!(
+        (0..TOPICS).all(|it| all.contains(&format!("t{it}-0: needs a decision"))),
+        "{all}"
+    );
+}
+
+#[test]
+fn the_best_option_for_the_rest_is_the_plan_that_names_every_partition() {
+    let folder = broker();
+    damage(folder.path());
+    let next = summary(folder.path(), "preflight")["next_command"].to_string();
+    assert!(
+        next.contains("rest=best") && !next.contains("t1-0"),
+        "{next}"
+    );
+    let plan = |rest: &str| {
+        summary(
+            folder.path(),
+            &format!("recover --decide t0-0=like-kafka {rest}"),
+        )["plan"]
+            .clone()
+    };
+    let named: Vec<_> = (1..TOPICS)
+        .map(|it| format!("--decide t{it}-0=salvage"))
+        .collect();
+    assert_eq!(
+        plan("--decide rest=best").as_str().unwrap(),
+        plan(&named.join(" "))
+    );
+}
+
+#[test]
+fn a_check_that_reads_no_batch_gives_no_all_clear() {
+    let folder = broker();
+    damage(folder.path());
+    for words in [
+        "status",
+        "preflight --structure",
+        "scan --structure",
+        "volumes",
+    ] {
+        let text = text(folder.path(), words).to_lowercase();
+        assert!(!text.contains("no problems found"), "{words}\n{text}");
+    }
+}
