@@ -6,7 +6,7 @@
 //!   2     classic group   group string
 //!   3     consumer group  group string                     its epoch (KIP-848)
 //!   5     its member      group string, member string
-//!   else  parts of newer groups, which krescue does not decode
+//!   else  parts of newer groups: group string, [member or regex string]
 //! value of 0, 1: version i16, offset i64, [3+ leader_epoch i32], metadata string, commit_timestamp i64,
 //!                [1 only: expire_timestamp i64]; 4+ flexible, tag 0 is the topic's id (16 bytes)
 //! value of 2: version i16, protocol_type string, generation i32, protocol string?, leader string?,
@@ -225,13 +225,13 @@ fn member<'a>(reader: &mut Reader<'a>, version: i16) -> Result<&'a str, FormatEr
 }
 
 /// Reads fields that are compact in flexible versions.
-struct Reader<'a> {
-    cursor: Cursor<'a>,
-    flexible: bool,
+pub(super) struct Reader<'a> {
+    pub(super) cursor: Cursor<'a>,
+    pub(super) flexible: bool,
 }
 
 impl<'a> Reader<'a> {
-    fn string(&mut self) -> Result<Option<&'a str>, FormatError> {
+    pub(super) fn string(&mut self) -> Result<Option<&'a str>, FormatError> {
         if self.flexible {
             self.cursor.compact_nullable_string()
         } else {
@@ -240,7 +240,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads how many items follow; an item takes at least one byte.
-    fn count(&mut self) -> Result<usize, FormatError> {
+    pub(super) fn count(&mut self) -> Result<usize, FormatError> {
         let position = self.cursor.position();
         let count = if self.flexible {
             usize::try_from(self.cursor.unsigned_varint()?)

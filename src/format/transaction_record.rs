@@ -1,14 +1,98 @@
-//! The records of `__transaction_state`, decoded only to map transactional ids to producer ids.
+//! The records of `__transaction_state`.
 //!
 //! ```text
 //! key    version i16 (0), transactional_id string
-//! value  version i16 (0, or 1 compact), producer_id i64, ... the transaction, which krescue does not decode
+//! value  version i16 (0, or 1 compact), producer_id i64, producer_epoch i16, timeout_ms i32, state i8,
+//!        array? of (topic string, array of partition i32), update_timestamp i64, start_timestamp i64
+//! tags   0 previous_producer_id i64, 1 next_producer_id i64, 2 transaction_version i16, 3 next_producer_epoch i16
 //! ```
 //!
 //! A null value removes its key.
 
+use std::collections::BTreeMap;
+
 use crate::format::cursor::{Cursor, FormatError};
-use crate::terms::ProducerId;
+use crate::format::group_record::Reader;
+use crate::terms::{ProducerId, Timestamp};
+
+/// Kafka's names of the states, by their ids.
+const STATES: [&str; 8] = [
+    "Empty",
+    "Ongoing",
+    "PrepareCommit",
+    "PrepareAbort",
+    "CompleteCommit",
+    "CompleteAbort",
+    "Dead",
+    "PrepareEpochFence",
+];
+
+/// The state of a transactional id (`TransactionLogValue`).
+#[derive(Debug)]
+pub(crate) struct TransactionValue<'a> {
+    pub(crate) producer_id: i64,
+    pub(crate) producer_epoch: i16,
+    pub(crate) timeout_ms: i32,
+    pub(crate) state: &'static str,
+    pub(crate) partitions: Vec<(&'a str, i32)>,
+    pub(crate) update_timestamp: Timestamp,
+    pub(crate) start_timestamp: Timestamp,
+    /// The tagged fields that are present, with their names.
+    pub(crate) tagged: Vec<(&'static str, i64)>,
+}
+
+impl<'a> TransactionValue<'a> {
+    /// Decodes a value; `None` if it is malformed, or has an unknown version or state.
+    pub(crate) fn decode(value: &'a [u8]) -> Option<Self> {
+        let mut cursor = Cursor::new(value);
+        let flexible = cursor.i16().ok().filter(|it| matches!(it, 0 | 1))? == 1;
+        let mut from = Reader { cursor, flexible };
+        Some(Self {
+            producer_id: from.cursor.i64().ok()?,
+            producer_epoch: from.cursor.i16().ok()?,
+            timeout_ms: from.cursor.i32().ok()?,
+            state: STATES.get(usize::try_from(from.cursor.i8().ok()?).ok()?)?,
+            partitions: partitions(&mut from).ok()?,
+            update_timestamp: Timestamp(from.cursor.i64().ok()?),
+            start_timestamp: Timestamp(from.cursor.i64().ok()?),
+            tagged: if flexible {
+                tagged(&mut from.cursor).ok()?
+            } else {
+                Vec::new()
+            },
+        })
+    }
+}
+
+fn partitions<'a>(from: &mut Reader<'a>) -> Result<Vec<(&'a str, i32)>, FormatError> {
+    let mut partitions = Vec::new();
+    for _ in 0..from.count()? {
+        let topic = from.string()?.unwrap_or_default();
+        for _ in 0..from.count()? {
+            partitions.push((topic, from.cursor.i32()?));
+        }
+        if from.flexible {
+            from.cursor.skip_tagged_fields()?;
+        }
+    }
+    Ok(partitions)
+}
+
+fn tagged(cursor: &mut Cursor<'_>) -> Result<Vec<(&'static str, i64)>, FormatError> {
+    let mut fields = BTreeMap::new();
+    cursor.tagged_fields(|tag, field| {
+        let named = match tag {
+            0 => ("previous_producer_id", field.i64()?),
+            1 => ("next_producer_id", field.i64()?),
+            2 => ("transaction_version", field.i16()?.into()),
+            3 => ("next_producer_epoch", field.i16()?.into()),
+            _ => return Ok(()),
+        };
+        fields.insert(tag, named);
+        Ok(())
+    })?;
+    Ok(fields.into_values().collect())
+}
 
 /// Returns the transactional id and its producer id. The producer id is `None` for a tombstone, and the result is
 /// `None` for a key of another version.

@@ -161,6 +161,17 @@ impl Row {
         fields.collect::<Vec<_>>().join("  ")
     }
 
+    /// Returns the values without their names.
+    pub(crate) fn values_text(&self) -> String {
+        let values = self.fields.iter().map(|(_, value)| value.to_string());
+        values.collect::<Vec<_>>().join(" ")
+    }
+
+    /// Appends the fields of another row.
+    pub(crate) fn append(&mut self, other: Self) {
+        self.fields.extend(other.fields);
+    }
+
     /// Adds the kind and the fields to a JSON object.
     pub(crate) fn serialize_entries<M: SerializeMap>(&self, map: &mut M) -> Result<(), M::Error> {
         map.serialize_entry("kind", self.kind)?;

@@ -148,10 +148,11 @@ impl<'a> Collector<'a> {
             let name = Payload::new(Some(name), PREVIEW_LEN);
             (name, Payload::new(value, PREVIEW_LEN))
         };
+        let topic = &self.source.partition.topic;
         RecordData {
             timestamp: record.timestamp,
-            key: Payload::new(record.key, limit),
-            value: Payload::new(record.value, limit),
+            key: Payload::new(record.key, limit).of_topic(topic),
+            value: Payload::new(record.value, limit).of_topic(topic),
             headers: record.headers().take(MAX_HEADERS).map(header).collect(),
             header_count: record.stored.map_or(0, |it| it.header_count()),
         }

@@ -1,10 +1,10 @@
 //! Decodes the records that Kafka writes for itself.
 
+use super::coordinator::Coordinator;
 use crate::cluster::ConfigKey;
 use crate::format::Cursor;
 use crate::format::control_record::ControlType;
 use crate::format::file_name::METADATA_TOPIC;
-use crate::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
 use crate::format::harmless::shown_setting;
 use crate::format::metadata_record::{
     MetadataRecord, ResourceType, decode_kraft_version, decode_leader_change,
@@ -12,10 +12,7 @@ use crate::format::metadata_record::{
 };
 use crate::format::record::Record;
 use crate::format::record_batch::BatchHeader;
-use crate::format::transaction_record::transactional_id;
-use crate::mirror::GROUPS_TOPIC;
 use crate::present::dump::Row;
-use crate::present::text;
 use crate::terms::{Uuid, limits};
 
 /// Returns the key and the value of one of Kafka's own records as text. A value of `None` is shown as it is stored.
@@ -35,36 +32,11 @@ pub(crate) fn decoded(
             of_row(Err("(too large to decode)".to_owned()))
         }
         METADATA_TOPIC => of_row(metadata_row(record)),
-        GROUPS_TOPIC => group_record(record),
-        "__transaction_state" => {
-            let (id, producer) = transactional_id(record.key?, record.value).ok()??;
-            Some((id.to_owned(), producer.map(|it| format!("producer {it}"))))
+        _ => {
+            let decoded = Coordinator::of(topic)?.decode(record.key, record.value)?;
+            Some(decoded.texts(record.value))
         }
-        _ => None,
     }
-}
-
-fn group_record(record: &Record<'_>) -> Option<(String, Option<String>)> {
-    let commit = || {
-        let offset = OffsetCommitValue::decode(record.value?).ok()?.offset;
-        Some(format!("committed offset {}", text::offset(offset)))
-    };
-    let classic = || {
-        let group = ClassicGroupValue::decode(record.value?).ok()?;
-        let members = text::plural(group.members.len() as u64, "member", "members");
-        Some(format!("generation {} with {members}", group.generation))
-    };
-    Some(match GroupRecordKey::decode(record.key?).ok()? {
-        GroupRecordKey::Commit {
-            group,
-            topic,
-            partition,
-        } => (format!("{group} {topic}-{partition}"), commit()),
-        GroupRecordKey::Classic { group } => (group.to_owned(), classic()),
-        GroupRecordKey::Consumer { group } => (group.to_owned(), None),
-        GroupRecordKey::Member { group, member } => (format!("{group} {member}"), None),
-        GroupRecordKey::Other { .. } => return None,
-    })
 }
 
 pub(crate) fn base_row(kind: &'static str, record: &Record<'_>) -> Row {

@@ -1,5 +1,6 @@
 //! A window of a partition's records or batches, and the text about them.
 
+pub(crate) mod coordinator;
 pub(crate) mod decode;
 mod payload;
 

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use crate::plan::retention::is_internal;
 use crate::present::text;
 use crate::terms::printable::printable;
 
@@ -17,6 +18,7 @@ pub(crate) struct Payload {
     head: Vec<u8>,
     /// The whole length; `None` for null.
     len: Option<usize>,
+    may_have_schema: bool,
 }
 
 impl Payload {
@@ -26,7 +28,22 @@ impl Payload {
         Self {
             head: head.to_vec(),
             len: bytes.map(<[u8]>::len),
+            may_have_schema: true,
         }
+    }
+
+    /// Notes the record's topic. Kafka and MirrorMaker 2 start their own records with a version, which is no schema id.
+    pub(crate) fn of_topic(mut self, topic: &str) -> Self {
+        let is_of_mirror = matches!(topic.rsplit('.').next(), Some("heartbeats" | "internal"));
+        self.may_have_schema = !is_internal(topic) && !is_of_mirror;
+        self
+    }
+
+    /// Returns the size of binary data, and its beginning in hex.
+    pub(super) fn summary(bytes: &[u8]) -> String {
+        let head = bytes.get(..PREVIEW_LEN).unwrap_or(bytes);
+        let more = if head.len() < bytes.len() { " ..." } else { "" };
+        format!("{}: 0x{}{more}", text::bytes(bytes.len() as u64), hex(head))
     }
 
     pub(crate) fn is_null(&self) -> bool {
@@ -51,7 +68,7 @@ impl Payload {
     /// Returns the id of Confluent's wire format: a zero byte, then the id. Eight bytes are more likely a number.
     fn schema_id(&self) -> Option<u32> {
         match self.head[..] {
-            [0, 0, a, b, c, _, ..] if self.len != Some(8) => {
+            [0, 0, a, b, c, _, ..] if self.may_have_schema && self.len != Some(8) => {
                 Some(u32::from_be_bytes([0, a, b, c])).filter(|id| *id > 0)
             }
             _ => None,
@@ -200,6 +217,19 @@ mod tests {
         assert_eq!(of(&1_796_047_351_000_i64.to_be_bytes()).schema_id(), None);
         assert_eq!(Payload::new(Some("aä".as_bytes()), 2).preview(), "a");
         assert_eq!(of(b"a\x1b[2J\tb").preview(), r"a\x1b[2J\tb");
+    }
+
+    #[test]
+    fn kafkas_own_records_have_no_schema_id() {
+        let id = |topic| of(b"\0\0\0\0\x2a\x0c").of_topic(topic).schema_id();
+        let own = [
+            "__consumer_offsets",
+            "__share_group_state",
+            "heartbeats",
+            "east.checkpoints.internal",
+        ];
+        assert_eq!(own.map(id), [None; 4]);
+        assert_eq!(id("orders"), Some(42));
     }
 
     proptest! {

@@ -4,6 +4,7 @@ mod bad_input;
 mod cleanup;
 mod cleanup_unknowns;
 mod confirm;
+mod dump_coordinators;
 mod fleet;
 mod inspections;
 mod json_fields;

@@ -170,7 +170,7 @@ impl Walk<'_, '_> {
                 for message in set.messages() {
                     self.records += 1;
                     if self.depth == DumpDepth::Records {
-                        records::dump_message(message, self.report)?;
+                        records::dump_message(message, self.kind, self.report)?;
                     }
                 }
                 Ok(())

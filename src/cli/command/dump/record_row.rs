@@ -4,6 +4,7 @@ use std::fmt::{self, Display, Write as _};
 
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 
+use super::records::RecordKind;
 use crate::present::dump::{Row, write_text};
 
 /// A header's name, and its value unless that is null.
@@ -11,11 +12,13 @@ type Header<'a> = (&'a [u8], Option<&'a [u8]>);
 
 pub(super) struct RecordRow<'a, H> {
     /// The fields before the key.
-    pub(super) head: Row,
-    pub(super) key: Option<&'a [u8]>,
-    pub(super) value: Option<&'a [u8]>,
+    head: Row,
+    key: Option<&'a [u8]>,
+    value: Option<&'a [u8]>,
+    /// Whether `head` has the fields of the key and of the value. Only JSON then has their bytes too.
+    is_decoded: [bool; 2],
     /// `None` for magic 0 and 1, which have no headers.
-    pub(super) headers: Option<Headers<H>>,
+    headers: Option<Headers<H>>,
 }
 
 /// A function that returns a record's headers.
@@ -75,6 +78,32 @@ impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Serialize for Headers<H> 
 }
 
 impl<'a, H> RecordRow<'a, H> {
+    pub(super) fn new(
+        mut head: Row,
+        key: Option<&'a [u8]>,
+        value: Option<&'a [u8]>,
+        headers: Option<Headers<H>>,
+        kind: RecordKind,
+    ) -> Self {
+        let mut is_decoded = [false; 2];
+        if let RecordKind::Coordinator(coordinator) = kind
+            && let Some(record) = coordinator.decode(key, value)
+        {
+            is_decoded = [true, record.value.is_some()];
+            head = head.with("type", record.name);
+            for fields in std::iter::once(record.key).chain(record.value) {
+                head.append(fields);
+            }
+        }
+        Self {
+            head,
+            key,
+            value,
+            is_decoded,
+            headers,
+        }
+    }
+
     /// Returns the key and the value. One that is not UTF-8 has a name that ends in `_hex`.
     fn fields(&self) -> [(&'static str, Field<'a>); 2] {
         let named = |text, hex, bytes| match Field::of(bytes, "") {
@@ -91,8 +120,10 @@ impl<'a, H> RecordRow<'a, H> {
 impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Display for RecordRow<'a, H> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.head.fmt(f)?;
-        for (name, field) in self.fields() {
-            write!(f, "  {name} {field}")?;
+        for ((name, field), is_decoded) in self.fields().into_iter().zip(self.is_decoded) {
+            if !is_decoded {
+                write!(f, "  {name} {field}")?;
+            }
         }
         let Some(Headers(headers)) = &self.headers else {
             return Ok(());

@@ -8,6 +8,7 @@ use crate::format::record::{RecordError, Records, plain_records};
 use crate::format::record_batch::BatchHeader;
 use crate::ops::OpError;
 use crate::present::dump::Row;
+use crate::present::records::coordinator::Coordinator;
 use crate::present::records::decode::{base_row, control_row, metadata_row};
 use crate::terms::limits::{DECOMPRESSED_BATCH, DUMPED_METADATA_RECORD};
 
@@ -16,6 +17,8 @@ use crate::terms::limits::{DECOMPRESSED_BATCH, DUMPED_METADATA_RECORD};
 pub(super) enum RecordKind {
     /// The values are application data, and are shown as they are.
     Data,
+    /// The records are those of a coordinator.
+    Coordinator(Coordinator),
     /// The values are KRaft metadata records.
     Metadata,
 }
@@ -42,13 +45,16 @@ pub(super) fn dump_records(
     for record in Records::new(header, &plain) {
         let row = match record {
             Err(error) => Err(error.to_string()),
-            Ok(record) if !is_control && kind == RecordKind::Data => {
-                report.row(&RecordRow {
-                    head: base_row("record", &record).with("sequence", record.sequence),
-                    key: record.key,
-                    value: record.value,
-                    headers: Some(Headers(|| record.headers())),
-                })?;
+            Ok(record) if !is_control && kind != RecordKind::Metadata => {
+                let head = base_row("record", &record).with("sequence", record.sequence);
+                let headers = Some(Headers(|| record.headers()));
+                report.row(&RecordRow::new(
+                    head,
+                    record.key,
+                    record.value,
+                    headers,
+                    kind,
+                ))?;
                 continue;
             }
             // The decoded fields take many times the size of the record.
@@ -74,15 +80,18 @@ pub(super) fn dump_records(
 /// Reports a message of magic 0 or 1.
 pub(super) fn dump_message(
     message: MessageRef<'_>,
+    kind: RecordKind,
     report: &mut Report<'_>,
 ) -> Result<(), OpError> {
     let head = Row::new("record")
         .with("offset", message.offset)
         .with("timestamp", message.timestamp);
-    Ok(report.row(&RecordRow {
+    let headers = None::<Headers<fn() -> std::iter::Empty<_>>>;
+    Ok(report.row(&RecordRow::new(
         head,
-        key: message.key,
-        value: message.value,
-        headers: None::<Headers<fn() -> std::iter::Empty<_>>>,
-    })?)
+        message.key,
+        message.value,
+        headers,
+        kind,
+    ))?)
 }

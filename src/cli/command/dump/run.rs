@@ -15,6 +15,7 @@ use crate::format::file_name::{
 };
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::present::dump::Row;
+use crate::present::records::coordinator::Coordinator;
 use crate::terms::limits::{self, Limit};
 use crate::terms::{Offset, shell};
 
@@ -166,7 +167,11 @@ pub fn dump(
     )?;
     let summary = match content {
         Content::Segment { base_offset } => {
-            dump_batches(&source, base_offset, RecordKind::Data, depth, &mut report)
+            let kind = DirName::parse(&dir_name)
+                .partition()
+                .and_then(|it| Coordinator::of(&it.topic))
+                .map_or(RecordKind::Data, RecordKind::Coordinator);
+            dump_batches(&source, base_offset, kind, depth, &mut report)
         }
         Content::Metadata => dump_batches(&source, None, RecordKind::Metadata, depth, &mut report),
         Content::Index { base_offset } => index::offset_index(&source, base_offset, &mut report),
