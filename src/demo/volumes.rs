@@ -1,4 +1,4 @@
-//! The simulated volumes of the default demo.
+//! The simulated volumes of the default demo and the retention demo.
 
 use std::path::Path;
 

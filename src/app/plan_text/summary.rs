@@ -9,7 +9,7 @@ use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::present::account::brief;
 use crate::present::confirm::PlanSummary;
-use crate::present::loss::{decision, partitions};
+use crate::present::loss::{decision, names_text, partitions};
 use crate::present::offline::effect::reread_bytes;
 use crate::present::offline::has_work;
 use crate::present::offline::review::PlanReview;
@@ -17,6 +17,7 @@ use crate::present::text::{bytes, plural, sentence};
 
 /// From this size on, a cleanup says how long its backup takes.
 const SLOW_BACKUP: u64 = 1 << 30;
+const MAX_NAMES_LEN: usize = 60;
 
 /// Returns the part of `loss` that `plan` causes or makes final, and the number of the other losses.
 pub(super) fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, u64) {
@@ -95,25 +96,24 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
         };
         names.push(log.dir_name.as_str());
     }
-    let parts = kinds
-        .iter()
-        .filter_map(|(verb, names)| match names.as_slice() {
-            [] => None,
-            [name] => Some(format!("{verb} {name}")),
-            names => Some(format!("{verb} {}", partitions(names.len()))),
-        });
+    let parts = kinds.iter().filter(|(_, names)| !names.is_empty());
+    let parts = parts.map(|(verb, names)| format!("{verb} {}", named(names)));
     listed("Repairs", &parts.collect::<Vec<_>>())
 }
 
 fn removals(plan: &RecoveryPlan) -> Option<PlanLine> {
     let (mut stale, mut uploaded, mut expired, mut oldest, mut replicas) = (0, 0, 0, 0, 0);
+    let mut expiring = Vec::new();
     let is_kafkas = |log: &&PartitionPlan| !log.is_outside();
     for log in applied(plan).into_iter().map(|it| it.1).filter(is_kafkas) {
         if let Verdict::Delete(it) = &log.verdict {
             match it.cost {
                 DeletionCost::Leftover(_) => stale += 1,
                 DeletionCost::Uploaded => uploaded += it.deleted_segments,
-                DeletionCost::PastRetention => expired += it.deleted_segments,
+                DeletionCost::PastRetention => {
+                    expired += it.deleted_segments;
+                    expiring.push(log.dir_name.as_str());
+                }
                 DeletionCost::Records => oldest += it.deleted_segments,
                 DeletionCost::Stray => replicas += 1,
             }
@@ -121,17 +121,28 @@ fn removals(plan: &RecoveryPlan) -> Option<PlanLine> {
     }
     let counted = [
         (uploaded, "uploaded segment", "uploaded segments"),
-        (expired, "expired segment", "expired segments"),
         (oldest, "oldest segment", "oldest segments"),
         (replicas, "replica", "replicas"),
     ];
     let counted = counted.into_iter().filter(|it| it.0 > 0);
     let counted = counted.map(|(count, one, many)| plural(count, one, many));
     let stale = (stale > 0).then(|| format!("stale files of {}", partitions(stale)));
-    listed(
-        "Removes",
-        &stale.into_iter().chain(counted).collect::<Vec<_>>(),
-    )
+    let expired = (expired > 0).then(|| {
+        let segments = plural(expired, "expired segment", "expired segments");
+        format!("{segments} of {}", named(&expiring))
+    });
+    let parts: Vec<_> = stale.into_iter().chain(expired).chain(counted).collect();
+    listed("Removes", &parts)
+}
+
+/// Names the partitions, or counts them if their names would fill a line.
+fn named(names: &[&str]) -> String {
+    let text = names_text(names);
+    if names.len() > 1 && text.len() > MAX_NAMES_LEN {
+        partitions(names.len())
+    } else {
+        text
+    }
 }
 
 fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {

@@ -202,6 +202,7 @@ fn a_postponed_decision_is_named_in_the_plan() {
     host.press("R");
     host.press("G\n");
     host.session.assert_readable("payments-1 needs a decision.");
+    host.session.type_keys("d");
     host.session.assert_readable(
         "207 records of payments-1 (offsets 333 to 539, 100 KiB), at the next startup.",
     );
@@ -289,8 +290,8 @@ fn the_file_operations_are_folded_and_index_lengths_are_not_a_loss() {
     let screen = session.screen(200, 50);
     assert!(screen.contains("▸ 11 file operations"), "{screen}");
     assert!(!screen.contains(".timeindex"), "{screen}");
-    session.assert_readable("Deletes No record.");
     session.type_keys("d");
+    session.assert_readable("Deletes No record.");
     session.assert_readable("00000000000000003100.timeindex");
     session.assert_readable("7f3a91c2 for broker 3 on kafka-07");
     assert!(!session.screen(200, 50).contains("10.0 MiB"));

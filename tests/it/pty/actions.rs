@@ -4,10 +4,13 @@ use krescue::disk::{LockState, lock_state};
 
 use super::*;
 
-/// Returns the hash in the heading of a plan's file operations.
+/// Returns the hash in the details of a plan.
 fn plan_hash(terminal: &mut Terminal) -> String {
-    let screen = terminal.see("c Show command");
-    screen.split_once("in plan ").unwrap().1[..8].to_owned()
+    terminal.see("c Show command");
+    terminal.type_keys("dG");
+    let screen = terminal.see(" for broker 3 on ");
+    let before = screen.split_once(" for broker 3 on ").unwrap().0;
+    before.rsplit(' ').next().unwrap().to_owned()
 }
 
 #[test]
@@ -19,7 +22,7 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     let screen = terminal.see("Enter Review the plan");
     let kafka = screen.lines().find(|it| it.contains("Do what Kafka would"));
     assert!(
-        kafka.unwrap().contains(" 781  Deletes 79.2 KiB"),
+        kafka.unwrap().contains(" 781  Deletes 80.2 KiB"),
         "{screen}"
     );
     let gap = screen.lines().find(|it| it.contains("Truncate only the"));
@@ -29,11 +32,11 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
         .find(|it| it.contains("› Salvage the damaged batches (best)"));
     assert!(best.unwrap().contains(" 0 "), "{screen}");
     terminal.type_keys("\r");
-    terminal.see("the shutdown is marked as clean");
+    terminal.see("Kafka skips recovery");
     for startup in [
         "Kafka repeats the whole recovery",
         "Kafka rereads ",
-        "the shutdown is marked as clean",
+        "Kafka skips recovery",
     ] {
         terminal.type_keys("A");
         terminal.see(startup);
@@ -87,7 +90,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     terminal.see("› Truncate only the damaged segment");
     terminal.type_keys("\r");
     let hash = plan_hash(&mut terminal);
-    terminal.type_keys("y");
+    terminal.type_keys("c");
     terminal.see_wrapped(&format!(
         "--decide payments-1=cut-here --apply --yes {hash}"
     ));

@@ -197,6 +197,7 @@ fn assert_same(case: &Case) {
     program
         .args(&options)
         .args(command)
+        .args(case.options.first().map(|_| "--verbose"))
         .env(QUARANTINE, &quarantine);
     let printed = run_output(program.output().unwrap()).out;
 

@@ -25,7 +25,7 @@ fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
     let mut terminal = demo(temp.path());
     terminal.click("Next: press R");
     terminal.click("Salvage the damaged batches");
-    terminal.click("file operations in plan");
+    terminal.click("file operations");
     terminal.click("d Hide");
     terminal.see("d Details");
     terminal.click("w Enable changes");

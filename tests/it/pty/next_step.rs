@@ -58,6 +58,11 @@ fn apply(terminal: &mut Terminal) -> String {
 
 /// Takes each next step until the broker may start. Returns the screen of each confirmation.
 fn follow(terminal: &mut Terminal) -> Vec<String> {
+    follow_with(terminal, |_| {})
+}
+
+/// Also calls `on_plan` while each plan is open.
+fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) -> Vec<String> {
     let step = |screen: &str| {
         screen
             .lines()
@@ -81,6 +86,7 @@ fn follow(terminal: &mut Terminal) -> Vec<String> {
         }
         taken.push(step(&screen));
         open_next_step(terminal);
+        on_plan(terminal);
         confirmed.push(apply(terminal));
     }
 }
@@ -114,7 +120,8 @@ fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
 }
 
 /// Follows a demo to its start. The confirmations must name each partition that loses bytes, and show all of `told`.
-fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) {
+/// Returns the details of the plans.
+fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::krescue(&[&["demo"], words].concat(), temp.path(), SIZE);
     terminal.see("Next: ");
@@ -130,7 +137,11 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) {
     let broker = PathBuf::from(format!("/proc/{pid}/root{}", broker.display()));
     let before = segments(&broker);
     assert!(!before.is_empty());
-    let confirmed = follow(&mut terminal);
+    let mut details = String::new();
+    let confirmed = follow_with(&mut terminal, |terminal| {
+        terminal.type_keys("d");
+        details += &terminal.see("d Hide");
+    });
     let after = segments(&broker);
     quit(terminal);
 
@@ -144,34 +155,44 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) {
         .iter()
         .filter(|(key, old)| !after.get(key).is_some_and(|new| is_kept(old, new)));
     let lost: BTreeSet<&String> = changed.map(|((partition, _), _)| partition).collect();
-    let is_counted = shows_whole(
-        &all,
-        &format!(
-            "and {} other partitions has these records",
-            lost.len().saturating_sub(1)
-        ),
-    );
+    let is_counted = shows_whole(&all, "No other copy has these records")
+        && shows_whole(
+            &details,
+            &format!(
+                "and {} other partitions has these records",
+                lost.len().saturating_sub(1)
+            ),
+        );
     for partition in &lost {
         assert!(
-            is_counted || shows_whole(&all, &format!(" of {partition} (")),
+            is_counted || shows_whole(&all, partition),
             "{partition} of {lost:?}\n{all}"
         );
     }
     for text in told {
         assert!(shows_whole(&all, text), "{text}\n{all}");
     }
+    details
 }
 
-const CRASH_LOSS: [&str; 4] = [
-    "At least 5 records of orders-2 (from offset 1,888, corrupt,",
-    "The incomplete last batch of notifications-0 (from offset 1,494,",
-    "Kafka fetches the records of orders-2 and notifications-0 again from the leader.",
-    "37 records of telemetry-0 (offsets 1,894 to 1,930)",
-];
+fn assert_crash_is_repaired(demo: &str, steps: usize) {
+    let own = [
+        "At least 5 records of orders-2 (from offset 1,888, corrupt,",
+        "Kafka refetches them from the leader.",
+    ];
+    let details = assert_demo_can_start(&[demo], steps, &own);
+    for text in [
+        "The incomplete last batch of notifications-0 (from offset 1,494,",
+        "Kafka fetches the records of orders-2 and notifications-0 again from the leader.",
+        "37 records of telemetry-0 (offsets 1,894 to 1,930)",
+    ] {
+        assert!(shows_whole(&details, text), "{text}\n{details}");
+    }
+}
 
 #[test]
 fn the_crashed_demo_ends_with_a_broker_that_may_start() {
-    assert_demo_can_start(&["crashed"], 1, &CRASH_LOSS);
+    assert_crash_is_repaired("crashed", 1);
 }
 
 #[test]
@@ -197,7 +218,7 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
 #[test]
 fn the_full_disk_demo_ends_with_a_broker_that_may_start() {
     if needs_root() {
-        assert_demo_can_start(&["full-disk"], 2, &CRASH_LOSS);
+        assert_crash_is_repaired("full-disk", 2);
     }
 }
 

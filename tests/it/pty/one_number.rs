@@ -43,7 +43,7 @@ fn size_after(text: &str, words: &str) -> String {
 #[test]
 fn every_command_gives_the_cut_one_count() {
     let home = tempfile::tempdir().unwrap();
-    let tree = krescue::demo::write_broker(home.path()).unwrap();
+    let tree = crate::support::demo::write_only_copy(home.path());
     for command in [
         "preflight",
         "preflight --verbose",

@@ -205,8 +205,8 @@ fn a_truncation_promises_no_refetch_of_records_that_diverge_from_the_leader() {
     loop {
         terminal.type_keys(":truncate telemetry-0 to-offset 1900\r");
         let screen = terminal.see("w Enable changes");
-        assert!(!screen.contains("again from the leader"), "{screen}");
-        if screen.contains("No other copy of telemetry-0 has these records.") {
+        assert!(!screen.contains("from the leader"), "{screen}");
+        if screen.contains("No other copy has these records.") {
             break;
         }
         assert!(Instant::now() < end, "{screen}");

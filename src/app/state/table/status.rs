@@ -52,7 +52,8 @@ impl Logs {
     /// Returns the loss of `row`. What Kafka would cut has the numbers of the verdict's loss account.
     pub(crate) fn loss_of(&self, row: &LogRow) -> Loss {
         let own = row.loss();
-        if !matches!(row.status(), Status::NeedsDecision | Status::Postponed) {
+        let is_open = matches!(row.status(), Status::NeedsDecision | Status::Postponed);
+        if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
             return own;
         }
         let entries = self
@@ -65,19 +66,19 @@ impl Logs {
             .skip(entries.partition_point(|it| (it.cause, &it.partition) < key));
         let cuts = rest.take_while(|it| (it.cause, &it.partition) == key);
         match Count::total(cuts.clone()).number() {
-            Some(0) if self.is_judged_by_rows() || !self.awaits_verdict() => own,
-            // The row counts only valid records, so its number would change when the account arrives.
-            Some(0) => {
+            records @ (None | Some(1..)) if is_open => Loss {
+                records,
+                bytes: cuts.map(|it| it.bytes).sum(),
+            },
+            _ if self.is_judged_by_rows() || is_open && !self.awaits_verdict() => own,
+            // The row counts only valid records, so its number would differ from the account's.
+            _ => {
                 let cuts = row.findings.iter().filter(|it| it.is_cut());
                 Loss {
                     records: None,
                     bytes: own.bytes.max(cuts.map(|it| it.lost_bytes).sum()),
                 }
             }
-            records => Loss {
-                records,
-                bytes: cuts.map(|it| it.bytes).sum(),
-            },
         }
     }
 

@@ -53,10 +53,11 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
         volume,
         mirror,
     } = write(scenario, args.size, folder.path())?;
-    let capacities = (scenario == Scenario::Crashed).then(|| {
+    if scenario == Scenario::Crashed {
         story::begin(folder.path());
-        crate::demo::volumes::capacities(folder.path())
-    });
+    }
+    let capacities = matches!(scenario, Scenario::Crashed | Scenario::Retention)
+        .then(|| crate::demo::volumes::capacities(folder.path()));
     let mut context = context(global, tree, folder.path(), capacities)?;
     context.mirror = mirror;
     let limit = volume.as_ref().and_then(FullVolume::limit);

@@ -21,7 +21,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
         ),
         Scenario::Retention => (
             PaneId::Segments,
-            "Demo: clicks needs only one day. Press W and type 1d to free the rest.",
+            "Demo: press W and type 1d to keep one day of clicks and to free the rest.",
         ),
         Scenario::FullDisk => (
             PaneId::Volumes,

@@ -51,7 +51,7 @@ fn one_key_from_the_overview_shows_what_one_day_would_free() {
         session.type_keys("W");
         session.type_keys(spelling);
         session.assert_readable("1000 MiB in 10 segments, up to 10,000 records");
-        session.assert_readable("That is 700 MiB more than the 300 MiB already expired.");
+        session.assert_readable("300 MiB of that has already expired.");
         let screen = session.screen(80, 24);
         assert!(
             screen.contains("Preview: retention would delete 1000 MiB"),
@@ -171,7 +171,7 @@ fn a_scope_can_be_typed() {
 fn with_a_stopped_broker_enter_plans_a_cleanup_and_the_headline_returns() {
     let mut session = with_facts(facts());
     session.type_keys("W1d");
-    session.assert_readable("The broker is stopped, so Enter plans to delete these segments once");
+    session.assert_readable("Stopped broker: deletes once, changes no setting");
     session.assert_readable("changes no setting.");
     session.type_keys("\n");
     assert_eq!(cleanups(&mut session), [one_day(&[], Copies::Kept)]);
@@ -198,7 +198,7 @@ fn the_form_says_that_a_cleanup_skips_active_segments() {
     session.type_keys("W1min");
     assert_shows(&mut session, "760 MiB in 8 segments");
     session.assert_readable(
-        "It skips 1 segment (active or tiered). With their index files they take 700 MiB on disk.",
+        "Frees 700 MiB with the index files. It skips 1 segment (active or tiered).",
     );
 }
 
@@ -273,9 +273,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
     );
     assert_eq!(session.take_acts(), []);
     session.press(KeyCode::Left);
-    session.assert_readable(
-        "The broker is running, so Enter plans a config change of topic orders. It applies to all its partitions on all brokers.",
-    );
+    session.assert_readable("Changes the config of the topic, on all brokers.");
     session.type_keys("\n");
     let change = AdminRequest::Configs {
         topic: "orders".to_owned(),

@@ -379,7 +379,7 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     answer(&mut session, offer(76 * GIB));
     session.type_keys("A");
     keep("free-space", &mut session);
-    session.type_keys("j");
+    session.type_keys("jd");
     assert_shows(
         &mut session,
         (120, 32),
@@ -414,7 +414,7 @@ fn a_backup_of_segments_on_the_same_volume_is_refused() {
     let mut here = offer(76 * GIB);
     here.copies_here = true;
     answer(&mut session, here);
-    session.assert_readable("cannot be undone: no other volume has space");
+    session.assert_readable("cannot be undone: no spare volume");
     session.type_keys("n\n");
     assert_eq!(session.take_acts(), []);
     session.assert_readable("A copy needs space on another volume.");
