@@ -73,7 +73,7 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<Note> {
         )),
         count @ 1.. => note(format!("{} to trim", text::count(count)), Urgency::Work),
         0 if warnings > 0 => note(text::plural(warnings, "warning", "warnings"), Urgency::Work),
-        0 => note("no damage found".to_owned(), Urgency::Fine),
+        0 => note("no damage in what startup reads".to_owned(), Urgency::Fine),
     }
 }
 
@@ -298,8 +298,10 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
     }
     let scan = world.work.as_ref();
     let scan = scan.filter(|it| matches!(it.kind, WorkKind::Scan | WorkKind::Verify));
+    // The progress also counts the bytes that a saved scan has spared.
+    let has_read_all = world.logs.report().is_none_or(|it| it.skipped_bytes == 0);
     let text = match (
-        scan.filter(|it| it.progress.bytes().0 > 0),
+        scan.filter(|it| has_read_all && it.progress.bytes().0 > 0),
         world.logs.scanned_at(),
     ) {
         (Some(work), _) => {

@@ -37,9 +37,16 @@ pub(crate) fn details(state: &State) -> Overlay {
             )
         }));
     }
-    if matches!(verdict.kind, Label::Start(_) | Label::Healthy) {
-        let scope = "The check does not read old segments. To find damage there, type :verify.";
-        lines.extend([String::new(), scope.to_owned()]);
+    let scope = match verdict.kind {
+        Label::Start(_) => Some("The check reads only what Kafka reads at startup."),
+        Label::Healthy => Some("This verdict is not based on reading batches."),
+        _ => None,
+    };
+    if let Some(scope) = scope {
+        lines.extend([
+            String::new(),
+            format!("{scope} To check all segments, type :verify."),
+        ]);
     }
     Overlay::Lines {
         title: "Verdict".to_owned(),

@@ -4,6 +4,7 @@ mod bars;
 mod dialog;
 mod frame;
 mod keys;
+mod line;
 mod order;
 mod prose;
 mod table;
@@ -12,6 +13,7 @@ pub(super) use bars::{gauge, sparkline, stacked_bar};
 pub(super) use dialog::{Anchor, Dialog, field_spans};
 pub(super) use frame::PaneFrame;
 pub(super) use keys::{clickable_keys, key_lines};
+pub(super) use line::thin_line;
 pub(super) use prose::Prose;
 pub(super) use table::{Cell, Column, DataTable, Row, Rows, SortOrder};
 

@@ -39,9 +39,6 @@ const STORED_SENTENCES: &[&str] = &[
     "tui/theme.rs",
 ];
 
-/// The modules that break a finished sentence into lines.
-const LAYOUT: &[&str] = &["tui/panes/replicas/summary.rs"];
-
 /// A method of `str` that looks for a pattern.
 const SEARCH: &str = r"\.(?:contains|starts_with|ends_with|strip_prefix|strip_suffix|trim_start_matches|trim_end_matches|r?find|r?split|r?split_once|replacen?)\(\s*";
 /// A string literal with a word next to a space. Names, keys and codes have no spaces.
@@ -78,7 +75,7 @@ fn tests_of_words(files: &[SourceFile]) -> Vec<(&SourceFile, String)> {
 fn only_parsers_decide_from_words() {
     let files = all_files();
     let found = tests_of_words(&files);
-    let allowed = [FOREIGN_TEXT, TYPED_TEXT, STORED_SENTENCES, LAYOUT].concat();
+    let allowed = [FOREIGN_TEXT, TYPED_TEXT, STORED_SENTENCES].concat();
     let wrong = found
         .iter()
         .filter(|(file, _)| !allowed.iter().any(|it| file.path.starts_with(it)))

@@ -38,7 +38,7 @@ fn a_startup_that_fails_between_two_polls_withdraws_the_all_clear() {
     host.log(&[BEGUN[0], STARTED, SIGTERM]);
     let mut terminal = open(&host);
     terminal.see("SAFE TO START");
-    terminal.see_wrapped("SIGTERM stopped the broker at");
+    terminal.see_in_verdict("SIGTERM stopped the broker at");
     host.fail(WRONG_PASSWORD);
     terminal.see("START WITH CARE");
     terminal.see_wrapped("keystore password was incorrect");
@@ -54,7 +54,7 @@ fn a_freed_port_is_noticed() {
     terminal.see("DO NOT START");
     stop_listening(taken);
     terminal.see("SAFE TO START");
-    terminal.see_wrapped("That cause is gone.");
+    terminal.see_in_verdict("That cause is gone.");
     quit(terminal);
 }
 

@@ -15,7 +15,7 @@ use crate::app::state::table::status::Status;
 use crate::observe::server_log::BootPhase;
 use crate::present::text;
 use crate::tui::canvas::width;
-use crate::tui::kit::{Prose, sparkline};
+use crate::tui::kit::{Prose, sparkline, thin_line};
 use crate::tui::theme::Theme;
 
 /// The shortest and the longest sparkline in a line of text.
@@ -204,9 +204,10 @@ pub(super) fn render_chart(world: &World, theme: &Theme, area: Rect, buf: &mut B
         .collect();
     let line = Dataset::default()
         .graph_type(GraphType::Line)
-        .marker(Marker::Braille);
+        .marker(Marker::Block);
     Chart::new(vec![line.style(theme.busy).data(&points)])
         .x_axis(Axis::default().bounds([0.0, f64::from(plot.width)]))
         .y_axis(Axis::default().bounds([0.0, 100.0]))
         .render(plot, buf);
+    thin_line(plot, buf);
 }

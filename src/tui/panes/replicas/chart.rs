@@ -9,7 +9,7 @@ use ratatui::widgets::{Axis, Chart, Dataset, GraphType, Widget as _};
 
 use crate::app::state::replicas::Points;
 use crate::present::text::{count, duration};
-use crate::tui::kit::{Prose, sparkline};
+use crate::tui::kit::{Prose, sparkline, thin_line};
 use crate::tui::theme::Theme;
 
 /// The lines that a chart needs, its title and its time axis included.
@@ -61,7 +61,7 @@ pub(super) fn render(subject: &str, points: &Points, theme: &Theme, area: Rect, 
     };
     let data: Vec<(f64, f64)> = points.iter().map(position).collect();
     let line = Dataset::default()
-        .marker(Marker::Braille)
+        .marker(Marker::Block)
         .graph_type(GraphType::Line)
         .style(style)
         .data(&data);
@@ -78,6 +78,7 @@ pub(super) fn render(subject: &str, points: &Points, theme: &Theme, area: Rect, 
         .labels([label("0".to_owned()), label(count(top))]);
     let chart = Chart::new(vec![line]).x_axis(x_axis).y_axis(y_axis);
     chart.render(area, buf);
+    thin_line(area, buf);
     let indent = crate::tui::canvas::width(&count(top)).min(area.width);
     let axis = Rect::new(area.x + indent, area.bottom() - 1, area.width - indent, 1);
     render_time_axis(seconds, theme, axis, buf);

@@ -11,7 +11,7 @@ use crate::app::state::volumes::{History, Measure, Volume};
 use crate::app::volume_pane as words;
 use crate::app::volume_pane::Projection;
 use crate::present::text;
-use crate::tui::kit::{Prose, cells, sparkline};
+use crate::tui::kit::{Prose, cells, sparkline, thin_line};
 use crate::tui::theme::Theme;
 
 /// A volume whose usage moves by less than one part in this many of its size is steady.
@@ -102,7 +102,7 @@ pub(super) fn render(
     };
     let datasets = vec![
         line(&future, Marker::Dot, theme.danger),
-        line(&points, Marker::Braille, theme.bar),
+        line(&points, Marker::Block, theme.bar),
     ];
     let span = words::span(history.span_seconds);
     let mut times = vec![format!("{span} ago"), "now".to_owned()];
@@ -121,6 +121,7 @@ pub(super) fn render(
         .x_axis(axis([-1.0, end], times))
         .y_axis(axis(bounds, labels).labels_alignment(Alignment::Right))
         .render(area, buf);
+    thin_line(area, buf);
 }
 
 fn caption(history: &History, projection: Option<Projection>, theme: &Theme) -> Prose {

@@ -205,7 +205,7 @@ pub(super) fn pictures(
 
 /// Returns the rows that the largest topics can fill.
 pub(super) fn largest_height(volume: &Volume) -> u16 {
-    cells(volume.largest.len() + usize::from(!volume.largest.is_empty()))
+    cells(volume.largest.len().min(FEW_TOPICS) + usize::from(!volume.largest.is_empty()))
 }
 
 /// Draws the largest topics as bars of their share of Kafka's files.

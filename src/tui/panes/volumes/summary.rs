@@ -50,7 +50,7 @@ impl Summary for VolumesSummary {
             wanted: count
                 .saturating_mul(2)
                 .saturating_add(pictures)
-                .saturating_add(3),
+                .saturating_add(4),
         }
     }
 

@@ -225,7 +225,7 @@ fn the_dashboard_shows_a_closed_log_dir_as_unknown() {
     command.cwd(host.tree.path("."));
     let mut terminal = crate::support::terminal::Terminal::open(command, (200, 40));
     terminal.see("t-0");
-    let screen = terminal.see("d2 is unknown");
+    let screen = terminal.see("d2 cannot be read");
     assert!(
         !screen.contains("fail") && !screen.contains("missing"),
         "{screen}"
