@@ -1,5 +1,7 @@
 //! The keys of the truncation form.
 
+use tui_input::InputRequest;
+
 use crate::app::operation::{Operation, Target};
 use crate::app::state::Field;
 use crate::app::state::advice::PlanFacts;
@@ -68,6 +70,13 @@ pub(super) fn on_action(
         || *action == Action::MoveBy(1) && form.selected + 1 == form.matches.len();
     match (form.focus, action) {
         (TruncateField::Partition, Action::Edit(edit)) => {
+            // A number continues a proposed topic, and does not replace it.
+            if form.log.is_none()
+                && form.partition.is_proposed()
+                && matches!(edit, InputRequest::InsertChar('0'..='9'))
+            {
+                form.partition.edit(InputRequest::GoToEnd);
+            }
             form.partition.edit(*edit);
             form.find_partition(state);
             check(state, &mut form, effects);

@@ -70,7 +70,9 @@ fn the_actions_of_a_topic_choose_no_partition_by_themselves() {
     let mut session = with_partitions(&["a-0", "a-1"]);
     session.type_keys("T");
     assert_shows(&mut session, "› Partition  a-▏");
-    session.type_keys("qx");
+    session.type_keys("1");
+    assert_shows(&mut session, "› Partition  a-1▏");
+    session.type_keys("\nqx");
     assert_shows(&mut session, "Actions for a ");
     session.type_keys("\n");
     assert!(line_with(&session.screen(120, 32), "Scope").contains("Scope a "));
