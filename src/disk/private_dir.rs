@@ -45,6 +45,21 @@ impl PrivateDir {
         self.open_file(name, OFlag::O_RDWR, geteuid().as_raw())
     }
 
+    /// Opens a file for writing. A missing or untrusted one is replaced with an empty one.
+    pub(crate) fn edit_or_replace(&self, name: &str) -> io::Result<File> {
+        self.edit(name).or_else(|_| {
+            let _ = self.remove(name);
+            self.create(name)
+        })
+    }
+
+    /// Checks that the owner and the mode still keep other users from writing.
+    pub(crate) fn is_private(&self) -> bool {
+        self.dir
+            .metadata()
+            .is_ok_and(|it| is_private(&it, self.owner))
+    }
+
     /// Creates a file that must not exist yet.
     pub(crate) fn create(&self, name: &str) -> io::Result<File> {
         self.open_file(
@@ -76,9 +91,12 @@ impl PrivateDir {
 }
 
 fn private(file: File, owner: u32) -> io::Result<File> {
-    let stat = file.metadata()?;
-    if stat.uid() != owner || stat.mode() & 0o022 != 0 {
+    if !is_private(&file.metadata()?, owner) {
         return Err(io::Error::other("another user can write to it"));
     }
     Ok(file)
+}
+
+fn is_private(stat: &std::fs::Metadata, owner: u32) -> bool {
+    stat.uid() == owner && stat.mode() & 0o022 == 0
 }

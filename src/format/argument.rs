@@ -150,6 +150,11 @@ pub fn parse_partition(text: &str) -> Result<TopicPartition, String> {
     })
 }
 
+/// Checks whether `name` is that of a partition or of its topic.
+pub(crate) fn is_named(partition: &TopicPartition, name: &str) -> bool {
+    partition.topic == name.trim_end_matches(':') || parse_partition(name).as_ref() == Ok(partition)
+}
+
 /// Splits off the leading characters that `belongs` accepts, and the spaces after them.
 fn split_while(text: &str, belongs: impl Fn(char) -> bool) -> (&str, &str) {
     let (head, tail) = text.split_at(text.find(|c| !belongs(c)).unwrap_or(text.len()));

@@ -155,6 +155,15 @@ impl SegmentScanner {
     pub(crate) fn has_met_zeros(&self) -> bool {
         self.stop == ScanStop::LengthTooSmall { size: 0 }
     }
+
+    /// Checks whether the scan has stopped at a batch that was written in full, in a file of `file_len` bytes.
+    pub(crate) fn has_rejected_whole_batch(&self, file_len: u64) -> bool {
+        let ends_file = self
+            .signs
+            .rejected
+            .is_some_and(|it| self.position + it.size() == file_len);
+        ends_file || self.resumable_position().is_none()
+    }
 }
 
 /// Encodes the index entries from byte `start` on. Each 32-bit word is its difference from that of the entry before.

@@ -10,11 +10,14 @@ use std::time::{Duration, Instant};
 use super::broker::{
     Candidate, Inspection, ReadWhileRunning, cluster_topic_settings, find_candidates, presence_of,
 };
+use super::offline::location_options;
 use super::volumes::usage::has_disk_errors;
 use super::{Context, ErrorCode, OpError, clock};
 use crate::disk::{ReadRateLimiter, VolumeSync, release_free_memory, sleep_unless_stopped};
 use crate::engine::{PassDir, PassFailure, Prescanner, TopicConfigs};
+use crate::format::argument::parse_partition;
 use crate::present::prescan::{PassProblem, PassReport};
+use crate::terms::shell;
 
 /// The settings are read again after this many passes. That can cost more than a pass.
 const PASSES_PER_REFRESH: u64 = 10;
@@ -116,7 +119,7 @@ pub(crate) fn run_prescan(
             problems: outcome
                 .failures
                 .iter()
-                .map(|(dir, failure)| problem(dir, failure, state_dir))
+                .map(|(dir, failure)| problem(context, dir, failure, state_dir))
                 .collect(),
         });
         // A pass that outlasts the interval means a busy disk, which must not be synced without a pause.
@@ -156,7 +159,12 @@ fn unusable_state(state_dir: &Path, error: &io::Error) -> OpError {
     refusal.code(ErrorCode::StateDirUnusable)
 }
 
-fn problem(log_dir: &Path, failure: &PassFailure, state_dir: &Path) -> PassProblem {
+fn problem(
+    context: &Context,
+    log_dir: &Path,
+    failure: &PassFailure,
+    state_dir: &Path,
+) -> PassProblem {
     let (dir, state) = (log_dir.display().to_string(), state_dir.display());
     let (reason, text) = match failure {
         PassFailure::Unreadable(cause) => (
@@ -174,6 +182,30 @@ fn problem(log_dir: &Path, failure: &PassFailure, state_dir: &Path) -> PassProbl
             format!(
                 "The disk of {dir} had an error: {cause}. Its saved scan is deleted, and it is skipped until the host \
              restarts. Check the disk, then run: krescue verify"
+            ),
+        ),
+        PassFailure::Corrupt(path) => {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            let only = parse_partition(&name)
+                .map(|it| format!(" --partition {}", shell::quote_display(&it)));
+            let command = format!(
+                "krescue{} verify{}",
+                location_options(context),
+                only.unwrap_or_default()
+            );
+            (
+                "corrupt_batch",
+                format!(
+                    "The partition {name} has a corrupt batch, and its scan stops there. Next: {command}"
+                ),
+            )
+        }
+        PassFailure::StateUntrusted(folder) => (
+            "state_untrusted",
+            format!(
+                "A recovery would ignore the saved scan of {dir}, because another user can write to its folder. \
+                 Check the folder's owner, and run: chmod 700 {}",
+                shell::quote(folder)
             ),
         ),
         PassFailure::StateFull => (

@@ -8,7 +8,7 @@ use crate::terms::shell;
 /// Returns the option of `truncate` for `target`.
 pub fn truncation_option(target: TruncationTarget) -> String {
     match target {
-        TruncationTarget::Offset(offset) => format!("--to-offset {offset}"),
+        TruncationTarget::Offset(offset) => format!("--delete-from {offset}"),
         TruncationTarget::Epoch(epoch) => format!("--to-epoch {epoch}"),
         TruncationTarget::HighWatermark => "--to-high-watermark".to_owned(),
         TruncationTarget::LastStable => "--to-last-stable".to_owned(),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use super::text::{offset, plural};
+use crate::format::argument::is_named;
 use crate::plan::SavedCommit;
 use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
@@ -157,6 +158,23 @@ impl GroupReport {
         match named.iter().find(is_missing) {
             Some(name) if self.unknown.is_empty() && self.share_groups.is_empty() => Err(format!(
                 "group {name} has no commits. List the groups with krescue groups"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Keeps the commits of these groups, topics and partitions. Fails if one is known to have none.
+    pub(crate) fn narrow(&mut self, names: &[String]) -> Result<(), String> {
+        let matches =
+            |row: &GroupRow, name: &str| row.group == name || is_named(&row.partition, name);
+        self.rows
+            .retain(|row| names.iter().any(|name| matches(row, name)));
+        match names
+            .iter()
+            .find(|name| !self.rows.iter().any(|row| matches(row, name)))
+        {
+            Some(name) if self.unknown.is_empty() => Err(format!(
+                "no group, topic or partition named {name} has commits"
             )),
             _ => Ok(()),
         }

@@ -175,13 +175,13 @@ impl Scene {
         self.take_step("late-stamped", "old_timestamps", 1);
         self.take_step("ahead-freed", "future_timestamp", 1);
         let plan = self.ask(
-            &["delete-records", "ahead-0", "--to-offset", "1"],
+            &["delete-records", "ahead-0", "--delete-before", "1"],
             "summary",
         );
         assert_eq!(plan["loss_account"]["unchecked"][0], "retention", "{plan}");
         // The step names all records that are gone after it, also those that retention would delete.
         let step = self.explanation("ahead-freed")["steps"][0].to_string();
-        assert!(step.contains("--to-offset 4"), "{step}");
+        assert!(step.contains("--delete-before 4"), "{step}");
         self.take_step("ahead-freed", "future_timestamp", 0);
         self.take_step("keyed-sooner", "active_segment", 0);
         self.wait_until(|| self.explanation("late-kept").is_null());

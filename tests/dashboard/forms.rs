@@ -210,7 +210,7 @@ fn the_help_lists_the_forms_and_explains_the_terms() {
     session.type_keys("?");
     session.assert_readable("Truncate a partition");
     session.press(KeyCode::Esc);
-    session.type_keys("?quarantine");
+    session.type_keys("?/quarantine");
     session.assert_readable("The folder with the backups that make undo possible.");
     session.press(KeyCode::Esc);
     session.type_keys(":plan\n?");

@@ -370,3 +370,79 @@ fn a_kernel_that_reports_no_write_errors_is_refused() {
     tree.write("release", "5.10.0\n");
     Service::start(&tree, ONCE).pass();
 }
+
+#[test]
+fn a_corrupt_batch_is_reported_once_with_its_partition() {
+    let changes: [fn(&mut Vec<u8>); 5] = [
+        |bytes| bytes[100] ^= 1,
+        |bytes| *bytes.last_mut().unwrap() ^= 1,
+        // The base offset, and then the length.
+        |bytes| bytes[1] ^= 1,
+        |bytes| bytes[8] ^= 1,
+        |bytes| bytes[..4096].fill(0),
+    ];
+    for change in changes {
+        let tree = Tree::t4();
+        tree.edit(&tree.t0(3000, "log"), change);
+        let mut service = Service::start(&tree, OFTEN);
+        service.pass_with(|it| reason(it).is_some());
+        append(&tree, &BatchSpec::new(4000).encode());
+        for _ in 0..4 {
+            assert_eq!(reason(&service.pass()), Some("corrupt_batch"));
+        }
+        service.stop();
+        let warnings = fs::read_to_string(tree.path("stderr")).unwrap();
+        assert_eq!(
+            warnings.matches("verify --partition t-0").count(),
+            1,
+            "{warnings}"
+        );
+    }
+}
+
+#[test]
+fn a_write_in_progress_and_a_truncation_are_no_corruption() {
+    let tree = Tree::t4();
+    let file = File::options()
+        .write(true)
+        .open(tree.t0(3000, "log"))
+        .unwrap();
+    let len = segment(3000).len() as u64;
+    append(&tree, &BatchSpec::new(4000).encode()[..100]);
+    let mut service = Service::start(&tree, OFTEN);
+    // The second length is preallocated space, in which the unfinished batch has a wrong checksum.
+    for len in [len + 100, len + 1_000_000, len / 2 + 100, 0] {
+        file.set_len(len).unwrap();
+        for _ in 0..6 {
+            assert_eq!(reason(&service.pass()), None, "{len}");
+        }
+    }
+}
+
+#[test]
+fn a_folder_that_others_can_write_to_is_reported_until_it_is_private_again() {
+    let tree = Tree::t4();
+    let mut service = Service::start(&tree, OFTEN);
+    service.pass();
+    let folder = tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
+    let chmod = |words: &[&str]| {
+        assert!(
+            Command::new("chmod")
+                .args(words)
+                .arg(&folder)
+                .status()
+                .unwrap()
+                .success()
+        )
+    };
+    chmod(&["777"]);
+    let pass = service.pass_with(|it| reason(it).is_some());
+    assert_eq!(
+        (bytes(&pass), reason(&pass)),
+        (json!([0, null]), Some("state_untrusted"))
+    );
+    chmod(&["-R", "777"]);
+    chmod(&["700"]);
+    service.pass_with(|it| reason(it).is_none());
+    assert!(skipped_bytes(&tree) > 0);
+}

@@ -101,7 +101,7 @@ pub const COMMANDS: [CommandHelp; 50] = [
     ),
     help(
         "truncate",
-        "[PARTITION [to-offset N|to-epoch N|to-high-watermark|to-last-stable]]",
+        "[PARTITION [delete-from N|to-epoch N|to-high-watermark|to-last-stable]]",
         "Truncate a partition",
     ),
     help("undo", "[PLAN]", "Undo an applied plan"),
@@ -112,7 +112,7 @@ pub const COMMANDS: [CommandHelp; 50] = [
     ),
     help(
         "delete-records",
-        "[PARTITION] to-offset N|to-time TIME|free SIZE",
+        "[PARTITION] delete-before N|delete-before-time TIME|free SIZE",
         "Delete the oldest records on the running cluster",
     ),
     help(
@@ -245,7 +245,7 @@ pub(crate) fn help_of(name: &str) -> Option<CommandHelp> {
 /// Returns a word without the dashes that it has on the command line. They are optional here.
 pub(super) fn without_dashes(word: &str) -> &str {
     const OPTIONS: &str = "fix past-retention reset stale-files strays to to-epoch to-high-watermark to-last-stable \
-                           to-offset to-time";
+                           to-offset to-time delete-from delete-before delete-before-time";
     let bare = word.strip_prefix("--");
     bare.filter(|bare| OPTIONS.split(' ').any(|it| it == *bare))
         .unwrap_or(word)

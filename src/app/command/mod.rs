@@ -303,7 +303,8 @@ fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, S
 }
 
 /// The words that start a truncation target.
-const TRUNCATION_TARGETS: [&str; 4] = [
+const TRUNCATION_TARGETS: [&str; 5] = [
+    "delete-from",
     "to-offset",
     "to-high-watermark",
     "to-last-stable",
@@ -321,7 +322,7 @@ pub(crate) fn truncation_target(words: &[&str]) -> Result<TruncationTarget, Stri
     match (first.trim_start_matches("to-"), rest) {
         ("high-watermark", []) => Ok(TruncationTarget::HighWatermark),
         ("last-stable", []) => Ok(TruncationTarget::LastStable),
-        ("offset", [text]) => offset(text),
+        ("delete-from" | "offset", [text]) => offset(text),
         ("epoch", [text]) => match text.parse() {
             Ok(value) if value >= 0 => Ok(TruncationTarget::Epoch(LeaderEpoch(value))),
             _ => Err(invalid(text)),

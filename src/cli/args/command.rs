@@ -35,7 +35,7 @@ pub(in crate::cli) enum Command {
     Preflight(PreflightArgs),
     /// Keep scanning a running broker, so that recovery takes seconds
     Prescan(PrescanArgs),
-    /// Truncate one partition of a stopped broker
+    /// Delete a partition's newest records on a stopped broker
     Truncate(TruncateArgs),
     /// Check, show, repair or rebuild the KRaft metadata log
     Metadata(MetadataArgs),

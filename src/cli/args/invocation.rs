@@ -8,6 +8,8 @@ use clap::error::ErrorKind;
 use clap::{ArgMatches, ColorChoice, FromArgMatches as _, Parser};
 
 use super::command::{Command, Incomplete};
+use super::guesses::with_hint;
+use super::shared::{DRY_RUN, NAMES};
 use super::{GlobalArgs, OutputArgs};
 use crate::cli::help;
 use crate::cli::output::{Colored, Console, Heartbeat, Options, terminal_columns};
@@ -16,6 +18,7 @@ use crate::terms::TopicPartition;
 
 /// Diagnose and recover a Kafka broker's storage, on the broker's host
 #[derive(Debug, Parser)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 #[command(name = "krescue", version, max_term_width = 100)]
 pub(in crate::cli) struct Invocation {
     #[command(flatten)]
@@ -31,6 +34,11 @@ pub(in crate::cli) struct Invocation {
     /// The partitions that were named by the path of their dir.
     #[arg(skip)]
     pub(in crate::cli) partition_paths: Vec<PathBuf>,
+    /// The topics and partitions that narrow the command.
+    #[arg(skip)]
+    pub(in crate::cli) names: Vec<String>,
+    #[arg(skip)]
+    pub(in crate::cli) is_dry_run: bool,
     #[arg(skip)]
     json: bool,
 }
@@ -41,13 +49,23 @@ impl Invocation {
         words: impl IntoIterator<Item = OsString>,
     ) -> Result<Self, clap::Error> {
         let words: Vec<OsString> = words.into_iter().flat_map(split_positional_alias).collect();
-        let parser = help::parser().color(color_for_help(&words));
+        let mut parser = help::parser().color(color_for_help(&words));
+        if words.iter().any(|it| it == "-h") {
+            parser = help::with_short_overview(parser);
+        }
         let words = super::words::normalize(&parser, words)?;
-        let matches = parser.try_get_matches_from(words)?;
+        let matches = parser
+            .try_get_matches_from_mut(&words)
+            .map_err(|error| with_hint(error, &parser, &words))?;
+        let names = matches
+            .subcommand()
+            .and_then(|(_, it)| it.try_get_many::<String>(NAMES).ok()?);
         Ok(Self {
             name: matches.subcommand_name().unwrap_or_default().to_owned(),
             partition_paths: partition_paths(&matches),
-            json: has_json_flag(&matches),
+            names: names.into_iter().flatten().cloned().collect(),
+            is_dry_run: has_flag(&matches, DRY_RUN),
+            json: has_flag(&matches, "json"),
             ..Self::from_arg_matches(&matches)?
         })
     }
@@ -72,7 +90,9 @@ impl Invocation {
         let (name, inner) = matches.subcommand()?;
         let incomplete = match name {
             "undo" => Incomplete::Undo,
-            "cleanup" => Incomplete::Cleanup(inner.get_one("on").cloned()),
+            "cleanup" if !inner.contains_id(NAMES) => {
+                Incomplete::Cleanup(inner.get_one("on").cloned())
+            }
             "truncate" => Incomplete::Truncate(inner.get_one("partition").cloned()?),
             _ => return None,
         };
@@ -82,6 +102,8 @@ impl Invocation {
             command: Some(Command::Incomplete(incomplete)),
             name: name.to_owned(),
             partition_paths: partition_paths(&matches),
+            names: Vec::new(),
+            is_dry_run: false,
             json: false,
         })
     }
@@ -213,7 +235,7 @@ fn color_for_help(words: &[OsString]) -> ColorChoice {
 fn partition_paths(matches: &ArgMatches) -> Vec<PathBuf> {
     let ids = matches.ids().map(clap::Id::as_str);
     let ids = ids.filter(|id| {
-        matches!(*id, "past_retention" | "decide")
+        matches!(*id, NAMES | "past_retention" | "decide")
             || matches!(matches.try_get_many::<TopicPartition>(id), Ok(Some(_)))
     });
     let values = ids.filter_map(|id| matches.get_raw(id)).flatten();
@@ -230,11 +252,11 @@ fn partition_paths(matches: &ArgMatches) -> Vec<PathBuf> {
     paths
 }
 
-fn has_json_flag(matches: &ArgMatches) -> bool {
-    matches!(matches.try_get_one::<bool>("json"), Ok(Some(true)))
+fn has_flag(matches: &ArgMatches, id: &str) -> bool {
+    matches!(matches.try_get_one::<bool>(id), Ok(Some(true)))
         || matches
             .subcommand()
-            .is_some_and(|(_, inner)| has_json_flag(inner))
+            .is_some_and(|(_, inner)| has_flag(inner, id))
 }
 
 /// Returns the `ascii` setting, which follows the locale by default. The command reports settings that are invalid.

@@ -3,15 +3,15 @@
 use clap::Args as ClapArgs;
 
 use super::Answers;
-use crate::cli::value::parse_partition;
+use crate::cli::value::{parse_partition, parse_topic_or_partition};
 use crate::terms::TopicPartition;
 
 /// Arguments of `elect`.
 #[derive(Debug, ClapArgs)]
 pub(in crate::cli) struct ElectArgs {
-    /// The partitions, such as orders-7 [default: all that have no leader]
-    #[arg(value_name = "PARTITION", value_delimiter = ',', value_parser = parse_partition)]
-    pub(in crate::cli) partitions: Vec<TopicPartition>,
+    /// The topics or partitions, such as orders-7 [default: all that have no leader]
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = parse_topic_or_partition)]
+    pub(in crate::cli) names: Vec<String>,
     /// Elect this broker, even if a running replica does not answer
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
     pub(in crate::cli) broker: Option<i32>,
@@ -31,6 +31,9 @@ pub(in crate::cli) struct ElectArgs {
 )]
 #[command(mut_arg("apply", |apply| apply.requires("reset")))]
 pub(in crate::cli) struct GroupsArgs {
+    /// Show only these groups, topics or partitions. With --reset, each is a group
+    #[arg(value_name = "NAME")]
+    pub(in crate::cli) only: Vec<String>,
     /// Only this group; can be repeated
     #[arg(long, value_name = "GROUP")]
     pub(in crate::cli) group: Vec<String>,

@@ -49,10 +49,10 @@ pub struct DeleteRecordsArgs {
     #[arg(value_name = "PARTITION", value_parser = parse_partition)]
     pub partition: TopicPartition,
     /// Delete the records before this offset
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "offset")]
+    #[arg(long = "delete-before", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset", alias = "offset")]
     pub to_offset: Option<i64>,
     /// Delete the records before the first one at or after this time (RFC 3339, or ms since 1970)
-    #[arg(long, value_name = "TIME", value_parser = parse_time, visible_alias = "to-datetime")]
+    #[arg(long = "delete-before-time", value_name = "TIME", value_parser = parse_time, visible_alias = "to-time", alias = "to-datetime")]
     pub to_time: Option<Timestamp>,
     /// Free about this much on each replica, estimated from the average record size. Only whole segments are freed
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]
@@ -109,7 +109,7 @@ pub struct MoveArgs {
     /// The partition, such as orders-7
     #[arg(value_name = "PARTITION", value_parser = parse_partition)]
     pub partition: TopicPartition,
-    /// The destination log dir, spelled as in the broker's log.dirs
+    /// The destination log dir: its path in log.dirs, or on its host a short name such as data1
     #[arg(long, value_name = "DIR")]
     pub to: Option<String>,
     /// Cancel the move in progress. The replica stays where it is
@@ -134,7 +134,7 @@ pub struct MoveArgs {
     reason = "each bool is a command-line flag"
 )]
 pub struct CordonArgs {
-    /// The log dir, spelled as in the broker's log.dirs
+    /// The log dir: its path in log.dirs, or on its host a short name such as data1
     #[arg(value_name = "DIR")]
     pub dir: String,
     /// Allow new replicas in the log dir again

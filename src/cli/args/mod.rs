@@ -15,6 +15,7 @@ mod dump;
 mod evacuate;
 mod export;
 mod global;
+mod guesses;
 mod invocation;
 mod jobs;
 mod leaders;
@@ -25,6 +26,7 @@ mod mirror_sources;
 mod output;
 mod preflight;
 mod prescan;
+mod printed;
 mod quarantine;
 mod recover;
 mod replay;
@@ -33,6 +35,7 @@ mod rescue_pod;
 mod salvage;
 mod scan;
 mod segments;
+pub(super) mod shared;
 mod status;
 mod transactions;
 mod truncate;
@@ -197,7 +200,7 @@ mod tests {
     fn each_truncation_point_has_one_option() {
         for (words, target) in [
             (
-                &["--to-offset", "5"][..],
+                &["--delete-from", "5"][..],
                 TruncationTarget::Offset(Offset(5)),
             ),
             (

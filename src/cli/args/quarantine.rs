@@ -34,8 +34,8 @@ pub(in crate::cli) enum QuarantineAction {
 /// Arguments of `quarantine save`.
 #[derive(Debug, ClapArgs)]
 pub(in crate::cli) struct SaveArgs {
-    /// Save only this topic
-    #[arg(value_name = "TOPIC")]
+    /// Save only this topic or partition
+    #[arg(value_name = "TOPIC[-N]")]
     pub(crate) topic: Option<String>,
     /// Save them here [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR")]

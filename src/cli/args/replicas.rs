@@ -11,8 +11,8 @@ use crate::cli::value::parse_duration;
     reason = "each bool is a command-line flag"
 )]
 pub struct ReplicasArgs {
-    /// Show only these topics (--topic TOPIC works too)
-    #[arg(value_name = "TOPIC", value_delimiter = ',', value_parser = crate::cli::value::parse_topic)]
+    /// Show only these topics or partitions
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = crate::cli::value::parse_topic)]
     pub topic: Vec<String>,
     /// Show only this broker's replicas [default with --wait-in-sync: this host's broker]
     #[arg(long, value_name = "ID", visible_alias = "broker-id")]

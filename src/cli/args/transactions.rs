@@ -12,8 +12,8 @@ use crate::terms::TopicPartition;
 #[command(mut_arg("apply", |apply| apply.requires("abort")))]
 #[non_exhaustive]
 pub struct TransactionsArgs {
-    /// Check only these topics
-    #[arg(value_name = "TOPIC", value_delimiter = ',', conflicts_with = "abort", value_parser = crate::cli::value::parse_topic)]
+    /// Check only these topics or partitions
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', conflicts_with = "abort", value_parser = crate::cli::value::parse_topic)]
     pub topic: Vec<String>,
     /// Plan to abort a hanging transaction in this partition, such as orders-7
     #[arg(long, value_name = "PARTITION", requires = "start_offset", value_parser = parse_partition)]

@@ -18,7 +18,7 @@ use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 )]
 pub struct TargetArgs {
     /// Delete this offset and all later ones. A batch that contains it is deleted whole
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "offset")]
+    #[arg(long = "delete-from", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset", alias = "offset")]
     pub to_offset: Option<i64>,
     /// Truncate to the checkpointed high watermark, which is up to 5 s old
     #[arg(long)]

@@ -17,6 +17,7 @@ use std::sync::LazyLock;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command};
 
+use super::printed::{expand_log_dirs, is_unit_of, ungroup_digits};
 use crate::disk::VolumeSpace;
 use crate::format::argument::{parse_percent, share_of};
 use crate::terms::shell::has_name_form;
@@ -25,22 +26,24 @@ use crate::terms::shell::has_name_form;
 const SELF_SPLITTING: [&str; 4] = ["bootstrap", "what-if", "cluster", "set"];
 
 /// A word of the command line.
-struct Word<'a> {
+pub(super) struct Word<'a> {
     /// The `--name=` before an attached value, or nothing.
     prefix: OsString,
-    text: OsString,
+    pub(super) text: OsString,
+    /// The name of the last command before it.
+    pub(super) command: &'a str,
     /// The argument that this word is a value of.
-    value_of: Option<&'a Arg>,
+    pub(super) value_of: Option<&'a Arg>,
     /// The number of commands before it, with the program as the first.
     depth: usize,
 }
 
 impl Word<'_> {
-    fn is_value_of(&self, long: &str) -> bool {
+    pub(super) fn is_value_of(&self, long: &str) -> bool {
         self.value_of.and_then(Arg::get_long) == Some(long)
     }
 
-    fn is_list(&self) -> bool {
+    pub(super) fn is_list(&self) -> bool {
         self.value_of.is_some_and(|arg| {
             arg.get_value_delimiter() == Some(',')
                 || arg
@@ -69,6 +72,8 @@ pub(super) fn normalize(
             word.text = list;
         }
     }
+    words.iter_mut().for_each(ungroup_digits);
+    expand_log_dirs(&mut words)?;
     resolve_percentage(&mut words)?;
     check_single_values(&words)?;
     let words = with_dashed_values_escaped(words);
@@ -115,6 +120,7 @@ fn classify(root: &Command, words: Vec<OsString>) -> Vec<Word<'_>> {
             prefix: OsString::new(),
             text,
             value_of: None,
+            command: command.get_name(),
             depth: commands.len(),
         };
         let bytes = word.text.as_bytes();
@@ -136,6 +142,7 @@ fn classify(root: &Command, words: Vec<OsString>) -> Vec<Word<'_>> {
             }
         } else if let Some(list) = classified.last_mut().filter(|last| {
             subcommand.is_none() && last.is_list() && last.text.as_bytes().ends_with(b",")
+                || is_unit_of(last, &word.text)
         }) {
             list.text.push(word.text);
             continue;
@@ -192,6 +199,7 @@ fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
             prefix: OsString::new(),
             text: "--".into(),
             value_of: None,
+            command: "",
             depth: 0,
         });
         escaped.extend(positionals.into_iter().chain(after.into_iter().skip(1)));
@@ -215,7 +223,7 @@ fn takes_many(arg: &Arg) -> bool {
 }
 
 /// Returns the items of a comma-separated list, without blanks and empty items.
-fn items(list: &OsStr) -> impl Iterator<Item = &OsStr> {
+pub(super) fn items(list: &OsStr) -> impl Iterator<Item = &OsStr> {
     let items = list.as_bytes().split(|byte| *byte == b',');
     let items = items
         .map(<[u8]>::trim_ascii)
@@ -331,7 +339,10 @@ mod tests {
         let words = std::iter::once("krescue").chain(line.split('|'));
         let invocation = Invocation::parse(words.map(Into::into));
         let invocation = invocation.unwrap_or_else(|error| panic!("{line}: {error}"));
-        format!("{:?}", (invocation.global, invocation.command))
+        format!(
+            "{:?}",
+            (invocation.global, invocation.command, invocation.names)
+        )
     }
 
     #[test]
@@ -361,7 +372,7 @@ mod tests {
                 "replicas|--bootstrap-server|a:1,|b:2|x,|y",
                 "replicas|--bootstrap|a:1,b:2|x|y",
             ),
-            ("segments|a-0,|b:1,|c-2/", "segments|a-0|b-1|c-2"),
+            ("segments|a-0,|b:1,|c-2/", "segments|a-0|b:1|c:2"),
             (
                 "scan|--partition|a-0, b-1|--json",
                 "scan|--partition|a-0|b-1|--json",

@@ -30,14 +30,20 @@ pub(in crate::cli) fn groups(
 ) -> Result<Exit, OpError> {
     let named = args.group.as_slice();
     if args.reset {
-        let request = ClusterRequest::ResetGroups(named.to_vec());
+        let request = ClusterRequest::ResetGroups([named, &args.only].concat());
         return run_cluster_request(context, &request, (&args.answers, args.json), out);
     }
-    let (report, next) = match ask_cluster(context, named) {
+    let (mut report, mut next) = match ask_cluster(context, named) {
         Ok(answer) => answer,
         Err(error) => read_disk(context, named, error)?,
     };
     report.check_named(named).map_err(OpError::failed)?;
+    if !args.only.is_empty() {
+        report.narrow(&args.only).map_err(OpError::failed)?;
+        if !report.has_findings() {
+            next = NextStep::NOTHING;
+        }
+    }
     let exit = if report.has_findings() {
         Exit::Findings
     } else {

@@ -27,19 +27,13 @@ use crate::settings::Flags;
 use crate::terms::{TopicPartition, shell};
 
 pub(in crate::cli) fn list_choices(incomplete: &Incomplete, global: &GlobalArgs) -> Exit {
-    let (name, missing) = match incomplete {
-        Incomplete::Undo => ("undo", "the hash of an applied plan"),
-        Incomplete::Cleanup(_) => (
-            "cleanup",
-            "one of --stale-files, --past-retention, --strays, --free and --select",
-        ),
-        Incomplete::Truncate(_) => (
-            "truncate",
-            "one of --to-offset, --to-high-watermark, --to-last-stable and --to-epoch",
-        ),
+    let (name, choice) = match incomplete {
+        Incomplete::Undo => ("undo", "the plan to undo"),
+        Incomplete::Cleanup(_) => ("cleanup", "what to delete"),
+        Incomplete::Truncate(_) => ("truncate", "where to truncate"),
     };
     let err = &mut output::stderr();
-    let _ = writeln!(err, "krescue {name} needs {missing}.\n");
+    let _ = writeln!(err, "Choose {choice}.\n");
     let listed = Context::read(global, Flags::default()).and_then(|context| match incomplete {
         Incomplete::Undo => quarantine_ls(&context, &LsArgs { json: false }, err).map(drop),
         Incomplete::Cleanup(on) => list_cleanups(&context, on.as_deref(), err),
@@ -212,7 +206,7 @@ fn list_truncations(
     });
     let name = shell::quote_display(partition);
     paragraph(err, 0, format!("At an offset{range}:"))?;
-    write_command(err, context, &format!("truncate {name} --to-offset N"))?;
+    write_command(err, context, &format!("truncate {name} --delete-from N"))?;
     paragraph(err, 0, "At the end of a leader epoch:")?;
     write_command(err, context, &format!("truncate {name} --to-epoch EPOCH"))?;
     Ok(paragraph(err, 0, "Each command only shows a plan.")?)
@@ -242,6 +236,11 @@ fn try_plan(
     request: &Request,
     observer: &mut dyn Observer,
 ) -> Result<Option<RecoveryPlan>, OpError> {
+    // A trial passes the checks of an apply, which refuse `--now`. This list is only a preview for that time.
+    let context = &Context {
+        now_given: false,
+        ..context.clone()
+    };
     let mut planner = Planner {
         context,
         inspection,

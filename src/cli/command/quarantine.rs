@@ -64,16 +64,19 @@ pub(in crate::cli) fn quarantine_ls(
 pub(in crate::cli) fn quarantine_purge(
     context: &Context,
     args: &PurgeArgs,
+    is_dry_run: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let yes_to_all = context.settings.policy.forbids_yes_to_all();
-    check_may_change(
-        context,
-        "quarantine purge",
-        yes_to_all.filter(|_| args.yes_to_all),
-    )?;
-    if !args.yes_to_all {
-        check_answer()?;
+    if !is_dry_run {
+        let yes_to_all = context.settings.policy.forbids_yes_to_all();
+        check_may_change(
+            context,
+            "quarantine purge",
+            yes_to_all.filter(|_| args.yes_to_all),
+        )?;
+        if !args.yes_to_all {
+            check_answer()?;
+        }
     }
     let state_dir = &context.state_dir()?.value;
     let prefix = args.plan.as_ref().map(|hash| hash.0.as_str());
@@ -89,6 +92,19 @@ pub(in crate::cli) fn quarantine_purge(
         writeln!(out, "This deletes {total} for good.\n")?;
         write_table(context, &plans, out)?;
         writeln!(out)?;
+    }
+    if is_dry_run {
+        if args.json {
+            for kept in &plans {
+                JsonReport::new(out).line(&Line::Kept(line(context, kept, false)))?;
+            }
+        } else {
+            writeln!(
+                out,
+                "Nothing was deleted. To delete, replace --dry-run with --apply."
+            )?;
+        }
+        return Ok(Exit::Ok);
     }
     if !args.yes_to_all {
         out.flush()?;

@@ -13,6 +13,7 @@ use crate::cli::report::{
 };
 use crate::engine::Reading;
 use crate::log::{Finding, FindingCode};
+use crate::ops::broker::names::topic_arguments;
 use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
@@ -110,6 +111,12 @@ fn explanation(
     Explanation::of(context, read, log, judged).filter(|_| args.what_if.is_none())
 }
 
+/// A topic can have too many partitions to show the segments of each.
+fn shows_totals(args: &SegmentsArgs) -> bool {
+    let is_topic = args.partition.len() > 1 && topic_arguments(&args.partition).is_some();
+    args.partition.is_empty() || is_topic && !output::verbose()
+}
+
 fn write_tables(
     out: &mut dyn Write,
     context: &Context,
@@ -117,7 +124,7 @@ fn write_tables(
     read: &HostLogs,
     judged: &[LogRetention],
 ) -> io::Result<()> {
-    if args.partition.is_empty() {
+    if shows_totals(args) {
         writeln!(out)?;
         write_topics(out, &read.host, judged)?;
         if args.what_if.is_none() {
@@ -154,12 +161,22 @@ fn write_next(
         let mut words = vec!["cleanup --past-retention".to_owned()];
         // `a-1` would select a topic of that name.
         let partitions = args.partition.iter();
-        words.extend(partitions.map(|it| shell::quote(format!("{}:{}", it.topic, it.partition))));
+        let each = || {
+            partitions
+                .map(|it| format!("{}:{}", it.topic, it.partition))
+                .collect()
+        };
+        words.extend(
+            topic_arguments(&args.partition)
+                .unwrap_or_else(each)
+                .iter()
+                .map(shell::quote),
+        );
         (
             "To free this space without starting the broker, preview a cleanup:",
             words,
         )
-    } else if let Some(log) = largest.filter(|_| args.partition.is_empty()) {
+    } else if let Some(log) = largest.filter(|_| shows_totals(args)) {
         let words = vec![format!(
             "segments {}",
             shell::quote_display(&log.facts.topic_partition)

@@ -9,6 +9,7 @@ use clap::builder::{StyledStr, Styles};
 use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use super::args::Invocation;
+use super::args::shared::with_shared_arguments;
 
 const PAGES: &str = include_str!("pages.txt");
 const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
@@ -40,6 +41,12 @@ pub(super) fn parser() -> Command {
         .override_help(overview)
 }
 
+/// Makes the top-level help that of `-h`, which fits one screen.
+pub(super) fn with_short_overview(parser: Command) -> Command {
+    let text = overview::short_overview(&parser);
+    parser.override_help(text)
+}
+
 /// Returns the text of a help topic.
 pub(super) fn topic(name: &str) -> Option<StyledStr> {
     match name {
@@ -59,7 +66,7 @@ fn with_pages(mut command: Command, path: &str) -> Command {
         let alias = Arg::new("positional_alias").long(*name);
         command = command.arg(alias.action(ArgAction::Count).hide(true));
     }
-    command.mut_subcommands(|inner| {
+    with_shared_arguments(command, path).mut_subcommands(|inner| {
         let path = format!("{path} {}", inner.get_name());
         with_pages(inner, path.trim_start())
     })

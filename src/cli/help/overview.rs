@@ -58,26 +58,51 @@ const GROUPS: [(&str, &[&str]); 6] = [
         &["demo", "rescue-pod", "explain", "completions", "man"],
     ),
 ];
+const MAIN_GROUPS: [(&str, &[&str]); 4] = [
+    (
+        "After a crash:",
+        &["preflight", "recover", "watch", "replicas"],
+    ),
+    ("When a disk is full:", &["volumes", "cleanup", "move"]),
+    ("To change retention:", &["segments", "retention"]),
+    ("At any time:", &["status", "undo", "demo"]),
+];
 /// The widths of the column of names. With the descriptions, they fill 80 columns.
 const COMMAND_WIDTH: usize = 14;
 const OPTION_WIDTH: usize = 22;
 
-/// Returns the text of `krescue --help`.
-pub(super) fn overview(root: &Command) -> StyledStr {
-    let mut lines = vec![
+/// Returns the text of `krescue -h`.
+pub(super) fn short_overview(root: &Command) -> StyledStr {
+    let mut lines = introduction(root);
+    lines.push(String::new());
+    lines.extend(MAIN_GROUPS.iter().flat_map(|it| group(root, it)));
+    lines.extend([
+        String::new(),
+        "All commands and options: krescue --help. One command: krescue COMMAND -h".to_owned(),
+    ]);
+    lines.join("\n").into()
+}
+
+fn introduction(root: &Command) -> Vec<String> {
+    vec![
         plain(root.get_about()),
         format!("{} krescue [OPTIONS] [COMMAND]", heading("Usage:")),
         "Without a command, opens the dashboard. Plans change nothing without --apply.".to_owned(),
-    ];
-    for (title, names) in GROUPS {
-        lines.extend([String::new(), heading(title)]);
-        for command in names.iter().filter_map(|name| root.find_subcommand(name)) {
-            lines.push(row(
-                command.get_name(),
-                COMMAND_WIDTH,
-                &plain(command.get_about()),
-            ));
-        }
+    ]
+}
+
+fn group(root: &Command, (title, names): &(&str, &[&str])) -> Vec<String> {
+    let commands = names.iter().filter_map(|name| root.find_subcommand(name));
+    let rows = commands.map(|it| row(it.get_name(), COMMAND_WIDTH, &plain(it.get_about())));
+    std::iter::once(heading(title)).chain(rows).collect()
+}
+
+/// Returns the text of `krescue --help`.
+pub(super) fn overview(root: &Command) -> StyledStr {
+    let mut lines = introduction(root);
+    for it in &GROUPS {
+        lines.push(String::new());
+        lines.extend(group(root, it));
     }
     lines.push(row(
         "help",

@@ -36,6 +36,10 @@ pub(crate) enum PassFailure {
     StateFull,
     /// The state dir cannot be written, for this cause.
     StateUnwritable(String),
+    /// Another user can write to this folder of the saved scans.
+    StateUntrusted(PathBuf),
+    /// The partition in this dir has a corrupt batch.
+    Corrupt(PathBuf),
 }
 
 /// The result of a pass.
@@ -46,7 +50,7 @@ pub(crate) struct PassOutcome {
     /// The unflushed bytes that no saved scan covers; `None` if some could not be measured.
     pub(crate) unscanned_bytes: Option<u64>,
     pub(crate) sync_time: Duration,
-    /// At most one failure for each log dir.
+    /// At most one failure for each log dir, and then its corrupt partitions.
     pub(crate) failures: Vec<(PathBuf, PassFailure)>,
 }
 
@@ -178,7 +182,12 @@ impl Prescanner {
         if self.rate_limit.is_stopped() {
             return None;
         }
-        let is_unreadable = |dir: &PassDir| matches!(dir.failure, Some(PassFailure::Unreadable(_)));
+        let is_unreadable = |dir: &PassDir| {
+            matches!(
+                dir.failure,
+                Some(PassFailure::Unreadable(_) | PassFailure::StateUntrusted(_))
+            )
+        };
         let prunes = !dirs.iter().any(is_unreadable) || self.pruned_at.elapsed() > KEEP_UNREADABLE;
         self.scans.end_pass(prunes);
         if prunes {
@@ -196,11 +205,18 @@ impl Prescanner {
             .into_iter()
             .filter_map(|it| Some((it.path, it.failure?)))
             .collect();
+        let corrupt = self.scans.corrupt_partitions().into_iter();
+        outcome.failures.extend(
+            corrupt.filter_map(|it| Some((it.parent()?.to_owned(), PassFailure::Corrupt(it)))),
+        );
         Some(outcome)
     }
 
     /// Opens the volume of a log dir, and returns the partitions to read.
     fn begin(&mut self, dir: &mut PassDir) -> Vec<PassPartition> {
+        if let Some(folder) = self.scans.untrusted_folder() {
+            dir.failure = Some(PassFailure::StateUntrusted(folder));
+        }
         if dir.failure.is_none() && !self.scans.supports(&dir.path) {
             dir.failure = Some(PassFailure::Unsupported);
         }

@@ -6,6 +6,7 @@ mod corrupt_leader;
 pub(crate) mod forecast;
 mod leader_copies;
 pub(crate) mod missing;
+pub(crate) mod names;
 pub(crate) mod next_step;
 pub(crate) mod replicas;
 pub(crate) mod running;

@@ -30,7 +30,17 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct ReplicaScope {
     /// The topics, or none for all topics.
     pub(crate) topics: Vec<String>,
+    /// A topic that has partitions here is narrowed to them.
+    pub(crate) partitions: Vec<TopicPartition>,
     pub(crate) broker: Option<i32>,
+}
+
+impl ReplicaScope {
+    /// Checks whether a partition of the selected topics is selected too.
+    pub(crate) fn includes(&self, partition: &TopicPartition) -> bool {
+        self.partitions.contains(partition)
+            || self.partitions.iter().all(|it| it.topic != partition.topic)
+    }
 }
 
 /// What a sampler does about slow or missing data.
@@ -106,7 +116,9 @@ impl ClusterSampler {
             }
         };
         let mut rows = self.meter.take(&sample);
-        rows.retain(|row| broker.is_none_or(|broker| row.broker == broker));
+        rows.retain(|row| {
+            broker.is_none_or(|broker| row.broker == broker) && self.scope.includes(&row.partition)
+        });
         self.leader_checks.explain(client, &mut rows).await;
         Ok(ReplicaReport {
             sample,

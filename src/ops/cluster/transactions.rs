@@ -21,9 +21,10 @@ pub(crate) const PARTITIONS_PER_REQUEST: usize = 500;
 /// Returns the open transactions of `topics`, or of all topics if the list is empty.
 pub(crate) async fn inspect_transactions(
     client: &Client,
-    topics: &[String],
+    names: &[String],
 ) -> Result<TransactionReport, OpError> {
-    let named = Some(topics).filter(|topics| !topics.is_empty());
+    let scope = super::names::scope_of(client, names).await;
+    let named = Some(scope.topics.as_slice()).filter(|topics| !topics.is_empty());
     let metadata = client.metadata(named).await?;
     if let Some((topic, error)) = metadata.refused.first().filter(|_| named.is_some()) {
         return Err(
@@ -31,7 +32,12 @@ pub(crate) async fn inspect_transactions(
                 .code(ErrorCode::PartitionNotFound),
         );
     }
-    let all: Vec<TopicPartition> = metadata.partitions.keys().cloned().collect();
+    let all: Vec<TopicPartition> = metadata
+        .partitions
+        .keys()
+        .filter(|it| scope.includes(it))
+        .cloned()
+        .collect();
     Ok(transactions_of(client, &metadata, &all).await)
 }
 

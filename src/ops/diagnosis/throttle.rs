@@ -50,7 +50,7 @@ pub(super) fn holding_back(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
     topics.dedup();
     let scope = ReplicaScope {
         topics,
-        broker: None,
+        ..ReplicaScope::default()
     };
     let measured = facts.ask(async |live: &BlockingClient| {
         let report = inspect_replicas(facts.context, live, &scope).await.ok()?;

@@ -200,8 +200,8 @@ impl AdminRequest {
             ],
             Self::DeleteRecords { partition, to } => {
                 let to = match to {
-                    RecordsTo::Offset(offset) => option("--to-offset", offset),
-                    RecordsTo::Time(time) => option("--to-time", &time.0),
+                    RecordsTo::Offset(offset) => option("--delete-before", offset),
+                    RecordsTo::Time(time) => option("--delete-before-time", &time.0),
                     RecordsTo::Free(bytes) => option("--free", bytes),
                 };
                 vec![on("delete-records", partition), to]

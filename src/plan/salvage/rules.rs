@@ -227,7 +227,7 @@ pub(crate) fn check_drop(
     let replicas = inputs.replicas.as_ref();
     let refetch = if replicas.is_some_and(|it| it.forbids_set_aside(inputs.now).is_none()) {
         format!(
-            " Or let this broker fetch them again: krescue truncate {name} --to-offset {first}."
+            " Or let this broker fetch them again: krescue truncate {name} --delete-from {first}."
         )
     } else {
         String::new()

@@ -252,7 +252,7 @@ fn a_killed_truncation_is_listed_with_its_resume_command() {
     simulate_kill(&job);
     for words in ["jobs", "status"] {
         let said = node.run(&[words]).out;
-        let how = format!("truncate invoices-0 --to-offset 100 --apply --yes {hash}");
+        let how = format!("truncate invoices-0 --delete-from 100 --apply --yes {hash}");
         assert!(said.contains(&how), "{said}");
         assert!(said.contains(&format!(" undo {hash}")), "{said}");
     }

@@ -33,7 +33,7 @@ fn recovery(tree: &Tree) -> String {
 }
 
 fn truncation(tree: &Tree) -> String {
-    format!("{} truncate invoices-0 --to-offset 100", demo(tree))
+    format!("{} truncate invoices-0 --delete-from 100", demo(tree))
 }
 
 fn past_retention(tree: &Tree) -> String {

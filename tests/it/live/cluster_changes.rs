@@ -8,7 +8,7 @@ use super::scripted::{NOT_LEADER, Scripted, TIMED_OUT};
 use crate::support::program::run;
 
 const SHORTEN: &str = "retention t --set retention.ms=1h --apply --yes-to-all";
-const DELETE: &str = "delete-records t-0 --to-offset 100 --apply --yes-to-all";
+const DELETE: &str = "delete-records t-0 --delete-before 100 --apply --yes-to-all";
 const UNKNOWN_SERVER_ERROR: i16 = -1;
 const NOT_CONTROLLER: i16 = 41;
 const POLICY_VIOLATION: i16 = 44;
@@ -25,13 +25,13 @@ fn answering(codes: &'static [i16]) -> Scripted {
 fn the_hash_of_another_command_changes_nothing() {
     let cluster = Scripted::start();
     let lines = [
-        "delete-records t-0 --to-offset 100",
+        "delete-records t-0 --delete-before 100",
         "delete-records t-0 --free 1KiB",
         "retention t --set retention.ms=1h",
         "move t-0 --to /d2 --broker 2",
     ];
     let others = [
-        "delete-records t-1 --to-offset 100",
+        "delete-records t-1 --delete-before 100",
         "delete-records t-0 --free 2KiB",
         "retention other",
         "retention t --restore",
@@ -65,7 +65,7 @@ fn offered_apply(out: &str) -> Option<Vec<&str>> {
 #[test]
 fn the_offered_apply_command_works_as_printed() {
     let cluster = Scripted::start();
-    let plan = cluster.run("--state-dir kept delete-records t-0 --to-offset 100");
+    let plan = cluster.run("--state-dir kept delete-records t-0 --delete-before 100");
     run(&cluster.tree.path("."), &offered_apply(&plan.out).unwrap()).exits(0);
     assert_eq!(cluster.script().changes, [3]);
 }
@@ -73,13 +73,13 @@ fn the_offered_apply_command_works_as_printed() {
 #[test]
 fn no_apply_command_is_offered_that_would_be_refused() {
     let cluster = Scripted::start();
-    let plan = cluster.run("--read-only delete-records t-0 --to-offset 100");
+    let plan = cluster.run("--read-only delete-records t-0 --delete-before 100");
     assert_eq!(offered_apply(&plan.exits(3).out), None);
 
     std::fs::remove_file(cluster.tree.path("d1/meta.properties")).unwrap();
     let address = cluster.address();
     let plan = cluster.run(&format!(
-        "--bootstrap {address} delete-records t-0 --to-offset 100"
+        "--bootstrap {address} delete-records t-0 --delete-before 100"
     ));
     assert_eq!(offered_apply(&plan.exits(3).out), None);
 }

@@ -148,7 +148,7 @@ fn a_replica_that_ends_in_a_gap_is_truncated_so_that_it_fetches_the_gap() {
         fs::write(tree.t0(4000, "log"), "").unwrap();
         let summary = cluster.run("preflight --json").summary();
         assert_eq!(summary["verdict"], "do_not_start");
-        let step = ["truncate", "t-0", "--to-offset", end];
+        let step = ["truncate", "t-0", "--delete-from", end];
         let command = summary["next_command"].as_array().unwrap();
         assert!(command.ends_with(&step.map(Value::from)), "{summary}");
         cluster

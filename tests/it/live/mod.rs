@@ -12,6 +12,7 @@ pub(crate) mod groups;
 pub(crate) mod leaders;
 mod loss;
 mod missing;
+mod names;
 mod next_step;
 mod released;
 mod replicas;

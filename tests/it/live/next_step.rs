@@ -42,7 +42,7 @@ fn healthy(usable: i64) -> Scripted {
 #[test]
 fn the_next_command_of_a_plan_applies_it_and_is_not_offered_again() {
     for line in [
-        "delete-records t-0 --to-offset 100",
+        "delete-records t-0 --delete-before 100",
         "retention t --set retention.ms=1h",
         "quota --producer-rate 1MiB/s",
     ] {
@@ -60,7 +60,7 @@ fn a_refusal_comes_before_the_confirmation_and_has_the_account() {
     let cluster = Scripted::start();
     // There is no terminal, so asking for the confirmation would be a usage error.
     for (apply, exit) in [("", 3), (" --apply", 4), (" --apply --yes-to-all", 4)] {
-        let line = format!("--read-only delete-records t-0 --to-offset 100 --json{apply}");
+        let line = format!("--read-only delete-records t-0 --delete-before 100 --json{apply}");
         let ran = cluster.run(&line).exits(exit);
         assert_eq!(ran.kind("summary").len(), 1);
         assert_outside(&ran.summary(), "read_only");
@@ -71,7 +71,7 @@ fn a_refusal_comes_before_the_confirmation_and_has_the_account() {
 
 #[test]
 fn a_request_that_cannot_be_planned_has_a_step_outside() {
-    let ran = Scripted::start().run("delete-records t-0 --to-offset 9000 --json");
+    let ran = Scripted::start().run("delete-records t-0 --delete-before 9000 --json");
     assert_outside(&ran.exits(4).summary(), "precondition");
 }
 

@@ -45,10 +45,10 @@ fn retention() {
 #[test]
 fn delete_records() {
     let commands = [
-        ("delete-records t-0 --to-offset 9000", 4),
-        ("delete-records t-0 --to-offset 100 --apply", 2),
+        ("delete-records t-0 --delete-before 9000", 4),
+        ("delete-records t-0 --delete-before 100 --apply", 2),
         (
-            "delete-records t-0 --to-offset 100 --apply --yes-to-all --wait-freed 1s",
+            "delete-records t-0 --delete-before 100 --apply --yes-to-all --wait-freed 1s",
             0,
         ),
     ];

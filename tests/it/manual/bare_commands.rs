@@ -65,7 +65,7 @@ fn truncate_lists_the_offsets_and_their_losses() {
 #[test]
 fn truncate_offers_no_point_after_the_damage() {
     let listed = list(&Host::crashed(), "truncate payments-1");
-    assert!(listed.contains("--to-offset N"), "{listed}");
+    assert!(listed.contains("--delete-from N"), "{listed}");
     assert!(
         !listed.contains("payments-1 --to-high-watermark"),
         "{listed}"
@@ -77,7 +77,7 @@ fn a_running_broker_gets_the_commands_for_a_running_cluster() {
     let host = Host::crashed();
     let _lock = hold_lock(&host.broker.log_dirs[0]);
     for (line, command) in [
-        ("cleanup", "delete-records orders-0 --to-offset"),
+        ("cleanup", "delete-records orders-0 --delete-before"),
         ("truncate orders-1", "krescue delete-records"),
     ] {
         let ran = host.run(line).exits(2);

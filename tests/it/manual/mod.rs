@@ -2,6 +2,7 @@
 
 mod bare_commands;
 mod claims;
+mod command_line;
 mod disk_runbooks;
 mod host;
 mod metadata;
@@ -11,15 +12,13 @@ mod runbooks;
 
 use std::path::Path;
 
+use crate::support::examples::examples;
+
 fn repository() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Returns the lines of a page's `sh` blocks, without their comments.
+/// Returns the commands in a page's code blocks.
 fn shell_lines(page: &str) -> Vec<&str> {
-    page.split("```")
-        .filter_map(|block| block.strip_prefix("sh\n"))
-        .flat_map(str::lines)
-        .map(|line| line.split(" #").next().unwrap().trim())
-        .collect()
+    examples(page).iter().map(|it| it.command).collect()
 }

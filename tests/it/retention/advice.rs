@@ -144,7 +144,7 @@ fn the_deletion_includes_each_expired_segment_that_a_future_one_blocks() {
         }
         let found = explanation(&tree, WEEK);
         assert_eq!(found["cause"], "future_timestamp");
-        let delete = format!("delete-records t-0 --to-offset {before}");
+        let delete = format!("delete-records t-0 --delete-before {before}");
         assert!(commands(&found)[0].ends_with(&delete), "{found}");
     }
 }

@@ -178,7 +178,10 @@ fn a_replicated_partition_names_the_brokers_that_may_have_the_records() {
         &["salvage", "payments-1", "--apply", "--yes-to-all"],
     )
     .exits(4);
-    for text in ["Brokers 1 and 2", "krescue truncate payments-1 --to-offset"] {
+    for text in [
+        "Brokers 1 and 2",
+        "krescue truncate payments-1 --delete-from",
+    ] {
         assert!(refused.err.contains(text), "{}", refused.err);
     }
 }

@@ -3,7 +3,8 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::os::unix::fs::{FileExt as _, chown};
-use std::process::Stdio;
+use std::os::unix::process::CommandExt as _;
+use std::process::{Command, Stdio};
 
 use krescue::format::producer_snapshot;
 use rustix::fs::{FallocateFlags, fallocate};
@@ -11,7 +12,7 @@ use rustix::fs::{FallocateFlags, fallocate};
 use super::{APPLY, GLOBAL, Host, MIB, edit, len_of};
 use crate::support::fixture::BatchSpec;
 use crate::support::namespace::needs_root;
-use crate::support::program::{program, run};
+use crate::support::program::{copy_program, program, run, run_output};
 
 impl Host {
     /// Lets the service make one pass. Returns the length of the segment.
@@ -34,6 +35,30 @@ impl Host {
         edit(&self.segment)
             .write_all_at(&BatchSpec::new(base).encode(), len_of(&self.segment))
             .unwrap();
+    }
+
+    /// Gives the broker to user 65534.
+    fn hand_to_user(&self) {
+        copy_program(&self.tree.path("krescue"));
+        self.shell("mkdir -p state && chown 65534 . state && chown -R 65534 d1");
+    }
+
+    fn user_finds_damage(&self, user: u32, words: &str) -> bool {
+        let mut command = Command::new(self.tree.path("krescue"));
+        command
+            .env_clear()
+            .uid(user)
+            .gid(user)
+            .current_dir(self.tree.path("."));
+        let ran = run_output(
+            command
+                .args([words, "--json"])
+                .args(GLOBAL.split(' '))
+                .output()
+                .unwrap(),
+        );
+        assert!(matches!(ran.exit, 0 | 3), "{ran:?}");
+        ran.codes().iter().any(|it| it == "crc_mismatch")
     }
 
     fn skipped_by(&self, words: &str) -> Option<u64> {
@@ -226,7 +251,85 @@ fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
     command.args(GLOBAL.split(' '));
     command.cwd(host.tree.path("."));
     let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
+    terminal.wait_for("the verdict", |it| it.contains("or start the broker"));
+    terminal.type_keys("d");
     terminal.wait_for("the skipped bytes", |it| it.contains("Skipped"));
+    terminal.type_keys("q");
     terminal.type_keys(":scan\r");
     terminal.wait_for("the damage", |it| it.contains("DO NOT START"));
+}
+
+#[test]
+fn a_saved_scan_that_one_user_has_disproved_counts_for_no_other() {
+    for (saver, checker, scanner) in [(65534, 0, 65534), (65534, 65534, 0), (0, 0, 65534)] {
+        let Some(host) = needs_root().then(Host::new).flatten() else {
+            return;
+        };
+        host.hand_to_user();
+        host.save_scan();
+        if saver != 0 {
+            host.shell(
+                "mv state/prescan-0 state/prescan-65534 && chown -R 65534 state/prescan-65534",
+            );
+        }
+        edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
+        host.grow(13_000);
+        assert!(!host.user_finds_damage(checker, "preflight"));
+        assert!(host.user_finds_damage(scanner, "scan"));
+        assert!(
+            host.user_finds_damage(checker, "preflight"),
+            "{saver} {checker}"
+        );
+    }
+}
+
+#[test]
+fn a_stored_scan_that_one_user_has_disproved_counts_for_no_other() {
+    for (checker, scanner) in [(0, 65534), (65534, 0)] {
+        let Some(host) = Host::on_image() else { return };
+        host.hand_to_user();
+        assert!(!host.user_finds_damage(checker, "preflight"));
+        edit(&host.segment).sync_all().unwrap();
+        host.damage_image();
+        rustix::fs::fadvise(edit(&host.segment), 0, None, rustix::fs::Advice::DontNeed).unwrap();
+        assert!(!host.user_finds_damage(checker, "preflight"));
+        assert!(host.user_finds_damage(scanner, "scan"));
+        assert!(host.user_finds_damage(checker, "preflight"), "{checker}");
+        host.shell("umount d1");
+    }
+}
+
+#[test]
+fn a_stored_scan_ends_with_the_saved_scan_that_it_continues() {
+    let Some(host) = Host::new() else { return };
+    let saved = host.save_scan();
+    host.grow(13_000);
+    assert_eq!(host.skipped_by("preflight"), Some(saved));
+    host.shell("rm state/prescan-*/*.scan");
+    host.assert_scanned_once();
+}
+
+#[test]
+fn a_saved_scan_of_a_gigabyte_makes_recovery_the_next_step() {
+    let Some(host) = Host::new() else { return };
+    let advises_recovery = || {
+        let saved = host.save_scan();
+        let summary = host.run("preflight").1.summary();
+        assert_eq!(summary["skipped_bytes"], saved);
+        println!("{summary}");
+        summary["next_command"].to_string().contains("recover")
+    };
+    assert!(!advises_recovery());
+    let mut batch = BatchSpec {
+        value_len: 100_000,
+        ..BatchSpec::new(13_000)
+    }
+    .encode();
+    for base in (13_000..23_000_i64).step_by(10) {
+        batch[..8].copy_from_slice(&base.to_be_bytes());
+        edit(&host.segment)
+            .write_all_at(&batch, len_of(&host.segment))
+            .unwrap();
+    }
+    assert!(advises_recovery());
 }

@@ -12,6 +12,7 @@ use crate::cli::report::{
     ReplicasSummaryLine,
 };
 use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::cluster::names::scope_of;
 use crate::ops::cluster::next_step::after_sample;
 use crate::ops::cluster::replicas::{inspect_replicas, wait_until_in_sync};
 use crate::ops::cluster::sampler::ReplicaScope;
@@ -40,8 +41,8 @@ pub(in crate::cli) fn replicas(
     }
     let live = BlockingClient::new(context)?;
     let mut scope = ReplicaScope {
-        topics: args.topic.clone(),
         broker: args.broker,
+        ..live.run(scope_of(&live.client, &args.topic))
     };
     let mut report = if let Some(seconds) = args.wait_in_sync {
         scope.broker = Some(live.broker(args.broker)?);

@@ -51,10 +51,7 @@ pub(super) fn note_boot(folder: &ScanFolder, log_dir: &Path) -> io::Result<()> {
     let Some(name) = note_name(log_dir) else {
         return Ok(());
     };
-    let file = folder
-        .dir
-        .edit(&name)
-        .or_else(|_| folder.dir.create(&name))?;
+    let file = folder.dir.edit_or_replace(&name)?;
     file.write_all_at(
         format!("{:NOTE_BYTES$}", cache_identity(log_dir)).as_bytes(),
         0,

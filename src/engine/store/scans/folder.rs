@@ -33,8 +33,12 @@ pub(in crate::engine) struct ScanFolder {
 }
 
 impl ScanFolder {
+    pub(super) fn path_of(state_dir: &Path, user: u32) -> PathBuf {
+        state_dir.join(format!("scans-{user}"))
+    }
+
     fn path(state_dir: &Path) -> PathBuf {
-        state_dir.join(format!("scans-{}", nix::unistd::geteuid()))
+        Self::path_of(state_dir, nix::unistd::geteuid().as_raw())
     }
 
     /// Opens the folder, if it exists, can be trusted and may be changed.
@@ -45,7 +49,7 @@ impl ScanFolder {
 
     /// Opens the folder, and first creates it if the volume has space for records.
     pub(super) fn create(state_dir: &Path) -> Option<Self> {
-        if limit(state_dir, 0) > 0 {
+        if changes_forbidden().is_none() && limit(state_dir, 0) > 0 {
             files::create_dir_all(&Self::path(state_dir), 0o700).ok()?;
         }
         Self::open(state_dir)

@@ -16,6 +16,9 @@ const MERGE_RATIO: u64 = 300;
 /// The name of a merged record while it is written.
 const MERGED_NAME: &str = "merged.scan";
 
+/// A write or a truncation can overtake one read, but not two that are a pass apart.
+const READS_TO_CONFIRM: u8 = 2;
+
 #[derive(Debug)]
 pub(super) struct FollowedSegment {
     name: String,
@@ -36,6 +39,8 @@ pub(super) struct FollowedSegment {
     seen: Option<FileVersion>,
     /// Whether the record cannot be extended any further.
     is_stuck: bool,
+    /// How many reads in a row have stopped at the same invalid batch.
+    invalid_reads: u8,
     /// The space that the last read would have needed, if it did not fit.
     pub(super) needed_space: u64,
     /// The length of the segment without its preallocated space.
@@ -56,6 +61,7 @@ impl FollowedSegment {
             finished: None,
             seen: None,
             is_stuck: false,
+            invalid_reads: 0,
             needed_space: 0,
             data_len: 0,
         }
@@ -63,6 +69,10 @@ impl FollowedSegment {
 
     fn position(&self) -> u64 {
         self.prefix.as_ref().map_or(0, |it| it.position)
+    }
+
+    pub(super) fn is_corrupt(&self) -> bool {
+        self.invalid_reads >= READS_TO_CONFIRM
     }
 
     pub(super) fn unscanned_bytes(&self) -> u64 {
@@ -148,7 +158,20 @@ impl FollowedSegment {
             return Ok(0);
         }
         let (from, version) = (self.position(), segment.opened.version);
-        let is_preallocated = match read_growth(segment, self.prefix.as_ref(), limits)? {
+        let growth = read_growth(segment, self.prefix.as_ref(), limits)?;
+        let is_invalid = matches!(
+            growth,
+            Growth::Invalid | Growth::Unsupported { is_corrupt: true }
+        );
+        self.invalid_reads = if is_invalid {
+            self.invalid_reads.saturating_add(1)
+        } else {
+            0
+        };
+        if is_invalid && !self.is_corrupt() {
+            return Ok(0);
+        }
+        let is_preallocated = match growth {
             Growth::Batches(prefix) => {
                 let is_preallocated = prefix.scanner.has_met_zeros();
                 if self.extend(*prefix, space).is_none() {
@@ -157,7 +180,8 @@ impl FollowedSegment {
                 is_preallocated
             }
             Growth::Nothing { is_preallocated } => is_preallocated,
-            Growth::Unsupported => {
+            Growth::Invalid => false,
+            Growth::Unsupported { .. } => {
                 self.is_stuck = true;
                 false
             }

@@ -16,6 +16,9 @@ use crate::log::{Feed, SegmentParser as _, SegmentScanner};
 /// A longer read leaves the page cache as it was. For a shorter one, finding that out costs more than it saves.
 const LONG_READ_BYTES: u64 = 32 << 20;
 
+/// How far after an invalid batch a valid one is searched.
+const SEARCH_BYTES: u64 = 4 << 20;
+
 /// The limits on a read beside the broker.
 pub(super) struct ReadLimits<'a> {
     pace: &'a ReadRateLimiter,
@@ -46,10 +49,12 @@ pub(super) enum Growth {
     Batches(Box<ScannedPrefix>),
     /// No valid batch follows. Only zeros do in a preallocated segment.
     Nothing { is_preallocated: bool },
+    /// An invalid batch follows, and the broker seems to have finished writing it.
+    Invalid,
     /// The broker truncated the segment during the read.
     Truncated,
     /// A batch follows after which no scan can be saved, such as one of an old message format.
-    Unsupported,
+    Unsupported { is_corrupt: bool },
 }
 
 /// A batch's header and its place in the file.
@@ -149,7 +154,7 @@ pub(super) fn read_growth(
         if bytes.shrank() {
             return Ok(Growth::Truncated);
         } else if !is_followed {
-            return Ok(Growth::Unsupported);
+            return Ok(Growth::Unsupported { is_corrupt: false });
         }
         limits.wait();
         match feed {
@@ -159,13 +164,20 @@ pub(super) fn read_growth(
     }
     let position = scanner.resumable_position();
     if position == Some(from) {
+        if scanner.has_rejected_whole_batch(segment.opened.version.len)
+            || finds_later_batch(&mut scanner, &mut bytes)?
+        {
+            return Ok(Growth::Invalid);
+        }
         return Ok(Growth::Nothing {
             is_preallocated: scanner.has_met_zeros(),
         });
     }
     let mut begun = [anchors.newer, anchors.older].into_iter().flatten();
     let Some(last) = begun.find(|it| Some(it.end) == position) else {
-        return Ok(Growth::Unsupported);
+        return Ok(Growth::Unsupported {
+            is_corrupt: position.is_none(),
+        });
     };
     Ok(Growth::Batches(Box::new(ScannedPrefix {
         scanner,
@@ -177,4 +189,30 @@ pub(super) fn read_growth(
             snapshots: place.snapshots.clone(),
         },
     })))
+}
+
+/// Checks whether a valid batch follows the one at which the scan has stopped.
+fn finds_later_batch(
+    scanner: &mut SegmentScanner,
+    bytes: &mut SegmentBytes<'_>,
+) -> Result<bool, DiskError> {
+    // Zeros are nearly always preallocated space, so they get one read.
+    let end = scanner.position().0
+        + if scanner.has_met_zeros() {
+            1
+        } else {
+            SEARCH_BYTES
+        };
+    let Some(tail) = scanner.tail_search() else {
+        return Ok(false);
+    };
+    let mut needed = tail.first_need();
+    while tail.position().0 < end && tail.report().good_batches == 0 && !bytes.shrank() {
+        let window = bytes.window(tail.position().0, needed)?;
+        let Feed::More { needed: more } = tail.feed(window) else {
+            break;
+        };
+        needed = more;
+    }
+    Ok(tail.report().good_batches > 0)
 }

@@ -9,6 +9,7 @@ mod boots;
 mod folder;
 mod followed;
 mod growth;
+mod peers;
 mod proof;
 mod record;
 mod saved;
@@ -193,6 +194,7 @@ impl ScanStore {
             return;
         };
         self.saved_of(segment).compare(segment, version, scan);
+        peers::note_doubt(&self.state_dir, version);
         if !is_stored && let Some(folder) = ScanFolder::open(&self.state_dir) {
             folder.remove(&record_name(version));
         }
@@ -248,10 +250,17 @@ impl ScanStore {
         let folder = self
             .folder
             .get_or_init(|| ScanFolder::open(&self.state_dir));
-        let bytes = read_record(&folder.as_ref()?.dir.edit(&record_name(version)).ok()?)?;
+        let file = folder.as_ref()?.dir.edit(&record_name(version)).ok()?;
+        let bytes = read_record(&file)?;
         let record =
             ScanRecord::decode(&bytes).filter(|it| it.conditions.starts_with(origin.as_bytes()))?;
         record.position_in(version)?;
+        if !self
+            .saved_of(&segment)
+            .uphold(&segment, version, &file, &record)
+        {
+            return None;
+        }
         record.resume(SegmentScanner::new(
             base_offset,
             version.len,
@@ -335,7 +344,10 @@ impl ScanWriter<'_> {
             ScanRecord::decode(&bytes).filter(|it| it.conditions == self.conditions.as_bytes())?;
         let position = record.position_in(self.version)?;
         let skipped = record.checkpoints.first()?.skipped;
-        if skipped > 0 && !self.store.uses_saved {
+        let saved = self.store.saved_of(&self.segment);
+        if skipped > 0 && !self.store.uses_saved
+            || !saved.uphold(&self.segment, self.version, &file, &record)
+        {
             self.folder.remove(&record_name(self.version));
             return None;
         }

@@ -3,6 +3,7 @@
 //! Another user's record counts only for a segment of that user, who could as well write the partition's files.
 
 use std::collections::{BTreeSet, HashSet};
+use std::fs::File;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -11,7 +12,8 @@ use std::time::SystemTime;
 use nix::unistd::{Uid, User, geteuid};
 
 use super::boots::has_lost_cache;
-use super::folder::{SUFFIX, ScanFolder};
+use super::folder::{SUFFIX, ScanFolder, record_name};
+use super::peers::doubted_at;
 use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentPlace};
 use super::record::{ScanRecord, last_position, read_record};
 use crate::disk::{FileVersion, PrivateDir, RealStorage, Storage as _, changes_forbidden};
@@ -52,7 +54,11 @@ pub(super) fn stamp_name(log_dir: &Path) -> Option<String> {
 
 /// The folders in which `prescan` may have saved the scans of one log dir.
 #[derive(Debug)]
-pub(crate) struct SavedFolders(Vec<ScanFolder>);
+pub(crate) struct SavedFolders {
+    saved: Vec<ScanFolder>,
+    /// The stored scans of the log dir's owner, if that is another user. They are never used, only corrected.
+    peers: Vec<ScanFolder>,
+}
 
 impl SavedFolders {
     pub(crate) fn find(state_dir: &Path, log_dir: &Path) -> Self {
@@ -62,22 +68,45 @@ impl SavedFolders {
             .iter()
             .filter_map(|it| Some(RealStorage.stat(it).ok()?.uid));
         let users: BTreeSet<u32> = owners.chain([geteuid().as_raw()]).collect();
-        let mut folders = Vec::new();
+        let (mut saved, mut peers) = (Vec::new(), Vec::new());
         for user in users {
             let account = User::from_uid(Uid::from_raw(user)).ok().flatten();
             let mut dirs = BTreeSet::from(SYSTEM_STATE_DIRS.map(PathBuf::from));
             dirs.insert(state_dir.to_owned());
             dirs.extend(account.map(|it| it.dir.join(STATE_DIR_IN_HOME)));
-            let opened = dirs
-                .iter()
-                .filter_map(|it| PrivateDir::of_user(&folder_path(it, user), user).ok());
-            folders.extend(opened.map(|dir| ScanFolder { dir }));
+            let open = |path: PathBuf| {
+                PrivateDir::of_user(&path, user)
+                    .ok()
+                    .map(|dir| ScanFolder { dir })
+            };
+            saved.extend(dirs.iter().filter_map(|it| open(folder_path(it, user))));
+            if user != geteuid().as_raw() {
+                peers.extend(
+                    dirs.iter()
+                        .filter_map(|it| open(ScanFolder::path_of(it, user))),
+                );
+            }
         }
-        Self(folders)
+        Self { saved, peers }
+    }
+
+    /// Checks that nobody has disproved a stored scan, nor the saved scan from which it took its first bytes.
+    pub(super) fn uphold(
+        &self,
+        segment: &Path,
+        version: FileVersion,
+        file: &File,
+        record: &ScanRecord<'_>,
+    ) -> bool {
+        let skipped = record.checkpoints.first().map_or(0, |it| it.skipped);
+        let is_older =
+            |doubt: i64| FileVersion::of_open(file).is_some_and(|it| doubt < it.mtime_ns);
+        doubted_at(&self.peers, version).is_none_or(is_older)
+            && (skipped == 0 || self.covered_bytes(segment) >= skipped)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.saved.is_empty()
     }
 
     /// Estimates how much of a segment a recovery would skip. It reads a few bytes of the record and none of the segment.
@@ -87,7 +116,7 @@ impl SavedFolders {
             last_position(&folder.dir.read(&saved_name(segment, version)).ok()?)
                 .filter(|it| *it <= version.len)
         };
-        self.0.iter().filter_map(covered).max().unwrap_or(0)
+        self.saved.iter().filter_map(covered).max().unwrap_or(0)
     }
 
     /// Returns when `prescan` last saved the scans of a log dir.
@@ -101,12 +130,12 @@ impl SavedFolders {
                 .modified()
                 .ok()
         };
-        self.0.iter().filter_map(time).max()
+        self.saved.iter().filter_map(time).max()
     }
 
     /// Checks whether the host has restarted, or the volume was mounted again, since the broker last ran.
     pub(crate) fn show_lost_cache(&self, log_dir: &Path) -> bool {
-        self.0
+        self.saved
             .iter()
             .any(|it| has_lost_cache(it, log_dir) == Some(true))
     }
@@ -133,7 +162,11 @@ impl SavedFolders {
                     .snapshots_in(dir, request.base_offset),
             };
             let open = OpenSegment::open(&place).ok()??;
-            if open.opened.version != version
+            // The other user has corrected its own records, but could not correct this user's.
+            let is_doubted =
+                author == geteuid().as_raw() && doubted_at(&self.peers, version).is_some();
+            if is_doubted
+                || open.opened.version != version
                 || ![open.opened.owner, geteuid().as_raw()].contains(&author)
             {
                 return None;
@@ -142,13 +175,17 @@ impl SavedFolders {
             let prefix = open.claimed_by(&ScanRecord::decode(&bytes)?)?;
             open.begins_with(&prefix).ok()?.then_some(prefix)
         };
-        self.0.iter().filter_map(prove).max_by_key(|it| it.position)
+        self.saved
+            .iter()
+            .filter_map(prove)
+            .max_by_key(|it| it.position)
     }
 
     /// Deletes the records of a segment that a full read contradicts.
     pub(super) fn compare(&self, segment: &Path, version: FileVersion, scan: &SegmentScan) {
-        let name = saved_name(segment, version);
-        for folder in self.changeable() {
+        let saved = changeable(&self.saved).map(|it| (it, saved_name(segment, version)));
+        let stored = changeable(&self.peers).map(|it| (it, record_name(version)));
+        for (folder, name) in saved.chain(stored) {
             let position = folder.dir.read(&name).ok().as_ref().and_then(last_position);
             if !position.is_some_and(|it| scan.is_regular_up_to(it)) {
                 folder.remove(&name);
@@ -158,7 +195,9 @@ impl SavedFolders {
 
     /// Deletes the records of a log dir whose disk is in doubt.
     pub(super) fn discard(state_dir: &Path, log_dir: &LogDirPlan) {
-        for folder in Self::find(state_dir, &log_dir.path).changeable() {
+        let found = Self::find(state_dir, &log_dir.path);
+        changeable(&found.peers).for_each(ScanFolder::clear);
+        for folder in changeable(&found.saved) {
             let planned = log_dir
                 .partitions
                 .iter()
@@ -166,10 +205,10 @@ impl SavedFolders {
             remove_log_dir(folder, &log_dir.path, planned);
         }
     }
+}
 
-    fn changeable(&self) -> impl Iterator<Item = &ScanFolder> {
-        self.0.iter().filter(|_| changes_forbidden().is_none())
-    }
+fn changeable(folders: &[ScanFolder]) -> impl Iterator<Item = &ScanFolder> {
+    folders.iter().filter(|_| changes_forbidden().is_none())
 }
 
 /// Deletes the records of a log dir's partitions, and of the `known` ones, which a failed disk may no longer list.

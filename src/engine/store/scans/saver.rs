@@ -1,6 +1,6 @@
 //! The saved scans as `prescan` extends them: it reads partitions, syncs their volume, and then commits.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -197,12 +197,7 @@ impl SavedScans {
             return Err(io::ErrorKind::StorageFull.into());
         }
         match stamp_name(log_dir) {
-            Some(name) => self
-                .folder
-                .dir
-                .edit(&name)
-                .or_else(|_| self.folder.dir.create(&name))?
-                .set_len(0),
+            Some(name) => self.folder.dir.edit_or_replace(&name)?.set_len(0),
             None => Ok(()),
         }
     }
@@ -215,6 +210,20 @@ impl SavedScans {
             .iter()
             .filter(|(name, it)| is_current(name) && is_in(it, log_dir));
         current.map(|(_, it)| it.unscanned_bytes()).sum()
+    }
+
+    /// Returns the dirs of the partitions whose scan has stopped at a corrupt batch.
+    pub(crate) fn corrupt_partitions(&self) -> BTreeSet<PathBuf> {
+        let corrupt = self.segments.values().filter(|it| it.is_corrupt());
+        corrupt
+            .filter_map(|it| it.place.path.parent().map(Path::to_owned))
+            .collect()
+    }
+
+    /// Returns the folder if a recovery would ignore it, because another user can write to it.
+    pub(crate) fn untrusted_folder(&self) -> Option<PathBuf> {
+        (!self.folder.dir.is_private())
+            .then(|| folder_path(&self.state_dir, nix::unistd::geteuid().as_raw()))
     }
 
     /// Deletes the scans of a log dir.

@@ -45,7 +45,7 @@ pub(super) async fn plan(
                 OpError::refused(format!(
                     "broker {leader} did not report the size of {partition}"
                 ))
-                .hint("Give an offset or a time: --to-offset N, --to-time TIME.")
+                .hint("Give an offset or a time: --delete-before N, --delete-before-time TIME.")
             })?;
             let records = u128::from(bytes) * u128::from(all);
             let records = records.div_ceil(u128::from(size)).min(u128::from(all));
@@ -61,7 +61,7 @@ pub(super) async fn plan(
             "offset {before} is after the high watermark of {partition} ({high_watermark})"
         ))
         .hint(format!(
-            "Kafka deletes only committed records. Use --to-offset {high_watermark} or less."
+            "Kafka deletes only committed records. Use --delete-before {high_watermark} or less."
         )));
     }
     let on_disk = u64::try_from(before.0 - log_start.0).unwrap_or(0);

@@ -31,7 +31,7 @@ fn without_a_running_broker_the_step_is_a_command() {
     session.take();
     session.type_keys("f");
     assert_eq!(session.take_acts(), []);
-    session.assert_readable("krescue delete-records clicks-0 --to-offset 2000");
+    session.assert_readable("krescue delete-records clicks-0 --delete-before 2000");
 }
 
 #[test]

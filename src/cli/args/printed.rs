@@ -1,0 +1,124 @@
+//! Accepts values in the form in which krescue prints them: `2,106`, `1.5 GiB`, and `data1` for a log dir.
+
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+
+use clap::error::ErrorKind;
+
+use super::GlobalArgs;
+use super::words::{Word, items};
+use crate::ops::Context;
+use crate::ops::broker::names::log_dirs_named;
+use crate::settings::{Flags, parse_rate};
+use crate::terms::shell;
+
+/// The arguments that name a log dir, as the command and the argument's id.
+const LOG_DIR_ARGUMENTS: [(&str, &str); 6] = [
+    ("cleanup", "on"),
+    ("cordon", "dir"),
+    ("evacuate", "source"),
+    ("evacuate", "to"),
+    ("move", "to"),
+    ("preflight", "failed"),
+];
+
+fn has_value_name(word: &Word<'_>, names: &[&str]) -> bool {
+    let name = word.value_of.and_then(|it| it.get_value_names()?.first());
+    name.is_some_and(|it| names.contains(&it.as_str()))
+}
+
+/// Removes the commas between the thousands of a whole number.
+pub(super) fn ungroup_digits(word: &mut Word<'_>) {
+    let is_number = has_value_name(word, &["N", "OFFSET", "EPOCH", "OFFSET=commit|abort"]);
+    let Some(text) = word.text.to_str().filter(|_| is_number) else {
+        return;
+    };
+    let mut groups = text.split('=').next().unwrap_or(text).split(',');
+    if groups.next().is_some_and(|it| (1..=3).contains(&it.len())) && groups.all(|it| it.len() == 3)
+    {
+        word.text = text.replace(',', "").into();
+    }
+}
+
+/// Checks whether `next` is the unit of the size or rate before it.
+pub(super) fn is_unit_of(number: &Word<'_>, next: &OsStr) -> bool {
+    let unit = next.to_string_lossy();
+    has_value_name(number, &["SIZE", "RATE"])
+        && unit.trim_end_matches("/s").ends_with('B')
+        && parse_rate(&format!("{} {unit}", number.text.display())).is_ok()
+}
+
+/// Replaces the short names of log dirs with their paths.
+pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
+    // Another broker has other log dirs.
+    if words.iter().any(|it| it.is_value_of("broker")) {
+        return Ok(());
+    }
+    let values = |long: &'static str| {
+        words
+            .iter()
+            .filter(move |it| it.is_value_of(long))
+            .map(|it| it.text.as_os_str())
+    };
+    let log_dirs: Vec<_> = values("log-dirs")
+        .flat_map(items)
+        .map(PathBuf::from)
+        .collect();
+    let global = GlobalArgs {
+        config: values("config").next().map(PathBuf::from),
+        state_dir: values("state-dir").next().map(PathBuf::from),
+        log_dirs: Some(log_dirs).filter(|it| !it.is_empty()),
+        ..GlobalArgs::default()
+    };
+    for word in words {
+        if !word
+            .value_of
+            .is_some_and(|it| LOG_DIR_ARGUMENTS.contains(&(word.command, it.get_id().as_str())))
+        {
+            continue;
+        }
+        let names = if word.is_list() {
+            items(&word.text).collect()
+        } else {
+            vec![word.text.as_os_str()]
+        };
+        let mut paths = Vec::new();
+        for name in names {
+            let path = log_dir_named(&global, word.command, Path::new(name))?;
+            paths.push(path.map_or_else(|| name.to_owned(), PathBuf::into_os_string));
+        }
+        word.text = paths.join(OsStr::new(","));
+    }
+    Ok(())
+}
+
+fn log_dir_named(
+    global: &GlobalArgs,
+    command: &str,
+    name: &Path,
+) -> Result<Option<PathBuf>, clap::Error> {
+    // A path that exists keeps its meaning, but a running broker knows its log dirs only by their full paths.
+    if name.is_absolute()
+        || name.as_os_str().is_empty()
+        || name.exists() && !matches!(command, "move" | "cordon")
+    {
+        return Ok(None);
+    }
+    // The command reports invalid settings.
+    let Ok(context) = Context::read(global, Flags::default()) else {
+        return Ok(None);
+    };
+    let mut dirs = log_dirs_named(&context, name);
+    if let Ok(real) = name.canonicalize() {
+        dirs.retain(|dir| dir.canonicalize().is_ok_and(|it| it == real));
+    }
+    if dirs.len() > 1 {
+        let message = format!(
+            "several log dirs are named {}; give one of: {}\n",
+            shell::quote(name),
+            shell::join(&dirs)
+        );
+        return Err(clap::Error::raw(ErrorKind::ValueValidation, message));
+    }
+    Ok(dirs.pop())
+}

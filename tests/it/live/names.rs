@@ -1,0 +1,34 @@
+//! The commands for a running cluster take a topic or a partition as a plain argument.
+
+use super::groups::with_groups;
+use super::leaders::{assign, leaderless, remote};
+
+#[test]
+fn replicas_and_groups_are_narrowed() {
+    let cluster = with_groups(400);
+    for (line, kind, rows) in [
+        ("replicas t-0", "replica", 2),
+        ("replicas t:0", "replica", 2),
+        ("groups t", "commit", 2),
+        ("groups t-0", "commit", 2),
+        ("groups slow", "commit", 1),
+    ] {
+        assert_eq!(
+            remote(&cluster, &format!("{line} --json")).kind(kind).len(),
+            rows,
+            "{line}"
+        );
+    }
+    remote(&cluster, "groups t-1").exits(1);
+}
+
+#[test]
+fn a_topic_is_elected_unless_the_stopped_broker_is_better() {
+    let cluster = leaderless([100, 300]);
+    assign(&cluster, &[1]);
+    cluster.run("elect t --apply --yes-to-all").exits(4);
+    remote(&cluster, "elect nobody").exits(2);
+    assert!(cluster.script().changes.is_empty());
+    remote(&cluster, "elect t --apply --yes-to-all").exits(0);
+    assert_eq!(cluster.script().leader, 3);
+}
