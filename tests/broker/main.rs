@@ -29,6 +29,8 @@ mod demo_broker;
 mod demo_cluster;
 mod demo_mirror;
 mod drills;
+#[path = "../it/support/examples.rs"]
+mod examples;
 mod export;
 #[expect(dead_code, reason = "only what pauses an apply is used here")]
 #[path = "../it/support/faults.rs"]

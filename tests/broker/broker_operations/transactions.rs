@@ -9,12 +9,13 @@ use super::{
     apply_on_screen, dashboard, eventually, kafka_tool, krescue, lines, partition_dir,
     plan_on_screen,
 };
+use crate::examples::{check_output, commands_under};
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
 use crate::support::kafka::Kafka;
 use crate::support::trio::RunOutput;
 
-const RUNBOOK: &str = include_str!("../../../docs/runbooks/hanging-transaction.md");
+const RUNBOOK: &str = "hanging-transaction";
 const CLIENT: &str = include_str!("../java/OpenTransactions.java");
 const TOPICS: [&str; 2] = ["accounts", "ledger"];
 
@@ -121,17 +122,14 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     assert_eq!(client(kafka, &broker, "count"), ["accounts 5", "ledger 5"]);
 
     status(kafka, &broker, Some("hanging_transaction"));
-    let commands = RUNBOOK
-        .lines()
-        .filter_map(|line| line.strip_prefix("krescue "));
-    let exits = commands.map(|line| {
-        let arguments = line
-            .split('#')
-            .next()
+    let commands = commands_under(RUNBOOK, "## Steps").into_iter();
+    let exits = commands.map(|(index, command)| {
+        let arguments = command
+            .strip_prefix("krescue ")
             .unwrap()
             .replace("--apply", "--apply --yes-to-all");
         let ran = krescue(kafka, &broker, &arguments);
-        eprintln!("$ krescue {arguments}\n{}{}", ran.out, ran.err);
+        check_output(RUNBOOK, index, &ran.out);
         ran.exit
     });
     assert_eq!(exits.collect::<Vec<_>>(), [3, 3, 0]);

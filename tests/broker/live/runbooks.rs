@@ -1,10 +1,8 @@
 //! The steps of the runbooks that need a running cluster, as they are written.
 
 use super::cluster_changes::becomes;
+use crate::examples::{check_output, commands_under};
 use crate::support::trio::Trio;
-
-const FOLLOWER: &str = include_str!("../../../docs/runbooks/follower-behind.md");
-const RETENTION: &str = include_str!("../../../docs/runbooks/changing-retention.md");
 
 on_each_release!(the_runbooks_work);
 
@@ -13,14 +11,10 @@ fn the_runbooks_work(trio: &mut Trio) {
     super::create_clicks(trio);
     let mut ran = Vec::new();
     for (page, heading) in [
-        (FOLLOWER, "## Steps"),
-        (RETENTION, "## On a running cluster"),
+        ("follower-behind", "## Steps"),
+        ("changing-retention", "## On a running cluster"),
     ] {
-        let (_, section) = page.split_once(heading).unwrap();
-        let (_, block) = section.split_once("```sh\n").unwrap();
-        let (block, _) = block.split_once("```").unwrap();
-        for line in block.lines() {
-            let command = line.split('#').next().unwrap().trim();
+        for (index, command) in commands_under(page, heading) {
             let words = command.strip_prefix("krescue ").unwrap();
             let mut words: Vec<&str> = words.split_whitespace().collect();
             if words.last() == Some(&"--apply") {
@@ -37,7 +31,11 @@ fn the_runbooks_work(trio: &mut Trio) {
                 told.out,
                 told.err
             );
-            ran.push(command);
+            // The pages show the demo's output for the commands that only read.
+            if command.contains("--set") || command.contains("--restore") {
+                check_output(page, index, &told.out);
+            }
+            ran.push(command.clone());
             if command.ends_with("file.delete.delay.ms=0 --apply") {
                 becomes(
                     trio,

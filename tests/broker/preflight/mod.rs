@@ -14,12 +14,12 @@ use std::sync::Arc;
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
+use crate::examples::commands_under;
 use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::process::Process;
 use crate::support::source::{SETTINGS, Source};
 
-const RUNBOOK: &str = include_str!("../../../docs/runbooks/broker-will-not-start.md");
 /// The log dirs. The first holds the metadata log, and the source broker has only the first two.
 const DIRS: [&str; 7] = [
     "data1", "data2", "data3", "data4", "data5", "data6", "data7",
@@ -427,12 +427,8 @@ impl Bench {
 
     /// Runs the steps of the runbook as they are written. The last one watches a real startup.
     fn follow_the_runbook(&mut self) {
-        let (_, section) = RUNBOOK.split_once("## Steps").unwrap();
-        let (_, block) = section.split_once("```sh\n").unwrap();
-        let (block, _) = block.split_once("```").unwrap();
         let (mut hash, mut ran) = (String::new(), 0);
-        for line in block.lines() {
-            let command = line.split('#').next().unwrap().trim();
+        for (_, command) in commands_under("broker-will-not-start", "## Steps") {
             let words = command.strip_prefix("krescue ").unwrap();
             let words: Vec<&str> = words.split_whitespace().collect();
             let words: Vec<&str> = words

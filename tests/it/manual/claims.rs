@@ -252,3 +252,12 @@ fn a_partition_on_another_volume_is_synced_before_the_marker_even_without_steps(
     let mut syncs = before.lines().filter(|it| it.contains("Synced a volume"));
     assert!(syncs.any(|it| it.contains("orders-1")), "{log}");
 }
+
+#[test]
+fn explain_knows_every_term_of_the_glossary() {
+    let home = tempfile::tempdir().unwrap();
+    let page = fs::read_to_string(super::repository().join("docs/glossary.md")).unwrap();
+    for row in table(&page, "# Glossary") {
+        run(home.path(), &["explain", row[0]]).exits(0);
+    }
+}

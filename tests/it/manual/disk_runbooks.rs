@@ -1,7 +1,11 @@
-//! The steps for tiered storage, for uneven log dirs and for a failing disk.
+//! The steps for a running broker that fills its disk, for tiered storage, for uneven log dirs and for a failing disk.
+
+use std::fs;
 
 use super::runbook::Runbook;
 use crate::balance::write_uneven_broker;
+use crate::support::lock::hold_lock_as_broker;
+use crate::support::namespace::{inside, mount_tmpfs};
 use crate::tiered_storage::write_tiered_broker;
 
 #[test]
@@ -16,7 +20,7 @@ fn tiered_storage() {
 
     let before = book.json("segments").exits(0);
     assert_eq!(before.kind("retention")[0]["uploaded_until"], 700);
-    book.json("--past-retention clicks --apply").exits(0);
+    book.text("--past-retention clicks --apply").exits(0);
     let freed = book.json("--lossless --apply").exits(0);
     assert_eq!(freed.summary()["lost_bytes"], 0);
     assert!(
@@ -36,7 +40,7 @@ fn uneven_log_dirs() {
 
     assert_eq!(book.json("volumes").kind("volume").len(), 3);
     book.json("balance").exits(3);
-    book.json("balance --apply").exits(0);
+    book.text("balance --apply").exits(0);
     book.json("balance").exits(0);
     book.finish();
 }
@@ -51,8 +55,42 @@ fn a_disk_is_failing() {
 
     book.json("preflight").exits(3);
     book.json("evacuate").exits(3);
-    book.json("--apply").exits(0);
+    book.text("--apply").exits(0);
     let next = book.json("preflight").exits(3).summary()["next_text"].to_string();
     assert!(next.contains(&format!("log.dirs={kept} ")), "{next}");
     book.finish();
+}
+
+#[test]
+fn a_running_broker_fills_its_disk() {
+    if !inside() {
+        return;
+    }
+    let home = tempfile::tempdir().unwrap();
+    let broker = krescue::demo::write_crashed(home.path()).unwrap();
+    let volume = home.path().join("volume");
+    mount_tmpfs(&volume, "size=64m");
+    let dirs = ["data1", "data2"].map(|it| volume.join(it));
+    let mut copy = std::process::Command::new("cp");
+    assert!(
+        copy.arg("-a")
+            .args(&broker.log_dirs)
+            .arg(&volume)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let config = fs::read_to_string(&broker.config).unwrap();
+    let [old, new] = [home.path(), &volume].map(|it| it.to_str().unwrap());
+    fs::write(&broker.config, config.replace(old, new)).unwrap();
+    let dump = dirs[0].join("java_pid4711.hprof");
+    fs::write(&dump, vec![7; 56 << 20]).unwrap();
+    let _locks = dirs.each_ref().map(|it| hold_lock_as_broker(it));
+    let mut book = Runbook::open("disk-full", home.path()).on_host_of(&broker);
+    book.replace("/data1", dirs[0].to_str().unwrap());
+
+    book.text("status");
+    book.text("--while-running").exits(0);
+    assert!(!dump.exists());
+    book.finish_before("volumes");
 }

@@ -24,22 +24,22 @@ fn the_controller_will_not_start_or_all_topics_are_gone() {
     let check = book.json("metadata check").exits(3);
     assert_eq!(check.kind("metadata_log")[0]["startup"], "exits");
     book.json("metadata repair").exits(3);
-    book.json("metadata repair --apply").exits(0);
+    book.text("metadata repair --apply").exits(0);
 
     let other = Node::new().into_second_broker();
     book.replace("/tmp/copy", other.path("data1").to_str().unwrap());
     fs::remove_dir_all(&log).unwrap();
-    book.json("--from").exits(0);
+    book.text("--from").exits(0);
 
     fs::remove_dir_all(&log).unwrap();
     book.json("--verify").exits(0);
     book.json("rebuild --backup").exits(3);
-    book.json("rebuild --backup").exits(0);
+    book.text("rebuild --backup").exits(0);
 
     fs::remove_dir_all(&log).unwrap();
     node.make_stray("data1/orders-0");
     book.json("metadata rebuild").exits(3);
-    book.json("metadata rebuild --apply").exits(0);
+    book.text("metadata rebuild --apply").exits(0);
     assert!(node.path("data1/orders-0").exists());
     let ready = book.json("preflight").exits(3);
     assert_eq!(ready.summary()["verdict"], "start_with_care");

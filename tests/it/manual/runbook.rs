@@ -1,4 +1,4 @@
-//! Runs the commands of a runbook in a shell, one at a time and in the order of the page.
+//! Runs the commands of a runbook in a shell, one at a time and in the order of the page, and checks their output.
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use krescue::demo::DemoTree;
 
-use super::{repository, shell_lines};
+use crate::support::examples::{check_output, examples, runbook_path};
 use crate::support::program::{RunOutput, run_output};
 
 /// Local stand-ins for the tools that reach other hosts. A pod and its logs are files in the working directory.
@@ -19,7 +19,12 @@ ansible() { printf 'kafka-1 | CHANGED | rc=0 | (stdout) '; $5; }
 "#;
 
 pub(super) struct Runbook {
+    name: &'static str,
     home: PathBuf,
+    /// For each command of the page, whether the page shows its output.
+    shows_output: Vec<bool>,
+    /// The paths in this test, each with the path that the page has for it.
+    paths: Vec<(String, String)>,
     remaining: VecDeque<String>,
     /// Shell code that runs before each command.
     prelude: String,
@@ -29,12 +34,15 @@ pub(super) struct Runbook {
 
 impl Runbook {
     /// Reads `docs/runbooks/NAME.md`. Its commands run in `home`.
-    pub(super) fn open(name: &str, home: &Path) -> Self {
-        let page = repository().join(format!("docs/runbooks/{name}.md"));
-        let page = fs::read_to_string(page).unwrap();
+    pub(super) fn open(name: &'static str, home: &Path) -> Self {
+        let page = fs::read_to_string(runbook_path(name)).unwrap();
+        let commands = examples(&page);
         Self {
+            name,
             home: home.to_owned(),
-            remaining: shell_lines(&page).into_iter().map(str::to_owned).collect(),
+            shows_output: commands.iter().map(|it| !it.output.is_empty()).collect(),
+            paths: Vec::new(),
+            remaining: commands.iter().map(|it| it.command.to_owned()).collect(),
             prelude: REMOTE_TOOLS.to_owned(),
             plan: String::new(),
         }
@@ -53,17 +61,24 @@ impl Runbook {
 
     /// Replaces an example value, such as a path, in the remaining commands.
     pub(super) fn replace(&mut self, example: &str, value: &str) {
+        if value.starts_with('/') {
+            self.paths.push((value.to_owned(), example.to_owned()));
+        }
         for command in &mut self.remaining {
             *command = command.replace(example, value);
         }
     }
 
-    /// Runs the next command with `--json`, and answers yes if it asks. The command must contain `part`.
+    /// Runs the next command with `--json`. It must contain `part`. If the page shows its output, it also runs as text.
     #[track_caller]
     pub(super) fn json(&mut self, part: &str) -> RunOutput {
-        let mut command = self.take(part).replace("HASH", &self.plan);
-        if command.ends_with("--apply") {
-            command.push_str(" --yes-to-all");
+        let command = self.take(part);
+        if self.shows_output[self.index()] {
+            assert!(
+                !command.contains("--apply"),
+                "an apply runs only once: use `text` for {command}"
+            );
+            self.run_and_compare(&command);
         }
         let ran = self.shell(&format!("{command} --json"));
         if let Some(plan) = ran.lines().last().and_then(|line| line["plan"].as_str()) {
@@ -76,7 +91,27 @@ impl Runbook {
     #[track_caller]
     pub(super) fn text(&mut self, part: &str) -> RunOutput {
         let command = self.take(part);
-        self.shell(&command)
+        self.run_and_compare(&command)
+    }
+
+    /// Returns the index of the command that was taken last.
+    fn index(&self) -> usize {
+        self.shows_output.len() - self.remaining.len() - 1
+    }
+
+    #[track_caller]
+    fn run_and_compare(&self, command: &str) -> RunOutput {
+        let ran = self.shell(command);
+        let mut printed = format!("{}{}", ran.out, ran.err);
+        for (path, example) in &self.paths {
+            printed = printed.replace(path, example);
+        }
+        let home = self.home.to_str().unwrap();
+        let printed = printed
+            .replace(&format!("{home}/state/"), "/var/lib/")
+            .replace(home, "");
+        check_output(self.name, self.index(), &printed);
+        ran
     }
 
     /// Skips the next command, which needs a running broker: a test in `tests/broker` runs it.
@@ -104,24 +139,31 @@ impl Runbook {
         self.take(part);
     }
 
+    /// Returns the next command with the latest hash, and with a yes to its question.
     #[track_caller]
     fn take(&mut self, part: &str) -> String {
         loop {
             let command = self.remaining.pop_front().unwrap();
             if !command.starts_with("export ") {
                 assert!(command.contains(part), "expected {part}, found {command}");
-                return command;
+                let yes = if command.ends_with("--apply") {
+                    " --yes-to-all"
+                } else {
+                    ""
+                };
+                return command.replace("HASH", &self.plan) + yes;
             }
             writeln!(self.prelude, "{command}").unwrap();
         }
     }
 
-    fn shell(&self, command: &str) -> RunOutput {
+    pub(super) fn shell(&self, command: &str) -> RunOutput {
         let bin = Path::new(env!("CARGO_BIN_EXE_krescue")).parent().unwrap();
         let output = Command::new("sh")
             .args(["-c", &format!("{}{command}", self.prelude)])
             .env_clear()
             .env("HOME", &self.home)
+            .env("LANG", "C.UTF-8")
             .env("XDG_STATE_HOME", self.home.join("state"))
             .env("PATH", format!("{}:/usr/bin:/bin", bin.display()))
             .current_dir(&self.home)

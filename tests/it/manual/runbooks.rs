@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::runbook::Runbook;
 use crate::server_log::logs;
 use crate::support::apply::copy_tree;
+use crate::support::examples::{commands_under, examples, is_excerpt};
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::RunOutput;
 
@@ -45,8 +46,7 @@ fn the_broker_will_not_start() {
     book.json("--decide").exits(3);
     let decided = book.json("set-aside --apply").exits(0);
     assert_eq!(partition(&decided, "payments-1")["applied"], true);
-    let mut recheck = Runbook::open("broker-will-not-start", home.path()).on_host_of(&broker);
-    let after = recheck.json("preflight").exits(0);
+    let after = book.json("preflight").exits(0);
     assert_eq!(after.summary()["verdict"], "safe_to_start");
 
     // On a broker without other replicas, a power cut has taken the end of a partition.
@@ -62,7 +62,7 @@ fn the_broker_will_not_start() {
     let lost = entries.iter().find(|it| it["partition"] == "audit-0");
     let number = |field: &str| lost.unwrap()[field].as_u64().unwrap();
     assert_eq!(number("first_offset") + number("records"), 90_000);
-    book.json("accept-loss --apply").exits(0);
+    book.text("accept-loss --apply").exits(0);
 
     book = book.on_host_of(&broker);
     let failed_disk = book.json("--failed").exits(3);
@@ -107,12 +107,12 @@ fn the_disk_is_full() {
     let free = || rustix::fs::statvfs(&volume).unwrap().f_bfree * 4096;
     let spare = &broker.log_dirs[1];
     let mut book = Runbook::open("disk-full", home.path());
+    book.skip_to("volumes");
     let log_dirs = format!("{},{}", full.display(), spare.display());
     book.export("KRESCUE_LOG_DIRS", &log_dirs);
     book.export("KRESCUE_KAFKA_VERSION", &broker.kafka_version.to_string());
     book.replace("/data1", full.to_str().unwrap());
     book.replace("/data2", spare.to_str().unwrap());
-    book.replace("50GiB", "256KiB");
     book.replace("orders-1", "payments-1");
 
     book.json("volumes").exits(3);
@@ -126,17 +126,17 @@ fn the_disk_is_full() {
         !losses.any(|it| it["cause"] == "plan" && it["state"] == "valid"),
         "{lossless}"
     );
-    book.json("--lossless --apply").exits(0);
+    book.text("--lossless --apply").exits(0);
     let after_lossless = free();
     assert!(after_lossless >= 256 << 10, "{after_lossless}");
     book.replace("256KiB", "64KiB");
     book.json("--free").exits(3);
-    book.json("none --apply").exits(0);
+    book.text("none --apply").exits(0);
     let after_cleanup = free();
     assert!(after_cleanup > after_lossless, "{after_cleanup}");
 
     book.json("move").exits(3);
-    book.json("--apply").exits(0);
+    book.text("--apply").exits(0);
     assert!(spare.join("payments-1").is_dir() && !full.join("payments-1").exists());
     assert!(free() > after_cleanup);
     // The rest of the page needs a tiered broker: see `disk_runbooks::tiered_storage`.
@@ -162,15 +162,13 @@ fn changing_retention() {
 
     let current = book.json("retention clicks").exits(0);
     assert!(current.out.contains("432000000"), "{current:?}");
-    // `live::next_step` runs `--keep`.
-    for part in ["--set", "--apply", "--restore", "--keep"] {
+    for part in ["--set", "--apply", "--restore"] {
         book.leave_to_broker_tests(part);
     }
 
     book.json("--past-retention").exits(3);
-    book.json("--apply").exits(0);
-    let mut recheck = Runbook::open("changing-retention", home.path()).on_host_of(&broker);
-    let after = recheck.json("segments");
+    book.text("--apply").exits(0);
+    let after = book.shell("krescue segments --json");
     assert!(!after.kind("segment").is_empty());
     assert_eq!(expired(after), 0);
     book.finish();
@@ -321,12 +319,98 @@ fn a_partition_is_corrupt() {
     book.json("salvage payments-1").exits(3);
     assert_eq!(book.json("--apply").exits(0).summary()["lost_records"], 0);
     book.json("salvage clicks-0").exits(4);
-    book.json("--from").exits(0);
+    book.text("--from").exits(0);
     assert!(fs::read(&segment).unwrap() == original);
-    book.json("recover").exits(0);
+    book.text("recover").exits(0);
     assert_eq!(
         book.json("preflight").exits(0).summary()["verdict"],
         "safe_to_start"
     );
     book.finish();
+}
+
+#[test]
+fn a_partition_has_no_leader() {
+    let home = tempfile::tempdir().unwrap();
+    // The library does not export this demo, so its files replace those of the default one.
+    let broker = write_broker(home.path()).unwrap();
+    for dir in &broker.log_dirs {
+        fs::remove_dir_all(dir).unwrap();
+    }
+    let archive = include_bytes!("../../../demo-data/no-leader.tar.zst");
+    krescue::disk::unpack(archive, home.path()).unwrap();
+    let config = fs::read_to_string(&broker.config).unwrap();
+    fs::write(
+        &broker.config,
+        config.replace("/var/lib/kafka", home.path().to_str().unwrap()),
+    )
+    .unwrap();
+    let mut book = Runbook::open("no-leader", home.path()).on_host_of(&broker);
+
+    assert_eq!(
+        book.json("replicas").exits(3).summary()["without_leader"],
+        1
+    );
+    let plans = book.json("elect").exits(3).kind("live_plan");
+    assert_eq!(plans[0]["elections"][0]["leader"], 2);
+    book.text("elect --apply").exits(0);
+    book.leave_to_broker_tests("groups");
+    book.leave_to_broker_tests("groups --reset");
+    book.finish();
+}
+
+#[test]
+fn records_were_deleted() {
+    let home = tempfile::tempdir().unwrap();
+    let broker = write_broker(home.path()).unwrap();
+    for name in ["clicks-0", "clicks-1", "clicks-2"] {
+        let mut dirs = broker.log_dirs.iter().map(|it| it.join(name));
+        let dir = dirs.find(|it| it.exists()).unwrap();
+        fs::rename(&dir, dir.with_extension("5f1c".repeat(8) + "-delete")).unwrap();
+    }
+    let mut book = Runbook::open("deleted-records", home.path()).on_host_of(&broker);
+
+    book.text("quarantine save").exits(0);
+    book.leave_to_broker_tests("produce.py");
+    book.finish();
+}
+
+#[test]
+fn unattended_recovery() {
+    let home = tempfile::tempdir().unwrap();
+    let broker = write_broker(home.path()).unwrap();
+    let mut book = Runbook::open("unattended-recovery", home.path()).on_host_of(&broker);
+
+    book.skip_to("krescue recover");
+    // One partition of the demo needs a decision.
+    book.text("recover").exits(3);
+    book.finish();
+
+    let (_, command) = commands_under("unattended-recovery", "## systemd")
+        .pop()
+        .unwrap();
+    assert!(include_str!("../../../packaging/krescue-recover.service").contains(&command));
+}
+
+#[test]
+fn every_runbook_shows_output() {
+    for entry in fs::read_dir(super::repository().join("docs/runbooks")).unwrap() {
+        let path = entry.unwrap().path();
+        let page = fs::read_to_string(&path).unwrap();
+        assert!(
+            examples(&page).iter().any(|it| !it.output.is_empty()),
+            "{}",
+            path.display()
+        );
+    }
+}
+
+#[test]
+fn shown_output_may_differ_in_hashes_and_sizes_but_not_in_counts_or_order() {
+    let printed = "Plan 7f3a91c2 frees 1.13 MiB.\nMore.\nDeletes 781 records.\n";
+    let (first, last) = ("Plan 00aa11bb frees 900 KiB.", "Deletes 781 records.");
+    assert!(is_excerpt(&[first, "...", last], printed));
+    assert!(!is_excerpt(&[last, first], printed));
+    assert!(!is_excerpt(&["Deletes 773 records."], printed));
+    assert!(!is_excerpt(&["..."], printed));
 }

@@ -5,6 +5,7 @@ pub(crate) mod apply;
 pub(crate) mod config_text;
 pub(crate) mod damage;
 pub(crate) mod demo;
+pub(crate) mod examples;
 pub(crate) mod fake_broker;
 pub(crate) mod fake_zookeeper;
 pub(crate) mod faults;

@@ -17,6 +17,7 @@ use super::faults::Scene;
 use super::judge::{Check, FLOOD, Failures};
 use super::node::POLL_INTERVAL;
 use super::passes::{Environment, Meter};
+use crate::examples::commands_under;
 use crate::support::admin::Admin;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::krescue::Answer;
@@ -25,7 +26,6 @@ use crate::support::tree;
 const MAX_STEPS: usize = 8;
 /// The commands whose job is to read or copy segments, whatever was scanned before.
 const READERS: [&str; 4] = ["verify", "evacuate", "move", "balance"];
-const RUNBOOK: &str = include_str!("../../../../docs/runbooks/no-leader.md");
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Operator {
@@ -118,8 +118,8 @@ impl<'a> Shift<'a> {
 
     fn follow_runbook(&mut self) -> Result<(), DeadEnd> {
         self.scene.cluster.wait_until_fenced();
-        for line in RUNBOOK.lines().filter_map(|it| it.strip_prefix("krescue ")) {
-            let words = line.split('#').next().unwrap().split_whitespace();
+        for (_, line) in commands_under("no-leader", "## Steps") {
+            let words = line.split_whitespace().skip(1);
             let mut command = self.options(1);
             command.extend(words.map(str::to_owned));
             match command.pop_if(|it| it == "--apply") {
