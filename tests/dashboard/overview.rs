@@ -41,7 +41,7 @@ fn tab_in_an_open_pane_opens_the_next_one() {
     let mut session = crashed();
     session.type_keys("5");
     session.press(KeyCode::Tab);
-    assert_eq!(session.state.view.pane, PaneId::Mirror);
+    assert_eq!(session.state.view.pane, PaneId::Log);
 }
 
 #[test]

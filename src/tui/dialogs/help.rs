@@ -109,7 +109,7 @@ pub(super) fn dialog(
     let mut dialog = Dialog::new("Help", 100);
     let wanted = input.value();
     // A slash starts a search for a word whose first letter is a key.
-    let word = wanted.strip_prefix('/').filter(|it| !it.is_empty());
+    let word = wanted.strip_prefix('/');
     let wanted = word.unwrap_or(wanted).to_lowercase();
     for (title, mut entries) in sections {
         entries.retain(|(term, text)| format!("{term} {text}").to_lowercase().contains(&wanted));
@@ -120,14 +120,12 @@ pub(super) fn dialog(
     }
     dialog.scroll = scroll;
     let label = Span::styled("Search: ", theme.text);
-    dialog
-        .pinned
-        .hanging(vec![label], input_spans(input, theme));
-    dialog.keys = vec![
-        KeyHint::new("↑↓ PgUp PgDn", "Scroll"),
-        KeyHint::new("/", "Search"),
-        CLOSE,
-    ];
+    let typed = match input.value() {
+        "" => vec![Span::styled("type / and a word", theme.dim)],
+        _ => input_spans(input, theme),
+    };
+    dialog.pinned.hanging(vec![label], typed);
+    dialog.keys = vec![KeyHint::new("↑↓ PgUp PgDn", "Scroll"), CLOSE];
     dialog
 }
 
