@@ -83,7 +83,11 @@ fn the_metadata_log_has_no_made_up_size_and_is_not_selected_first() {
         row.contains("Metadata log") && !row.contains(" 0 "),
         "{row}"
     );
-    line_with(&screen, "9 not scanned");
+    assert_eq!(screen.matches("Not scanned").count(), 9, "{screen}");
+    assert!(
+        line_with(&screen, "│ data1").contains("4 partitions"),
+        "{screen}"
+    );
 }
 
 #[test]
@@ -227,7 +231,8 @@ fn applied(plan: krescue::plan::RecoveryPlan) -> Session {
 #[test]
 fn a_finished_apply_keeps_its_duration_and_its_loss() {
     let mut session = applied(plan_like_kafka());
-    session.assert_readable("Changed 1 partition in 2.5 s, just now. Deleted 642 records.");
+    // The cut is from offset 1,201 to the log end offset 4,010.
+    session.assert_readable("Changed 1 partition in 2.5 s, just now. Deleted 2,809 records.");
     session.assert_readable("Saved in /var/lib/krescue/quarantine");
 }
 

@@ -309,8 +309,8 @@ impl Page<'_> {
         let loses_records = row.risk().1 == Class::C && row.is_marked();
         let mut details = list.details(*row);
         if !form.fields.is_unfolded {
-            // The mark of a row that loses records needs its replicas and consumers too.
-            details.truncate(if row.risk().1 == Class::C { 3 } else { 1 });
+            // The last one is about the next startup, and names no loss.
+            details.pop();
         }
         for (index, (label, text)) in details.into_iter().enumerate() {
             let style = if loses_records && index == 0 {
@@ -417,7 +417,7 @@ impl Page<'_> {
             form.fields
                 .candidates
                 .as_ref()
-                .is_none_or(|it| gain < it.blocking)
+                .is_none_or(|it| it.missing == 0 || gain < it.blocking)
         });
         if gain < offer.target && missing.is_none() {
             let short = text::bytes(offer.target - gain);
