@@ -1,6 +1,6 @@
 //! Prints an offline plan as text. Partitions with a problem are named, and the others are counted.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
 
 use super::json::log_bytes;
@@ -113,7 +113,14 @@ fn worst(log: &PartitionPlan) -> Severity {
 fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io::Result<()> {
     let (mut notable, mut routine) = (Vec::new(), Vec::new());
     let mut logs: Vec<&PartitionPlan> = dir.partitions.iter().collect();
-    logs.order_by_key(|log| std::cmp::Reverse((log.verdict.is_unresolved(), worst(log))));
+    logs.order_by_key(|log| {
+        let lost = log
+            .findings
+            .iter()
+            .filter_map(|it| it.lost_records)
+            .fold(0, u64::saturating_add);
+        std::cmp::Reverse((log.verdict.is_unresolved(), worst(log), lost))
+    });
     for log in logs {
         let is_ordinary = matches!(
             log.verdict,
@@ -129,8 +136,23 @@ fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io:
     if output::verbose() || routine.len() == 1 {
         notable.append(&mut routine);
     }
+    // Among many partitions, the findings of one stand for those with the same codes.
+    let (is_brief, mut seen) = (
+        notable.len() > MAX_NAMES && !output::verbose(),
+        HashSet::new(),
+    );
     for (index, log) in notable.into_iter().enumerate() {
-        Fold::Item(3 * index).write(out, |out| write_partition(out, act, log))?;
+        let codes: Vec<_> = log.findings.iter().map(|it| it.code).collect();
+        let is_repeat = is_brief && !seen.insert(codes);
+        Fold::Item(4 * index).write(out, |out| {
+            paragraph(
+                out,
+                2,
+                format!("{}: {}", heading(&log.dir_name), planned_text(act, log)),
+            )?;
+            Fold::Detail(if is_repeat { usize::MAX } else { 0 })
+                .write(out, |out| write_details(out, log))
+        })?;
     }
     if routine.is_empty() {
         return Ok(());
@@ -142,12 +164,7 @@ fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io:
     Fold::Detail(0).write(out, |out| paragraph(out, 2, text))
 }
 
-fn write_partition(out: &mut dyn Write, act: PlanKind, log: &PartitionPlan) -> io::Result<()> {
-    paragraph(
-        out,
-        2,
-        format!("{}: {}", heading(&log.dir_name), planned_text(act, log)),
-    )?;
+fn write_details(out: &mut dyn Write, log: &PartitionPlan) -> io::Result<()> {
     let mut findings = log.findings.clone();
     if matches!(log.verdict, Verdict::Ask(_)) {
         // Each damaged segment advises choosing a repair. The options are explained once, after the plan.

@@ -144,11 +144,6 @@ pub fn groups(line: &FreeLine) -> Option<String> {
 
 /// Returns another way to free space, and its command.
 pub fn way(way: &Alternative) -> (String, String) {
-    way_with_options(way, "")
-}
-
-/// Like [`way`], with the global `options` in the command, each after a space.
-pub(crate) fn way_with_options(way: &Alternative, options: &str) -> (String, String) {
     match &way.act {
         AlternativeAction::Shorten { topic, limits } => {
             let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
@@ -158,7 +153,7 @@ pub(crate) fn way_with_options(way: &Alternative, options: &str) -> (String, Str
                     text::duration(ms / 1000)
                 ),
                 format!(
-                    "krescue{options} cleanup --past-retention {topic} --what-if {limits}",
+                    "krescue cleanup --past-retention {topic} --what-if {limits}",
                     topic = shell::quote(shell::name_argument(topic))
                 ),
             )
@@ -166,7 +161,7 @@ pub(crate) fn way_with_options(way: &Alternative, options: &str) -> (String, Str
         AlternativeAction::Move { partition, to } => (
             format!("move {partition} to {}", to.display()),
             format!(
-                "krescue{options} move {partition} --to {}",
+                "krescue move {partition} --to {}",
                 shell::quote(to.as_os_str()),
                 partition = shell::quote_display(&partition)
             ),

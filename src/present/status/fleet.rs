@@ -124,7 +124,7 @@ impl Host {
 pub(crate) fn headline(hosts: &[Host]) -> String {
     let all = plural(hosts.len() as u64, "host", "hosts");
     match hosts.iter().filter(|host| host.needs_attention()).count() as u64 {
-        0 => format!("{all} reported no local problems."),
+        0 => format!("{all} reported no local problems (batches were not read)."),
         some => format!("{} of {all} reported problems.", count(some)),
     }
 }

@@ -8,6 +8,9 @@ use tempfile::TempDir;
 
 use super::cases::{self, PLANS};
 use super::clusters::Shape;
+use crate::support::fixture::Tree;
+use crate::support::namespace::inside;
+use crate::support::program::run;
 use crate::support::volumes::fast_tempdir;
 
 const TOPICS: i32 = 50;
@@ -113,4 +116,14 @@ fn a_check_that_reads_no_batch_gives_no_all_clear() {
         let text = text(folder.path(), words).to_lowercase();
         assert!(!text.contains("no problems found"), "{words}\n{text}");
     }
+}
+
+#[test]
+fn root_is_not_told_to_run_as_root() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4();
+    let ran = run(&tree.path("."), &["--log-dirs", "d1", "quarantine", "save"]);
+    assert!(ran.err.contains("run krescue on its host"), "{}", ran.err);
 }
