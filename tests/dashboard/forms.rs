@@ -214,7 +214,7 @@ fn the_help_lists_the_forms_and_explains_the_terms() {
     session.assert_readable("The folder with the backups that make undo possible.");
     session.press(KeyCode::Esc);
     session.type_keys(":plan\n?");
-    session.assert_readable("Return to the form, with its values");
+    session.assert_readable("Go back. A form keeps its values");
     session.press(KeyCode::Esc);
     assert!(matches!(session.state.view.top(), Some(Overlay::Plan(_))));
 }
