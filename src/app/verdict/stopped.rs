@@ -1,7 +1,9 @@
 //! The verdict on a stopped broker. It is that of `preflight`, and so is its next step.
 
 use super::next::{Next, advised, fix_and_check, open, press, see_full_volume, start_command};
-use super::wording::{dir_label, first_sentence, gist, place, sentence, work_progress};
+use super::wording::{
+    dir_label, failure_gist, first_sentence, gist, place, sentence, work_progress,
+};
 use super::{CheckStage, HostVerdict, Label, jobs, starting};
 use crate::app::action::PaneId;
 use crate::app::state::forms::service::START_KEY;
@@ -98,11 +100,17 @@ fn assessed(state: &State) -> HostVerdict {
             .cause
             .iter()
             .any(|it| it.rule == LAST_STOP);
-        verdict = if is_cause || stop.is_error && !stop.is_cause_gone {
-            verdict.before(text)
+        let brief = if stop.is_error {
+            failure_gist(text)
         } else {
-            verdict.with_detail(text)
+            text.clone()
         };
+        if is_cause {
+            verdict.brief = brief;
+        } else if stop.is_error && !stop.is_cause_gone {
+            verdict.brief = format!("{} {brief}", verdict.brief);
+        }
+        verdict = verdict.with_detail(text);
     }
     let skipped = logs
         .report()
@@ -148,8 +156,8 @@ fn brief_reason(world: &World) -> String {
         }
         Some((cause, Impact::DataLoss)) if cause.rule == LOG_RULE => 1,
         Some((_, Impact::Fatal | Impact::DataLoss)) => 2,
-        Some((cause, _)) if cause.rule != LAST_STOP => 2 + usize::from(has_loss),
-        _ => 1 + usize::from(has_loss),
+        Some(_) => 2 + usize::from(has_loss),
+        None => 1 + usize::from(has_loss),
     };
     // The label already says that no problem was found.
     let skipped = usize::from(

@@ -24,6 +24,16 @@ pub(crate) fn gist(text: &str) -> String {
     }
 }
 
+/// Shortens the text of a failure to its innermost Java exception, which is at its end and would be cut off.
+pub(super) fn failure_gist(text: &str) -> String {
+    let suffix = text.rfind("Exception:").max(text.rfind("Error:"));
+    let exception = suffix.and_then(|at| text.get(text.get(..at)?.rfind(['.', ' '])? + 1..));
+    exception.map_or_else(
+        || text.to_owned(),
+        |it| format!("Kafka failed: {}", first_sentence(it)),
+    )
+}
+
 /// Returns the short name of the partition, file or log dir that a problem is in.
 pub(crate) fn place(problem: &Problem) -> Option<String> {
     let name = |path: &Path| Some(path.file_name()?.to_string_lossy().into_owned());
