@@ -148,11 +148,15 @@ impl<'a> Collector<'a> {
             let name = Payload::new(Some(name), PREVIEW_LEN);
             (name, Payload::new(value, PREVIEW_LEN))
         };
-        let topic = &self.source.partition.topic;
+        let payload = |shown: Option<&[u8]>, stored: Option<&[u8]>| {
+            Payload::new(shown, limit)
+                .of_topic(&self.source.partition.topic)
+                .decoded_from(stored.filter(|_| stored != shown))
+        };
         RecordData {
             timestamp: record.timestamp,
-            key: Payload::new(record.key, limit).of_topic(topic),
-            value: Payload::new(record.value, limit).of_topic(topic),
+            key: payload(record.key, record.stored.and_then(|it| it.key)),
+            value: payload(record.value, record.stored.and_then(|it| it.value)),
             headers: record.headers().take(MAX_HEADERS).map(header).collect(),
             header_count: record.stored.map_or(0, |it| it.header_count()),
         }

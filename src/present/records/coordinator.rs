@@ -8,6 +8,7 @@ use crate::mirror::GROUPS_TOPIC;
 use crate::present::dump::Row;
 use crate::terms::limits::DUMPED_METADATA_RECORD;
 
+const COMMIT_TYPE: &str = "OffsetCommit";
 const TRANSACTION_TYPE: &str = "TransactionLog";
 
 /// The part of Kafka that writes an internal topic.
@@ -60,7 +61,8 @@ impl CoordinatorRecord {
         let (name, key) = (self.name, self.key.values_text());
         let value = match (&self.value, stored) {
             (_, None) => return (format!("{key} ({name})"), None),
-            (Some(row), _) if name == TRANSACTION_TYPE => row.fields_text(0),
+            // Their first field shows the kind, and must fit a narrow column.
+            (Some(row), _) if matches!(name, COMMIT_TYPE | TRANSACTION_TYPE) => row.fields_text(0),
             (Some(row), _) => format!("{name}  {}", row.fields_text(0)),
             (None, Some(bytes)) => format!("{name}  {}", Payload::summary(bytes)),
         };
@@ -105,7 +107,7 @@ fn group_layout(kind: i16) -> Option<(&'static str, Option<&'static str>, Option
         ["group_epoch", "assignment_epoch", "member_epoch"].map(Some);
     Some(match kind {
         0 => ("LegacyOffsetCommit", Some("topic"), None),
-        1 => ("OffsetCommit", Some("topic"), None),
+        1 => (COMMIT_TYPE, Some("topic"), None),
         2 => ("GroupMetadata", None, None),
         3 => ("ConsumerGroupMetadata", None, of_group),
         4 => ("ConsumerGroupPartitionMetadata", None, None),

@@ -19,6 +19,8 @@ pub(crate) struct Payload {
     /// The whole length; `None` for null.
     len: Option<usize>,
     may_have_schema: bool,
+    /// The stored length, if `head` is the decoded text of one of Kafka's own records.
+    decoded_from: Option<usize>,
 }
 
 impl Payload {
@@ -29,6 +31,7 @@ impl Payload {
             head: head.to_vec(),
             len: bytes.map(<[u8]>::len),
             may_have_schema: true,
+            decoded_from: None,
         }
     }
 
@@ -36,6 +39,12 @@ impl Payload {
     pub(crate) fn of_topic(mut self, topic: &str) -> Self {
         let is_of_mirror = matches!(topic.rsplit('.').next(), Some("heartbeats" | "internal"));
         self.may_have_schema = !is_internal(topic) && !is_of_mirror;
+        self
+    }
+
+    /// Notes the stored bytes that this text was decoded from, if any.
+    pub(crate) fn decoded_from(mut self, stored: Option<&[u8]>) -> Self {
+        self.decoded_from = stored.map(<[u8]>::len);
         self
     }
 
@@ -102,6 +111,9 @@ impl Payload {
             (None, Some(id)) => (format!("binary, schema id {id}"), hex_dump(&self.head)),
             (None, None) => ("binary".to_owned(), hex_dump(&self.head)),
         };
+        let (format, len) = self
+            .decoded_from
+            .map_or((format.as_str(), len), |it| ("decoded", it));
         let mut label = format!("{format}, {}", text::bytes(len as u64));
         if self.is_cut() {
             let shown = text::bytes(self.head.len() as u64);
@@ -230,6 +242,14 @@ mod tests {
         ];
         assert_eq!(own.map(id), [None; 4]);
         assert_eq!(id("orders"), Some(42));
+    }
+
+    #[test]
+    fn decoded_text_is_labelled_with_the_stored_size() {
+        assert_eq!(
+            of(b"state Empty").decoded_from(Some(b"abc")).full().0,
+            "decoded, 3 B"
+        );
     }
 
     proptest! {

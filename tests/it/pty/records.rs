@@ -273,7 +273,7 @@ fn the_records_of_kafka_itself_are_decoded() {
     let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
     terminal.see("Next: press R");
     for (partition, text) in [
-        ("__consumer_offsets-0", "OffsetCommit  committed_offset"),
+        ("__consumer_offsets-0", "committed_offset "),
         ("__transaction_state-0", "state Ongoing  producer_id "),
         ("__cluster_metadata-0", "type LEADER_CHANGE"),
         ("notifications-0", "Read by: "),
