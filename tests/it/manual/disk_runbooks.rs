@@ -84,7 +84,7 @@ fn a_running_broker_fills_its_disk() {
     let [old, new] = [home.path(), &volume].map(|it| it.to_str().unwrap());
     fs::write(&broker.config, config.replace(old, new)).unwrap();
     let dump = dirs[0].join("java_pid4711.hprof");
-    fs::write(&dump, vec![7; 56 << 20]).unwrap();
+    fs::write(&dump, vec![7; 58 << 20]).unwrap();
     let _locks = dirs.each_ref().map(|it| hold_lock_as_broker(it));
     let mut book = Runbook::open("disk-full", home.path()).on_host_of(&broker);
     book.replace("/data1", dirs[0].to_str().unwrap());
