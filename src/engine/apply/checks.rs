@@ -453,7 +453,9 @@ fn sync_paths(
     let mut paths = BTreeMap::new();
     for (dir, volume) in plan.log_dirs.iter().zip(volumes) {
         if let Some(volume) = volume.as_ref().filter(|_| is_changed(dir)) {
-            paths.insert(volume.device, dir.path.clone());
+            // A simulated volume has another number than its files.
+            let device = super::space::device_of(&dir.path).unwrap_or(volume.device);
+            paths.insert(device, dir.path.clone());
         }
         let changed = dir
             .partitions

@@ -409,7 +409,7 @@ fn copy_size(storage: &dyn Storage, path: &Path, from: u64, until: u64) -> u64 {
     })
 }
 
-fn device_of(path: &Path) -> std::io::Result<u64> {
+pub(super) fn device_of(path: &Path) -> std::io::Result<u64> {
     std::fs::metadata(path).map(|metadata| metadata.dev())
 }
 

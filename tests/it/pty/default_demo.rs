@@ -101,11 +101,16 @@ fn the_demo_leads_from_the_scan_to_a_healthy_broker() {
     assert!(free.len() >= 2, "{free:?}");
     assert!(!startup.iter().any(|it| it.contains("(0%, about 0 s left)")));
     let in_sync = values(&startup, |it| {
-let row = it.split_once("3 this")?.1;
-row.split_whitespace().find(|word| word.ends_with("/19"))
-});
-assert!(matches!(in_sync[..], ["0/19", _, .., "19/19"]), "{in_sync:?}");
-terminal.wait_for("the end of Kafka's retention check", |it| !it.contains("delete now"));
+        let row = it.split_once("3 this")?.1;
+        row.split_whitespace().find(|word| word.ends_with("/19"))
+    });
+    assert!(
+        matches!(in_sync[..], ["0/19", _, .., "19/19"]),
+        "{in_sync:?}"
+    );
+    terminal.wait_for("the end of Kafka's retention check", |it| {
+        !it.contains("delete now")
+    });
     // Without the salvage, Kafka deletes the three segments after segment 1531.
     assert!(
         folder(&temp)
@@ -162,4 +167,30 @@ fn commands_on_the_folder_see_the_same_volumes_and_version() {
         preflight.contains("DO NOT START") && !preflight.contains("--kafka-version"),
         "{preflight}"
     );
+}
+
+#[test]
+fn a_partition_moves_between_the_simulated_volumes() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (120, 32));
+    terminal.see("Next: press R");
+    let demo = folder(&temp).unwrap();
+    let [config, to] = ["server.properties", "data2"].map(|it| demo.join(it).display().to_string());
+    let words = [
+        "--config",
+        &config,
+        "move",
+        "clicks-1",
+        "--to",
+        &to,
+        "--apply",
+        "--yes-to-all",
+    ];
+    let state = demo.join("state").display().to_string();
+    run(
+        temp.path(),
+        &[&["--state-dir", &state][..], &words].concat(),
+    )
+    .exits(0);
+    assert!(demo.join("data2/clicks-1").exists() && !demo.join("data1/clicks-1").exists());
 }
