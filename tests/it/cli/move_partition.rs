@@ -159,7 +159,10 @@ fn a_running_broker_gets_the_command_for_a_live_move() {
     )
     .exits(4);
     assert!(
-        ran.err.contains("--bootstrap HOST:PORT move t-0 --to d2"),
+        ran.err.contains(&format!(
+            "--bootstrap HOST:PORT move t-0 --to {}",
+            tree.path("d2").display()
+        )),
         "{}",
         ran.err
     );
