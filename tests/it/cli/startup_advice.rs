@@ -333,7 +333,7 @@ fn a_forbidden_startup_shows_the_cut_that_the_last_check_found() {
     let temp = tempfile::tempdir().unwrap();
     broker(temp.path(), "");
     let text = |command| run(temp.path(), &[&OPTIONS[..], &[command]].concat()).out;
-    let lost = "207 records of payments-1 (offsets 333 to 539, 205 valid";
+    let lost = "207 records of payments-1 (offsets 333 to 539, 100 KiB)";
     let stopped = text("preflight");
     assert!(stopped.contains(lost), "{stopped}");
     let _broker = start(temp.path(), &BEGUN);

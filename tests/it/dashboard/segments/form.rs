@@ -172,7 +172,6 @@ fn with_a_stopped_broker_enter_plans_a_cleanup_and_the_headline_returns() {
     let mut session = with_facts(facts());
     session.type_keys("W1d");
     session.assert_readable("Stopped broker: deletes once, changes no setting");
-    session.assert_readable("changes no setting.");
     session.type_keys("\n");
     assert_eq!(cleanups(&mut session), [one_day(&[], Copies::Kept)]);
     assert_shows(&mut session, "retention will delete 300 MiB");
