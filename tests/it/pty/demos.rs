@@ -162,7 +162,7 @@ fn the_demo_fills_all_four_panes_without_a_key_press() {
         "781 records of payments-1",
         "clicks-0",
         "data2",
-        "37 records",
+        "truncates 37",
     ] {
         terminal.see(text);
     }
