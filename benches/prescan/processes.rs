@@ -1,4 +1,4 @@
-//! The producer and the service that run beside the broker.
+//! The producer and the service that run while the broker does.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Lines};

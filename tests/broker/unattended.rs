@@ -10,7 +10,7 @@ const KILL: &str = "kill -KILL $(systemctl show --value -p MainPID kafka)";
 /// Kafka logs this for each segment that it recovers.
 const RECOVERING: &str = "partition=orders-.*Recovering unflushed segment";
 
-/// Installs the units and the drop-in as the manual does, beside a broker that runs as the user `kafka`.
+/// Installs the units and the drop-in as the manual does, for a broker that runs as the user `kafka`.
 fn install(name: &str) -> Systemd {
     let host = Systemd::with_broker(name, "/etc/systemd/system");
     // The jars may be in root's home, so the user gets copies.

@@ -433,7 +433,7 @@ fn a_folder_that_others_can_write_to_is_reported_until_it_is_private_again() {
                 .status()
                 .unwrap()
                 .success()
-        )
+        );
     };
     chmod(&["777"]);
     let pass = service.pass_with(|it| reason(it).is_some());

@@ -1,6 +1,6 @@
 //! The lines that an offline plan opens with: what it does, what that loses, and whether it can be undone.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use super::{PlanLine, Tone, applied, line};
 use crate::app::state::shortens;
@@ -19,19 +19,19 @@ use crate::present::text::{bytes, plural, sentence};
 const SLOW_BACKUP: u64 = 1 << 30;
 const MAX_NAMES_LEN: usize = 60;
 
-/// Returns the part of `loss` that `plan` causes or makes final, and the number of the other losses.
-pub(super) fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, u64) {
+/// Returns the part of `loss` that `plan` causes or makes final, and a phrase for the other losses.
+pub(super) fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<String>) {
     // These plans decide about the whole broker. A new metadata log also sets the retention.
     let owns_all = plan.accepts_losses()
         || plan.undoes.is_some()
         || plan.evacuation().is_some()
         || matches!(plan.act, PlanKind::Metadata(_));
-    let logs = plan.partitions().filter(|log| {
+    let partitions = plan.partitions().filter(|log| {
         let is_cut =
             matches!(log.verdict, Verdict::Recover | Verdict::Truncate(_)) && shortens(log);
         is_cut || decision(log).is_some()
     });
-    let repaired: HashSet<&str> = logs.map(|log| log.dir_name.as_str()).collect();
+    let repaired: HashSet<&str> = partitions.map(|log| log.dir_name.as_str()).collect();
     let is_own = |it: &LossEntry| match it.cause {
         Cause::Plan | Cause::OtherBrokers => true,
         _ => it.is_data_loss() && (owns_all || repaired.contains(&*it.partition)),
@@ -39,8 +39,11 @@ pub(super) fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount,
     let (entries, others): (Vec<_>, Vec<_>) = loss.entries.iter().cloned().partition(is_own);
     let mut unchecked = loss.unchecked.clone();
     unchecked.retain(|it| owns_all || !matches!(it, Unchecked::LostWrites | Unchecked::LogEnds));
-    let others = others.iter().filter(|it| it.is_data_loss()).count();
-    (LossAccount { entries, unchecked }, others as u64)
+    let others = others.iter().filter(|it| it.is_data_loss());
+    let names: BTreeSet<_> = others.map(|it| it.partition.as_str()).collect();
+    let names = Vec::from_iter(names);
+    let others = (!names.is_empty()).then(|| format!("an unrelated loss in {}", named(&names)));
+    (LossAccount { entries, unchecked }, others)
 }
 
 pub(super) fn lines(plan: &RecoveryPlan, review: &PlanReview, own: &LossAccount) -> Vec<PlanLine> {

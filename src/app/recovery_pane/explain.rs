@@ -248,9 +248,9 @@ fn startup_events(world: &World, row: &LogRow) -> Vec<Note> {
 }
 
 fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
-    let loss = state.shown().logs.loss_of(row);
-    let bytes = text::bytes(loss.bytes);
-    let amount = match loss.records {
+    let cut = state.shown().logs.loss_of(row);
+    let bytes = text::bytes(cut.bytes);
+    let amount = match cut.records {
         Some(count) => format!("{} ({bytes})", text::plural(count, "record", "records")),
         None => format!("{bytes} of records"),
     };

@@ -52,7 +52,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
         AppEvent::Pressures(all) => state.view.volumes.loads.on_pressures(all),
         AppEvent::RowClicked { pane, index, name } => {
-            clicks::on_row(state, pane, index, &name, effects)
+            clicks::on_row(state, pane, index, &name, effects);
         }
         AppEvent::HostChanged => volumes::read(state, effects),
         AppEvent::SpaceFreed(bytes) => {
@@ -195,17 +195,19 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     }
     volumes::on_tick(state, now, effects);
     segments::on_tick(state, now, effects);
-    let old = super::state::NOTICE_MS;
-    let (world, notice) = (&state.world, &mut state.view.notice);
-    // The result of a job is read together with the next verdict, however long its check takes.
-    if let (Some(notice), Some(job)) = (notice.as_mut(), &world.ended)
-        && notice.at >= job.at
-        && world.presence() == Some(&Presence::Down)
-        && world.logs.awaits_verdict()
-    {
-        notice.at = now;
+    // The result of a job waits for a key, however long the next check takes.
+    let (world, notice) = (&state.world, state.view.notice.as_ref());
+    let is_result = notice
+        .zip(world.ended.as_ref())
+        .is_some_and(|(it, job)| it.at == job.at);
+    if !is_result || world.presence() != Some(&Presence::Down) {
+        expire_notice(state);
     }
-    notice.take_if(|notice| now.0.saturating_sub(notice.at.0) > old);
+}
+
+fn expire_notice(state: &mut State) {
+    let (now, notice) = (state.now, &mut state.view.notice);
+    notice.take_if(|it| now.0.saturating_sub(it.at.0) > super::state::NOTICE_MS);
 }
 
 fn list_failed(state: &mut State, cause: String, effects: &mut Effects) {

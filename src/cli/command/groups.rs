@@ -1,5 +1,6 @@
 //! `groups`: shows each consumer group's position against the logs, and resets the commits that are beyond a cut.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use super::findings::{write_answer, write_next_step};
@@ -18,7 +19,7 @@ use crate::plan::ClusterRequest;
 use crate::present::groups::GroupReport;
 use crate::present::next_step::NextStep;
 use crate::present::text::{count, offset, sentence};
-use crate::terms::Order;
+use crate::terms::{Order, shell};
 
 /// The number of commits in the table without `--verbose`.
 const MAX_ROWS: usize = 40;
@@ -28,22 +29,20 @@ pub(in crate::cli) fn groups(
     args: &GroupsArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let named = args.group.as_slice();
     if args.reset {
-        let request = ClusterRequest::ResetGroups([named, &args.only].concat());
+        if !args.group.is_empty() && !args.only.is_empty() {
+            return Err(
+                OpError::usage("a reset cannot be narrowed to a topic or partition")
+                    .hint("Name all its groups with --group, or all without it."),
+            );
+        }
+        let request = ClusterRequest::ResetGroups([args.group.as_slice(), &args.only].concat());
         return run_cluster_request(context, &request, (&args.answers, args.json), out);
     }
-    let (mut report, mut next) = match ask_cluster(context, named) {
+    let (report, next) = match ask_cluster(context, args) {
         Ok(answer) => answer,
-        Err(error) => read_disk(context, named, error)?,
+        Err(error) => read_disk(context, args, error)?,
     };
-    report.check_named(named).map_err(OpError::failed)?;
-    if !args.only.is_empty() {
-        report.narrow(&args.only).map_err(OpError::failed)?;
-        if !report.has_findings() {
-            next = NextStep::NOTHING;
-        }
-    }
     let exit = if report.has_findings() {
         Exit::Findings
     } else {
@@ -89,17 +88,30 @@ pub(in crate::cli) fn groups(
     Ok(exit)
 }
 
-fn ask_cluster(context: &Context, named: &[String]) -> Result<(GroupReport, NextStep), OpError> {
+/// Narrows `report` to the plain arguments. Returns the groups for a proposed reset, or none for all groups.
+fn narrow(report: &mut GroupReport, args: &GroupsArgs) -> Result<Vec<String>, OpError> {
+    report.check_named(&args.group).map_err(OpError::failed)?;
+    if args.only.is_empty() {
+        return Ok(args.group.clone());
+    }
+    report.narrow(&args.only).map_err(OpError::failed)?;
+    let beyond = report.rows.iter().filter(|it| it.cut.is_some());
+    let groups: BTreeSet<_> = beyond.map(|it| &it.group).collect();
+    Ok(groups.into_iter().cloned().collect())
+}
+
+fn ask_cluster(context: &Context, args: &GroupsArgs) -> Result<(GroupReport, NextStep), OpError> {
     let live = BlockingClient::new(context)?;
-    let report = live.run(on_cluster(context, &live.client, named))?;
-    let next = live.run(after_groups(live.route(context), &report, named));
+    let mut report = live.run(on_cluster(context, &live.client, &args.group))?;
+    let groups = narrow(&mut report, args)?;
+    let next = live.run(after_groups(live.route(context), &report, &groups));
     Ok((report, next.unwrap_or(NextStep::NOTHING)))
 }
 
 /// Reads this host's broker if it is stopped and no cluster was named. Otherwise returns the cluster's `error`.
 fn read_disk(
     context: &Context,
-    named: &[String],
+    args: &GroupsArgs,
     error: OpError,
 ) -> Result<(GroupReport, NextStep), OpError> {
     let is_away = matches!(
@@ -113,9 +125,10 @@ fn read_disk(
     let Some(inspection) = inspection.ok().filter(|it| it.presence.is_down()) else {
         return Err(error);
     };
-    let report = on_disk(context, &inspection, named)?;
+    let mut report = on_disk(context, &inspection, &args.group)?;
+    let reset = ClusterRequest::ResetGroups(narrow(&mut report, args)?);
     let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
-        let command = krescue_command(context, "groups --reset");
+        let command = krescue_command(context, &shell::join(reset.arguments()));
         let text = format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {command}");
         NextStep::outside(Some("commit_beyond_cut"), text)
     });

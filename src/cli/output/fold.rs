@@ -172,20 +172,20 @@ impl<'a> MarkedText<'a> {
             .unwrap_or_else(|| self.up_to(ALWAYS))
     }
 
-    /// Returns the lines whose turn is not after `last`, and those that say what is left out.
-    fn up_to(&self, last: Turn) -> Vec<String> {
+    /// Returns the lines whose turn is not after `until`, and those that say what is left out.
+    fn up_to(&self, until: Turn) -> Vec<String> {
         let mut shown: Vec<String> = Vec::new();
         // The list, the indent and the number of the items that were left out since the last line.
         let mut run: Option<(Turn, usize, u64)> = None;
         let (mut gap, mut is_counted) = (None, false);
         for line in &self.lines {
-            if line.turn <= last {
+            if line.turn <= until {
                 shown.push(line.text.to_owned());
                 run = None;
                 continue;
             }
             gap = Some(shown.len());
-            let Some(list) = line.list.filter(|it| *it <= last) else {
+            let Some(list) = line.list.filter(|it| *it <= until) else {
                 continue;
             };
             let (indent, items) = match run {

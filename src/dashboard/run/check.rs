@@ -33,6 +33,7 @@ const PAUSE_PER_CHECK: u32 = 8;
 
 /// The state of the automatic check outside of the screen's state.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::dashboard) struct AutoCheck {
     /// The inspection whose check has yet to start.
     due: Option<Arc<Inspection>>,

@@ -15,6 +15,7 @@ use crate::terms::{TopicPartition, Uuid, limits};
 
 /// The facts that confirm whether a dir is obsolete.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct StaleDirCheck {
     image: Option<Arc<MetadataImage>>,
     broker: Option<i32>,

@@ -67,7 +67,7 @@ pub(crate) fn select_for_election(
                 .code(ErrorCode::PartitionNotFound));
             }
             _ if of_topic.iter().all(|(_, it)| it.leader.is_some()) => {
-                selected.extend(of_topic.into_iter().map(|(it, _)| it.clone()))
+                selected.extend(of_topic.into_iter().map(|(it, _)| it.clone()));
             }
             _ => selected.extend(electable(context, &live, topic, broker)?),
         }

@@ -18,12 +18,12 @@ pub(crate) const STATE_TOPIC: &str = "__transaction_state";
 /// The number of partitions in one request. A busy partition can have thousands of producers.
 pub(crate) const PARTITIONS_PER_REQUEST: usize = 500;
 
-/// Returns the open transactions of `topics`, or of all topics if the list is empty.
+/// Returns the open transactions of the named topics and partitions, or of all if the list is empty.
 pub(crate) async fn inspect_transactions(
     client: &Client,
-    names: &[String],
+    selection: &[String],
 ) -> Result<TransactionReport, OpError> {
-    let scope = super::names::scope_of(client, names).await;
+    let scope = super::names::scope_of(client, selection).await;
     let named = Some(scope.topics.as_slice()).filter(|topics| !topics.is_empty());
     let metadata = client.metadata(named).await?;
     if let Some((topic, error)) = metadata.refused.first().filter(|_| named.is_some()) {

@@ -28,6 +28,9 @@ pub(in crate::tui) fn on_key(overlay: &Overlay, state: &State, key: KeyEvent) ->
         Some('k') => KeyCode::Up.into(),
         // There is no screen under the choice of a broker.
         Some('q') if matches!(overlay, Overlay::Chooser { .. }) => return Some(Action::Quit),
+        Some('q') if matches!(overlay, Overlay::Quit) && state.world.busy().is_none() => {
+            return Some(Action::Quit);
+        }
         Some('q') => KeyCode::Esc.into(),
         Some(letter @ ('d' | 'y')) => return Some(Action::Choose(letter)),
         _ => key,

@@ -128,7 +128,7 @@ fn quit(state: &State, theme: &Theme) -> Dialog {
         ),
         None => (
             "The work has finished.".to_owned(),
-            &const { [KeyHint::new("y", "Quit")] },
+            &const { [KeyHint::new("q", "Quit")] },
         ),
     };
     dialog.body.text(text, theme.text);

@@ -161,8 +161,7 @@ impl PlanView<'_> {
             let note = Span::styled(note.text.clone(), theme.tone(note.tone));
             body.hanging(vec![mark], vec![note]);
         }
-        // No key unfolds the details while a confirmation is typed.
-        if self.prompt.is_some() {
+        if self.prompt.is_some() && !is_unfolded {
             return;
         }
         body.blank();

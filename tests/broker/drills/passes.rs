@@ -23,6 +23,7 @@ const MARKER: &str = ".kafka_cleanshutdown";
 pub(super) type Environment = Vec<(&'static str, OsString)>;
 
 /// The unflushed segments of a node when the operator first looks at it, with their sizes.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Meter {
     folder: PathBuf,
     sizes: BTreeMap<PathBuf, u64>,

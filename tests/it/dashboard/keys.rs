@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 use krescue::app::command::{COMMANDS, complete, parse};
 use krescue::app::state::{Overlay, PROMPT_GUARD_MS};
-use krescue::app::{Action, Event, PaneId};
+use krescue::app::{Action, Effect, Event, PaneId};
 use krescue::plan::StopState;
 use krescue::present::facts::Presence;
 use krescue::tui::theme::Theme;
@@ -203,4 +203,21 @@ fn the_mirror_tab_needs_a_mirror_but_its_key_always_works() {
         session.type_keys("6");
         assert!(session.screen(80, 24).contains("6 Mirror  7 Log"));
     }
+}
+
+#[test]
+fn q_quits_once_the_work_has_finished() {
+    let mut session = listed();
+    session.state.view.overlays.push(Overlay::Quit);
+    session.assert_readable("The work has finished.");
+    session.type_keys("q");
+    assert!(session.take().contains(&Effect::Quit));
+}
+
+#[test]
+fn d_shows_the_details_during_a_confirmation() {
+    let mut session = with_plan(plan_of_indexes());
+    session.type_keys(":plan\nwd");
+    let screen = session.screen(120, 50);
+    assert!(screen.contains("▾ ") && screen.contains("y/N"), "{screen}");
 }

@@ -2,6 +2,7 @@
 
 use super::groups::with_groups;
 use super::leaders::{assign, leaderless, remote};
+use super::next_step::follow;
 
 #[test]
 fn replicas_and_groups_are_narrowed() {
@@ -31,4 +32,18 @@ fn a_topic_is_elected_unless_the_stopped_broker_is_better() {
     assert!(cluster.script().changes.is_empty());
     remote(&cluster, "elect t --apply --yes-to-all").exits(0);
     assert_eq!(cluster.script().leader, 3);
+}
+
+#[test]
+fn a_narrowed_list_leads_to_the_reset_of_its_own_groups() {
+    let cluster = with_groups(100);
+    cluster.script().commits[1].1 = 150;
+    remote(
+        &cluster,
+        "groups t-1 --group slow --reset --apply --yes-to-all",
+    )
+    .exits(2);
+    let summary = remote(&cluster, "groups billing --json").exits(3).summary();
+    follow(&cluster, &summary).exits(0);
+    assert_eq!(cluster.script().commits, [("billing", 100), ("slow", 150)]);
 }

@@ -2,6 +2,8 @@
 //!
 //! `KRESCUE_SEED` selects other histories, and `KRESCUE_ROUNDS` sets their number.
 
+#![expect(clippy::print_stderr, reason = "a failed test shows its history")]
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -54,7 +56,7 @@ fn also_where_a_new_file_reuses_an_inode() {
 fn play_histories(parent: &Path, salt: u64) {
     let (first, mut hidden_damages) = (setting("KRESCUE_SEED", 1), 0);
     for seed in first..first + setting("KRESCUE_ROUNDS", 2) {
-        println!("KRESCUE_SEED={seed}");
+        eprintln!("KRESCUE_SEED={seed}");
         let random = &mut Random::new(seed + salt);
         let node = &mut Node::new(parent, random);
         let mut recoveries_that_skipped = 0;
@@ -81,7 +83,7 @@ fn play_histories(parent: &Path, salt: u64) {
             "{recoveries_that_skipped}"
         );
     }
-    println!("{hidden_damages} damages were hidden before a scanned batch");
+    eprintln!("{hidden_damages} damages were hidden before a scanned batch");
     assert!(hidden_damages > 0, "these histories prove too little");
 }
 
@@ -92,7 +94,7 @@ fn change_partitions(node: &mut Node, random: &mut Random) {
                 .get(random.below(CHANGES.len() + 6))
                 .copied()
                 .unwrap_or(Change::Append);
-            println!("t{number}: {change:?}");
+            eprintln!("t{number}: {change:?}");
             partition.change(change);
         }
     }
@@ -101,15 +103,15 @@ fn change_partitions(node: &mut Node, random: &mut Random) {
 /// Changes the partitions, perhaps while the service works or is killed, and ends with a pass.
 fn work(node: &mut Node, random: &mut Random) {
     if let Some(service) = node.service.as_ref().filter(|_| random.below(2) == 0) {
-        println!("the service runs");
+        eprintln!("the service runs");
         service.thaw();
     }
     change_partitions(node, random);
     if random.below(4) == 0 {
-        println!("the service is killed");
+        eprintln!("the service is killed");
         node.service = None;
     }
-    println!("pass");
+    eprintln!("pass");
     node.pass();
 }
 
@@ -117,13 +119,13 @@ fn work(node: &mut Node, random: &mut Random) {
 fn crash(node: &mut Node, random: &mut Random) {
     change_partitions(node, random);
     if random.below(3) == 0 {
-        return println!("kill");
+        return eprintln!("kill");
     }
     // Only a snapshot shows this change, so every power cut meets it.
     for partition in node.partitions.iter_mut().skip(random.below(4)).step_by(4) {
         partition.change(Change::Truncate(Refetch::SameBatches));
     }
-    println!("power cut");
+    eprintln!("power cut");
     node.service = None;
     node.partitions.iter_mut().for_each(Partition::cut_power);
     // The number of records must not change the rest of the history.
@@ -167,6 +169,6 @@ fn recover_both_ways(node: &Node, random: &mut Random) -> u64 {
     assert!(different.is_empty(), "{command}: {different:#?}");
     assert_eq!((saved.exit, saved.codes()), (full.exit, full.codes()));
     let skipped = saved.summary()["skipped_bytes"].as_u64().unwrap_or(0);
-    println!("{command}: skipped {skipped} bytes");
+    eprintln!("{command}: skipped {skipped} bytes");
     skipped
 }

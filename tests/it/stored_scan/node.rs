@@ -1,5 +1,7 @@
 //! A log dir of modeled partitions, and the `krescue prescan` that runs beside it.
 
+#![expect(clippy::print_stderr, reason = "a failed test shows its history")]
+
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::os::fd::OwnedFd;
@@ -63,7 +65,7 @@ impl Service {
         Pid::from_raw(self.child.id().cast_signed())
     }
 
-    /// Lets it work while the test goes on.
+    /// Lets it work while the test continues.
     pub(super) fn thaw(&self) {
         kill(self.pid(), Signal::SIGCONT).unwrap();
     }
@@ -77,7 +79,7 @@ impl Service {
         let mut passes = (&mut self.output)
             .lines()
             .map(Result::unwrap)
-            .inspect(|it| println!("{it}"))
+            .inspect(|it| eprintln!("{it}"))
             .filter(|it| it.contains(r#""kind":"pass""#));
         let pass = passes.nth(1).unwrap();
         assert!(pass.contains(r#""problems":[]"#), "{pass}");

@@ -97,7 +97,7 @@ fn each_broken_condition_costs_a_scan() {
         |host, end| {
             edit(&host.segment)
                 .write_all_at(&[77], end / 1000 * 999 + 15)
-                .unwrap()
+                .unwrap();
         },
         |host, end| edit(&host.segment).write_all_at(&[77], end - 1).unwrap(),
         |host, _| {
@@ -105,7 +105,7 @@ fn each_broken_condition_costs_a_scan() {
                 host.tree.t0(12_990, "snapshot"),
                 producer_snapshot::encode(&[]),
             )
-            .unwrap()
+            .unwrap();
         },
         |host, _| {
             fallocate(
@@ -114,7 +114,7 @@ fn each_broken_condition_costs_a_scan() {
                 MIB,
                 4096,
             )
-            .unwrap()
+            .unwrap();
         },
     ];
     for (number, change) in changes.into_iter().enumerate() {

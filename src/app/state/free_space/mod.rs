@@ -57,6 +57,7 @@ pub(crate) enum FreeFocus {
 
 /// The fields of the form.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct FreeFields {
     pub(crate) focus: FreeFocus,
     /// Whether all details of the focused row are shown.

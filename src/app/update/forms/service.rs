@@ -55,7 +55,7 @@ pub(super) fn on_action(
         (_, Action::MoveBy(_)) => overlays::shift(&mut form.scroll, action, usize::MAX),
         (None, Action::Choose('w')) => ask(state, &mut form, effects),
         (None, Action::Enter | Action::Choose('y')) if state.session.is_armed() => {
-            ask(state, &mut form, effects)
+            ask(state, &mut form, effects);
         }
         (Some(prompt), _) if !prompt.is_deaf(state.now) => match (prompt.phrase.clone(), action) {
             (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) => {
@@ -137,7 +137,7 @@ fn on_replayed(state: &mut State) {
     close(state);
     state.setup.subject = Subject::Recording;
     state.session.forbid("this is a recording");
-    let hint = "Demo: a recording of real Kafka, started on these recovered files.";
+    let hint = "Demo: a recording of real Kafka on these files. The demo ends at HEALTHY.";
     (state.view.notice, state.view.hint) = (None, Some(hint.to_owned()));
     state.view.dialogs.hint_after_job = Some(hint.to_owned());
 }

@@ -19,7 +19,7 @@ const LONG_READ_BYTES: u64 = 32 << 20;
 /// How far after an invalid batch a valid one is searched.
 const SEARCH_BYTES: u64 = 4 << 20;
 
-/// The limits on a read beside the broker.
+/// The limits on a read while the broker is running.
 pub(super) struct ReadLimits<'a> {
     pace: &'a ReadRateLimiter,
     charged: Cell<u64>,

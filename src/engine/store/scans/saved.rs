@@ -90,7 +90,7 @@ impl SavedFolders {
         Self { saved, peers }
     }
 
-    /// Checks that nobody has disproved a stored scan, nor the saved scan from which it took its first bytes.
+    /// Checks that no full read has disproved a stored scan, nor the saved scan from which it took its first bytes.
     pub(super) fn uphold(
         &self,
         segment: &Path,

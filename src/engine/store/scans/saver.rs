@@ -91,7 +91,7 @@ impl SavedScans {
         dir: &Path,
         recovery_point: Offset,
         limits: SegmentLimits,
-        pace: &ReadRateLimiter,
+        rate_limit: &ReadRateLimiter,
         stop: &dyn Fn() -> bool,
     ) -> Result<u64, DiskError> {
         let names = match PartitionNames::read(dir) {
@@ -102,7 +102,7 @@ impl SavedScans {
         let mount = self.mount(log_dir);
         let device = |path: &Path| FileVersion::of(path).map(|it| it.device);
         let is_savable = mount.is_some() && device(dir) == device(log_dir);
-        let read_limits = ReadLimits::new(pace, stop);
+        let read_limits = ReadLimits::new(rate_limit, stop);
         let flushed = names
             .segments
             .partition_point(|it| *it <= recovery_point)

@@ -308,8 +308,8 @@ impl Page<'_> {
         };
         let loses_records = row.risk().1 == Class::C && row.is_marked();
         let mut details = list.details(*row);
-        if !form.fields.is_unfolded {
-            // The last one is about the next startup, and names no loss.
+        // The last line is about the next startup. It warns only for valid records, replicas and other programs' files.
+        if !form.fields.is_unfolded && matches!(row, Row::Line(..)) && row.risk().1 != Class::C {
             details.pop();
         }
         for (index, (label, text)) in details.into_iter().enumerate() {

@@ -379,7 +379,9 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     answer(&mut session, offer(76 * GIB));
     session.type_keys("A");
     keep("free-space", &mut session);
-    session.type_keys("jd");
+    session.type_keys("jj");
+    session.assert_readable("the followers delete the same records");
+    session.type_keys("kd");
     assert_shows(
         &mut session,
         (120, 32),
@@ -480,6 +482,20 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
         what: FreeWhat::Segments(2),
     };
     assert_eq!(requested(&mut session).ask, CleanupAsk::Marked(vec![want]));
+}
+
+#[test]
+fn the_form_opens_on_the_volume_of_the_selected_partition() {
+    for (name, at) in [("audit-0", 0), ("clicks-0", 1)] {
+        let volumes = [0, 1].map(|it| volume(it, 820_000, orders(1000)));
+        let mut session = with_volumes(volumes.into());
+        session.type_keys(&format!("2:{name}\nF"));
+        let asked = session.take().into_iter().filter_map(|it| match it {
+            Effect::OfferFree { dir, .. } => Some(dir),
+            _ => None,
+        });
+        assert_eq!(asked.collect::<Vec<_>>(), [dirs()[at].clone()], "{name}");
+    }
 }
 
 #[test]
