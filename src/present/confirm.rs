@@ -266,7 +266,15 @@ impl Confirmation {
                 amount.as_deref().unwrap_or("unknown loss")
             )
         });
-        Self::new(text, Phrase::of_live(plan, host))
+        let long = Self::new(text, Phrase::of_live(plan, host));
+        match Count::total(&loss.entries).number() {
+            Some(count @ 1..)
+                if plan.class() != Class::A && plan.object().len() > MAX_TYPED_NAME =>
+            {
+                long.shortened(Phrase::Exactly(records(count)), None)
+            }
+            _ => long,
+        }
     }
 
     pub(crate) fn new(text: Option<String>, released: Phrase) -> Self {
@@ -289,6 +297,9 @@ impl Confirmation {
         phrases.any(|it| matches!(it, Phrase::Exactly(text) if text.starts_with(typed)))
     }
 }
+
+/// A longer name would wrap in the prompt, so the number of lost records stands for it.
+const MAX_TYPED_NAME: usize = 40;
 
 fn records(count: u64) -> String {
     text::plural(count, "record", "records").replace(',', "")

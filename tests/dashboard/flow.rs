@@ -258,4 +258,6 @@ fn the_result_of_a_job_outlasts_a_slow_check() {
     }));
     session.later(60_000);
     assert!(session.state.view.notice.is_some());
+    session.type_keys("2");
+    assert!(session.state.view.notice.is_none());
 }

@@ -64,11 +64,8 @@ impl PlanText {
             effect,
             notes: Vec::from_iter(hold),
             fold: match other_losses {
-                0 => operations,
-                count => {
-                    let losses = text::plural(count, "loss", "losses");
-                    format!("{operations}, and {losses} that this plan does not change")
-                }
+                None => operations,
+                Some(losses) => format!("{operations}, and {losses}"),
             },
         }
     }

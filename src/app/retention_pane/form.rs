@@ -79,7 +79,7 @@ pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
         ),
     };
     format!(
-        "Frees {} with the index files.{skipped}",
+        "Frees {} with the index files.{skipped} To change the setting itself, start the broker first.",
         text::bytes(offline.on_disk)
     )
 }

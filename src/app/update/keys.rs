@@ -19,6 +19,7 @@ use super::{
 
 /// Handles an action. An open dialog gets it first.
 pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Effects) {
+    super::expire_notice(state);
     if let Some(action) = overlays::on_action(state, action, effects) {
         dispatch(state, action, effects);
     }

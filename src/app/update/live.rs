@@ -169,6 +169,11 @@ pub(super) fn on_applied(
         None => state.view.tell(level, text, state.now),
     }
     effects.push(Effect::AskCluster);
+    if state.world.retention.is_some() {
+        // This also outdates a read that is under way, which may have the old settings.
+        state.view.segments.last_read.after_job = Some(state.now);
+        segments::read(state, effects);
+    }
     // The verdict on a stopped broker depends on the leaders.
     let is_election = (state.view.dialogs.cluster_plan.as_ref()).is_some_and(|it| it.hash == hash);
     // A move, a limit or a quota changes the next step for a volume.

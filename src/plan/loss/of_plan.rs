@@ -375,6 +375,10 @@ impl<'a> LogLosses<'a> {
             DeletionCost::Records => RecordState::Valid,
         };
         let range = (deletion.log_start_before).zip(self.log.log_start_offset);
+        // The records below the log start offset were deleted before.
+        if state == RecordState::Expired && range.is_some_and(|(first, end)| first >= end) {
+            return None;
+        }
         let range = range.filter(|(first, end)| first < end).unzip();
         let (bytes, other_copies) = match state {
             RecordState::Replica if self.log.drops_replica() => {

@@ -66,16 +66,15 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     });
     let files: Vec<String> = files.collect();
     if !files.is_empty() {
-        let verb = if plan.quarantine.is_some() {
-            "Moves to the quarantine"
-        } else {
-            "Deletes"
+        let (verb, to) = match plan.quarantine {
+            Some(_) => ("Moves", " to the backup"),
+            None => ("Deletes", ""),
         };
         let names: Vec<&str> = files.iter().map(String::as_str).collect();
         lines.push(line(
             "Other files",
             Tone::Warn,
-            format!("{verb} {}.", names_text(&names)),
+            format!("{verb} {}{to}.", names_text(&names)),
         ));
     }
     let purged: Vec<&str> = plan

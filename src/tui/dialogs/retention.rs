@@ -108,6 +108,16 @@ impl FormView<'_> {
             form.current_size,
             size_limit_text,
         );
+        // The field has the exact value, and the pane a rounded one.
+        let size = match form.current_size {
+            CurrentLimit::Same(limit @ 1024..) if form.size.is_proposed() && limit % 1024 != 0 => {
+                Span::styled(
+                    format!("= {}", text::bytes(limit.unsigned_abs())),
+                    theme.text,
+                )
+            }
+            _ => size,
+        };
         self.add_field(body, FormRow::Size, &form.size, size);
         if self.state.world.presence() == Some(&Presence::Down) {
             let space = self.state.view.segments.backup_space;

@@ -72,10 +72,7 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
     terminal.see("Next: press R");
     terminal.type_keys(":cleanup --stale-files\r");
     let screen = terminal.see("Adds no loss");
-    assert!(
-        screen.contains("2 losses that this plan does not change"),
-        "{screen}"
-    );
+    assert!(screen.contains("an unrelated loss in "), "{screen}");
     terminal.type_keys("d");
     terminal.see("37 records of telemetry-0");
 }
@@ -301,9 +298,10 @@ fn the_headline_of_the_large_demo_counts_all_partitions() {
     let rows = screen.lines().filter(|it| it.contains("Needs decision"));
     let losses: Vec<_> = rows.filter_map(|it| number_after(it, "iB ")).collect();
     assert_eq!(losses.len(), 5, "{screen}");
-    let total = losses.iter().sum();
+    // The corrupt last batch of orders-2 has one more record.
+    let total = losses.iter().sum::<u64>() + 1;
     assert_eq!(
-        number_after(&screen, "would delete "),
+        number_after(&screen, "would delete at least "),
         Some(total),
         "{screen}"
     );
@@ -311,7 +309,7 @@ fn the_headline_of_the_large_demo_counts_all_partitions() {
     let words = ["--config", config.to_str().unwrap(), "preflight"];
     let printed = run(temp.path(), &words).out;
     assert_eq!(
-        number_after(&printed, "would delete "),
+        number_after(&printed, "would delete at least "),
         Some(total),
         "{printed}"
     );

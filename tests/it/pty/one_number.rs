@@ -133,14 +133,23 @@ fn a_plan_shows_its_own_loss_and_folds_the_others() {
     let first = plan.lines().find(|it| it.starts_with('│')).unwrap();
     assert!(first.contains("Salvages payments-1"), "{plan}");
     assert!(plan.contains("5 records of orders-2"), "{plan}");
+    assert!(plan.contains("an unrelated loss in telemetry-0"), "{plan}");
     assert!(
-        plan.contains("1 loss that this plan does not change"),
-        "{plan}"
-    );
-    assert!(
-        !plan.contains("telemetry-0") && !plan.contains("↓ more"),
+        !plan.contains("37 records") && !plan.contains("↓ more"),
         "{plan}"
     );
     terminal.type_keys("d");
     terminal.see("37 records of telemetry-0");
+}
+
+#[test]
+fn a_cleanup_and_the_verdict_count_the_same_expired_records() {
+    let home = tempfile::tempdir().unwrap();
+    let tree = crate::support::demo::write_only_copy(home.path());
+    for command in [&["preflight"][..], &["cleanup", "--past-retention"]] {
+        let options = ["--config", tree.config.to_str().unwrap()];
+        let out = run(home.path(), &[&options[..], command].concat()).out;
+        let expired = "13,139 records of metrics-0 and 3 other partitions (expired, 281 KiB)";
+        assert!(out.contains(expired), "{out}");
+    }
 }

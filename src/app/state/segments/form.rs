@@ -99,11 +99,16 @@ pub(crate) struct RetentionForm {
 }
 
 impl RetentionForm {
+    /// Opens the form on `scope`. It never opens on all topics: then [`Self::propose`] chooses one.
     pub(crate) fn new(
         scope: WhatIfScope,
         anchor: Option<TopicPartition>,
         opened_from: PaneId,
     ) -> Self {
+        let scope = match scope {
+            WhatIfScope::Host => WhatIfScope::Topic(String::new()),
+            narrow => narrow,
+        };
         Self {
             focus: FormRow::Time,
             scope_name: Field::proposed(scope_name(&scope)),
@@ -123,8 +128,40 @@ impl RetentionForm {
         }
     }
 
-    /// Reads the current limits of the scope and proposes them.
+    /// Sets the scope to the largest topic. Kafka's own topics, and those that retention does not shorten, come last.
+    fn choose_topic(&mut self, host: &HostRetention) {
+        let mut sizes = std::collections::BTreeMap::<&str, u64>::new();
+        for log in &host.logs {
+            let size = sizes.entry(&log.facts.topic_partition.topic).or_default();
+            *size = log
+                .facts
+                .segments
+                .iter()
+                .fold(*size, |sum, it| sum.saturating_add(it.bytes));
+        }
+        let largest = host.logs.iter().rev().max_by_key(|log| {
+            let topic = log.facts.topic_partition.topic.as_str();
+            (
+                !topic.starts_with("__"),
+                log.limits.deletes(),
+                sizes.get(topic).copied(),
+            )
+        });
+        self.anchor = largest.map(|log| log.facts.topic_partition.clone());
+        self.scope_error = largest
+            .is_none()
+            .then(|| "This broker has no topic.".to_owned());
+        if let Some(anchor) = &self.anchor {
+            self.scope = WhatIfScope::Topic(anchor.topic.clone());
+            self.scope_name = Field::proposed(scope_name(&self.scope));
+        }
+    }
+
+    /// Reads the current limits of the scope and proposes them. A topic without a name is chosen first.
     pub(crate) fn propose(&mut self, host: &HostRetention) {
+        if matches!(&self.scope, WhatIfScope::Topic(it) if it.is_empty()) {
+            self.choose_topic(host);
+        }
         let logs = host.logs.iter();
         let in_scope = logs.filter(|log| self.scope.contains(&log.facts.topic_partition));
         let mut limits: Vec<&RetentionLimits> = in_scope.map(|log| &log.limits).collect();
@@ -244,7 +281,20 @@ impl RetentionForm {
             FormRow::Size => self.size.edit(request),
             FormRow::Scope => {
                 let before = self.scope_name.value().to_owned();
-                self.scope_name.edit(request);
+                let completes = step == Some(1) && self.scope_error.is_some();
+                match host
+                    .filter(|_| completes)
+                    .and_then(|it| similar_topic(it, before.trim()))
+                {
+                    // The name counts as typed, so a second press does not widen the scope.
+                    Some(topic) => {
+                        self.scope_name = Field::default();
+                        for it in topic.chars() {
+                            self.scope_name.edit(InputRequest::InsertChar(it));
+                        }
+                    }
+                    None => self.scope_name.edit(request),
+                }
                 if let Some(host) = host.filter(|_| self.scope_name.value() != before) {
                     self.resolve_scope(host);
                 }
@@ -276,14 +326,25 @@ impl RetentionForm {
         } else if name == ALL_TOPICS || name == "all" {
             self.scope = WhatIfScope::Host;
         } else {
-            let similar = partitions().find(|it| it.topic.starts_with(name));
-            self.scope_error = Some(match similar {
-                Some(it) => format!("Type a whole name, such as {} or {it}.", it.topic),
+            self.scope_error = Some(match similar_topic(host, name) {
+                Some(topic) => format!("Press → for {topic}."),
                 None => "This broker has no such topic or partition.".to_owned(),
             });
         }
         self.propose(host);
     }
+}
+
+/// Returns the first topic that starts with `part`, or else the first that contains it.
+fn similar_topic<'a>(host: &'a HostRetention, part: &str) -> Option<&'a str> {
+    let topics = || {
+        host.logs
+            .iter()
+            .map(|log| log.facts.topic_partition.topic.as_str())
+    };
+    topics()
+        .find(|it| it.starts_with(part))
+        .or_else(|| topics().find(|it| it.contains(part)))
 }
 
 /// Returns the name of the topic or partition, or "all topics".

@@ -44,12 +44,56 @@ fn one_day(names: &[&str], copies: Copies) -> CleanupRequest {
     }
 }
 
+/// Checks that the form is on the largest topic, and goes on to all topics.
+fn widen(session: &mut Session) {
+    let scope = line_with(&session.screen(120, 32), "Scope");
+    assert!(scope.contains("Scope clicks "), "{scope}");
+    for key in [KeyCode::Up, KeyCode::Right, KeyCode::Down] {
+        session.press(key);
+    }
+}
+
+#[test]
+fn the_form_never_opens_on_all_topics() {
+    for keys in ["W", ":retention\n", "4W", "5W", "7W", "3/nothing\nW"] {
+        let mut facts = facts();
+        facts.host.logs.push(log(
+            "__consumer_offsets-0",
+            0,
+            &[(2000, 90), (1, 0)],
+            &LogConfig::default(),
+        ));
+        let mut session = with_facts(facts);
+        session.type_keys(keys);
+        session.type_keys("1d\n");
+        assert_eq!(
+            cleanups(&mut session),
+            [one_day(&["clicks"], Copies::Kept)],
+            "{keys:?}"
+        );
+    }
+}
+
+#[test]
+fn the_form_opens_on_the_partition_of_the_record_viewer() {
+    let mut session = with_facts(facts());
+    session.type_keys("2:orders-2\nV");
+    assert!(!session.screen(120, 32).contains("┌ 2 Recovery"));
+    session.type_keys("W1d\n");
+    assert_eq!(
+        cleanups(&mut session),
+        [one_day(&["orders-2"], Copies::Kept)]
+    );
+}
+
 #[test]
 fn one_key_from_the_overview_shows_what_one_day_would_free() {
     for spelling in ["1d", "24h", "1 day"] {
         let mut session = with_facts(facts());
         session.type_keys("W");
         session.type_keys(spelling);
+        session.assert_readable("100 MiB in 1 segment");
+        widen(&mut session);
         session.assert_readable("1000 MiB in 10 segments, up to 10,000 records");
         session.assert_readable("300 MiB of that has already expired.");
         let screen = session.screen(80, 24);
@@ -161,7 +205,7 @@ fn a_scope_can_be_typed() {
     session.type_keys("W1d");
     session.press(KeyCode::BackTab);
     session.type_keys("aud\n");
-    session.assert_readable("Type a whole name, such as audit or audit-0.");
+    session.assert_readable("Press → for audit.");
     assert_eq!(cleanups(&mut session), []);
     session.type_keys("it\n");
     assert_eq!(cleanups(&mut session), [one_day(&["audit"], Copies::Kept)]);
@@ -171,6 +215,7 @@ fn a_scope_can_be_typed() {
 fn with_a_stopped_broker_enter_plans_a_cleanup_and_the_headline_returns() {
     let mut session = with_facts(facts());
     session.type_keys("W1d");
+    widen(&mut session);
     session.assert_readable("Stopped broker: deletes once, changes no setting");
     session.type_keys("\n");
     assert_eq!(cleanups(&mut session), [one_day(&[], Copies::Kept)]);
@@ -308,6 +353,7 @@ fn a_form_that_opens_before_the_facts_arrive_keeps_what_was_typed() {
     session.type_keys("W1d");
     assert_eq!(session.state.view.pane, PaneId::Segments);
     session.event(Event::Retention(Ok(Arc::new(facts()))));
+    widen(&mut session);
     assert_shows(&mut session, "1000 MiB in 10 segments");
 }
 
@@ -333,4 +379,29 @@ fn up_and_down_never_change_the_scope_and_left_never_widens_it() {
             "{keys:?}"
         );
     }
+}
+
+#[test]
+fn a_change_to_the_running_cluster_reads_the_settings_again() {
+    let mut session = with_facts(facts());
+    session.take();
+    let (hash, result) = (String::new(), Ok(Vec::new()));
+    session.event(Event::LiveEnded { hash, result });
+    assert!(
+        session
+            .take()
+            .contains(&Effect::ReadRetention)
+    );
+}
+
+#[test]
+fn the_right_arrow_completes_a_part_of_a_name_and_does_not_widen_it() {
+    let mut session = with_facts(facts());
+    session.type_keys("W1d");
+    session.press(KeyCode::Up);
+    session.type_keys("udi");
+    session.press(KeyCode::Right);
+    session.press(KeyCode::Right);
+    session.type_keys("\n");
+    assert_eq!(cleanups(&mut session), [one_day(&["audit"], Copies::Kept)]);
 }
