@@ -1,7 +1,7 @@
 //! The text of the Volumes pane, and of the volume problems in the verdict.
 
 use crate::present::pressure::cause_text;
-use crate::present::volumes::{self, Load, NEARLY_FULL, UNKNOWN, known};
+use crate::present::volumes::{self, FILLING_UP, Load, NEARLY_FULL, UNKNOWN, known};
 use std::cmp::Reverse;
 use std::path::Path;
 
@@ -390,7 +390,8 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
         let name = volume_label(world, row);
         format!("24 h trend: {name} is full in {}", span(seconds))
     });
-    Some((Urgency::Fine, trend.unwrap_or(usage)))
+    let urgency = (percent >= FILLING_UP).then_some(Urgency::Work);
+    Some((urgency.unwrap_or(Urgency::Fine), trend.unwrap_or(usage)))
 }
 
 /// Returns the worst problem of the volumes: a failed log dir, a full volume, or one that will be full soon.

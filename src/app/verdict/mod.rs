@@ -67,12 +67,13 @@ impl HostVerdict {
         verdict.next.adapt_to(state.view.pane);
 
         if let Some((reason, (key, step))) = note(state) {
-            let verdict = verdict.before(reason);
             // A step without a key holds a command, which the header must not shorten.
-            return if key.is_some() {
-                verdict.before(step)
-            } else {
-                verdict.with_detail(step)
+            return match key {
+                Some(_) => verdict.before(reason).before(step),
+                None if verdict.is(Label::DO_NOT_START) => {
+                    verdict.with_detail(reason).with_detail(step)
+                }
+                None => verdict.before(reason).with_detail(step),
             };
         }
         match old_facts(state) {

@@ -1,7 +1,7 @@
 //! Gives the rules of a starting or running broker the dashboard's newest samples, and finds the key of their step.
 
 use super::next::{advised, free_served_volume, open, see_full_volume};
-use super::wording::dir_label;
+use super::wording::{dir_label, first_sentence};
 use super::{HostVerdict, Label, Next, press};
 use crate::app::action::PaneId;
 use crate::app::state::forms::service::STOP_KEY;
@@ -71,13 +71,20 @@ pub(super) fn broker_state(world: &World) -> (&'static str, Urgency) {
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let (world, facts) = (state.shown(), facts(state));
     let health = Health::of(&facts);
+    let is_setting = health.step == HealthStep::RestoreSetting;
     let next = match state.view.dialogs.due_reports.first() {
         Some(command) if health.label == Label::Healthy && !facts.is_remote => {
             format!("type :{command} to check what the lost records have affected.").into()
         }
         _ => key_of(state, health.step),
     };
-    let verdict = HostVerdict::new(health.label, health.reason, next).with_urgency(health.urgency);
+    let mut verdict =
+        HostVerdict::new(health.label, health.reason, next).with_urgency(health.urgency);
+    if is_setting {
+        verdict
+            .brief
+            .truncate(first_sentence(&verdict.reason).len());
+    }
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
     if let Some(Phase::Stopping(at)) = phase(state) {
         let (time, ago) = (clock(at, &state.setup.zone), recent_age(at, state.now));

@@ -152,7 +152,7 @@ fn brief_reason(world: &World) -> String {
             } else {
                 "has too little free space"
             };
-            return format!("{} {state}.", dir_label(world, dir));
+            return format!("Log dir {} {state}.", dir_label(world, dir));
         }
         Some((cause, Impact::DataLoss)) if cause.rule == LOG_RULE => 1,
         Some((_, Impact::Fatal | Impact::DataLoss)) => 2,

@@ -1,7 +1,7 @@
 //! Fits the verdict and the next step into the few rows of the header.
 //!
 //! ```text
-//!  DO NOT START  data1 is full.                          d More problems
+//!  DO NOT START  Log dir data1 is full.                  D More problems
 //! Next: press R to free 1.13 MiB in data1 without losing a record.
 //! ```
 
@@ -12,8 +12,8 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::Widget as _;
 
 use super::header::with_keys;
+use crate::app::State;
 use crate::app::verdict::{HostVerdict, VERDICT_KEY, with_dir_labels};
-use crate::app::{PaneId, State};
 use crate::tui::canvas::cut_middle;
 use crate::tui::drawn::{Target, clickable};
 use crate::tui::kit::{Prose, cells};
@@ -35,16 +35,13 @@ impl Banner {
     pub(crate) fn new(state: &State, theme: &Theme, screen: Rect) -> Self {
         let width = screen.width.max(1);
         let rows = (screen.height / 8).max(ROWS).max(ROWS * COLUMNS / width);
-        let is_overview =
-            state.view.pane == PaneId::Overview && state.view.dialogs.viewer.is_none();
-        let key = if is_overview { 'd' } else { VERDICT_KEY };
         let short = |text: &str| with_short_names(&with_dir_labels(state.shown(), text), width);
         let mut verdict = HostVerdict::of(state);
         // Any other step may hold a command, which needs whole paths and names.
         if verdict.next.key == Some('R') {
             verdict.next.text = short(&verdict.next.text);
         }
-        let step = fit_step(&verdict, key, theme, (width, rows - 1));
+        let step = fit_step(&verdict, theme, (width, rows - 1));
 
         let rows = rows.saturating_sub(step.height(width)).max(1);
         let badge = Span::styled(
@@ -65,7 +62,7 @@ impl Banner {
         } else {
             Span::styled(" More", theme.text)
         };
-        let key = Span::styled(key.to_string(), theme.key.patch(theme.title));
+        let key = Span::styled(VERDICT_KEY.to_string(), theme.key.patch(theme.title));
         Self {
             reason: reason(&shown),
             step,
@@ -123,12 +120,7 @@ fn beginnings<'a>(text: &'a str, separator: &'a str) -> impl Iterator<Item = &'a
 }
 
 /// Returns as many sentences of the step as fit. Half a command could do harm, so none is ever cut.
-fn fit_step(
-    verdict: &HostVerdict,
-    details_key: char,
-    theme: &Theme,
-    (width, rows): (u16, u16),
-) -> Prose {
+fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> Prose {
     let text = verdict.next.text.as_str();
     if text.is_empty() {
         return Prose::default();
@@ -145,11 +137,11 @@ fn fit_step(
         prose
     };
     let parts = beginnings(text, ". ").chain(beginnings(text, ": ").last());
-    let shortened = parts.map(|it| step(&format!("{it}. Press {details_key} for the rest.")));
+    let shortened = parts.map(|it| step(&format!("{it}. Press {VERDICT_KEY} for the rest.")));
     let fitting = std::iter::once(step(text))
         .chain(shortened)
         .find(|it| it.height(width) <= rows);
-    fitting.unwrap_or_else(|| step(&format!("press {details_key} to read the step.")))
+    fitting.unwrap_or_else(|| step(&format!("press {VERDICT_KEY} to read the step.")))
 }
 
 /// Returns the sentences that fit into `rows`. If they leave a row empty, the next sentence begins there.

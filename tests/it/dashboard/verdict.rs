@@ -243,12 +243,7 @@ fn the_header_has_short_names_and_its_details_have_the_whole_ones() {
         end_check(&mut session, plan_of_nothing());
         session.type_keys(pane);
         let screen = session.screen(80, 24);
-        for part in [
-            "because of data1.",
-            "v1-3,",
-            "Next: press 2",
-            &format!("{key} More"),
-        ] {
+        for part in ["because of data1.", "v1-3,", "Next: press 2", "D More"] {
             assert!(screen.contains(part), "{part}\n{screen}");
         }
         session.type_keys(key);

@@ -181,8 +181,13 @@ fn sentences(state: &State) -> Vec<Note> {
     let (world, digest) = (state.shown(), state.view.table.digest());
     let slowest = progress::slowest_text(world, digest).map(|it| Note::new("", it));
     let mut status = progress::status(world, digest, state.now);
-    // The header shows what is going on, and the pane itself what went well.
+    // The header shows what is going on, and a notice the result of a job until it is dismissed.
     let is_unscanned = digest.total.count(Status::NotScanned) > 0 && world.running().is_none();
-    status.retain(|it| is_unscanned || it.urgency == Some(Urgency::Danger));
+    status.retain(|it| {
+        is_unscanned
+            || it.urgency.is_some_and(|it| {
+                it != Urgency::Busy && (it != Urgency::Fine || state.view.notice.is_none())
+            })
+    });
     slowest.into_iter().chain(status).collect()
 }

@@ -50,7 +50,11 @@ impl<'a> Tables<'a> {
         let columns = [
             Column::text("BROKER"),
             Column::text("STATE      "),
-            Column::number("IN SYNC"),
+            Column::number(if self.sample.is_current() {
+                "IN SYNC"
+            } else {
+                "LAST ISR"
+            }),
             Column::flexible("", 6, 20).optional(4),
             Column::number("      LAG"),
             Column::number("RECORDS").optional(3),

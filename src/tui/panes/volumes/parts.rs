@@ -46,7 +46,7 @@ fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
         Some(("topics", Some(topics), '▇', used(theme.bar))),
         is_large(volume.system).then_some(("system", Some(volume.system), '▇', theme.dim)),
         Some(("stale Kafka files", Some(volume.stale), '▅', theme.warn)),
-        (volume.other).map(|it| ("other files", Some(it), '▃', used(theme.busy))),
+        (volume.other).map(|it| ("other files", Some(it), '▃', theme.busy)),
         (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some((
             "uncounted",
             uncounted,
