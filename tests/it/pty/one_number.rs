@@ -147,8 +147,14 @@ fn a_cleanup_and_the_verdict_count_the_same_expired_records() {
     let home = tempfile::tempdir().unwrap();
     let tree = crate::support::demo::write_only_copy(home.path());
     for command in [&["preflight"][..], &["cleanup", "--past-retention"]] {
-        let options = ["--config", tree.config.to_str().unwrap()];
-        let out = run(home.path(), &[&options[..], command].concat()).out;
+        let options = [
+            "--config",
+            tree.config.to_str().unwrap(),
+            "--kafka-version",
+            "4.4.0",
+        ];
+        let ran = run(home.path(), &[&options[..], command].concat());
+        let out = ran.out + &ran.err;
         let expired = "13,139 records of metrics-0 and 3 other partitions (expired, 281 KiB)";
         assert!(out.contains(expired), "{out}");
     }
