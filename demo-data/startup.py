@@ -182,7 +182,9 @@ def for_demo(facts: list[dict[str, Any]], cluster: Cluster) -> str:
     broker = [it for it in facts[:first] if "broker" in it][-1] | {"at": facts[first]["at"]}
     # Until broker 3 is back, the demo shows the answers of broker.tar.zst.
     later = [it for it in facts[first + 1 :] if "boot" in it or len(it.get("cluster", {}).get("brokers", [])) == 3]
-    kept = [facts[first], broker, *later]
+    # A sample is shown at the time that it describes, however long the recording host needed for it.
+    later = [it | {"at": it.get("cluster", it)["at"]} for it in later]
+    kept = [facts[first], broker, *sorted(later, key=lambda it: it["at"])]
     for fact in kept:
         # The first is about the recording host, and the second rests on its clock.
         fact.get("boot", {}).update(history=None, first_pass=None)

@@ -48,7 +48,7 @@ fn a_click_on_a_hint_presses_its_key() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::krescue(&["demo", "retention"], temp.path(), (120, 32));
     terminal.see("SAFE TO START");
-    terminal.click("Demo: clicks needs");
+    terminal.click("Demo: press W");
     terminal.see("Retention time");
     quit(terminal);
 }
