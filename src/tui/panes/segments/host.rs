@@ -199,9 +199,9 @@ impl<'a> HostMap<'a> {
 
     /// Returns the columns. Titles are padded to the usual content, so that the map keeps its place while the rows scroll.
     fn columns(&self, has_titles: bool, width: u16) -> Vec<Column> {
-        // The map keeps almost half of the width, and the optional columns share the rest.
-        let least_map = if width < 70 {
-            width / 3
+        // On a wide screen the map keeps almost half of the width. At 80 columns it leaves room for all three sizes.
+        let least_map = if width < 90 {
+            (width / 3).min(24)
         } else {
             width / 20 * 9
         };
@@ -221,7 +221,10 @@ impl<'a> HostMap<'a> {
         };
         let name_width = match width {
             ..70 => 0,
-            _ => self.outlook.longest_name.min(usize::from(width / 5)),
+            _ => self
+                .outlook
+                .longest_name
+                .min(usize::from(width / 5).max(18)),
         };
         let size = |title| Column::number(format!("{title:>8}"));
         let mut columns = vec![
