@@ -5,6 +5,7 @@
 
 use crate::format::argument::{parse_duration_ms, parse_percent};
 pub(super) use crate::format::argument::{parse_partition, parse_time};
+use crate::ops::offline::lists;
 use crate::ops::offline::request::REST_BEST;
 use crate::plan::OnLoss;
 use crate::terms::TopicPartition;
@@ -68,6 +69,10 @@ pub(super) fn parse_decision(text: &str) -> Result<(TopicPartition, OnLoss), Str
             ));
         }
     };
+    // The command reads a saved list, once it knows the state dir.
+    if lists::parse_name(partition).is_some() {
+        return Ok((TopicPartition::new(partition, 0), repair));
+    }
     Ok((parse_partition(partition)?, repair))
 }
 

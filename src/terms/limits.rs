@@ -61,6 +61,7 @@ pub(crate) const DECOMPRESSED_BATCH: Limit = Limit(256 * MIB);
 
 // Other files and responses.
 pub(crate) const UNIT_FILE: Limit = Limit(MIB);
+pub(crate) const PARTITION_LIST: Limit = Limit(64 * MIB);
 pub(crate) const ADMIN_PLAN: Limit = Limit(16 * MIB);
 pub(crate) const ACCEPTED_LOSSES: Limit = Limit(64 * MIB);
 pub(crate) const RESPONSE: Limit = Limit(64 * MIB);

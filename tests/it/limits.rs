@@ -21,7 +21,7 @@ use crate::support::program::run;
 use crate::support::volumes::fast_tempdir;
 
 /// The start of each row of the manual that has a size, and its limits. A limit that is missing here is dead code.
-const ROWS: [(&str, &[Limit]); 38] = [
+const ROWS: [(&str, &[Limit]); 39] = [
     ("A properties file", &[PROPERTIES_FILE]),
     ("`--topic-config`", &[TOPIC_CONFIG]),
     ("`status --merge`", &[MERGED_STATUS]),
@@ -43,6 +43,7 @@ const ROWS: [(&str, &[Limit]); 38] = [
     ("A metadata segment", &[COPIED_METADATA]),
     ("A batch that is read in one", &[WHOLE_BATCH]),
     ("A stored plan for a running", &[ADMIN_PLAN]),
+    ("A saved list of", &[PARTITION_LIST]),
     ("The file of accepted", &[ACCEPTED_LOSSES]),
     ("The server log that", &[LAST_RUN]),
     ("The log of a running", &[RECENT_LOG]),

@@ -18,6 +18,7 @@ use crate::ops::cleanup::{
 };
 use crate::ops::deleted::deleted_topics;
 use crate::ops::next_step::Advisor;
+use crate::ops::offline::lists;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
@@ -36,9 +37,22 @@ pub(in crate::cli) fn cleanup(
     (args, more): (&CleanupArgs, &CleanupChoiceArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    let mut choices = more.choices();
+    for row in std::mem::take(&mut choices.rows) {
+        if let RowName::Move(name) = &row
+            && let Some(hash) = lists::parse_name(name)
+        {
+            let list = lists::load(context, hash)?;
+            choices
+                .rows
+                .extend(list.iter().map(|it| RowName::Move(it.to_string())));
+        } else {
+            choices.rows.push(row);
+        }
+    }
     let request = Request::Cleanup {
         request: more.request(args),
-        choices: more.choices(),
+        choices,
         beside_broker: args.beside_broker,
     };
     PlanRun::new(context, request, (&args.answers, args.json), out).run()

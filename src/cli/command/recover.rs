@@ -9,6 +9,7 @@ use crate::cli::args::{
 };
 use crate::engine::plan_undo;
 use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::lists;
 use crate::ops::offline::prepare::Draft;
 use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::ops::offline::stored::inspect_broker_of;
@@ -21,7 +22,7 @@ pub(in crate::cli) fn recover(
     (args, donor): (&RecoverArgs, &RecoverDonorArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let (rest, decisions): (Vec<_>, Vec<_>) = args
+    let (rest, given): (Vec<_>, Vec<_>) = args
         .decide
         .iter()
         .cloned()
@@ -31,6 +32,17 @@ pub(in crate::cli) fn recover(
             OpError::usage("--decide rest=best cannot be combined with --like-kafka")
                 .hint("Both choose for the remaining partitions. Leave out one of them."),
         );
+    }
+    let mut decisions = Vec::new();
+    for (partition, choice) in given {
+        match lists::parse_name(&partition.topic) {
+            Some(hash) => decisions.extend(
+                lists::load(context, hash)?
+                    .into_iter()
+                    .map(|it| (it, choice)),
+            ),
+            None => decisions.push((partition, choice)),
+        }
     }
     let request = Request::Recover(Recovery {
         hand_over: args.hand_over.map(Into::into),

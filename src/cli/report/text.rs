@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::line::RunLine;
 use super::plan::write_log_dirs;
@@ -77,10 +78,22 @@ impl Report for TextReport<'_> {
         log: Option<&PartitionPlan>,
         finding: &Finding,
     ) -> io::Result<()> {
+        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
         let is_noise = finding.code == FindingCode::UncleanStop
             || finding.severity == Severity::Routine && log.is_some();
         if is_noise && !output::verbose() {
             return Ok(());
+        }
+        // A mistake in the given settings can make the whole answer wrong, so the first one is never left out.
+        let is_mistake = finding.severity > Severity::Routine
+            && matches!(
+                finding.code,
+                FindingCode::TopicConfigUnused
+                    | FindingCode::TopicConfigUnknown
+                    | FindingCode::ConfigInvalid
+            );
+        if is_mistake && !HAS_WARNED.swap(true, Ordering::Relaxed) {
+            return write_finding(self.out, 0, finding);
         }
         let rank = if finding.severity == Severity::Routine {
             8

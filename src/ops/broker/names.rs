@@ -9,6 +9,7 @@ use super::{find_candidates, only_candidate};
 use crate::disk::{RealStorage, Storage as _};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
+use crate::ops::offline::lists;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::terms::{TopicPartition, shell};
 
@@ -38,6 +39,11 @@ pub(crate) fn select_on_host(
     let mut arguments: Vec<_> = selected.iter().map(argument).collect();
     let mut has_topic = false;
     for name in names {
+        if let Some(hash) = lists::parse_name(name) {
+            arguments.push(name.clone());
+            selected.extend(lists::load(context, hash)?);
+            continue;
+        }
         let topic = name.trim_end_matches(':');
         let of_topic = || on_host.iter().filter(|it| it.topic == topic);
         let is_topic = || of_topic().next().is_some();

@@ -19,6 +19,7 @@ use std::sync::Arc;
 pub(crate) use self::host::{Situation, drop_covered_advice};
 use super::broker::Inspection;
 use super::offline::gate::{self, Refusal};
+use super::offline::lists;
 use super::offline::prepare::{Observer, Planner, Purpose};
 use super::offline::request::Request;
 use super::{Context, OpError};
@@ -125,6 +126,8 @@ pub(crate) struct Advisor<'a> {
     /// The newest scan of the broker. Trial plans read again only what it does not cover.
     scan: Option<Arc<RecoveryPlan>>,
     observer: ScansOnly<'a>,
+    /// Whether a check may write to the state dir.
+    saves_lists: bool,
     /// The options that the last search for a repair compared.
     pub(crate) repairs: Vec<PartitionRepairs>,
 }
@@ -145,6 +148,14 @@ impl<'a> Advisor<'a> {
         scan: Option<Arc<RecoveryPlan>>,
         observer: &'a mut dyn Observer,
     ) -> Self {
+        let mut state_dir = context.settings.state_dir.iter();
+        let saves_lists = context.forbidden().is_none()
+            && state_dir.all(|dir| {
+                !inspection
+                    .log_dirs
+                    .iter()
+                    .any(|it| dir.value.starts_with(it))
+            });
         let mut context = context.clone();
         // The step is another command, which does not inherit `--read-only`.
         if gate::is_read_only_by_flag(&context) {
@@ -155,11 +166,15 @@ impl<'a> Advisor<'a> {
             inspection,
             scan,
             observer: ScansOnly(observer),
+            saves_lists,
             repairs: Vec::new(),
         }
     }
 
     fn step(&self, request: Request) -> Step {
+        if self.saves_lists {
+            lists::save(&self.context, &request.listed());
+        }
         Step {
             context: self.context.clone(),
             request,

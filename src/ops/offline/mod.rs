@@ -19,6 +19,7 @@ pub(crate) mod evacuation;
 pub(crate) mod gate;
 pub(crate) mod inventory;
 mod job;
+pub(crate) mod lists;
 pub(crate) mod options;
 pub(crate) mod outcome;
 pub(crate) mod prepare;

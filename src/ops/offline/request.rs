@@ -5,12 +5,13 @@ use std::path::PathBuf;
 
 use super::commands::{flag, global_arguments};
 use super::evacuation::EvacuationRequest;
+use super::lists;
 use crate::engine::WrongIndex;
 use crate::ops::Context;
 use crate::ops::broker::names::topic_arguments;
 use crate::ops::metadata::Sources;
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::cleanup::Choices;
+use crate::plan::cleanup::{Choices, RowName};
 use crate::plan::metadata::MetadataMethod;
 use crate::plan::salvage::TransactionOutcome;
 use crate::plan::salvage::choices::SalvageChoices;
@@ -105,10 +106,21 @@ impl Recovery {
             listed.retain(|(it, choice)| best.get(it) != Some(choice));
         }
         let has_rest = self.rest == Rest::Best || listed.len() < self.decisions.len();
+        let set_aside = lists::name_of(&self.set_aside());
+        listed.retain(|(_, it)| set_aside.is_none() || *it != OnLoss::SetAside);
+        let set_aside = set_aside.map(|it| format!("{it}={}", option_name(OnLoss::SetAside)));
         let values = listed
             .iter()
             .map(|(it, choice)| format!("{it}={}", option_name(*choice)));
-        values.chain(switch(REST_BEST, has_rest)).collect()
+        values
+            .chain(set_aside)
+            .chain(switch(REST_BEST, has_rest))
+            .collect()
+    }
+
+    fn set_aside(&self) -> BTreeSet<TopicPartition> {
+        let chosen = self.decisions.iter().filter(|it| it.1 == OnLoss::SetAside);
+        chosen.map(|it| it.0.clone()).collect()
     }
 
     /// Returns the recovery of the whole broker after which Kafka rereads nothing.
@@ -184,6 +196,16 @@ impl Request {
         })
     }
 
+    /// Returns the partitions that its command names one by one, unless they are a saved list.
+    pub(crate) fn listed(&self) -> BTreeSet<TopicPartition> {
+        match self {
+            Self::Recover(recovery) => recovery.set_aside(),
+            Self::RebuildIndexes(partitions, _) => partitions.iter().cloned().collect(),
+            Self::Cleanup { choices, .. } => lists::moved_by(&choices.rows),
+            _ => BTreeSet::new(),
+        }
+    }
+
     /// Checks whether the command takes `--quarantine`.
     pub(crate) fn keeps_backup(&self) -> bool {
         !matches!(
@@ -229,7 +251,11 @@ impl Request {
                 choices,
                 beside_broker,
             } => {
-                words = arguments_with_choices(request, choices);
+                let mut choices = choices.clone();
+                if let Some(name) = lists::name_of(&self.listed()) {
+                    choices.rows = vec![RowName::Move(name)];
+                }
+                words = arguments_with_choices(request, &choices);
                 words.extend(switch("--while-running", *beside_broker));
             }
             Self::Move { partition, to } => {
@@ -345,6 +371,9 @@ fn switch(name: &str, is_on: bool) -> Option<String> {
 fn selection(partitions: &[TopicPartition]) -> Vec<String> {
     if partitions.is_empty() {
         return Vec::new();
+    }
+    if let Some(name) = lists::name_of(&partitions.iter().cloned().collect()) {
+        return vec![name];
     }
     let names: Vec<String> = partitions.iter().map(ToString::to_string).collect();
     topic_arguments(partitions).unwrap_or_else(|| option("--partition", names.join(",")))

@@ -49,6 +49,56 @@ fn a_partition_is_moved_before_a_record_is_deleted() {
 }
 
 #[test]
+fn many_moves_for_inodes_have_one_name() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    for entry in fs::read_dir(broker.path("data2"))
+        .unwrap()
+        .flatten()
+        .filter(|it| it.path().is_dir())
+    {
+        let mut command = std::process::Command::new("mv");
+        assert!(
+            command
+                .arg(entry.path())
+                .arg(broker.path("data1"))
+                .status()
+                .unwrap()
+                .success()
+        );
+    }
+    let dir = broker.path("data1");
+    let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
+    remount_tmpfs(
+        &dir,
+        &format!("nr_inodes={}", stat.files() - stat.files_free()),
+    );
+    let before = broker.verdict();
+    let step = broker.step(&before).unwrap();
+    assert!(
+        step.contains("move:@") && step.matches("--select").count() == 1,
+        "{step}"
+    );
+    let partitions = || {
+        fs::read_dir(&dir)
+            .unwrap()
+            .flatten()
+            .filter(|it| it.path().join("partition.metadata").exists())
+            .count()
+    };
+    let count = partitions();
+    broker.follow(&before);
+    let moved = format!("by moving {} partitions", count - partitions());
+    assert!(
+        before["next_text"].as_str().unwrap().contains(&moved),
+        "{moved}: {before}"
+    );
+    assert_ne!(broker.verdict()["next_code"], "no_inodes");
+}
+
+#[test]
 fn a_volume_without_a_free_inode_gets_a_move() {
     if !inside() {
         return;

@@ -104,3 +104,32 @@ fn status_gives_the_report_of_a_structure_check_and_prints_why_it_fails() {
         );
     }
 }
+
+#[test]
+fn many_replicas_without_their_oldest_segment_have_one_name() {
+    let broker = Broker::replicated();
+    let names = [
+        "audit-0",
+        "notifications-0",
+        "payments-0",
+        "sessions-0",
+        "users-0",
+    ];
+    for name in names {
+        for suffix in ["index", "timeindex", "log"] {
+            fs::remove_file(broker.file(name, 0, suffix)).unwrap();
+        }
+    }
+    let step = broker.step(&broker.verdict()).unwrap();
+    assert!(step.contains("--decide @") && step.len() < 80, "{step}");
+    // A read-only check saves no list.
+    let long = broker
+        .step(&broker.result("--read-only preflight"))
+        .unwrap();
+    assert!(long.contains("--decide audit-0=set-aside"), "{long}");
+    assert_eq!(
+        broker.result(&step)["plan"].as_str().unwrap(),
+        broker.result(&long)["plan"]
+    );
+    broker.follow(&broker.verdict());
+}

@@ -103,3 +103,58 @@ fn an_offset_checkpoint_keeps_its_readable_lines() {
     repair(&tree, file, 0);
     assert_eq!(fs::read(tree.path(file)).unwrap(), b"0\n1\nt 0 10\n");
 }
+
+#[test]
+fn many_bad_indexes_have_one_name_that_selects_no_other_partition() {
+    let tree = Tree::t4_unflushed();
+    let names: Vec<_> = (0..30).map(|it| format!("u-{it}")).collect();
+    for name in &names {
+        tree.add_partition("d1", name, 2);
+    }
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let library = failing_libc(folder.path());
+    let bad = names[1..].iter().map(|it| {
+        tree.path(&format!("d1/{it}/{}", file_name(1000, "index")))
+            .canonicalize()
+            .unwrap()
+    });
+    let bad = std::env::join_paths(bad).unwrap();
+    let bad = std::cell::RefCell::new(bad);
+    let run = |words: &str| {
+        let mut command = command(&tree, "d1", words);
+        command
+            .env("LD_PRELOAD", &library)
+            .env("FAIL_BELOW", &*bad.borrow())
+            .env("FAIL_POSITION", "0");
+        run_output(command.output().unwrap())
+    };
+    let next: Vec<String> =
+        serde_json::from_value(run("preflight").summary()["next_command"].clone()).unwrap();
+    let short = next[next.len() - 3..].join(" ");
+    assert!(short.starts_with("verify --fix @"), "{next:?}");
+    // This index goes bad after the step was printed.
+    let later = tree
+        .path("d1/u-0")
+        .canonicalize()
+        .unwrap()
+        .join(file_name(1000, "index"));
+    bad.borrow_mut().push(format!(":{}", later.display()));
+    let plan = |words: &str| run(words).summary()["plan"].as_str().unwrap().to_owned();
+    assert_eq!(
+        plan(&short),
+        plan(&format!("verify --fix {}", names[1..].join(",")))
+    );
+    assert_ne!(plan(&short), plan("verify --fix"));
+    let list = tree.path(&format!(
+        "state/partitions-{}.txt",
+        &next[next.len() - 1][1..3]
+    ));
+    for changed in [fs::read_to_string(&list).unwrap() + "u-0\n", String::new()] {
+        fs::write(&list, changed).unwrap();
+        run(&short).exits(2);
+    }
+    fs::remove_file(&list).unwrap();
+    run(&short).exits(2);
+    let long = run("--read-only preflight").summary()["next_command"].to_string();
+    assert!(long.contains("u-29") && !list.exists(), "{long}");
+}

@@ -3,6 +3,7 @@
 use super::groups::with_groups;
 use super::leaders::{assign, leaderless, remote};
 use super::next_step::follow;
+use super::scripted::Scripted;
 
 #[test]
 fn replicas_and_groups_are_narrowed() {
@@ -46,4 +47,10 @@ fn a_narrowed_list_leads_to_the_reset_of_its_own_groups() {
     let summary = remote(&cluster, "groups billing --json").exits(3).summary();
     follow(&cluster, &summary).exits(0);
     assert_eq!(cluster.script().commits, [("billing", 100), ("slow", 150)]);
+}
+
+#[test]
+fn the_retention_of_an_unknown_topic_says_how_to_list_the_topics() {
+    let err = Scripted::start().run("retention typo").exits(1).err;
+    assert!(err.contains("krescue segments"), "{err}");
 }

@@ -247,7 +247,8 @@ fn previewing_a_retention_of_one_day_takes_at_most_5_keys() {
     user.terminal.wait_for("the amount", |screen| {
         let mut lines = screen.lines();
         screen.contains("= 1 day")
-            && lines.any(|it| it.contains("Would delete") && it.contains("MiB in"))
+            && !screen.contains("all topics  ")
+            && lines.any(|it| it.contains("Would delete") && it.contains("KiB in"))
     });
     assert!(user.segments() == before);
     user.finish_within(5);

@@ -31,7 +31,7 @@ fn opened(fd: c_int) -> Option<PathBuf> {
 }
 
 fn fails(path: PathBuf, read: Range<i64>) -> bool {
-    if !path.starts_with(var("FAIL_BELOW").unwrap()) {
+    if !std::env::split_paths(&var("FAIL_BELOW").unwrap()).any(|it| path.starts_with(it)) {
         return false;
     }
     if let Ok(position) = var("FAIL_POSITION") {

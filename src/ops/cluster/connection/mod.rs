@@ -10,6 +10,7 @@ use std::time::Duration;
 pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
 use super::running::peers;
+use crate::client::KafkaError;
 use crate::client::{Address, Client, ClientError, network};
 use crate::cluster::MetadataImage;
 use crate::format::properties::Properties;
@@ -379,6 +380,11 @@ impl From<ClientError> for OpError {
             }
             ClientError::OtherCluster { .. } => {
                 "Nothing was read or changed. Name a broker of this host's cluster with --bootstrap HOST:PORT, or run the command on a host of the other cluster."
+            }
+            ClientError::Refused { code, .. }
+                if *code == KafkaError::UNKNOWN_TOPIC_OR_PARTITION =>
+            {
+                "Check the name: it must be whole. On a broker's host, krescue segments lists the topics."
             }
             _ => "",
         };

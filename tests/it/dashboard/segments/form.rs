@@ -387,11 +387,7 @@ fn a_change_to_the_running_cluster_reads_the_settings_again() {
     session.take();
     let (hash, result) = (String::new(), Ok(Vec::new()));
     session.event(Event::LiveEnded { hash, result });
-    assert!(
-        session
-            .take()
-            .contains(&Effect::ReadRetention)
-    );
+    assert!(session.take().contains(&Effect::ReadRetention));
 }
 
 #[test]
