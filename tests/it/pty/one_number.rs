@@ -146,7 +146,10 @@ fn a_plan_shows_its_own_loss_and_folds_the_others() {
 fn a_cleanup_and_the_verdict_count_the_same_expired_records() {
     let home = tempfile::tempdir().unwrap();
     let tree = crate::support::demo::write_only_copy(home.path());
-    for command in [&["preflight"][..], &["cleanup", "--past-retention"]] {
+    for command in [
+        &["preflight"][..],
+        &["cleanup", "--past-retention", "--quarantine", "none"],
+    ] {
         let options = [
             "--config",
             tree.config.to_str().unwrap(),
