@@ -105,9 +105,9 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
         let used = total.saturating_sub(free);
         let kafka = volume.kafka.unwrap_or(0).min(used);
         let parts = [
-            (kafka, '▇', theme.bar),
-            (used - kafka, '▃', theme.busy),
-            (free, '·', theme.bar_rest),
+            (kafka, '█', theme.bar),
+            (used - kafka, '▒', theme.busy),
+            (free, '░', theme.bar_rest),
         ];
         stacked_bar(&parts, width)
     };
@@ -179,11 +179,11 @@ fn notes(selected: &BrokerVolume, theme: &Theme) -> Prose {
         )),
     ]);
     prose.line(vec![
-        Span::styled("▇", theme.bar),
+        Span::styled("█", theme.bar),
         Span::raw(" segments   "),
-        Span::styled("▃", theme.busy),
+        Span::styled("▒", theme.busy),
         Span::raw(" other files   "),
-        Span::styled("·", theme.bar_rest),
+        Span::styled("░", theme.bar_rest),
         Span::raw(" free"),
     ]);
     prose.text(CAVEAT, theme.text);

@@ -181,7 +181,7 @@ fn a_click_on_a_row_of_the_overview_selects_that_row_in_its_pane() {
         ("Trim 299 B", "› notifications-0"),
         ("314 KiB", "› clicks-0"),
         ("372 KiB", "› payments "),
-        ("data2 ▇", "› data2"),
+        ("data2 █", "› data2"),
         ("truncates 37", "› telemetry-0"),
     ] {
         terminal.see("Tab Next pane");

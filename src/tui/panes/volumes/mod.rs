@@ -3,10 +3,10 @@
 //! ```text
 //! ┌ 4 Volumes ─────────────────────────────────────────────── data1 is full in 3 h ┐
 //! │   LOG DIR  STATE   USAGE                             USED      FREE    FULL IN │
-//! │ › data1    online  ▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▅▅▃·    97%  54.0 GiB        3 h │
-//! │   data2    online  ▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇··············    56%   800 GiB    21 days │
+//! │ › data1    online  ███████████████████████████▓▓▒░    97%  54.0 GiB        3 h │
+//! │   data2    online  █████████████████░░░░░░░░░░░░░░    56%   800 GiB    21 days │
 //! ├ data1  /var/lib/kafka/data1 ──────────────────────────────────── xfs, 1.75 TiB ┤
-//! │ ▇ topics 1.55 TiB   ▅ stale Kafka files 91.0 GiB   ▃ other files 64.0 GiB      │
+//! │ █ topics 1.55 TiB   ▓ stale Kafka files 91.0 GiB   ▒ other files 64.0 GiB      │
 //! │ LARGEST  ON DISK  SHARE           LAST 24 H   USED  measured                   │
 //! │ clicks   930 GiB  ▇▇▇▇▇▇▇▇▇  58%   +336 GiB   100%│          ▄▄▄▀▀▀•••         │
 //! │ orders   410 GiB  ▇▇▇▇       25%  +72.0 GiB    80%│▄▄▄▄▀▀▀▀▀▀                  │

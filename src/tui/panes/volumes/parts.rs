@@ -43,14 +43,14 @@ fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
     let is_large = |bytes: u64| space.is_some_and(|it| bytes > it.total / NAMED_SHARE);
     let topics = volume.topics.saturating_sub(volume.system);
     let parts = [
-        Some(("topics", Some(topics), '▇', used(theme.bar))),
-        is_large(volume.system).then_some(("system", Some(volume.system), '▇', theme.dim)),
-        Some(("stale Kafka files", Some(volume.stale), '▅', theme.warn)),
-        (volume.other).map(|it| ("other files", Some(it), '▃', theme.busy)),
+        Some(("topics", Some(topics), '█', used(theme.bar))),
+        is_large(volume.system).then_some(("system", Some(volume.system), '█', theme.dim)),
+        Some(("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
+        (volume.other).map(|it| ("other files", Some(it), '▒', theme.busy)),
         (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some((
             "uncounted",
             uncounted,
-            '▃',
+            '▒',
             theme.dim,
         )),
     ];
@@ -75,7 +75,7 @@ pub(super) fn bar(volume: &Volume, width: u16, theme: &Theme) -> Vec<Span<'stati
     let parts = parts(volume, theme).into_iter();
     let parts: Vec<_> = parts
         .map(|it| (it.bytes.unwrap_or(0), it.glyph, it.style))
-        .chain([(space.free, '·', theme.bar_rest)])
+        .chain([(space.free, '░', theme.bar_rest)])
         .collect();
     stacked_bar(&parts, width)
 }

@@ -65,9 +65,9 @@ fn growth_is_uncounted_until_a_prompt_walk_shows_whose_it_is() {
         let screen = session.screen(200, 50);
         let bar = screen
             .lines()
-            .find(|line| line.contains("data1 ▇"))
+            .find(|line| line.contains("data1 █"))
             .unwrap();
-        bar.matches('▇').count()
+        bar.matches('█').count()
     };
     let before = topic_cells(&mut session);
     session.take();

@@ -242,8 +242,8 @@ fn the_pane_shows_a_bar_for_each_volume_and_the_sizes_of_the_selected_one() {
     for size in SIZES {
         let texts = [
             "data1 is offline",
-            "▇ topics 1.52 TiB",
-            "▅ stale",
+            "█ topics 1.52 TiB",
+            "▓ stale",
             "90.8 GiB",
             "0 B  100%",
             "56%",
@@ -442,13 +442,13 @@ fn log_dirs_on_one_file_system_have_one_bar() {
     let mut session = with_volumes(vec![volume(0, 900_000, orders(100_000)), second]);
     let count = |session: &mut Session| session.screen(120, 32).matches("52%  ").count();
     assert_shows(&mut session, (200, 50), &["the shared disk is 52% full"]);
-    assert_shows(&mut session, (120, 32), &["data1+data2 ▇", "LARGEST"]);
+    assert_shows(&mut session, (120, 32), &["data1+data2 █", "LARGEST"]);
     assert_eq!(count(&mut session), 1);
     session.type_keys("4");
     assert_shows(
         &mut session,
         (120, 32),
-        &["same volume as data1", "▇ topics 292 GiB"],
+        &["same volume as data1", "█ topics 292 GiB"],
     );
     assert_eq!(count(&mut session), 1);
 }
