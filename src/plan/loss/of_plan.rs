@@ -5,11 +5,11 @@ use super::{
     Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail,
     signs_of_lost_writes, span,
 };
-use crate::format::file_name::{DirName, PartitionFile};
+use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
 use crate::plan::{
-    LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Step, Truncation, Verdict,
+    LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Truncation, Verdict,
 };
 use crate::terms::{Offset, TopicPartition};
 
@@ -375,10 +375,6 @@ impl<'a> LogLosses<'a> {
             DeletionCost::Records => RecordState::Valid,
         };
         let range = (deletion.log_start_before).zip(self.log.log_start_offset);
-        // The records below the log start offset were deleted before.
-        if state == RecordState::Expired && range.is_some_and(|(first, end)| first >= end) {
-            return None;
-        }
         let range = range.filter(|(first, end)| first < end).unzip();
         let (bytes, other_copies) = match state {
             RecordState::Replica if self.log.drops_replica() => {
@@ -387,11 +383,7 @@ impl<'a> LogLosses<'a> {
                 (deletion.lost_bytes, copies)
             }
             RecordState::Replica => (deletion.lost_bytes, Copies::Unknown),
-            RecordState::Expired => {
-                let steps = self.log.steps.iter();
-                let logs = steps.filter(|it| PartitionFile::parse(&it.file).is_log());
-                (logs.map(Step::removed_bytes).sum(), Copies::None)
-            }
+            RecordState::Expired => (deletion.freed, Copies::None),
             // The other replicas adopt the new log start offset.
             _ => (deletion.lost_bytes, Copies::None),
         };

@@ -72,7 +72,7 @@ pub(crate) fn entry_text(entry: &LossEntry) -> String {
         RecordState::Uncommitted => Some("uncommitted".to_owned()),
         _ => None,
     };
-    let size = (entry.bytes > 0).then(|| text::bytes(entry.bytes));
+    let size = (entry.bytes > 0 && !is_cleaned_up(entry)).then(|| text::bytes(entry.bytes));
     let accepted = entry.accepted.then(|| "accepted".to_owned());
     let details: Vec<_> = [offsets, state, size, accepted]
         .into_iter()
@@ -91,8 +91,21 @@ pub(crate) fn entry_text(entry: &LossEntry) -> String {
     format!("{what} ({})", details.join(", "))
 }
 
+/// Checks for expired segments that a plan deletes. Their size includes the indexes, so it is shown only as freed space.
+fn is_cleaned_up(entry: &LossEntry) -> bool {
+    entry.cause == Cause::Plan && entry.state == RecordState::Expired && !entry.on_all_replicas
+}
+
 /// Describes a few entries one by one, or the sum of many.
-fn entries_text(entries: &[&LossEntry]) -> String {
+fn entries_text(all: &[&LossEntry]) -> String {
+    // A segment below the log start offset has no records left to count.
+    let mut counted = all.to_vec();
+    counted.retain(|it| !is_cleaned_up(it) || it.first_offset.is_some());
+    let entries = if counted.is_empty() {
+        all
+    } else {
+        counted.as_slice()
+    };
     if entries.len() < MAX_NAMES {
         let each: Vec<_> = entries.iter().map(|it| entry_text(it)).collect();
         return each.join(" and ");
@@ -101,6 +114,7 @@ fn entries_text(entries: &[&LossEntry]) -> String {
     let is_expired = entries.iter().all(|it| it.state == RecordState::Expired);
     let size = match entries.iter().map(|it| it.bytes).sum() {
         0 => String::new(),
+        _ if entries.iter().all(|it| is_cleaned_up(it)) => " (expired)".to_owned(),
         bytes if is_expired => format!(" (expired, {})", text::bytes(bytes)),
         bytes => format!(" ({})", text::bytes(bytes)),
     };

@@ -158,7 +158,7 @@ fn a_cleanup_and_the_verdict_count_the_same_expired_records() {
         ];
         let ran = run(home.path(), &[&options[..], command].concat());
         let out = ran.out + &ran.err;
-        let expired = "13,139 records of metrics-0 and 3 other partitions (expired, 281 KiB)";
+        let expired = "13,139 records of metrics-0 and 3 other partitions (expired";
         assert!(out.contains(expired), "{out}");
     }
 }
