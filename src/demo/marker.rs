@@ -24,7 +24,7 @@ pub(crate) struct Marker {
     /// The host name that the demo shows.
     pub(crate) host: Option<String>,
     pub(crate) kafka_version: Option<KafkaVersion>,
-    /// The capacities of the two log dirs, if their volumes are simulated.
+    /// The capacities of the two log dirs, if their volumes are simulated. It is 0 for one that is really mounted.
     pub(crate) capacities: Option<[u64; 2]>,
 }
 

@@ -1,4 +1,4 @@
-//! The simulated volumes of the default demo and the retention demo.
+//! The simulated volumes of the default, retention and full-disk demos.
 
 use std::path::Path;
 

@@ -19,6 +19,7 @@ pub(super) struct SimulatedVolume {
 }
 
 /// Makes this process treat each directory as a volume of that many bytes. The first one that contains a path holds it.
+/// A directory with 0 bytes keeps its real volume.
 pub(crate) fn simulate_volumes(real_dirs: Vec<(PathBuf, u64)>) {
     let volumes = real_dirs
         .into_iter()
@@ -35,7 +36,10 @@ impl SimulatedVolume {
     pub(super) fn of(path: &Path) -> Option<&'static Self> {
         let volumes = VOLUMES.get()?;
         let real = path.canonicalize().ok()?;
-        volumes.iter().find(|it| real.starts_with(&it.dir))
+        volumes
+            .iter()
+            .find(|it| real.starts_with(&it.dir))
+            .filter(|it| it.capacity > 0)
     }
 
     pub(super) fn volume(&self) -> Volume {

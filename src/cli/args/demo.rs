@@ -9,7 +9,7 @@ use crate::settings::parse_size;
 pub(in crate::cli) enum Scenario {
     /// A crashed broker of three, from its scan to a recorded startup
     Crashed,
-    /// The same broker, undamaged, with segments past their limits
+    /// The same broker, undamaged: preview a limit, and delete by it
     Retention,
     /// The same broker with a full volume (needs root to mount it)
     FullDisk,

@@ -60,7 +60,7 @@ fn the_demo_opens_on_the_overview() {
 
 #[test]
 fn the_retention_demo_opens_on_segments() {
-    assert_opens_on(&["retention"], &["┌ 3 Segments"], "to free the rest.");
+    assert_opens_on(&["retention"], &["┌ 3 Segments"], "so no setting changes.");
 }
 
 #[test]

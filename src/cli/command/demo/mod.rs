@@ -56,8 +56,12 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if scenario == Scenario::Crashed {
         story::begin(folder.path());
     }
-    let capacities = matches!(scenario, Scenario::Crashed | Scenario::Retention)
-        .then(|| crate::demo::volumes::capacities(folder.path()));
+    let usual = || crate::demo::volumes::capacities(folder.path());
+    let capacities = match (scenario, &volume) {
+        (Scenario::FullDisk, Some(FullVolume::Own(_))) => Some([0, usual()[1] * 4]),
+        (Scenario::Crashed | Scenario::Retention | Scenario::FullDisk, _) => Some(usual()),
+        _ => None,
+    };
     let mut context = context(global, tree, folder.path(), capacities)?;
     context.mirror = mirror;
     let limit = volume.as_ref().and_then(FullVolume::limit);

@@ -21,7 +21,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
         ),
         Scenario::Retention => (
             PaneId::Segments,
-            "Demo: press W and type 1d to keep one day of clicks and to free the rest.",
+            "Demo: press W and type 1d. The broker is stopped, so no setting changes.",
         ),
         Scenario::FullDisk => (
             PaneId::Volumes,
