@@ -31,10 +31,10 @@ fn folder(temp: &TempDir) -> Option<PathBuf> {
     entries.map(|it| it.unwrap().path()).find(|it| it.is_dir())
 }
 
-/// Returns every screen up to the first that has `end`.
+/// Returns every screen up to the first with the verdict `end`.
 fn screens_until(terminal: &mut Terminal, end: &str) -> Vec<String> {
     let (mut screens, begin) = (vec![terminal.text()], Instant::now());
-    while let Some(last) = screens.last().filter(|it| !it.contains(end)) {
+    while let Some(last) = screens.last().filter(|it| verdict(it) != Some(end)) {
         assert!(begin.elapsed() < 2 * TIMEOUT, "no {end}:\n{last}");
         screens.push(terminal.wait_for("another screen", |it| it != last));
     }
@@ -130,7 +130,7 @@ fn a_late_start_is_replayed_on_the_clock_of_the_viewer() {
     recover(&mut terminal, "");
     terminal.see("press B to start");
     terminal.type_keys("B");
-    let screen = terminal.see("HEALTHY");
+    let screen = screens_until(&mut terminal, "HEALTHY").pop().unwrap();
     assert!(screen.lines().next().unwrap().contains(" 10:3"), "{screen}");
 }
 
