@@ -17,7 +17,7 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     let backup = Vec::from_iter(review.backup);
     let mut lines = [review.loss, review.effect, backup, review.next_startup].concat();
     lines.push(line("", Tone::Plain, ""));
-    lines.extend(account::detail_lines(&facts.loss));
+    lines.extend(account::further_lines(&facts.loss));
     for (dir, log) in applied(plan) {
         let place = format!("{} on {}", log.dir_name, dir_label(plan, &dir.path));
         lines.push(line("Partition", Tone::Warn, place));

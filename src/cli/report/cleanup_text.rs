@@ -166,6 +166,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
                     .map_or(name.clone(), |it| format!("{name} ({it})")),
             ]);
             table.fold(Fold::Item(match (row.is_marked(), class) {
+                (true, Class::C) => index / 4,
                 (true, _) => 2 * index,
                 (false, Class::C) => 6 + 14 * index,
                 (false, _) => 2 + 6 * index,
@@ -182,17 +183,25 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
 
 /// Writes the stale dirs that are not deleted, grouped by the reason.
 fn write_kept(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
-    if !offer.kept.is_empty() {
+    if offer.kept.is_empty() {
+        return Ok(());
+    }
+    Fold::Detail(3).write(out, |out| {
         writeln!(out, "\n{}", output::heading("Not deleted"))?;
-    }
-    for (why, kept) in output::group_by(&offer.kept, |kept| kept.why.clone()) {
-        let size = bytes(kept.iter().map(|kept| kept.allocated).sum());
-        let names = output::name_some(kept.iter().map(|kept| short_dir(&kept.dir_name)), MAX_NAMES);
-        let reason = crate::present::text::capitalized(&why);
-        let text = output::lines([names, reason]);
-        Fold::Item(3).write(out, |out| {
-            output::hanging(out, format!("{size:>12}  "), text)
-        })?;
-    }
-    Ok(())
+        let groups = output::group_by(&offer.kept, |kept| kept.why.clone());
+        for (index, (why, kept)) in groups.into_iter().enumerate() {
+            let size = bytes(kept.iter().map(|kept| kept.allocated).sum());
+            let names =
+                output::name_some(kept.iter().map(|kept| short_dir(&kept.dir_name)), MAX_NAMES);
+            let text = output::lines([names, crate::present::text::capitalized(&why)]);
+            let write = |out: &mut dyn Write| output::hanging(out, format!("{size:>12}  "), text);
+            // The first group is shown whenever the heading is.
+            if index == 0 {
+                write(out)?;
+            } else {
+                Fold::Item(0).write(out, write)?;
+            }
+        }
+        Ok(())
+    })
 }

@@ -68,10 +68,12 @@ fn write_warnings(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Result<()> {
     for dir in &plan.log_dirs {
         write_findings(out, 0, &dir.findings)?;
     }
-    let notable = plan
+    let mut notable: Vec<_> = plan
         .partitions()
-        .filter(|log| log.verdict.is_unresolved() || worst(log) > Severity::Routine);
-    for (index, log) in notable.enumerate() {
+        .filter(|log| log.verdict.is_unresolved() || worst(log) > Severity::Routine)
+        .collect();
+    notable.order_by_cached_key(|log| std::cmp::Reverse((log.verdict.is_unresolved(), worst(log))));
+    for (index, log) in notable.into_iter().enumerate() {
         Fold::Item(1 + 4 * index).write(out, |out| {
             let name = heading(&log.dir_name);
             if log.verdict.is_unresolved() {

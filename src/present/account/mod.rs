@@ -327,6 +327,15 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
     (entries.chain(offline_lines(account)).chain(unchecked)).collect()
 }
 
+/// Returns the [`detail_lines`] without the entries that [`lines`] describes one by one.
+pub(crate) fn further_lines(account: &LossAccount) -> Vec<PlanLine> {
+    let is_summed = |cause| account.of_cause(cause).nth(MAX_NAMES - 1).is_some();
+    let mut rest = account.clone();
+    rest.entries
+        .retain(|it| it.cause == Cause::OtherBrokers || is_summed(it.cause));
+    detail_lines(&rest)
+}
+
 /// Returns the entries that an operator must weigh: all but expired records and repeats.
 fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
     let entries = account.entries.iter();

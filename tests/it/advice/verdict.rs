@@ -126,10 +126,31 @@ fn many_replicas_without_their_oldest_segment_have_one_name() {
     let long = broker
         .step(&broker.result("--read-only preflight"))
         .unwrap();
-    assert!(long.contains("--decide audit-0=set-aside"), "{long}");
+    for name in names {
+        assert!(
+            long.contains(&format!("--decide {name}=set-aside")),
+            "{name}: {long}"
+        );
+    }
     assert_eq!(
         broker.result(&step)["plan"].as_str().unwrap(),
         broker.result(&long)["plan"]
     );
     broker.follow(&broker.verdict());
+}
+
+#[test]
+fn a_compacted_head_that_kafka_was_replacing_or_deleting_is_not_missing() {
+    for suffix in ["log.swap", "log.deleted"] {
+        let broker = Broker::replicated();
+        let file = |base, suffix| broker.file("users-0", base, suffix);
+        fs::rename(file(0, "log"), file(0, suffix)).unwrap();
+        if suffix == "log.deleted" {
+            // Retention under an earlier policy does not replace the next segment.
+            fs::remove_file(file(363, suffix)).unwrap();
+        }
+        let text = broker.run("preflight --verbose").out;
+        assert!(text.contains("payments-1"), "{text}");
+        assert!(!text.contains("oldest segments are missing"), "{text}");
+    }
 }

@@ -129,7 +129,7 @@ pub(super) fn crc() -> Finding {
     .file("00000000000000001020.log")
     .at(Position(31_744))
     .offset(Offset(1_201))
-    .loses(32 * KIB, Some(212))
+    .loses(32 * KIB, Some(1_530 - 1_201))
     .next("Check that another replica is in sync before you let Kafka truncate.")
 }
 
@@ -154,7 +154,7 @@ fn open_ask() -> LossDecision {
     LossDecision {
         reason: LossReason::LaterSegments,
         lost_bytes: 96 * KIB,
-        lost_records: Some(642),
+        lost_records: Some(4_010 - 1_201),
         lost_segments: 1,
         accepted: false,
         decided: OnLoss::Ask,
@@ -262,7 +262,7 @@ fn partition(log: &(&str, usize, u64, u64, u64)) -> PartitionPlan {
                 )
                 .file("00000000000000001530.log")
                 .offset(Offset(1_530))
-                .loses(64 * KIB, Some(430)),
+                .loses(64 * KIB, Some(4_010 - 1_530)),
             ];
             plan.verdict = Verdict::Ask(open_ask());
             plan.steps = vec![

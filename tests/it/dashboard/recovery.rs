@@ -22,6 +22,9 @@ pub(super) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
     line.unwrap_or_else(|| panic!("no line has {text}:\n{screen}"))
 }
 
+/// The cut of payments-1, from offset 1,201 to the log end offset 4,010.
+const CUT: &str = "2,809 records";
+
 /// Returns a listing as the engine makes it: the metadata log is there, but its segments are not counted.
 pub(super) fn with_metadata_log() -> Vec<LogDirFacts> {
     let mut dirs = listing(StopState::Unclean);
@@ -47,7 +50,7 @@ fn selected(session: &mut Session) -> String {
 #[test]
 fn the_smallest_pane_shows_the_loss_and_counts_no_option_itself() {
     let screen = scanned().screen(80, 24);
-    line_with(&screen, "Kafka would delete 642 records (96.0 KiB)");
+    line_with(&screen, &format!("Kafka would delete {CUT} (96.0 KiB)"));
     assert!(
         line_with(&screen, "Options").contains("Not compared yet"),
         "{screen}"
@@ -231,8 +234,9 @@ fn applied(plan: krescue::plan::RecoveryPlan) -> Session {
 #[test]
 fn a_finished_apply_keeps_its_duration_and_its_loss() {
     let mut session = applied(plan_like_kafka());
-    // The cut is from offset 1,201 to the log end offset 4,010.
-    session.assert_readable("Changed 1 partition in 2.5 s, just now. Deleted 2,809 records.");
+    session.assert_readable(&format!(
+        "Changed 1 partition in 2.5 s, just now. Deleted {CUT}."
+    ));
     session.assert_readable("Saved in /var/lib/krescue/quarantine");
 }
 

@@ -164,8 +164,16 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String 
             ),
         );
     for partition in &lost {
+        // A torn tail holds no whole record, and a cleanup counts what has expired in segments.
+        let other_form = match partition.as_str() {
+            "notifications-0" => Some("trims notifications-0"),
+            "clicks-1" | "metrics-0" => Some("7 expired segments of clicks-1 and metrics-0."),
+            _ => None,
+        };
         assert!(
-            is_counted || shows_whole(&all, partition),
+            is_counted
+                || shows_whole(&all, &format!(" of {partition} ("))
+                || other_form.is_some_and(|it| shows_whole(&all, it)),
             "{partition} of {lost:?}\n{all}"
         );
     }

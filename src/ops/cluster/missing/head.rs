@@ -113,7 +113,7 @@ impl<'a> Head<'a> {
             .map(|it| it.local_start)
             .or(recorded)?
             .max(checkpointed);
-        if first >= end || is_kafka_at_work(replica, first, end) {
+        if first >= end {
             return None;
         }
         let is_removed = recorded.is_some_and(|it| it < end);
@@ -121,6 +121,15 @@ impl<'a> Head<'a> {
         let is_known =
             invalid.is_none() && config.has_server_properties() && host.image().is_some();
         let policy = settings.cleanup_policy.value;
+        // A follower also deletes segments to restart at its leader's log start, and a running broker's files move.
+        let only_compacts = is_known
+            && policy.compacts()
+            && !policy.deletes()
+            && (leader.is_some() || replica.assigned.len() == 1)
+            && host.inspection.presence.is_down();
+        if is_kafka_at_work(replica, first, end, only_compacts) {
+            return None;
+        }
         let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
         let is_over_size = limit(settings.retention_bytes.value)
             .is_some_and(|it| !is_removed || replica.log.bytes() >= it.unsigned_abs());
@@ -196,11 +205,23 @@ impl<'a> Head<'a> {
 }
 
 /// Checks whether Kafka was replacing a segment before `end`, or deleting one of `first..end`.
-fn is_kafka_at_work(replica: &Replica<'_>, first: Offset, end: Offset) -> bool {
+///
+/// The cleaner works from the oldest segment on and keeps its base offset. So once it has replaced the segment at
+/// `end`, the earlier `.deleted` files of a log that `only_compacts` explain no gap.
+fn is_kafka_at_work(
+    replica: &Replica<'_>,
+    first: Offset,
+    end: Offset,
+    only_compacts: bool,
+) -> bool {
     let [first, end] = [first, end].map(|it| segment_file_name(it, FileKind::Log));
-    let mut earlier = replica.log.entries.iter().take_while(|it| it.name < end);
-    earlier.any(|it| {
-        it.name.ends_with(".log.swap") || it.name > first && it.name.ends_with(".log.deleted")
+    let (entries, replaced) = (&replica.log.entries, format!("{end}.deleted"));
+    let is_cleaned = only_compacts
+        && replica.log.segments().len() > 1
+        && entries.iter().any(|it| it.name == replaced);
+    entries.iter().take_while(|it| it.name < end).any(|it| {
+        it.name.ends_with(".log.swap")
+            || !is_cleaned && it.name > first && it.name.ends_with(".log.deleted")
     })
 }
 

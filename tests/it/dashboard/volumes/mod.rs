@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crossterm::event::KeyCode;
-use krescue::app::state::VolumeUpdate;
+use krescue::app::state::{Overlay, VolumeUpdate};
 use krescue::app::{Effect, Event, volume_pane};
 use krescue::log::{Usage, UsageByKind, UsageKind};
 use krescue::plan::volumes::{
@@ -451,6 +451,28 @@ fn log_dirs_on_one_file_system_have_one_bar() {
         &["same volume as data1", "█ topics 292 GiB"],
     );
     assert_eq!(count(&mut session), 1);
+}
+
+#[test]
+fn only_proved_bytes_are_promised() {
+    let amount = |proved: &[(usize, u64)]| {
+        let mut second = volume(1, 9000, orders(200_000));
+        second.volume = Some("disk 0".to_owned());
+        let mut session = with_volumes(vec![volume(0, 9000, orders(100_000)), second]);
+        let proved = proved
+            .iter()
+            .map(|&(dir, gib)| (dirs()[dir].clone(), gib * GIB));
+        update(&mut session, VolumeUpdate::Reclaimable(proved.collect()));
+        session.type_keys("4F");
+        match session.state.view.overlays.last() {
+            Some(Overlay::FreeSpace(form)) => form.input.value().to_owned(),
+            _ => panic!("F opened no form"),
+        }
+    };
+    assert_eq!(amount(&[]), "");
+    // The second log dir was not checked, so the volume has no total.
+    assert_eq!(amount(&[(0, 69)]), "");
+    assert_eq!(amount(&[(0, 69), (1, 2)]), "71.0 GiB");
 }
 
 #[test]
