@@ -26,6 +26,8 @@ pub(super) struct FollowedSegment {
     conditions: String,
     /// What was read, including `pending`.
     prefix: Option<ScannedPrefix>,
+    /// Whether `prefix` continues a stored record, rather than a scan from the segment's start.
+    is_resumed: bool,
     /// The frames that wait for the sync of the volume.
     pub(super) pending: Vec<u8>,
     /// The end of the record, including `pending`.
@@ -54,6 +56,7 @@ impl FollowedSegment {
             place,
             conditions: String::new(),
             prefix: None,
+            is_resumed: false,
             pending: Vec::new(),
             end: RecordEnd::default(),
             written: None,
@@ -106,6 +109,7 @@ impl FollowedSegment {
             file.set_len(record.end.len).ok()?;
         }
         (self.prefix, self.end) = (Some(prefix), record.end);
+        self.is_resumed = true;
         self.written = FileVersion::of_open(&file);
         Some(())
     }
@@ -169,6 +173,11 @@ impl FollowedSegment {
             0
         };
         if is_invalid && !self.is_corrupt() {
+            return Ok(0);
+        }
+        // A wrong record can make a valid batch look invalid, so only a scan from the start reports corruption.
+        if is_invalid && self.is_resumed {
+            self.delete(folder);
             return Ok(0);
         }
         let is_preallocated = match growth {
