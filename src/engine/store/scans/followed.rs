@@ -26,8 +26,8 @@ pub(super) struct FollowedSegment {
     conditions: String,
     /// What was read, including `pending`.
     prefix: Option<ScannedPrefix>,
-    /// Whether `prefix` continues a stored record, rather than a scan from the segment's start.
-    is_resumed: bool,
+    /// How much of `prefix` comes from a stored record.
+    loaded_bytes: u64,
     /// The frames that wait for the sync of the volume.
     pub(super) pending: Vec<u8>,
     /// The end of the record, including `pending`.
@@ -56,7 +56,7 @@ impl FollowedSegment {
             place,
             conditions: String::new(),
             prefix: None,
-            is_resumed: false,
+            loaded_bytes: 0,
             pending: Vec::new(),
             end: RecordEnd::default(),
             written: None,
@@ -109,7 +109,7 @@ impl FollowedSegment {
             file.set_len(record.end.len).ok()?;
         }
         (self.prefix, self.end) = (Some(prefix), record.end);
-        self.is_resumed = true;
+        self.loaded_bytes = self.position();
         self.written = FileVersion::of_open(&file);
         Some(())
     }
@@ -176,7 +176,7 @@ impl FollowedSegment {
             return Ok(0);
         }
         // A wrong record can make a valid batch look invalid, so only a scan from the start reports corruption.
-        if is_invalid && self.is_resumed {
+        if is_invalid && self.loaded_bytes > 0 {
             self.delete(folder);
             return Ok(0);
         }
