@@ -44,7 +44,7 @@ fn one_day(names: &[&str], copies: Copies) -> CleanupRequest {
     }
 }
 
-/// Checks that the form is on the largest topic, and goes on to all topics.
+/// Checks that the form is on the largest topic, and then selects all topics.
 fn widen(session: &mut Session) {
     let scope = line_with(&session.screen(120, 32), "Scope");
     assert!(scope.contains("Scope clicks "), "{scope}");
