@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::commands::{flag, join};
+use super::options::repair_options;
 use super::planning_options;
+use super::prepare::{self, Observer, Planner, Purpose};
 use super::relocation::destination;
-use super::request::Request;
+use super::request::{Recovery, Request, Rest};
 use crate::engine::StoredPlan;
 use crate::log::FindingCode;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
@@ -20,6 +22,7 @@ use crate::plan::{
 };
 use crate::present::command_line::subcommand_of;
 use crate::present::command_line::{hand_over_word, short_hash};
+use crate::present::loss::decision;
 use crate::present::offline::decision::option_name;
 use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::{Offset, TopicPartition, shell};
@@ -257,6 +260,59 @@ fn check_decided(
         }
         None => Ok(()),
     }
+}
+
+/// Checks `--decide rest=best`. A plan does not record the options that it passed over, so they are tried again.
+pub(crate) fn check_best(
+    context: &Context,
+    request: &Request,
+    stored: &StoredPlan,
+    observer: &mut dyn Observer,
+) -> Result<(), OpError> {
+    let Request::Recover(recovery) = request else {
+        return Ok(());
+    };
+    // An interrupted job has changed the files that the options were compared on.
+    if recovery.rest != Rest::Best || stored.half_applied(&context.state_dir()?.value).is_some() {
+        return Ok(());
+    }
+    let mut inspection = inspect_broker_of(context, &stored.plan)?;
+    prepare::complete(context, &mut inspection, request, Purpose::Review)?;
+    let base = Recovery {
+        hand_over: Some(stored.plan.hand_over),
+        ..recovery.clone()
+    };
+    let mut planner = Planner {
+        context,
+        inspection: &inspection,
+        purpose: Purpose::Trial,
+        earlier: None,
+        observer,
+    };
+    let scan = planner.recovery(&base)?.plan;
+    let is_open = |log: &PartitionPlan| base.leaves_open(log);
+    let repairs = repair_options(
+        (context, &inspection),
+        (&scan, &base),
+        is_open,
+        planner.observer,
+    )?;
+    let planned = scan
+        .partitions()
+        .filter_map(|it| Some((&it.dir_name, decision(it)?)));
+    let best = repairs
+        .iter()
+        .filter_map(|it| Some((&it.dir_name, it.best()?.decision)));
+    let expected: BTreeMap<_, _> = planned.chain(best).collect();
+    let different = stored.plan.partitions().find(|log| {
+        is_open(log)
+            && !matches!(log.verdict, Verdict::Skipped { .. })
+            && decision(log) != expected.get(&log.dir_name).copied()
+    });
+    different.map_or(Ok(()), |log| {
+        let how = format!("does not give {} the option that is best now", log.dir_name);
+        Err(contradicts("--decide rest=best", stored, &how))
+    })
 }
 
 /// Checks `--hand-over`.

@@ -104,6 +104,25 @@ fn the_best_option_for_the_rest_is_the_plan_that_names_every_partition() {
 }
 
 #[test]
+fn the_best_option_for_the_rest_applies_no_stored_plan_with_another() {
+    let broker = broker();
+    let folder = broker.path();
+    damage(folder);
+    let worse = "recover --decide t0-0=like-kafka --decide rest=best";
+    for other in ["recover", "recover --like-kafka", worse] {
+        summary(folder, other);
+        let words = "recover --decide rest=best --apply --yes PLAN";
+        let status =
+            cases::command(Path::new(env!("CARGO_BIN_EXE_krescue")), folder, words).status();
+        let err = fs::read_to_string(folder.join("err")).unwrap();
+        assert_eq!(status.unwrap().code(), Some(2), "{other}\n{err}");
+        assert!(err.contains("rest=best contradicts plan"), "{err}");
+    }
+    summary(folder, worse);
+    assert!(summary(folder, &format!("{worse} --apply --yes PLAN"))["job"].is_string());
+}
+
+#[test]
 fn a_check_that_reads_no_batch_gives_no_all_clear() {
     let folder = broker();
     damage(folder.path());

@@ -24,7 +24,7 @@ use crate::ops::offline::gate::{self, Refusal, Token};
 use crate::ops::offline::outcome::{exit_of_shown, exit_without_job};
 use crate::ops::offline::prepare::{self, Planner, Prepared, Purpose};
 use crate::ops::offline::request::{Recovery, Request};
-use crate::ops::offline::stored::{check_stored, inspect_broker_of};
+use crate::ops::offline::stored::{check_best, check_stored, inspect_broker_of};
 use crate::ops::offline::{PreparedPlan, find_plan, resume_command};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
@@ -136,6 +136,14 @@ impl<'a> PlanRun<'a> {
             hash: &stored.hash,
             loss: &PlanStore::new(&context.state_dir()?.value).loss_of(&stored),
         };
+        if let Err(error) = check_best(
+            context,
+            &self.request,
+            &stored,
+            &mut ScanProgress(|_| Ok(())),
+        ) {
+            return self.refuse(shown.inspection, None, error.into()).map(Some);
+        }
         self.print_run(shown.inspection, shown.plan)?;
         self.print_plan(shown)?;
         self.apply(shown, &stored).map(Some)
