@@ -75,6 +75,11 @@ impl CommitState {
 }
 
 impl GroupRow {
+    /// Checks whether `name` is the commit's group, topic or partition.
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.group == name || is_named(&self.partition, name)
+    }
+
     pub(crate) fn new(group: &str, partition: TopicPartition, commit: SavedCommit) -> Self {
         Self {
             group: group.to_owned(),
@@ -165,13 +170,11 @@ impl GroupReport {
 
     /// Keeps the commits of these groups, topics and partitions. Fails if one is known to have none.
     pub(crate) fn narrow(&mut self, names: &[String]) -> Result<(), String> {
-        let matches =
-            |row: &GroupRow, name: &str| row.group == name || is_named(&row.partition, name);
         self.rows
-            .retain(|row| names.iter().any(|name| matches(row, name)));
+            .retain(|row| names.iter().any(|name| row.has_name(name)));
         match names
             .iter()
-            .find(|name| !self.rows.iter().any(|row| matches(row, name)))
+            .find(|name| !self.rows.iter().any(|row| row.has_name(name)))
         {
             Some(name) if self.unknown.is_empty() => Err(format!(
                 "no group, topic or partition named {name} has commits"

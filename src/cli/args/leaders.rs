@@ -31,7 +31,7 @@ pub(in crate::cli) struct ElectArgs {
 )]
 #[command(mut_arg("apply", |apply| apply.requires("reset")))]
 pub(in crate::cli) struct GroupsArgs {
-    /// Show only these groups, topics or partitions. With --reset, each is a group
+    /// Only these groups, topics or partitions. With --reset and no --group, each is a group
     #[arg(value_name = "NAME")]
     pub(in crate::cli) only: Vec<String>,
     /// Only this group; can be repeated

@@ -30,13 +30,7 @@ pub(in crate::cli) fn groups(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     if args.reset {
-        if !args.group.is_empty() && !args.only.is_empty() {
-            return Err(
-                OpError::usage("a reset cannot be narrowed to a topic or partition")
-                    .hint("Name all its groups with --group, or all without it."),
-            );
-        }
-        let request = ClusterRequest::ResetGroups([args.group.as_slice(), &args.only].concat());
+        let request = ClusterRequest::reset(args.group.clone(), args.only.clone());
         return run_cluster_request(context, &request, (&args.answers, args.json), out);
     }
     let (report, next) = match ask_cluster(context, args) {
@@ -88,23 +82,25 @@ pub(in crate::cli) fn groups(
     Ok(exit)
 }
 
-/// Narrows `report` to the plain arguments. Returns the groups for a proposed reset, or none for all groups.
-fn narrow(report: &mut GroupReport, args: &GroupsArgs) -> Result<Vec<String>, OpError> {
+/// Narrows `report` to the plain arguments. Returns the reset that covers no other commits.
+fn narrow(report: &mut GroupReport, args: &GroupsArgs) -> Result<ClusterRequest, OpError> {
     report.check_named(&args.group).map_err(OpError::failed)?;
     if args.only.is_empty() {
-        return Ok(args.group.clone());
+        return Ok(ClusterRequest::ResetGroups(args.group.clone()));
     }
     report.narrow(&args.only).map_err(OpError::failed)?;
     let beyond = report.rows.iter().filter(|it| it.cut.is_some());
-    let groups: BTreeSet<_> = beyond.map(|it| &it.group).collect();
-    Ok(groups.into_iter().cloned().collect())
+    let groups: BTreeSet<_> = beyond.clone().map(|it| it.group.clone()).collect();
+    let mut only = args.only.clone();
+    only.retain(|name| beyond.clone().any(|it| it.has_name(name)));
+    Ok(ClusterRequest::reset(Vec::from_iter(groups), only))
 }
 
 fn ask_cluster(context: &Context, args: &GroupsArgs) -> Result<(GroupReport, NextStep), OpError> {
     let live = BlockingClient::new(context)?;
     let mut report = live.run(on_cluster(context, &live.client, &args.group))?;
-    let groups = narrow(&mut report, args)?;
-    let next = live.run(after_groups(live.route(context), &report, &groups));
+    let reset = narrow(&mut report, args)?;
+    let next = live.run(after_groups(live.route(context), &report, &reset));
     Ok((report, next.unwrap_or(NextStep::NOTHING)))
 }
 
@@ -126,7 +122,7 @@ fn read_disk(
         return Err(error);
     };
     let mut report = on_disk(context, &inspection, &args.group)?;
-    let reset = ClusterRequest::ResetGroups(narrow(&mut report, args)?);
+    let reset = narrow(&mut report, args)?;
     let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
         let command = krescue_command(context, &shell::join(reset.arguments()));
         let text = format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {command}");

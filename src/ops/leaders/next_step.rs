@@ -101,7 +101,12 @@ pub(crate) async fn after_sample(
     }
     let groups = on_cluster(route.context, route.client, &[]);
     let groups = tokio::time::timeout(CLIENTS_TIMEOUT, groups).await;
-    after_groups(route, &groups.ok()?.ok()?, &[]).await
+    after_groups(
+        route,
+        &groups.ok()?.ok()?,
+        &ClusterRequest::ResetGroups(Vec::new()),
+    )
+    .await
 }
 
 /// Returns the abort of a transaction that hangs in a log which a plan of this host has cut.
@@ -192,12 +197,11 @@ async fn for_leaderless(
 pub(crate) async fn after_groups(
     route: Route<'_>,
     report: &GroupReport,
-    named: &[String],
+    request: &ClusterRequest,
 ) -> Option<NextStep> {
     let beyond = report.rows.iter().filter(|it| it.cut.is_some());
     beyond.clone().next()?;
-    let request = ClusterRequest::ResetGroups(named.to_vec());
-    if let Some(step) = route.propose(&request, BEYOND_CUT).await {
+    if let Some(step) = route.propose(request, BEYOND_CUT).await {
         return Some(step);
     }
     let busy = beyond.filter(|it| it.has_members == Some(true));

@@ -14,10 +14,17 @@ use crate::plan::{Class, ClusterAction, GroupPosition, SavedCommit};
 use crate::present::groups::{CommitState, CutSource, EPOCH_NOTE, LOG_END_NOTE, members_text};
 use crate::present::text::{plural, sentence};
 
-/// Plans the reset for the `named` groups, or for all.
-pub(super) async fn plan(route: Route<'_>, named: &[String]) -> Result<Planned, OpError> {
-    let report = on_cluster(route.context, route.client, named).await?;
+/// Plans the reset for the `named` groups, or for all. `only` narrows it as it does the list of commits.
+pub(super) async fn plan(
+    route: Route<'_>,
+    named: &[String],
+    only: &[String],
+) -> Result<Planned, OpError> {
+    let mut report = on_cluster(route.context, route.client, named).await?;
     report.check_named(named).map_err(OpError::failed)?;
+    if !only.is_empty() {
+        report.narrow(only).map_err(OpError::failed)?;
+    }
     let (mut changes, mut busy, mut notes) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
     for row in &report.rows {
         let Some(cut) = row.cut else { continue };

@@ -48,7 +48,10 @@ impl Route<'_> {
             ClusterRequest::KeepConfigs(_) | ClusterRequest::KeepQuota(_) => {
                 keep::plan(self.context, &metadata, request)?
             }
-            ClusterRequest::ResetGroups(named) => reset::plan(self, named).await?,
+            ClusterRequest::ResetGroups(named) => reset::plan(self, named, &[]).await?,
+            ClusterRequest::ResetCommits { groups, only } => {
+                reset::plan(self, groups, only).await?
+            }
             ClusterRequest::CancelReassignments(named) => {
                 reassignments::plan(self.client, &metadata, named).await?
             }

@@ -17,6 +17,11 @@ pub(crate) enum ClusterRequest {
     /// Elects this broker, even if a running replica does not answer.
     ElectBroker(i32, Vec<TopicPartition>),
     ResetGroups(Vec<String>),
+    /// Resets the commits of `groups` whose group, topic or partition is in `only`.
+    ResetCommits {
+        groups: Vec<String>,
+        only: Vec<String>,
+    },
     CancelReassignments(Vec<TopicPartition>),
     /// Keeps the temporary changes of this topic.
     KeepConfigs(String),
@@ -30,6 +35,17 @@ impl ClusterRequest {
         match broker {
             Some(broker) => Self::ElectBroker(broker, partitions),
             None => Self::Elect(partitions),
+        }
+    }
+
+    /// Returns the reset for the values of `--group` and the plain arguments. Without `--group`, each argument is a group.
+    pub(crate) fn reset(groups: Vec<String>, only: Vec<String>) -> Self {
+        if groups.is_empty() {
+            Self::ResetGroups(only)
+        } else if only.is_empty() || groups.iter().all(|it| only.contains(it)) {
+            Self::ResetGroups(groups)
+        } else {
+            Self::ResetCommits { groups, only }
         }
     }
 
@@ -56,6 +72,12 @@ impl ClusterRequest {
             Self::ResetGroups(groups) => {
                 let groups = groups.iter().flat_map(|it| shell::option("--group", it));
                 ("groups", groups.chain(["--reset".to_owned()]).collect())
+            }
+            Self::ResetCommits { groups, only } => {
+                let groups = groups.iter().flat_map(|it| shell::option("--group", it));
+                let words = groups.chain(["--reset".to_owned()]);
+                let only = only.iter().map(|it| shell::name_argument(it));
+                ("groups", only.chain(words).collect())
             }
             Self::KeepConfigs(topic) => (
                 "retention",

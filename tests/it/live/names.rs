@@ -43,10 +43,24 @@ fn a_narrowed_list_leads_to_the_reset_of_its_own_groups() {
         &cluster,
         "groups t-1 --group slow --reset --apply --yes-to-all",
     )
-    .exits(2);
+    .exits(1);
+    assert!(cluster.script().changes.is_empty());
     let summary = remote(&cluster, "groups billing --json").exits(3).summary();
     follow(&cluster, &summary).exits(0);
     assert_eq!(cluster.script().commits, [("billing", 100), ("slow", 150)]);
+}
+
+#[test]
+fn the_reset_after_the_list_of_a_topic_keeps_to_that_topic() {
+    let cluster = with_groups(100);
+    let summary = remote(&cluster, "groups t slow --json").exits(3).summary();
+    let text = remote(&cluster, "groups t slow").out;
+    assert!(
+        text.contains(" groups t --group billing --reset\n"),
+        "{text}"
+    );
+    follow(&cluster, &summary).exits(0);
+    assert_eq!(cluster.script().commits, [("billing", 100), ("slow", 50)]);
 }
 
 #[test]
