@@ -119,6 +119,30 @@ fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
     segments
 }
 
+/// Checks that a confirmation names what `partition` loses, and that the details list only a torn batch or expired records.
+fn is_named_as_harmless(partition: &str, confirmed: &str, details: &str) -> bool {
+    let flat =
+        |text: &str| Vec::from_iter(text.replace(['│', '┃'], " ").split_whitespace()).join(" ");
+    let (confirmed, details) = (flat(confirmed), flat(details));
+    let is_named_after = |phrase: &str| {
+        let mut sentences = confirmed.split(phrase).skip(1);
+        sentences.any(|it| {
+            it.split(['.', ','])
+                .next()
+                .unwrap()
+                .split(' ')
+                .any(|it| it == partition)
+        })
+    };
+    let parts: Vec<_> = details.split(&format!(" of {partition} (")).collect();
+    parts.len() > 1
+        && parts.windows(2).all(|around| {
+            let facts = around[1].split(')').next().unwrap();
+            around[0].ends_with("incomplete last batch") && is_named_after("trims ")
+                || facts.contains("expired") && is_named_after("expired segments of ")
+        })
+}
+
 /// Follows a demo to its start. The confirmations must name each partition that loses bytes, and show all of `told`.
 /// Returns the details of the plans.
 fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String {
@@ -164,17 +188,12 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String 
             ),
         );
     for partition in &lost {
-        // A torn tail holds no whole record, and a cleanup counts what has expired in segments.
-        let other_form = match partition.as_str() {
-            "notifications-0" => Some("trims notifications-0"),
-            "clicks-1" | "metrics-0" => Some("7 expired segments of clicks-1 and metrics-0."),
-            _ => None,
-        };
+        let listed = format!(" of {partition} (");
         assert!(
             is_counted
-                || shows_whole(&all, &format!(" of {partition} ("))
-                || other_form.is_some_and(|it| shows_whole(&all, it)),
-            "{partition} of {lost:?}\n{all}"
+                || shows_whole(&all, &listed)
+                || is_named_as_harmless(partition, &all, &details),
+            "{partition} of {lost:?}\n{all}\n{details}"
         );
     }
     for text in told {
