@@ -16,8 +16,8 @@ use super::state::forms::{
 use super::state::free_space::FreeFacts;
 use super::state::lifecycle::Lifecycle;
 use super::{Effect, Event};
-use crate::plan::ClusterRequest;
 use crate::plan::volumes::Pressure;
+use crate::plan::{ClusterRequest, LivePlan};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::crash_cost::CrashCost;
 use crate::present::health::diagnosis::Diagnosis;
@@ -58,6 +58,8 @@ pub(crate) enum AppEvent {
         total: u64,
     },
     PlanRefused(Refused),
+    /// The changes that are meant to stay, among those that the next event lists.
+    Lasting(Vec<LivePlan>),
     /// The title of each applied plan, by hash.
     AppliedTitles(HashMap<String, String>),
     AdminChecked(AdminCheck),
@@ -108,6 +110,8 @@ pub(crate) enum AppEffect {
     PlanElection(ClusterRequest),
     /// Applies the confirmed election with this hash.
     ApplyElection(String),
+    /// Applies the confirmed plan with this hash to the running cluster, as a change that is meant to stay.
+    ApplyLasting(String),
     MakeChecklist(ChecklistRequest),
     /// Makes all later checks and plans for this Kafka version.
     UseVersion(KafkaVersion),
@@ -124,6 +128,7 @@ impl AppEffect {
     pub(super) fn into_released(self) -> Effect {
         Effect::ReadForm(match self {
             Self::Released(effect) => return effect,
+            Self::ApplyLasting(hash) => return Effect::ApplyLive { hash },
             Self::PlanBalance { broker, throttle } => FormRequest::Balance { broker, throttle },
             Self::PlanElection(request) => FormRequest::Cluster(ClusterChange(request)),
             Self::ApplyElection(hash) => FormRequest::ApplyCluster(hash),

@@ -10,7 +10,7 @@ use super::action::PaneId;
 use super::cluster_volumes;
 use super::operation::{MenuItem, Operation, RISK_IN_PLAN};
 use super::state::replicas::ReplicaPage;
-use super::state::{State, TemporaryChange};
+use super::state::{State, Subject, TemporaryChange};
 use crate::present::admin::restore_arguments;
 use crate::present::confirm::class_word;
 use crate::present::facts::BackupFacts;
@@ -428,6 +428,9 @@ pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
     let world = &state.world;
     if matches!(act, Operation::AskLive(line) if opens_retention_form(state, line)) {
         return None;
+    }
+    if state.setup.subject == Subject::Recording && matches!(act, Operation::Live(_)) {
+        return Some("Preview only: a recorded broker cannot be changed.".to_owned());
     }
     if let Some(why) = busy(state) {
         return Some(why);

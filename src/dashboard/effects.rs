@@ -47,6 +47,9 @@ impl Dashboard {
                 plan_cluster(context, candidate(), request, messages);
             }
             AppEffect::ApplyElection(hash) => apply_cluster(context, candidate(), hash, messages),
+            AppEffect::ApplyLasting(hash) => {
+                apply_live(context, candidate(), (hash, true), messages);
+            }
             AppEffect::MakeChecklist(request) => {
                 make_checklist(context, self.inspection.as_deref(), request, messages);
             }
@@ -108,7 +111,7 @@ impl Dashboard {
             }
             Effect::ApplyLive { hash } => {
                 let candidate = self.candidates.get(self.chosen).cloned();
-                apply_live(&self.context, candidate, hash, &self.messages);
+                apply_live(&self.context, candidate, (hash, false), &self.messages);
             }
             Effect::PlanFailover(wish) => plan_failover(&self.context, wish, &self.messages),
             Effect::ReadMirror => self.read_mirror(),

@@ -83,7 +83,9 @@ pub(super) fn apply_cluster(
                 .map(|it| format!("check :{}", it.command()));
             Ok(done.lines.into_iter().chain(next).collect())
         });
-        let _ = listener.send(Message::of(Event::InForce(kept_changes(&context))));
+        let _ = listener.send(Message::of(Event::InForce(kept_changes(
+            &context, &listener,
+        ))));
         let result = result.map_err(|error| one_line(&error));
         Event::LiveEnded { hash, result }
     });

@@ -123,7 +123,7 @@ async fn planned(
 pub(super) fn apply_live(
     context: &Arc<Context>,
     candidate: Option<Candidate>,
-    hash: String,
+    (hash, is_lasting): (String, bool),
     messages: &UnboundedSender<Message>,
 ) {
     let context = Arc::clone(context);
@@ -155,7 +155,14 @@ pub(super) fn apply_live(
                 LiveAction::Balance(_) => MoveEnd::Follow(&mut on_progress),
                 _ => MoveEnd::LeaveRunning,
             };
-            let done = block_on(apply.run(end))??;
+            let mut done = block_on(apply.run(end))??;
+            let store = LiveStore::new(&context.state_dir()?.value);
+            if is_lasting && let Err(error) = store.mark_lasting(&hash) {
+                done.left.push(format!(
+                    "the change counts as temporary: {}",
+                    error.sentence()
+                ));
+            }
             let left = done.left.iter().map(|left| format!("not finished: {left}"));
             let lines: Vec<String> = done.lines.iter().cloned().chain(left).collect();
             Ok(Change {
@@ -164,7 +171,7 @@ pub(super) fn apply_live(
                 done: lines,
             })
         });
-        let kept = Message::of(Event::InForce(kept_changes(&context)));
+        let kept = Message::of(Event::InForce(kept_changes(&context, &listener)));
         let _ = listener.send(kept);
         let result = result.map(|change| {
             let lines = change.done.clone();
@@ -264,20 +271,29 @@ pub(super) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<M
             let level = Level::Warn;
             let _ = notices.send(Message::of(Event::Notice { level, text }));
         }
-        Event::InForce(kept_changes(&context))
+        Event::InForce(kept_changes(&context, &notices))
     });
 }
 
-pub(super) fn kept_changes(context: &Context) -> Vec<TemporaryChange> {
+/// Returns the changes in effect, after it has reported which of them are meant to stay.
+pub(super) fn kept_changes(
+    context: &Context,
+    messages: &UnboundedSender<Message>,
+) -> Vec<TemporaryChange> {
     let Some(dir) = &context.settings.state_dir else {
         return Vec::new();
     };
-    let kept = LiveStore::new(&dir.value).active_changes().into_iter();
-    kept.map(|kept| TemporaryChange {
-        plan: kept.plan,
-        since: Timestamp(kept.since),
-    })
-    .collect()
+    let store = LiveStore::new(&dir.value);
+    let kept = store.active_changes();
+    let lasting = kept.iter().filter(|it| store.is_lasting(&it.hash));
+    let lasting = AppEvent::Lasting(lasting.map(|it| it.plan.clone()).collect());
+    let _ = messages.send(Message::of(lasting));
+    kept.into_iter()
+        .map(|kept| TemporaryChange {
+            plan: kept.plan,
+            since: Timestamp(kept.since),
+        })
+        .collect()
 }
 
 /// Runs `ask` with a client of the cluster, of the broker that is open.

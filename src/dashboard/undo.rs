@@ -20,7 +20,7 @@ pub(super) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
     let (context, sender) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         // A command may have changed a setting since the dashboard was opened.
-        let _ = sender.send(Message::of(Event::InForce(kept_changes(&context))));
+        let _ = sender.send(Message::of(Event::InForce(kept_changes(&context, &sender))));
         let state_dir = context.state_dir().map_err(|error| error.to_string());
         let kept = state_dir.and_then(|dir| {
             let kept = list_backups(&dir.value, now()).map_err(|error| error.sentence())?;

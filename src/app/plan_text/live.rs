@@ -3,15 +3,19 @@
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, LiveAction, LivePlan};
 use crate::present::account::brief;
-use crate::present::admin::report::readable_value;
+use crate::present::admin::report::change_text;
 use crate::present::command_line::short_hash;
 use crate::present::{account, admin, text};
 
 use super::{PlanLine, PlanText, Tone, first_few, line};
 use crate::present::text::with_period;
 
+/// The summary names this many risks of a kind, and this many moves.
+const MAX_RISKS: usize = 2;
+const MAX_MOVES: usize = 3;
+
 impl PlanText {
-    pub(crate) fn of_live(plan: &LivePlan, loss: &LossAccount) -> Self {
+    pub(crate) fn of_live(plan: &LivePlan, loss: &LossAccount, is_lasting: bool) -> Self {
         let risk_tone = match plan.class() {
             Class::A => Tone::Good,
             Class::B => Tone::Warn,
@@ -25,18 +29,23 @@ impl PlanText {
         ];
         for (label, tone, risks) in risks.iter().filter(|it| !it.2.is_empty()) {
             let sentences: Vec<_> = risks.iter().map(|risk| with_period(risk)).collect();
-            effect.push(line(label, *tone, first_few(&sentences, 2)));
+            effect.push(line(label, *tone, first_few(&sentences, MAX_RISKS)));
         }
         let moves: Vec<_> = admin::moves(plan)
             .iter()
             .map(|it| with_period(it))
             .collect();
-        effect
-            .extend((!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, 3))));
+        effect.extend(
+            (!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, MAX_MOVES))),
+        );
         effect.push(undo(plan, loss));
         if is_temporary(plan) {
-            let text = "The verdict is DEGRADED until you keep or undo the change.";
-            effect.push(line("Then", Tone::Plain, text));
+            let text = if is_lasting {
+                "Lasting."
+            } else {
+                "Temporary: DEGRADED until you keep or undo it."
+            };
+            effect.push(line("Duration", Tone::Plain, text));
         }
         let notes = admin::warnings(plan).into_iter();
         Self {
@@ -50,28 +59,9 @@ impl PlanText {
     }
 }
 
-/// Checks whether the verdict reminds of a change until it is kept or restored.
+/// Checks whether the verdict reminds of a change that was not applied as a lasting one.
 pub(crate) fn is_temporary(plan: &LivePlan) -> bool {
     plan.can_be_restored() && plan.keep_request().is_some() && !plan.only_keeps_more()
-}
-
-/// Describes the change. That of a config leaves out the topic, which the title names.
-pub(crate) fn change_text(plan: &LivePlan) -> String {
-    let LiveAction::TopicConfigs { changes, .. } = &plan.act else {
-        return plan.description();
-    };
-    let each = changes.iter().map(|change| {
-        let key = &change.key;
-        let text = |value: Option<&String>, absent: &str| match value {
-            Some(value) => readable_value(key, value).unwrap_or_else(|| value.clone()),
-            None => absent.to_owned(),
-        };
-        let inherited = change.in_force.as_ref().map(|(value, _)| value);
-        let old = text(change.before.as_ref().or(inherited), "unknown");
-        let new = text(change.value.as_ref(), "the broker's default");
-        format!("{key}: {old} → {new}")
-    });
-    each.collect::<Vec<_>>().join(", ")
 }
 
 fn title(plan: &LivePlan) -> String {
@@ -108,7 +98,7 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
         }
         LiveAction::TopicConfigs { .. } if plan.can_be_restored() && !loss.is_empty() => (
             Tone::Warn,
-            "U restores the config. Deleted records do not come back.".to_owned(),
+            "U restores the config, but no deleted record.".to_owned(),
         ),
         _ if plan.can_be_restored() && plan.restore_request().is_some() => {
             (Tone::Plain, "U restores the old values.".to_owned())
@@ -122,35 +112,37 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
     line("Undo", tone, text)
 }
 
-/// Returns everything that is known about the plan, for the unfolded details.
+/// Returns what the summary of the plan leaves out, for the unfolded details.
 pub(crate) fn details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine> {
-    let groups = admin::unchecked_groups(plan).into_iter();
-    let mirrors = admin::mirror_risks(&plan.mirrors).into_iter();
+    let groups = admin::unchecked_groups(plan).into_iter().skip(MAX_RISKS);
+    let mirrors = admin::mirror_risks(&plan.mirrors)
+        .into_iter()
+        .skip(MAX_RISKS);
     let offsets = admin::offset_changes(plan).into_iter();
     let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
-    let mut lines = vec![
-        line("Changes", Tone::Plain, plan.description()),
-        line("Risk", Tone::Plain, admin::class_text(plan)),
-        line(
-            "Plan",
-            Tone::Plain,
-            format!("{} for cluster {cluster}", short_hash(hash)),
-        ),
-    ];
+    let mut lines = vec![line(
+        "Plan",
+        Tone::Plain,
+        format!("{} for cluster {cluster}", short_hash(hash)),
+    )];
     if plan.can_be_restored() {
         let command = format!("krescue {} --apply", admin::restore_arguments(plan));
         lines.push(line("Restore", Tone::Plain, command));
     }
     let notes = admin::deletion_notes(plan).into_iter();
     lines.extend(notes.map(|text| line("Note", Tone::Plain, text)));
-    lines.extend(account::admin_lines(loss));
-    lines.extend(account::detail_lines(loss));
+    let summary = brief::lines(loss, "Afterwards");
+    let is_new = |it: &PlanLine| summary.iter().all(|shown| shown.label != it.label);
+    lines.extend(account::admin_lines(loss).into_iter().filter(is_new));
+    let further = account::further_lines(loss).into_iter();
+    lines.extend(further.filter(|it| !summary.contains(it)));
     lines.extend(groups.map(|text| line("Groups", Tone::Warn, text)));
     lines.extend(mirrors.map(|text| line("Mirror", Tone::Warn, text)));
     lines.extend(offsets.map(|text| line("Offset", Tone::Plain, text)));
     lines.extend(
         admin::moves(plan)
             .into_iter()
+            .skip(MAX_MOVES)
             .map(|text| line("Move", Tone::Plain, text)),
     );
     lines.extend(

@@ -8,6 +8,7 @@ use crate::plan::loss::LossAccount;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
 use crate::terms::Order;
 
+use super::retention_pane::form::tries_limits;
 use super::state::{ShownPlan, State, shortens};
 use crate::present::offline::is_changed;
 use crate::present::offline::review::PlanReview;
@@ -52,7 +53,14 @@ impl PlanText {
             );
             line("", Tone::Warn, text)
         });
-        let effect = summary::lines(plan, &review, &own);
+        let mut effect = summary::lines(plan, &review, &own);
+        if tries_limits(shown) {
+            effect.push(line(
+                "Setting",
+                Tone::Plain,
+                "Unchanged: that needs a running broker.",
+            ));
+        }
         let operations = match (steps + fixes) as u64 {
             0 => "Details".to_owned(),
             count => text::plural(count, "file operation", "file operations"),

@@ -305,7 +305,7 @@ impl<'a> Sample<'a> {
             notes.extend(Self::lag_basis(broker));
         }
         notes.extend(self.quorum().filter(|it| it.tone != Tone::Plain));
-        let kept = state.world.emergency_settings();
+        let kept = state.emergency_settings();
         notes
             .extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
         notes

@@ -99,9 +99,7 @@ impl Sample<'_> {
         let freeing = state.shown().freeing.iter().filter(|it| it.is_of(topic));
         notes.extend(freeing.map(|it| Tone::Plain.note(state.freed_summary(it))));
         let kept = state
-            .world
-            .in_force
-            .iter()
+            .emergency_settings()
             .filter(|it| it.topic() == Some(topic));
         notes
             .extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));

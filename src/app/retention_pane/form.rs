@@ -1,11 +1,22 @@
 //! The text of the retention form.
 
+use crate::app::effect::Scope;
 use crate::app::operation::Operation;
+use crate::app::state::ShownPlan;
 use crate::app::state::segments::{
     CurrentLimit, Deletion, Impact, Obstacle, RetentionForm, scope_name,
 };
 use crate::plan::retention::WhatIfScope;
+use crate::present::cleanup::request::CleanupAsk;
 use crate::present::text;
+
+/// How the setting is changed. Kafka takes a new topic config only through a running broker.
+const TO_CHANGE_SETTING: &str = "To change the setting, start the broker first.";
+
+/// Checks whether a plan deletes by other limits than the topics have.
+pub(crate) fn tries_limits(shown: &ShownPlan) -> bool {
+    matches!(&shown.request.scope, Scope::Cleanup(it) if matches!(it.ask, CleanupAsk::Shorten(_)))
+}
 
 /// Describes the current value of a limit: `now 7 days`.
 pub(crate) fn current(limit: CurrentLimit, format: fn(i64) -> String) -> String {
@@ -66,7 +77,7 @@ pub(crate) fn exceptions(impact: &Impact) -> String {
 /// Says which plan Enter leads to.
 pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
     if let Operation::Live(_) = act {
-        return "Changes the config of the topic, on all brokers.".to_owned();
+        return "Changes the topic on all brokers.".to_owned();
     }
     let Impact {
         offline, deleted, ..
@@ -79,7 +90,7 @@ pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
         ),
     };
     format!(
-        "Frees {} with the index files.{skipped} To change the setting itself, start the broker first.",
+        "Frees {} with indexes.{skipped} {TO_CHANGE_SETTING}",
         text::bytes(offline.on_disk)
     )
 }
@@ -108,7 +119,7 @@ pub(crate) fn obstacle(form: &RetentionForm, obstacle: &Obstacle) -> String {
                 .to_owned()
         }
         Obstacle::NothingToDelete => {
-            "There is nothing to delete. To change the setting itself, start the broker first.".to_owned()
+            format!("There is nothing to delete. {TO_CHANGE_SETTING}")
         }
         Obstacle::AmbiguousName => format!(
             "No plan is possible for partition {name} alone, because a topic has the same name. On Scope, press → to choose its topic."

@@ -181,12 +181,6 @@ pub struct World {
 }
 
 impl World {
-    /// Returns the changes in effect that the operator should restore from this dashboard.
-    pub(crate) fn emergency_settings(&self) -> impl Iterator<Item = &TemporaryChange> {
-        let all = self.in_force.iter();
-        all.filter(|it| !it.plan.only_keeps_more() && !self.is_of_another_cluster(it))
-    }
-
     /// Checks whether a change was made to another cluster than the open broker's. A failover always is, so it never counts.
     pub(crate) fn is_of_another_cluster(&self, change: &TemporaryChange) -> bool {
         let cluster_id = self.broker.as_ref().and_then(|it| it.cluster_id.as_deref());

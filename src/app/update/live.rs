@@ -9,8 +9,8 @@ use crate::app::plan_text::{self, PlanText};
 use crate::app::state::advice::Offer;
 use crate::app::state::forms::review::{Review, Unfolded};
 use crate::app::state::{LiveDialog, LiveWork, Overlay, State, TemporaryChange};
-use crate::app::{AppEffect, Effects, live_actions};
-use crate::plan::volumes::Pressure;
+use crate::app::{AppEffect, Effects, live_actions, volume_pane};
+use crate::plan::volumes::{NEARLY_FULL, Pressure};
 use crate::plan::{LiveAction, LivePlan};
 use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
@@ -63,9 +63,42 @@ pub(super) fn show(
     effects: &mut Effects,
 ) {
     state.world.live_work = None;
+    state.view.dialogs.is_lasting = matches!(state.view.dialogs.origin, Some(Overlay::WhatIf))
+        && state.may_last(&plan)
+        && !plan.purges()
+        && !is_short_of_space(state);
     let mut dialog = dialog(plan, hash);
     dialog.refused = obstacle(state, &dialog);
     open(state, dialog, command, effects);
+}
+
+/// Checks whether a volume of this host or of another broker is filling up. A lower limit is then an emergency setting.
+fn is_short_of_space(state: &State) -> bool {
+    let world = &state.world;
+    let rows = world.volumes.iter().flat_map(|it| &it.report.rows);
+    let mut others = world.cluster.facts.iter().flat_map(|it| &it.volumes);
+    rows.filter_map(|row| volume_pane::pressure(state, row))
+        .any(|it| it.is_tight())
+        || world
+            .logs
+            .report()
+            .is_some_and(|it| it.pressure.iter().any(Pressure::is_tight))
+        || others.any(|it| it.used_percent.is_some_and(|used| used >= NEARLY_FULL))
+}
+
+/// Switches the plan on screen between a lasting and a temporary change.
+pub(super) fn toggle_lasting(state: &mut State) {
+    if let Some(Overlay::Live(dialog)) = state.view.overlays.last()
+        && !dialog.applied
+        && state.may_last(&dialog.plan)
+    {
+        let dialogs = &mut state.view.dialogs;
+        dialogs.is_lasting = !dialogs.is_lasting;
+        let loss = dialogs.admin_loss(&dialog.hash, &dialog.plan);
+        if let Some(review) = &mut dialogs.review {
+            review.text = PlanText::of_live(&dialog.plan, &loss, dialogs.is_lasting);
+        }
+    }
 }
 
 fn dialog(plan: Arc<LivePlan>, hash: String) -> LiveDialog {
@@ -84,7 +117,7 @@ fn dialog(plan: Arc<LivePlan>, hash: String) -> LiveDialog {
 fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Effects) {
     let loss = state.view.dialogs.admin_loss(&dialog.hash, &dialog.plan);
     let content = Review {
-        text: PlanText::of_live(&dialog.plan, &loss),
+        text: PlanText::of_live(&dialog.plan, &loss, state.view.dialogs.is_lasting),
         details: plan_text::live::details(&dialog.plan, &loss, &dialog.hash).into(),
         command,
         confirmation: Confirmation::of_live(&dialog.plan, &loss, &state.setup.host),
@@ -99,8 +132,7 @@ fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Ef
 /// Plans to keep the change whose result is on screen.
 pub(super) fn keep(state: &mut State, effects: &mut Effects) {
     if let Some(Overlay::Live(dialog)) = state.view.top()
-        && matches!(dialog.outcome, Some(Ok(_)))
-        && plan_text::live::is_temporary(&dialog.plan)
+        && state.may_keep(dialog)
         && let Some(request) = dialog.plan.keep_request()
     {
         leaders::plan(state, request, effects);
@@ -144,7 +176,11 @@ pub(super) fn apply(state: &mut State, effects: &mut Effects) {
         since: state.now,
     });
     let hash = dialog.hash.clone();
-    effects.push(Effect::ApplyLive { hash });
+    if state.view.dialogs.is_lasting {
+        effects.push(AppEffect::ApplyLasting(hash));
+    } else {
+        effects.push(Effect::ApplyLive { hash });
+    }
 }
 
 /// Reports the result of an applied plan.

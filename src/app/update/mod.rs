@@ -65,6 +65,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
         AppEvent::PlanRefused(refused) => forms::on_refused(state, refused, effects),
         AppEvent::AppliedTitles(titles) => dialogs.applied_titles = titles,
+        AppEvent::Lasting(plans) => dialogs.lasting = plans,
         AppEvent::AdminChecked(check) => {
             dialogs.admin_checks.insert(check.hash.clone(), check);
         }

@@ -64,7 +64,7 @@ pub(super) fn see_full_volume() -> Next {
 
 /// Returns the step for the newest temporary change. Restoring a size limit would fill the volume again.
 pub(super) fn settle_setting(state: &State) -> Next {
-    let plan = state.shown().emergency_settings().last().map(|it| &it.plan);
+    let plan = state.emergency_settings().last().map(|it| &it.plan);
     let Some((plan, keep)) = plan.and_then(|it| Some((it, it.keep_request()?))) else {
         return press('U', "to restore the old value.");
     };

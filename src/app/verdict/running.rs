@@ -10,6 +10,7 @@ use crate::app::state::replicas::local_broker;
 use crate::app::state::{Boot, State, Subject, World};
 use crate::app::volume_pane::pressure;
 use crate::observe::CatchUp;
+use crate::present::admin::report::readable_description;
 
 use crate::plan::volumes::{DirState, VolumeRow};
 use crate::present::facts::Presence;
@@ -112,8 +113,8 @@ fn facts(state: &State) -> HealthFacts<'_> {
     let is_lost = world.cluster.lost.is_some() && !world.logs.is_before_startup(asked_at);
     let volumes = world.volumes.iter().map(|it| &it.report);
     let dirs = volumes.flat_map(|all| &all.rows).map(|row| dir(state, row));
-    let settings = world.emergency_settings();
-    let settings = settings.map(|it| (age(it.since, state.now), it.plan.description()));
+    let settings = state.emergency_settings();
+    let settings = settings.map(|it| (age(it.since, state.now), readable_description(&it.plan)));
     HealthFacts {
         activity: match (phase, world.booting()) {
             (Some(Phase::Launching(_)), _) => Activity::Launching,

@@ -10,7 +10,7 @@ use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::freed_report::FreedReport;
 use crate::cli::output::{self, Align, Table};
 use crate::cli::report::{ConfigLine, JsonReport, Line};
-use crate::engine::ActiveChange;
+use crate::engine::{ActiveChange, LiveStore};
 use crate::ops::admin::facts::retention_configs;
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::admin::plan::{saved_topic_changes, unreadable_changes};
@@ -42,7 +42,10 @@ pub(in crate::cli) fn retention(
     } else {
         write_configs(&live, args, out)?;
     }
-    let changes = saved_topic_changes(context, &args.topic);
+    let mut changes = saved_topic_changes(context, &args.topic);
+    if let (Some(dir), None) = (&context.settings.state_dir, args.wait_freed) {
+        changes.retain(|it| !LiveStore::new(&dir.value).is_lasting(&it.hash));
+    }
     if !args.json {
         write_changes(&changes, out)?;
     }

@@ -38,6 +38,16 @@ pub struct ActiveChange {
     pub before: Vec<ReplicaSize>,
 }
 
+/// The file of an active change.
+#[derive(Serialize, Deserialize)]
+struct SavedChange {
+    #[serde(flatten)]
+    change: ActiveChange,
+    /// Whether the operator meant the change to stay.
+    #[serde(default)]
+    lasting: bool,
+}
+
 /// The plans for a running cluster in one state dir.
 #[derive(Debug, Clone)]
 pub struct LiveStore {
@@ -158,6 +168,26 @@ impl LiveStore {
             .collect();
         all.order_by_key(|kept| kept.since);
         all
+    }
+
+    /// Returns the active changes that the operator has yet to restore or keep, oldest first.
+    pub(crate) fn temporary_changes(&self) -> Vec<ActiveChange> {
+        let mut all = self.active_changes();
+        all.retain(|it| !it.plan.only_keeps_more() && !self.is_lasting(&it.hash));
+        all
+    }
+
+    /// Records that an active change is meant to stay. Its old values remain, for an undo.
+    pub(crate) fn mark_lasting(&self, hash: &str) -> Result<(), EngineError> {
+        let dir = self.active_dir();
+        let mut saved: SavedChange = read(&dir.join(format!("{hash}.json")))?;
+        saved.lasting = true;
+        write(&dir, hash, &saved)
+    }
+
+    pub(crate) fn is_lasting(&self, hash: &str) -> bool {
+        read::<SavedChange>(&self.active_dir().join(format!("{hash}.json")))
+            .is_ok_and(|it| it.lasting)
     }
 
     /// Returns a message for each record that [`Self::active_changes`] leaves out because it cannot be read.

@@ -13,6 +13,7 @@ use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
 use crate::ops::startup::probe::StartupProbe;
 use crate::plan::preflight::LogDirFacts;
 use crate::plan::volumes::DirState;
+use crate::present::admin::report::readable_description;
 use crate::present::health::startup::StartupCheck;
 use crate::present::health::{Activity, DirHealth, Health, HealthFacts, Startup};
 use crate::present::host_report::HostReport;
@@ -31,13 +32,12 @@ pub(super) fn judge(
     let state_dir = host.context.settings.state_dir.iter();
     let cluster_id = inspection.identity.cluster_id.as_deref();
     let settings = state_dir
-        .flat_map(|dir| LiveStore::new(&dir.value).active_changes())
-        .filter(|it| !it.plan.only_keeps_more())
+        .flat_map(|dir| LiveStore::new(&dir.value).temporary_changes())
         .filter(|it| it.plan.restore_request().is_none() || !it.plan.is_for_another(cluster_id))
         .map(|it| {
             (
                 age(Timestamp(it.since), clock::now()),
-                it.plan.description(),
+                readable_description(&it.plan),
             )
         });
     let no_history = History::default();

@@ -166,10 +166,8 @@ fn code_of(cause: &Cause) -> Option<&'static str> {
 /// Returns the step about the newest temporary change of this cluster, if there is one.
 async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Option<NextStep> {
     let (context, client) = (route.context, route.client);
-    let mut ours = LiveStore::new(&context.settings.state_dir.as_ref()?.value).active_changes();
-    ours.retain(|it| {
-        !it.plan.only_keeps_more() && it.plan.cluster_id == report.sample.metadata.cluster_id
-    });
+    let mut ours = LiveStore::new(&context.settings.state_dir.as_ref()?.value).temporary_changes();
+    ours.retain(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
     let change = ours
         .iter()
         .rfind(|it| it.plan.keep_request().is_some())?

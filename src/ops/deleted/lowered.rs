@@ -103,9 +103,17 @@ pub(super) fn diagnose(
 
 /// Checks whether an applied plan names `topic`. The operator has confirmed its loss.
 fn is_own_change(context: &Context, topic: &str) -> bool {
-    let state_dir = context.settings.state_dir.iter();
-    state_dir
-        .flat_map(|it| LiveStore::new(&it.value).active_changes())
+    let Some(state_dir) = &context.settings.state_dir else {
+        return false;
+    };
+    let store = LiveStore::new(&state_dir.value);
+    // A lasting change stays saved, and must not hide someone else's later one.
+    store
+        .active_changes()
+        .iter()
+        .filter(|it| {
+            clock::now().0.saturating_sub(it.since) < RECENT_MS || !store.is_lasting(&it.hash)
+        })
         .any(|it| {
             !it.plan.only_keeps_more()
                 && it

@@ -10,6 +10,7 @@ use crate::ops::admin::plan::unreadable_changes;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, ClusterRequest};
+use crate::present::admin::report::readable_description;
 
 /// The plan covers the older changes too, because restoring one of them would undo the newest.
 pub(super) fn plan(
@@ -24,7 +25,7 @@ pub(super) fn plan(
     });
     let (plans, settings) = changes
         .into_iter()
-        .map(|it| (it.hash, it.plan.description()))
+        .map(|it| (it.hash, readable_description(&it.plan)))
         .unzip();
     Ok(Planned {
         action: ClusterAction::Keep { plans, settings },

@@ -24,6 +24,19 @@ impl LivePlan {
             if changes.iter().any(is_limit) && changes.iter().all(|it| is_limit(it) || it.key == "segment.bytes"))
     }
 
+    /// Checks whether the plan sets a limit so low that it is meant to empty the topic.
+    pub(crate) fn purges(&self) -> bool {
+        const HOUR_MS: u64 = 3_600_000;
+        let is_purge = |it: &KeyChange| {
+            let limit = it.value.as_ref().and_then(|it| it.parse::<u64>().ok());
+            matches!(
+                (it.key.as_str(), limit),
+                ("retention.ms", Some(..HOUR_MS)) | ("retention.bytes", Some(..=MAX_PURGE_BYTES))
+            )
+        };
+        matches!(&self.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().any(is_purge))
+    }
+
     /// Returns the request that makes this change permanent.
     pub(crate) fn keep_request(&self) -> Option<ClusterRequest> {
         match &self.act {

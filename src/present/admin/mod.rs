@@ -359,6 +359,6 @@ pub fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> String {
     format!(
         "Temporary change, set {}: {}. To {verb}: krescue {arguments} --apply",
         age(since, now),
-        plan.description(),
+        report::readable_description(plan),
     )
 }

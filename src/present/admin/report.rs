@@ -69,6 +69,33 @@ pub(crate) fn changed_values(plan: &LivePlan) -> Vec<String> {
     }
 }
 
+/// Describes the change. That of a config leaves out the topic, which the title names.
+pub(crate) fn change_text(plan: &LivePlan) -> String {
+    let LiveAction::TopicConfigs { changes, .. } = &plan.act else {
+        return plan.description();
+    };
+    let each = changes.iter().map(|change| {
+        let key = &change.key;
+        let text = |value: Option<&String>, absent: &str| match value {
+            Some(value) => readable_value(key, value).unwrap_or_else(|| value.clone()),
+            None => absent.to_owned(),
+        };
+        let inherited = change.in_force.as_ref().map(|(value, _)| value);
+        let old = text(change.before.as_ref().or(inherited), "unknown");
+        let new = text(change.value.as_ref(), "the broker's default");
+        format!("{key}: {old} → {new}")
+    });
+    each.collect::<Vec<_>>().join(", ")
+}
+
+/// Describes the change and its topic, with times and sizes in readable units.
+pub(crate) fn readable_description(plan: &LivePlan) -> String {
+    match &plan.act {
+        LiveAction::TopicConfigs { topic, .. } => format!("topic {topic}, {}", change_text(plan)),
+        _ => plan.description(),
+    }
+}
+
 fn config_change(change: &KeyChange) -> String {
     let key = &change.key;
     let text = |value: &str| match readable_value(key, value) {

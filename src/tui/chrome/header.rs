@@ -84,7 +84,7 @@ fn mode(state: &State, theme: &Theme) -> Vec<Part> {
         ));
     }
     // A temporary setting on the cluster must be restored, whatever else the screen shows.
-    if state.world.emergency_settings().next().is_some() {
+    if state.emergency_settings().next().is_some() {
         parts.push(part("EMERGENCY SETTING", theme.warn, 0));
     }
     parts.push(match state.session.forbidden() {

@@ -9,6 +9,7 @@ use crate::app::state::State;
 use crate::app::{Action, menu};
 use crate::plan::Class;
 use crate::present::admin;
+use crate::present::admin::report::readable_description;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::class_word;
 use crate::present::facts::{BackupFacts, BrokerChoice};
@@ -92,7 +93,7 @@ pub(super) fn applied_plans(
         let can_undo = item.why_not.as_ref().map_or("yes", |_| "no");
         let (title, backup) = match change_of(state, item) {
             Some(plan) => (
-                text::capitalized(&plan.description()),
+                text::capitalized(&readable_description(plan)),
                 "settings".to_owned(),
             ),
             None => (title(item, state), text::bytes(item.bytes)),

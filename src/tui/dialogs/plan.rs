@@ -17,7 +17,6 @@
 use crossterm::event::KeyCode;
 use ratatui::text::Span;
 
-use crate::app::plan_text::live::is_temporary;
 use crate::app::plan_text::{Tone, line};
 use crate::app::state::forms::review::{Review, Unfolded};
 use crate::app::state::{LiveDialog, Overlay, PlanDialog, Prompt, State};
@@ -106,7 +105,7 @@ fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Th
     if let Some(why) = &live.refused {
         dialog.pinned.text(why, theme.warn);
     }
-    if matches!(live.outcome, Some(Ok(_))) && is_temporary(&live.plan) {
+    if state.may_keep(live) {
         dialog.keys.push(KeyHint::new("K", "Keep the change"));
     }
     dialog
@@ -200,10 +199,15 @@ impl PlanView<'_> {
         } else {
             KeyHint::new("w", "Enable changes")
         };
-        let is_balance = matches!(
-            self.state.view.top(),
-            Some(Overlay::Live(live)) if matches!(live.plan.act, LiveAction::Balance(_))
-        );
+        let switch = match self.state.view.top() {
+            Some(Overlay::Live(live)) => match live.plan.act {
+                LiveAction::Balance(_) => Some("Throttle"),
+                _ if !self.state.may_last(&live.plan) => None,
+                _ if self.state.view.dialogs.is_lasting => Some("Temporary"),
+                _ => Some("Lasting"),
+            },
+            _ => None,
+        };
         let can_proceed = self.refused.is_none() || review.needs_write_mode();
         let keys = [
             can_proceed.then_some(proceed),
@@ -212,7 +216,7 @@ impl PlanView<'_> {
             Some(KeyHint::new("d", details)),
             Some(KeyHint::new("c", "Show command")),
             review.is_recovery.then_some(KeyHint::new("A", "Recheck")),
-            is_balance.then_some(KeyHint::new("t", "Throttle")),
+            switch.map(|label| KeyHint::new("t", label)),
             Some(match (&self.state.view.dialogs.origin, can_proceed) {
                 (Some(_), _) => BACK,
                 (None, true) => CANCEL,

@@ -60,7 +60,11 @@ fn the_demo_opens_on_the_overview() {
 
 #[test]
 fn the_retention_demo_opens_on_segments() {
-    assert_opens_on(&["retention"], &["┌ 3 Segments"], "so no setting changes.");
+    assert_opens_on(
+        &["retention"],
+        &["┌ 3 Segments"],
+        "delete older records once.",
+    );
 }
 
 #[test]

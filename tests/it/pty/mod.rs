@@ -13,6 +13,7 @@ mod mouse;
 mod next_step;
 mod one_number;
 mod records;
+mod retention;
 mod service;
 mod startup;
 mod tasks;

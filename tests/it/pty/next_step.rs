@@ -236,6 +236,12 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
     terminal.see("w Enable changes");
     let plan = apply(&mut terminal);
     assert!(shows_whole(&plan, "records of clicks-0 ("), "{plan}");
+    assert!(
+        plan.contains("Unchanged: that needs a running broker."),
+        "{plan}"
+    );
+    terminal.see_wrapped("The setting is unchanged: start the broker, then press W.");
+    terminal.see("Demo: done.");
     terminal.wait_for("freed space", |it| {
         it.contains("Freed ") && it.contains("SAFE TO START")
     });

@@ -1,12 +1,13 @@
 //! The facts about a plan for the running cluster that the plan itself does not hold.
 
 use super::DialogsView;
-use crate::app::plan_text::live::change_text;
-use crate::app::state::{LiveDialog, State};
+use crate::app::plan_text::live::is_temporary;
+use crate::app::state::{LiveDialog, State, TemporaryChange};
 use crate::plan::loss::LossAccount;
-use crate::plan::{BrokerResult, ClusterPlan, ClusterRequest, LivePlan};
+use crate::plan::{BrokerResult, ClusterPlan, ClusterRequest, LivePlan, NothingFreed};
 use crate::present::account::brief;
 use crate::present::admin::freeing::Freeing;
+use crate::present::admin::report::change_text;
 use crate::present::admin::{OutcomeKind, freed, result_lines};
 
 /// The loss account of a plan for the running cluster, and the gate's answer.
@@ -44,6 +45,31 @@ pub struct BrokerResults {
 }
 
 impl State {
+    /// Returns the changes in effect that the operator should restore from this dashboard.
+    pub(crate) fn emergency_settings(&self) -> impl Iterator<Item = &TemporaryChange> {
+        self.world.in_force.iter().filter(|it| {
+            !it.plan.only_keeps_more()
+                && !self.view.dialogs.lasting.contains(&it.plan)
+                && !self.world.is_of_another_cluster(it)
+        })
+    }
+
+    /// Checks whether `plan` may be applied as a lasting change. Restoring an emergency setting of its topic would undo it.
+    pub(crate) fn may_last(&self, plan: &LivePlan) -> bool {
+        is_temporary(plan)
+            && plan.topic().is_some()
+            && self
+                .emergency_settings()
+                .all(|it| it.plan.keep_request() != plan.keep_request())
+    }
+
+    /// Checks whether `dialog` shows the result of a change that has yet to be kept or restored.
+    pub(crate) fn may_keep(&self, dialog: &LiveDialog) -> bool {
+        matches!(dialog.outcome, Some(Ok(_)))
+            && is_temporary(&dialog.plan)
+            && !self.view.dialogs.lasting.contains(&dialog.plan)
+    }
+
     /// Summarizes what a change has freed so far.
     pub(crate) fn freed_summary(&self, freeing: &Freeing) -> String {
         freed::summary(freeing, &self.view.dialogs.results_of(freeing), self.now)
@@ -57,7 +83,12 @@ impl State {
     ) -> Vec<(OutcomeKind, &'static str, String)> {
         let (dialogs, freeing) = (&self.view.dialogs, self.freeing(&dialog.hash));
         let loss = dialogs.admin_loss(&dialog.hash, &dialog.plan);
-        let brokers = freeing.map_or_else(Vec::new, |it| dialogs.results_of(it));
+        let mut brokers = freeing.map_or_else(Vec::new, |it| dialogs.results_of(it));
+        if freeing.is_some_and(|it| it.stays.is_none()) {
+            // The countdown stands for these brokers.
+            brokers
+                .retain(|it| it.pending.is_some() || it.reason != Some(NothingFreed::CheckPending));
+        }
         let freeing = freeing.map(|it| (it, brokers.as_slice()));
         let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(&dialog.plan))];
         if !loss.entries.is_empty() {

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::plan::cleanup::RowName;
-use crate::plan::{BrokerResult, HandOver, OnLoss, RecoveryPlan, TruncationTarget};
+use crate::plan::{BrokerResult, HandOver, LivePlan, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::present::cleanup::request::CleanupRequest;
 
 use crate::terms::KafkaVersion;
@@ -71,6 +71,10 @@ pub struct DialogsView {
     pub(crate) applied_titles: HashMap<String, String>,
     /// What is known about the plans for the running cluster that this session has made, by hash.
     pub(crate) admin_checks: HashMap<String, AdminCheck>,
+    /// Whether the open plan for the running cluster will be applied as a lasting change.
+    pub(crate) is_lasting: bool,
+    /// The changes in effect that are meant to stay.
+    pub(crate) lasting: Vec<LivePlan>,
     /// The newest plan of an election.
     pub(crate) cluster_plan: Option<Arc<ClusterReview>>,
     /// What those plans have freed, by hash.

@@ -117,7 +117,10 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
         }
         Action::Choose('V' | 'v') => viewer::open_plan(state, effects),
         Action::Choose('K') => live::keep(state, effects),
-        Action::Choose('t') => live::next_throttle(state, effects),
+        Action::Choose('t') => {
+            live::toggle_lasting(state);
+            live::next_throttle(state, effects);
+        }
         Action::Choose('A') if leaders::shown(state).is_none() => next_hand_over(state, effects),
         Action::OpenCommand => keys::open_command(state),
         Action::SaveScreen => keys::save_screen(state, effects),

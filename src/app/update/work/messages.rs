@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
+use crate::app::retention_pane::form::tries_limits;
 use crate::app::state::{Logs, ShownPlan, is_log};
 use crate::app::verdict::{gist, sentence};
 use crate::engine::{JobEvent, JobOutcome};
@@ -36,6 +37,10 @@ pub(super) fn job_ended(
         _ => "",
     };
     match outcome {
+        JobOutcome::Done if applied.is_some_and(|it| tries_limits(it.0)) => {
+            let setting = "The setting is unchanged: start the broker, then press W.";
+            (Level::Note, format!("{}{undo} {setting}", done()))
+        }
         JobOutcome::Done => (Level::Note, format!("{}{undo}", done())),
         JobOutcome::DoneButLeft { left } => {
             let left = plural(*left, "partition was", "partitions were");

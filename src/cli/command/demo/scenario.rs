@@ -21,7 +21,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
         ),
         Scenario::Retention => (
             PaneId::Segments,
-            "Demo: press W and type 1d. The broker is stopped, so no setting changes.",
+            "Demo: press W and type 1d to delete older records once.",
         ),
         Scenario::FullDisk => (
             PaneId::Volumes,
@@ -56,11 +56,17 @@ pub(super) fn start(scenario: Scenario) -> Start {
             "Demo: watch broker 3 fail, come back and catch up. This takes 2 minutes.",
         ),
     };
+    let hint_after_job = match scenario {
+        Scenario::DyingDisk => {
+            Some("Demo: log.dirs is edited for you, a few seconds after the copy.")
+        }
+        Scenario::Retention => Some("Demo: done. It has no broker to start."),
+        _ => None,
+    };
     Start {
         pane: Some(pane),
         hint: Some(hint.to_owned()),
-        hint_after_job: (scenario == Scenario::DyingDisk)
-            .then(|| "Demo: log.dirs is edited for you, a few seconds after the copy.".to_owned()),
+        hint_after_job: hint_after_job.map(str::to_owned),
     }
 }
 

@@ -137,7 +137,7 @@ fn a_longer_retention_says_what_would_stay() {
     session.type_keys("W30d");
     session.assert_readable("200 MiB would no longer expire.");
     session.assert_readable(
-        "There is nothing to delete. To change the setting itself, start the broker first.",
+        "There is nothing to delete. To change the setting, start the broker first.",
     );
 }
 
@@ -241,9 +241,7 @@ fn the_form_says_that_a_cleanup_skips_active_segments() {
     let mut session = on_pane();
     session.type_keys("W1min");
     assert_shows(&mut session, "760 MiB in 8 segments");
-    session.assert_readable(
-        "Frees 700 MiB with the index files. It skips 1 segment (active or tiered).",
-    );
+    session.assert_readable("Frees 700 MiB with indexes. It skips 1 segment (active or tiered).");
 }
 
 #[test]
@@ -317,7 +315,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
     );
     assert_eq!(session.take_acts(), []);
     session.press(KeyCode::Left);
-    session.assert_readable("Changes the config of the topic, on all brokers.");
+    session.assert_readable("Changes the topic on all brokers.");
     session.type_keys("\n");
     let change = AdminRequest::Configs {
         topic: "orders".to_owned(),
@@ -400,4 +398,16 @@ fn the_right_arrow_completes_a_part_of_a_name_and_does_not_widen_it() {
     session.press(KeyCode::Right);
     session.type_keys("\n");
     assert_eq!(cleanups(&mut session), [one_day(&["audit"], Copies::Kept)]);
+}
+
+#[test]
+fn a_recording_previews_a_limit_and_waits_for_no_broker() {
+    let mut session = on_pane();
+    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    session.state.setup.subject = krescue::app::state::Subject::Recording;
+    session.type_keys("W1d");
+    session.take();
+    session.type_keys("\n");
+    session.assert_readable("Preview only: a recorded broker cannot be changed.");
+    assert_eq!(session.take_acts(), []);
 }

@@ -1,0 +1,83 @@
+//! Lasting and temporary changes of a topic's retention, against mock brokers.
+
+use crate::live::scripted::Scripted;
+use crate::support::lock::hold_lock_as_broker;
+use crate::support::terminal::{Terminal, confirm};
+
+/// Opens the plan for a time `limit`, while the other brokers have `usable` of 1,000,000 bytes free.
+fn plan(usable: i64, limit: &str) -> (Scripted, Terminal, impl Sized + use<>) {
+    let cluster = Scripted::start();
+    cluster.script().space = Some([1_000_000, usable]);
+    let lock = hold_lock_as_broker(&cluster.tree.path("d1"));
+    let [config, state] = ["server.properties", "kept"].map(|it| cluster.tree.path(it));
+    let address = cluster.address();
+    let words = [
+        "--config",
+        config.to_str().unwrap(),
+        "--state-dir",
+        state.to_str().unwrap(),
+        "--bootstrap",
+        &address,
+        "--kafka-version",
+        "4.4.0",
+    ];
+    let mut terminal = Terminal::krescue(&words, &cluster.tree.path("."), (80, 24));
+    terminal.see("RUNNING");
+    terminal.type_keys("5");
+    terminal.see("live, ");
+    terminal.type_keys("W");
+    terminal.see("Type a limit");
+    terminal.type_keys(&format!("{limit}\r"));
+    terminal.see("w Enable changes");
+    (cluster, terminal, lock)
+}
+
+fn reminders(cluster: &Scripted) -> usize {
+    let status = cluster.run("--state-dir kept status --json").lines();
+    status[0]["in_force"].as_array().unwrap().len()
+}
+
+#[test]
+fn a_deliberate_change_leaves_no_reminder_and_can_be_undone() {
+    let (cluster, mut terminal, _lock) = plan(500_000, "1h");
+    terminal.see("Lasting.");
+    confirm(&mut terminal);
+    let result = terminal.see("read back");
+    assert!(
+        !result.contains("EMERGENCY") && !result.contains("K Keep"),
+        "{result}"
+    );
+    assert_eq!(cluster.script().retention, Some("3600000"));
+    assert_eq!(reminders(&cluster), 0);
+    cluster.run("--state-dir kept retention t").exits(0);
+    cluster
+        .run("--state-dir kept retention t --restore")
+        .exits(3);
+}
+
+#[test]
+fn a_change_that_is_made_temporary_is_tracked_until_it_is_kept() {
+    let (cluster, mut terminal, _lock) = plan(500_000, "1h");
+    terminal.type_keys("t");
+    terminal.see("Temporary: DEGRADED");
+    confirm(&mut terminal);
+    terminal.see("K Keep");
+    terminal.see("EMERGENCY");
+    assert_eq!(reminders(&cluster), 1);
+    terminal.type_keys("K");
+    let keep = terminal.see("w Enable changes");
+    assert!(
+        keep.contains("→ 1 h") && !keep.contains("3600000"),
+        "{keep}"
+    );
+}
+
+#[test]
+fn a_full_volume_or_a_purge_proposes_a_temporary_change() {
+    for (usable, limit) in [(50_000, "1h"), (500_000, "1min")] {
+        let (_cluster, mut terminal, _lock) = plan(usable, limit);
+        terminal.see("Temporary: DEGRADED");
+        terminal.type_keys("t");
+        terminal.see("Lasting.");
+    }
+}
