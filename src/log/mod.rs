@@ -21,6 +21,7 @@ mod producer_event;
 mod producer_events;
 mod producer_replay;
 mod producer_state;
+mod scan_invariants;
 mod scan_state;
 mod segment_scan;
 mod segment_scanner;

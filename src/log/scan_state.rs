@@ -115,7 +115,7 @@ impl SegmentScanner {
         out
     }
 
-    /// Gives a new scanner the state of `increments`; `None` if they are malformed or go beyond its file.
+    /// Gives a new scanner the state of `increments`; `None` if they are malformed, inconsistent or show damage.
     pub(crate) fn resumed<'a>(
         mut self,
         increments: impl Iterator<Item = &'a [u8]>,
@@ -135,8 +135,7 @@ impl SegmentScanner {
             }
             from.is_empty().then_some(())?;
         }
-        let is_inside = (self.index.last_indexed_position..=self.len).contains(&self.position);
-        (is_inside && self.epochs.len() == self.signs.before_epochs.len()).then_some(self)
+        self.is_consistent().then_some(self)
     }
 
     /// Returns a scanner that continues after the valid batches, in a file that now has `len` bytes. It holds none of the

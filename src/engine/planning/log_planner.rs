@@ -66,11 +66,20 @@ impl LogPlanner<'_> {
                 None if reads_batches => self.read(target, &cache, &mut damage, buffer)?,
                 None => plan_structure(target),
             };
+            // A wrong producer in a stored scan can contradict the batches of any later segment.
+            if matches!(plan.verdict, Verdict::Refused { .. })
+                && self
+                    .reader
+                    .scans
+                    .is_some_and(|it| it.distrust(&target.path()))
+            {
+                continue;
+            }
             finish(self.reader.storage, self.spec, target, &mut plan);
             let is_outdated = may_change
                 && (reads_batches || !plan.findings.is_empty())
                 && drop_outdated(target, &mut plan, &mut damage, &mut earlier);
-            if !is_outdated || reads == MAX_READS {
+            if !is_outdated || reads >= MAX_READS {
                 let plan = self.report(target, plan, &damage, failure.is_none());
                 if !self.reader.is_live && may_be_planned_again(&plan) {
                     self.cache.keep(target, cache);

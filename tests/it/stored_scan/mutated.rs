@@ -5,8 +5,11 @@
 use std::fs;
 use std::path::Path;
 
+use serde_json::{Value, json};
+
 use super::model::Change;
 use super::node::{Node, run_in, setting};
+use crate::support::program::RunOutput;
 use crate::support::random::Random;
 
 const MAGIC_LEN: usize = 8;
@@ -58,8 +61,22 @@ fn mutated(record: &[u8], random: &mut Random) -> Vec<u8> {
     sealed(&record[..MAGIC_LEN], &frames)
 }
 
+/// Returns what a command says about damage and loss.
+fn verdict(ran: &RunOutput) -> Value {
+    let summary = ran.summary();
+    let mut codes = ran.codes();
+    codes.sort();
+    json!([
+        ran.exit,
+        summary["verdict"],
+        summary["class"],
+        summary["loss_account"],
+        codes
+    ])
+}
+
 #[test]
-fn no_record_makes_a_check_a_plan_or_the_service_fail() {
+fn no_record_changes_a_verdict_or_makes_the_service_fail() {
     let random = &mut Random::new(setting("KRESCUE_SEED", 1));
     let mut node = Node::new(Path::new("/dev/shm"), random);
     for change in [
@@ -80,6 +97,8 @@ fn no_record_makes_a_check_a_plan_or_the_service_fail() {
         .into_iter()
         .map(|it| (fs::read(&it).unwrap(), it))
         .collect();
+    let commands =
+        ["preflight", "recover"].map(|it| (it, verdict(&run_in(&node.tree.path("."), it))));
     let (runs, mut runs_that_skipped) = (setting("KRESCUE_RUNS", 12), 0);
     for run in 0..runs {
         // A command prefers the scans that the one before it has stored.
@@ -90,15 +109,14 @@ fn no_record_makes_a_check_a_plan_or_the_service_fail() {
         for (record, path) in &records {
             fs::write(path, mutated(record, random)).unwrap();
         }
-        let ran = run_in(
-            &node.tree.path("."),
-            ["preflight", "recover"][random.below(2)],
-        );
+        let (command, expected) = &commands[random.below(2)];
+        let ran = run_in(&node.tree.path("."), command);
         assert!(
             matches!(ran.exit, 0 | 3) && !ran.err.contains("panicked"),
             "run {run}: {}",
             ran.err
         );
+        assert_eq!(verdict(&ran), *expected, "run {run}: {}", ran.out);
         runs_that_skipped += u64::from(ran.summary()["skipped_bytes"].as_u64() > Some(0));
         node.pass();
         node.service = None;

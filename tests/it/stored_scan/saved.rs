@@ -127,6 +127,31 @@ fn each_broken_condition_costs_a_scan() {
 }
 
 #[test]
+fn a_wrong_producer_in_a_saved_scan_costs_a_scan_and_raises_no_alarm() {
+    let Some(host) = Host::new() else { return };
+    let write = |base, is_transactional: bool, at| {
+        let mut batch = BatchSpec::new(base).encode();
+        batch[22] |= u8::from(is_transactional) << 4;
+        batch[43..57].fill(0);
+        let crc = crc32c::crc32c(&batch[21..]);
+        batch[17..21].copy_from_slice(&crc.to_be_bytes());
+        edit(&host.segment).write_all_at(&batch, at).unwrap();
+    };
+    let at = len_of(&host.segment);
+    write(13_000, true, at);
+    host.grow(13_010);
+    let saved = host.save_scan();
+    // Only the record still has the open transaction, after which Kafka would refuse the last batch.
+    write(13_000, false, at);
+    write(13_020, false, saved);
+    let (bytes, ran) = host.run("recover");
+    assert_eq!(bytes / saved, 1);
+    assert!(!ran.out.contains("outside its transaction"), "{ran:?}");
+    assert!(ran.summary()["skipped_bytes"].is_null());
+    assert_eq!(host.passes("recover"), 0);
+}
+
+#[test]
 fn a_write_that_appends_nothing_is_found() {
     let Some(host) = Host::new() else { return };
     host.save_scan();

@@ -16,7 +16,7 @@ mod saved;
 mod saver;
 mod trims;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
@@ -73,6 +73,10 @@ pub(crate) struct ScanStore {
     saved: Mutex<HashMap<PathBuf, Arc<SavedFolders>>>,
     /// The bytes that only `prescan` has read, by device and inode.
     skipped: Mutex<HashMap<(u64, u64), u64>>,
+    /// The segments whose records were used, with the bytes that each record covers, by partition dir.
+    resumed: Mutex<HashMap<PathBuf, Vec<(FileVersion, u64)>>>,
+    /// The partition dirs whose records are replaced and not used.
+    distrusted: Mutex<HashSet<PathBuf>>,
     /// The bytes that may still be written; `None` before the first write.
     budget: Mutex<Option<u64>>,
     /// The time up to which checkpoints account for the scan. All threads share it, so their shares add up to wall time.
@@ -93,6 +97,8 @@ impl ScanStore {
             uses_saved: reading != Reading::Everything,
             saved: Mutex::default(),
             skipped: Mutex::default(),
+            resumed: Mutex::default(),
+            distrusted: Mutex::default(),
             budget: Mutex::default(),
             accounted: Mutex::default(),
             bytes: AtomicU64::new(0),
@@ -159,7 +165,10 @@ impl ScanStore {
                 has_failed: false,
             })
         });
-        if let Some(resumed) = writer.as_mut().and_then(|it| it.load(request)) {
+        if self.reading == Reading::Everything || lock(&self.distrusted).contains(dir) {
+            writer.as_ref()?.folder.remove(&record_name(version));
+        } else if let Some(resumed) = writer.as_mut().and_then(|it| it.load(request)) {
+            self.note_resumed(dir, version, writer.as_ref()?.mark.position);
             *scanner = resumed;
         } else if self.uses_saved
             && let Some(mount) = self.mount(&segment, version)
@@ -168,6 +177,7 @@ impl ScanStore {
                 .proved(&segment, version, request, &mount)
         {
             *scanner = prefix.scanner;
+            self.note_resumed(dir, version, prefix.position);
             self.count(prefix.position, 0);
             self.count_skipped(version, prefix.position);
             writer.as_mut()?.skipped = prefix.position;
@@ -176,6 +186,25 @@ impl ScanStore {
             lock(&self.accounted).get_or_insert_with(Instant::now);
         }
         writer
+    }
+
+    fn note_resumed(&self, dir: &Path, version: FileVersion, bytes: u64) {
+        let mut resumed = lock(&self.resumed);
+        let segments = resumed.entry(dir.to_owned()).or_default();
+        segments.reserve_exact(1);
+        segments.push((version, bytes));
+    }
+
+    /// Makes the plan read a partition's segments from their start. Returns false if it has done so all along.
+    pub(in crate::engine) fn distrust(&self, dir: &Path) -> bool {
+        let Some(segments) = lock(&self.resumed).remove(dir) else {
+            return false;
+        };
+        for (version, bytes) in segments {
+            lock(&self.skipped).remove(&(version.device, version.inode));
+            self.bytes.fetch_sub(bytes, Ordering::Relaxed);
+        }
+        lock(&self.distrusted).insert(dir.to_owned())
     }
 
     fn saved_of(&self, segment: &Path) -> Arc<SavedFolders> {
@@ -223,6 +252,7 @@ impl ScanStore {
         }
         discard_scans(&self.state_dir);
         self.bytes.store(0, Ordering::Relaxed);
+        lock(&self.resumed).clear();
         for dir in plan
             .log_dirs
             .iter()
@@ -332,10 +362,6 @@ pub(in crate::engine) struct ScanWriter<'a> {
 
 impl ScanWriter<'_> {
     fn load(&mut self, request: &ScanRequest) -> Option<SegmentScanner> {
-        if self.store.reading == Reading::Everything {
-            self.folder.remove(&record_name(self.version));
-            return None;
-        }
         let file = self.folder.dir.edit(&record_name(self.version)).ok()?;
         // Another process is scanning the segment, and will store the rest.
         self.has_failed = file.try_lock().is_err();

@@ -128,15 +128,18 @@ impl<'a> OpenSegment<'a> {
             .filter(|_| record.conditions == self.conditions.as_bytes())?;
         // The scanner rejects a longer file only at its first byte.
         let len = Some(self.opened.version.len).filter(|it| i32::try_from(*it).is_ok())?;
-        Some(ScannedPrefix {
-            scanner: record.resume(SegmentScanner::new(
-                self.place.base_offset,
-                len,
-                self.place.limits,
-            ))?,
+        let scanner = record.resume(SegmentScanner::new(
+            self.place.base_offset,
+            len,
+            self.place.limits,
+        ))?;
+        let evidence = Evidence::decode(last.evidence)?;
+        let header = BatchHeader::decode(&evidence.last_header)?;
+        scanner.ends_with(&header).then_some(ScannedPrefix {
+            scanner,
             position: last.position,
             version: last.version,
-            evidence: Evidence::decode(last.evidence)?,
+            evidence,
         })
     }
 
