@@ -33,14 +33,14 @@ pub(crate) fn write_only_copy(folder: &Path) -> Result<DemoTree, DemoError> {
     Ok(tree)
 }
 
-/// Takes the staged damage out of that broker: corrects the flipped bit, and trims the two tails where Kafka does.
+/// Takes the staged damage out of that broker: corrects the flipped bit, and trims the three tails where Kafka does.
 #[cfg(feature = "tui")]
 pub(super) fn remove_damage(folder: &Path) -> Result<(), DemoError> {
     use std::fs::File;
     use std::os::unix::fs::FileExt as _;
 
     let edit = |partition: &str, base: u32, change: fn(&File) -> std::io::Result<()>| {
-        let path = folder.join(format!("data1/{partition}/{base:020}.log"));
+        let path = folder.join(format!("{partition}/{base:020}.log"));
         let file = files::edit(&path);
         let edited = file.and_then(|file| {
             let modified = file.metadata()?.modified()?;
@@ -49,9 +49,10 @@ pub(super) fn remove_damage(folder: &Path) -> Result<(), DemoError> {
         });
         edited.map_err(DemoError::at(&path))
     };
-    edit("notifications-0", 1414, |file| file.set_len(11_093))?;
-    edit("orders-2", 1733, |file| file.set_len(20_233))?;
-    edit("payments-1", 1531, |file| {
+    edit("data1/notifications-0", 1414, |file| file.set_len(11_093))?;
+    edit("data1/orders-2", 1733, |file| file.set_len(20_233))?;
+    edit("data2/telemetry-0", 1813, |file| file.set_len(10_858))?;
+    edit("data1/payments-1", 1531, |file| {
         let (mut byte, position) = ([0], 16_407);
         file.read_exact_at(&mut byte, position)?;
         file.write_all_at(&byte.map(|it| it ^ 0x10), position)

@@ -427,3 +427,21 @@ fn a_lower_retention_announces_its_verdict_and_one_key_plans_to_keep_it() {
     let effects = format!("{:?}", session.take());
     assert!(effects.contains(r#"KeepConfigs("orders")"#), "{effects}");
 }
+
+#[test]
+fn the_details_of_a_plan_repeat_nothing_of_its_summary() {
+    let mut session = at_orders();
+    planned(&mut session, deleted());
+    session.type_keys("d");
+    let screen = session.screen(200, 50);
+    for fact in [
+        "11,448,000",
+        "billing",
+        "cluster west",
+        "not authorized",
+        "All replicas",
+        "for cluster",
+    ] {
+        assert_eq!(screen.matches(fact).count(), 1, "{fact}: {screen}");
+    }
+}

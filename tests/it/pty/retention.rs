@@ -2,13 +2,23 @@
 
 use crate::live::scripted::Scripted;
 use crate::support::lock::hold_lock_as_broker;
+use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::terminal::{Terminal, confirm};
 
 /// Opens the plan for a time `limit`, while the other brokers have `usable` of 1,000,000 bytes free.
 fn plan(usable: i64, limit: &str) -> (Scripted, Terminal, impl Sized + use<>) {
     let cluster = Scripted::start();
     cluster.script().space = Some([1_000_000, usable]);
-    let lock = hold_lock_as_broker(&cluster.tree.path("d1"));
+    // Other writers to this host's disk must not make the log dir look short of space.
+    let [dir, files] = ["d1", "files"].map(|it| cluster.tree.path(it));
+    std::fs::rename(&dir, &files).unwrap();
+    mount_tmpfs(&dir, "size=1g");
+    let copied = std::process::Command::new("cp")
+        .arg("-aT")
+        .args([&files, &dir])
+        .status();
+    assert!(copied.unwrap().success());
+    let lock = hold_lock_as_broker(&dir);
     let [config, state] = ["server.properties", "kept"].map(|it| cluster.tree.path(it));
     let address = cluster.address();
     let words = [
@@ -22,7 +32,7 @@ fn plan(usable: i64, limit: &str) -> (Scripted, Terminal, impl Sized + use<>) {
         "4.4.0",
     ];
     let mut terminal = Terminal::krescue(&words, &cluster.tree.path("."), (80, 24));
-    terminal.see("RUNNING");
+    terminal.see("FENCED");
     terminal.type_keys("5");
     terminal.see("live, ");
     terminal.type_keys("W");
@@ -39,6 +49,9 @@ fn reminders(cluster: &Scripted) -> usize {
 
 #[test]
 fn a_deliberate_change_leaves_no_reminder_and_can_be_undone() {
+    if !inside() {
+        return;
+    }
     let (cluster, mut terminal, _lock) = plan(500_000, "1h");
     terminal.see("Lasting.");
     confirm(&mut terminal);
@@ -57,6 +70,9 @@ fn a_deliberate_change_leaves_no_reminder_and_can_be_undone() {
 
 #[test]
 fn a_change_that_is_made_temporary_is_tracked_until_it_is_kept() {
+    if !inside() {
+        return;
+    }
     let (cluster, mut terminal, _lock) = plan(500_000, "1h");
     terminal.type_keys("t");
     terminal.see("Temporary: DEGRADED");
@@ -74,6 +90,9 @@ fn a_change_that_is_made_temporary_is_tracked_until_it_is_kept() {
 
 #[test]
 fn a_full_volume_or_a_purge_proposes_a_temporary_change() {
+    if !inside() {
+        return;
+    }
     for (usable, limit) in [(50_000, "1h"), (500_000, "1min")] {
         let (_cluster, mut terminal, _lock) = plan(usable, limit);
         terminal.see("Temporary: DEGRADED");
