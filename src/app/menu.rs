@@ -101,11 +101,30 @@ pub(super) fn dialog(state: &State) -> Overlay {
     let mut items = menu(state);
     let why = items.iter().find_map(|it| it.refused.clone());
     items.retain(|it| it.refused.is_none() && can_apply(state, &it.act));
+    for item in &mut items {
+        item.letter = shown_key(state, &item.act).unwrap_or(item.letter);
+    }
     Overlay::Acts {
         refused: why.filter(|_| items.is_empty()),
         items,
         cursor: 0,
     }
+}
+
+/// Returns the key that agrees with those of the panes. The action's letter in [`menu`] works too.
+fn shown_key(state: &State, act: &Operation) -> Option<char> {
+    let advice = state.world.logs.advice();
+    let has_other_step = advice.is_some_and(|it| it.offer.is_some() && !it.is_recovery);
+    Some(match act {
+        Operation::Recover(Target::All) if !has_other_step => 'R',
+        Operation::Scan => 'S',
+        Operation::AskTruncate(_) => 'T',
+        Operation::AskFree => 'F',
+        Operation::ListKept => 'U',
+        // On a pane, `v` switches the view.
+        Operation::Verify(_) => 'I',
+        _ => return None,
+    })
 }
 
 /// Checks whether this host has what an action works on.

@@ -15,7 +15,14 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     let facts = state.view.dialogs.facts_of(shown);
     let review = PlanReview::of(plan, &facts.loss);
     let backup = Vec::from_iter(review.backup);
-    let mut lines = [review.loss, review.effect, backup, review.next_startup].concat();
+    let mut lines = [
+        review.loss,
+        review.effect,
+        review.remains.clone(),
+        backup,
+        review.next_startup,
+    ]
+    .concat();
     lines.push(line("", Tone::Plain, ""));
     lines.extend(account::further_lines(&facts.loss));
     for (dir, log) in applied(plan) {
@@ -33,7 +40,8 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
         let operations = operations.into_iter();
         lines.extend(operations.map(|text| line("", Tone::Plain, format!("  {text}"))));
     }
-    lines.extend(plan.partitions().filter_map(remaining_problem));
+    let problems = plan.partitions().filter_map(remaining_problem);
+    lines.extend(problems.filter(|it| !review.remains.contains(it)));
     let broker = state.world.broker.as_ref();
     if let Some(supervisor) = broker.and_then(|broker| broker.supervisor.as_ref()) {
         lines.push(line("Before", Tone::Plain, &supervisor.hold));

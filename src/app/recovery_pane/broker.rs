@@ -205,8 +205,8 @@ pub(crate) fn job_effect(world: &World, job: &str, did: &PlanSummary) -> String 
         (_, 1.., _) => parts.push(format!("Deleted {} of records.", text::bytes(deleted))),
         (_, 0, 0) if parts.is_empty() => parts.push("No records were removed.".to_owned()),
         (_, 0, 0) => {}
-        (_, 0, bytes) if did.freed_bytes > 0 => {
-            parts.push(format!("Removed {}.", text::bytes(bytes)));
+        (_, 0, _) if did.freed_bytes > 0 => {
+            parts.push(format!("Freed {}.", text::bytes(did.freed_bytes)));
         }
         (_, 0, bytes) => parts.push(format!("Trimmed {}.", text::bytes(bytes))),
     }

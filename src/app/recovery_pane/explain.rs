@@ -108,8 +108,7 @@ pub(crate) fn healthy(world: &World, tally: &Tally) -> Vec<Note> {
         text::bytes(tally.bytes),
         text::plural(tally.segments, "segment", "segments"),
     );
-    let hint = "Press Enter to list or fold them. A filter or another sort order also lists them.";
-    vec![Note::new("", text).with(Urgency::Fine), Note::new("", hint)]
+    vec![Note::new("", text).with(Urgency::Fine)]
 }
 
 /// Returns everything about a partition but its file operations, most important first.

@@ -163,6 +163,9 @@ pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String 
         (Status::Lost | Status::Trimmed, _) if !row_finding_label(row).is_empty() => {
             row_finding_label(row)
         }
+        (Status::Warning, _) if !super::row_finding_kind(row).is_empty() => {
+            super::row_finding_kind(row)
+        }
         (Status::InProgress, _) => match meter.map(|it| (it.seconds_left, it.rate, it.items)) {
             Some((Some(left), Some(rate), _)) => {
                 format!("{}, {} left", text::rate(rate), text::duration(left))

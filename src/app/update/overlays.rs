@@ -2,7 +2,7 @@
 
 use tui_input::{Input, InputRequest};
 
-use crate::app::action::Action;
+use crate::app::action::{Action, FormKind};
 use crate::app::effect::Effect;
 use crate::app::operation::Operation;
 use crate::app::state::{CommandLine, Overlay, Pending, State, WorkKind};
@@ -44,7 +44,8 @@ pub(super) fn on_action(
         }
         (Overlay::FreeSpace(_), _) => free_space::on_action(state, &action, effects),
         (Overlay::Lines { .. }, Action::OpenCommand) => keys::open_command(state),
-        (Overlay::Lines { .. } | Overlay::Acts { .. }, Action::OpenForm(_)) => {
+        (Overlay::Lines { .. } | Overlay::Acts { .. }, Action::OpenForm(_))
+        | (Overlay::Acts { .. }, Action::Do(Operation::Scan)) => {
             state.view.overlays.pop();
             keys::dispatch(state, action, effects);
         }
@@ -96,6 +97,11 @@ fn choose_action(state: &mut State, action: &Action, effects: &mut Effects) {
         Action::Choose(letter) => items.iter().chain(&all).find(|it| it.letter == *letter),
         _ => items.get(*cursor),
     };
+    // That row does what its key does on a pane, which includes the choice of repairs.
+    if item.is_some_and(|it| it.letter == 'R' && matches!(it.act, Operation::Recover(_))) {
+        state.view.overlays.pop();
+        return keys::dispatch(state, Action::OpenForm(FormKind::Recover), effects);
+    }
     let Some(act) = item.map(|it| it.act.clone()) else {
         return;
     };

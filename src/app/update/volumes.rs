@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::app::action::{Action, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
-use crate::app::state::volumes::VolumeUpdate;
+use crate::app::state::volumes::{VolumeUpdate, VolumesView};
 use crate::app::state::{FilesOfLog, Filter, Overlay, State, Subject, UsageKey};
 use crate::app::{Effects, cluster_volumes, volume_pane};
 use crate::plan::cleanup::is_outside_dir;
@@ -24,9 +24,7 @@ const SAMPLE_MS: i64 = 2_000;
 const WALK_MS: i64 = 60_000;
 /// The time between two walks while another pane is in front.
 const BACKGROUND_WALK_MS: i64 = 300_000;
-/// The files are counted again once the usage has changed by 1/N of the volume, because only a walk tells whose they are.
-const RECOUNT_SHARE: u64 = 100;
-/// The pause before such a walk is at least this many ms, and this many times as long as the last walk.
+/// The pause before a walk that follows a large change is at least this many ms, and this many times as long as the last walk.
 const RECOUNT_MS: i64 = 4_000;
 const PAUSE_PER_WALK: i64 = 20;
 
@@ -96,7 +94,7 @@ fn has_changed_much(state: &State) -> bool {
             row.facts.space?,
             state.view.volumes.counted.get(&row.facts.dir)?,
         );
-        Some(space.used().abs_diff(*counted) > space.total / RECOUNT_SHARE)
+        Some(space.used().abs_diff(*counted) > space.total / VolumesView::RECOUNT_SHARE)
     };
     let mut rows = state.world.volumes.iter().flat_map(|it| &it.report.rows);
     rows.any(|row| has_changed(row) == Some(true))

@@ -177,6 +177,8 @@ impl<'a> MarkedText<'a> {
         let mut shown: Vec<String> = Vec::new();
         // The list, the indent and the number of the items that were left out since the last line.
         let mut run: Option<(Turn, usize, u64)> = None;
+        // The items of an inner list that the same line counts.
+        let mut inner = 0;
         let (mut gap, mut is_counted) = (None, false);
         for line in &self.lines {
             if line.turn <= until {
@@ -188,15 +190,28 @@ impl<'a> MarkedText<'a> {
             let Some(list) = line.list.filter(|it| *it <= until) else {
                 continue;
             };
+            let own_indent = line.text.len() - line.text.trim_start_matches(' ').len();
             let (indent, items) = match run {
                 Some((same, indent, items)) if same == list => {
                     shown.pop();
                     (indent, items + 1)
                 }
-                _ => (line.text.len() - line.text.trim_start_matches(' ').len(), 1),
+                Some((_, indent, items)) if indent > own_indent => {
+                    shown.pop();
+                    inner += items;
+                    (own_indent, 1)
+                }
+                _ => {
+                    inner = 0;
+                    (own_indent, 1)
+                }
+            };
+            let above = match inner {
+                0 => String::new(),
+                more => format!("{} more of this entry, then ", count(more)),
             };
             shown.push(format!(
-                "{:indent$}... {} more (--verbose)\n",
+                "{:indent$}... {above}{} more (--verbose)\n",
                 "",
                 count(items)
             ));

@@ -144,14 +144,18 @@ impl PlanView<'_> {
 
     fn add_body(&self, dialog: &mut Dialog, review: &Review) {
         let (text, theme, body) = (&review.text, self.theme, &mut dialog.body);
-        let is_unfolded = review.unfolded == Unfolded::Details;
+        let is_unfolded = review.unfolded != Unfolded::Nothing;
         let details = review.details.iter().filter(|_| is_unfolded);
-        let labels = text.effect.iter().chain(details).map(|it| it.label.len());
+        let labels = review
+            .effect()
+            .iter()
+            .chain(details)
+            .map(|it| it.label.len());
         let label_width = labels.max().unwrap_or(0);
-        for line in &text.effect {
+        for line in review.effect() {
             add_aligned(body, line, label_width, theme);
         }
-        let mut lines = text.effect.iter();
+        let mut lines = review.effect().iter();
         let last_warning = lines.rposition(|it| matches!(it.tone, Tone::Warn | Tone::Danger));
         dialog.essential = last_warning.map_or(0, |index| index + 1);
         dialog.scroll = self.scroll;
@@ -172,7 +176,7 @@ impl PlanView<'_> {
         body.clickable(Target::Key(KeyCode::Char('d')));
         match review.unfolded {
             Unfolded::Nothing => {}
-            Unfolded::Details => {
+            Unfolded::Details | Unfolded::DetailsOnly => {
                 let skipped = self.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
                 for line in review.details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
                     add_aligned(body, line, label_width, theme);
@@ -188,7 +192,7 @@ impl PlanView<'_> {
         }
         let details = match review.unfolded {
             Unfolded::Nothing => "Details",
-            Unfolded::Details => "Hide",
+            Unfolded::Details | Unfolded::DetailsOnly => "Hide",
         };
         let has_records = self
             .state

@@ -221,3 +221,32 @@ fn d_shows_the_details_during_a_confirmation() {
     let screen = session.screen(120, 50);
     assert!(screen.contains("▾ ") && screen.contains("y/N"), "{screen}");
 }
+
+#[test]
+fn the_menu_shows_the_keys_of_the_panes_and_takes_its_own_letters_too() {
+    for (opens, row, keys) in [
+        ("1x", "S    Scan", "s"),
+        ("1x", "I    Verify", "v"),
+        ("1x", "R    Recover", "jjj\n"),
+        ("1x", "U    Undo", "u"),
+        ("2x", "T    Truncate", "t"),
+    ] {
+        let after = |key: &str| {
+            let mut session = with_plan(plan());
+            session.type_keys(opens);
+            session.assert_readable(row);
+            session.take();
+            session.type_keys(key);
+            (session.screen(80, 24), session.take_acts().len())
+        };
+        assert_eq!(after(&row[..1]), after(keys), "{row}");
+    }
+}
+
+#[test]
+fn the_details_of_a_plan_give_a_loss_once() {
+    let mut session = with_plan(plan_like_kafka());
+    session.type_keys(":plan\ndg");
+    let screen = session.screen(200, 100);
+    assert_eq!(screen.matches("│ Deletes ").count(), 1, "{screen}");
+}

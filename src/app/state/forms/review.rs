@@ -34,6 +34,8 @@ pub(crate) enum Blocker {
 pub(crate) enum Unfolded {
     Nothing,
     Details,
+    /// The details take the place of the effect, because they begin with it in full.
+    DetailsOnly,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,16 +51,24 @@ impl Review {
         self.blocked_by == Some(Blocker::ReadOnly)
     }
 
+    /// Returns the lines of the effect that are shown above the details.
+    pub(crate) fn effect(&self) -> &[PlanLine] {
+        match self.unfolded {
+            Unfolded::Nothing | Unfolded::Details => &self.text.effect,
+            Unfolded::DetailsOnly => &[],
+        }
+    }
+
     /// Returns the number of paragraphs of the effect and the notes.
     pub(crate) fn summary_len(&self) -> usize {
-        self.text.effect.len() + self.text.notes.len()
+        self.effect().len() + self.text.notes.len()
     }
 
     /// Returns the number of scroll positions.
     pub(crate) fn len(&self) -> usize {
         let unfolded = match self.unfolded {
             Unfolded::Nothing => 0,
-            Unfolded::Details => self.details.len(),
+            Unfolded::Details | Unfolded::DetailsOnly => self.details.len(),
         };
         // A blank line and the heading of the details come between them.
         self.summary_len() + 2 + unfolded

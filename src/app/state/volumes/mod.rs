@@ -150,6 +150,9 @@ impl Default for VolumesView {
 }
 
 impl VolumesView {
+    /// The files are counted again once the usage has changed by 1/N of the volume, because only a walk tells whose they are.
+    pub(crate) const RECOUNT_SHARE: u64 = 100;
+
     /// Makes the next refresh rebuild the rows.
     pub fn touch(&mut self) {
         self.outdated = Outdated::Everything;
@@ -266,6 +269,12 @@ impl VolumesView {
         }
         for volume in &mut self.volumes {
             volume.update(report, &self.samples, self.writes.as_ref());
+            let counted = volume
+                .dirs(report)
+                .find_map(|row| self.counted.get(&row.facts.dir));
+            volume.has_shrunk = volume.space.zip(counted).is_some_and(|(space, counted)| {
+                counted.saturating_sub(space.used()) > space.total / Self::RECOUNT_SHARE
+            });
         }
         let notes = report.rows.iter().map(|row| DirNotes::of(report, row));
         self.notes = notes.collect();

@@ -38,6 +38,8 @@ pub(crate) struct Volume {
     pub(crate) stale: u64,
     /// The bytes that are not Kafka's; `None` until all of Kafka's files are counted.
     pub(crate) other: Option<u64>,
+    /// Whether much was deleted since the files were counted. Only the next walk tells from which part.
+    pub(crate) has_shrunk: bool,
     pub(crate) largest: Vec<TopicUsage>,
     pub(crate) history: Option<History>,
 }
@@ -83,6 +85,7 @@ impl Volume {
                 topics: kafka.saturating_sub(stale),
                 stale,
                 other: head.foreign,
+                has_shrunk: false,
                 largest: largest(&dirs),
                 history: None,
             }

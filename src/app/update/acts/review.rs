@@ -142,13 +142,15 @@ fn scroll(state: &mut State, action: &Action) {
 }
 
 fn toggle_details(state: &mut State) {
+    let is_offline =
+        matches!(state.view.top(), Some(Overlay::Plan(_))) && leaders::shown(state).is_none();
     let Some(review) = &mut state.view.dialogs.review else {
         return;
     };
-    let (unfolded, scroll) = if review.unfolded == Unfolded::Details {
-        (Unfolded::Nothing, 0)
-    } else {
-        (Unfolded::Details, review.summary_len() + 1)
+    let (unfolded, scroll) = match review.unfolded {
+        Unfolded::Nothing if is_offline => (Unfolded::DetailsOnly, review.text.notes.len() + 1),
+        Unfolded::Nothing => (Unfolded::Details, review.summary_len() + 1),
+        Unfolded::Details | Unfolded::DetailsOnly => (Unfolded::Nothing, 0),
     };
     review.unfolded = unfolded;
     if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {

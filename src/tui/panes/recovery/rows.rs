@@ -110,6 +110,17 @@ impl<'a> Listing<'a> {
         }
     }
 
+    /// Checks whether a row says nothing without its finding.
+    fn has_warning(&self) -> bool {
+        let logs = &self.world.logs;
+        self.entries.iter().any(|it| {
+            it.finding(logs).is_some()
+                || it
+                    .row(logs)
+                    .is_some_and(|row| row.status() == Status::Warning)
+        })
+    }
+
     fn column(&self, field: Field, has_header: bool) -> Column {
         let title = |title| if has_header { title } else { "" };
         let is_moving = !self.digest.in_progress.is_empty();
@@ -132,7 +143,13 @@ impl<'a> Listing<'a> {
             Field::TimeLeft => (Column::number(title("  LEFT")), 2, None),
             Field::Loss => (Column::number(title("LOSS")), 1, Some(LogColumn::Offsets)),
             Field::Finding => {
-                let order = if is_moving { 8 } else { 5 };
+                let order = if is_moving {
+                    8
+                } else if self.has_warning() {
+                    2
+                } else {
+                    5
+                };
                 (
                     Column::text(title("FINDING")),
                     order,

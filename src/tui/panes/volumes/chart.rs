@@ -7,6 +7,7 @@ use ratatui::symbols::Marker;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Axis, Chart, Dataset, GraphType, Widget as _};
 
+use super::parts::used_style;
 use crate::app::state::volumes::{History, Measure, Volume};
 use crate::app::volume_pane as words;
 use crate::app::volume_pane::Projection;
@@ -60,7 +61,7 @@ pub(super) fn trend(volume: &Volume, width: u16, theme: &Theme) -> Option<Vec<Sp
     } else {
         history.heights(length)
     };
-    let line = Span::styled(sparkline(&heights, length), theme.bar);
+    let line = Span::styled(sparkline(&heights, length), used_style(volume, theme));
     (length >= MIN_SPARKLINE_WIDTH).then(|| vec![line, Span::raw(label)])
 }
 
@@ -102,7 +103,7 @@ pub(super) fn render(
     };
     let datasets = vec![
         line(&future, Marker::Dot, theme.danger),
-        line(&points, Marker::Block, theme.bar),
+        line(&points, Marker::Block, used_style(volume, theme)),
     ];
     let span = words::span(history.span_seconds);
     let mut times = vec![format!("{span} ago"), "now".to_owned()];

@@ -33,17 +33,31 @@ struct Part {
     style: Style,
 }
 
+/// Returns the colour of a volume's usage, in its bar and in its history.
+pub(super) fn used_style(volume: &Volume, theme: &Theme) -> Style {
+    match volume.space {
+        Some(space) if space.used_percent() >= NEARLY_FULL => theme.danger,
+        _ => theme.bar,
+    }
+}
+
 /// Returns the used parts of a volume. What was written since the files were counted is not given to any kind of file.
 fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
     let space = volume.space;
-    let is_nearly_full = space.is_some_and(|it| it.used_percent() >= NEARLY_FULL);
-    let used = |style| if is_nearly_full { theme.danger } else { style };
+    if volume.has_shrunk {
+        return vec![Part {
+            name: "uncounted",
+            bytes: space.map(|it| it.used()),
+            glyph: '▒',
+            style: theme.dim,
+        }];
+    }
     let counted = volume.kafka().saturating_add(volume.other.unwrap_or(0));
     let uncounted = space.map(|it| it.used().saturating_sub(counted));
     let is_large = |bytes: u64| space.is_some_and(|it| bytes > it.total / NAMED_SHARE);
     let topics = volume.topics.saturating_sub(volume.system);
     let parts = [
-        Some(("topics", Some(topics), '█', used(theme.bar))),
+        Some(("topics", Some(topics), '█', used_style(volume, theme))),
         is_large(volume.system).then_some(("system", Some(volume.system), '█', theme.dim)),
         Some(("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
         (volume.other).map(|it| ("other files", Some(it), '▒', theme.busy)),

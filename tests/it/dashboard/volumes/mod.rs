@@ -596,3 +596,17 @@ fn any_size_and_any_name_can_be_drawn() {
         }
     }
 }
+
+#[test]
+fn the_bar_names_no_files_between_a_cleanup_and_the_next_count() {
+    let mut session = on_pane(false);
+    assert_shows(&mut session, (120, 32), &["▓"]);
+    measure(&mut session, 93_000);
+    let screen = session.screen(120, 32);
+    assert!(
+        !screen.contains('▓') && screen.contains("▒ uncounted"),
+        "{screen}"
+    );
+    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    assert_shows(&mut session, (120, 32), &["▓"]);
+}
