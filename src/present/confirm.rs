@@ -234,6 +234,11 @@ impl Confirmation {
             (PlanKind::Recover | PlanKind::Salvage, Some(Class::B), ..) if loses_nothing => {
                 long.shortened(Phrase::Yes, None)
             }
+            // A cleanup counts its partitions by kind, so their sum is nowhere on screen.
+            (PlanKind::CleanUp, Some(Class::B), ..) if changed_partitions(plan).len() > 1 => {
+                let size = text::bytes(PlanSummary::of(plan).freed_bytes);
+                long.shortened(Phrase::Exactly(format!("free {size}")), None)
+            }
             // The operator has just chosen the partition, and the backup allows an undo.
             (PlanKind::Truncate, Some(Class::C), [name], Some(count))
                 if plan.quarantine.is_some() =>

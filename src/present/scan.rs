@@ -29,7 +29,7 @@ pub(crate) fn scan_summary(
             total_bytes += segment_bytes(log);
         }
     }
-    let mut text = if skipped_batches && with_problems == 0 {
+    let text = if skipped_batches && with_problems == 0 {
         format!(
             "Listed {} ({}).",
             plural(partitions, "partition", "partitions"),
@@ -38,10 +38,6 @@ pub(crate) fn scan_summary(
     } else {
         summary(with_problems, partitions, total_bytes)
     };
-    let is_metadata = |log: &PartitionPlan| DirName::parse(&log.dir_name).is_cluster_metadata();
-    if selected.is_empty() && plan.partitions().any(is_metadata) {
-        text.push_str(" The table also counts the metadata log, which scan does not read.");
-    }
     let is_elsewhere = |it: &&Problem| it.partition.is_none() && Impact::of(it) <= Impact::Warning;
     match problems.iter().filter(is_elsewhere).count() as u64 {
         0 => text,

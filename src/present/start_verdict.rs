@@ -230,6 +230,7 @@ fn failure_reason<'a>(fatal: &[&'a Problem]) -> Option<(String, &'a Problem)> {
     Some((format!("{outcome}{cause}"), first))
 }
 
+/// Names the partitions, but no number: a finding counts only valid records, and the loss account counts all.
 fn loss_reason<'a>(problems: &[&'a Problem]) -> Option<(String, &'a Problem)> {
     if problems.first()?.at_boot == StartupEffect::MarksStray {
         return failure_reason(problems);
@@ -240,22 +241,16 @@ fn loss_reason<'a>(problems: &[&'a Problem]) -> Option<(String, &'a Problem)> {
         let (sum, _) = records.entry(place).or_insert((0, problem));
         *sum = sum.saturating_add(problem.finding.lost_records.unwrap_or(0));
     }
-    let (worst, (_, cause)) = records.iter().rev().max_by_key(|(_, (lost, _))| *lost)?;
-    let total = (records.values()).fold(0, |sum: u64, (lost, _)| sum.saturating_add(*lost));
+    let (worst, (valid, cause)) = records.iter().rev().max_by_key(|(_, (lost, _))| *lost)?;
     let mut others = records.keys().filter(|name| *name != worst);
     let places = match (others.next(), others.count() as u64) {
         (None, _) => worst.clone(),
         (Some(other), 0) => format!("{worst} and {other}"),
         (Some(_), rest) => format!("{worst} and {} other partitions", count(rest + 1)),
     };
-    let is_counted = records.values().all(|(lost, _)| *lost > 0);
-    let bound = if is_counted { "" } else { "at least " };
-    let reason = match total {
+    let reason = match valid {
         0 => format!("data of {places} would be lost"),
-        total => format!(
-            "Kafka would delete {bound}{} from {places}",
-            plural(total, "valid record", "valid records")
-        ),
+        _ => format!("Kafka would delete valid records from {places}"),
     };
     Some((reason, cause))
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  krescue  broker 3 on kafka-07  Kafka 4.1.1  STOPPED (crashed)     READ-ONLY  14:02:31
-//!  DO NOT START  Kafka would delete 205 valid records from payments-1.
+//!  DO NOT START  Kafka would delete 207 records of payments-1.
 //!  Next: press R to salvage payments-1 and recover the broker.
 //!  1 Overview  2 Recovery  3 Segments  4 Volumes  5 Replicas  6 Mirror  7 Log
 //!  ... pane ...

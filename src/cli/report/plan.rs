@@ -3,7 +3,6 @@
 use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
 
-use super::json::log_bytes;
 use super::text::write_finding;
 use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table, group_by, hanging, heading, paragraph};
@@ -17,7 +16,8 @@ use crate::present::offline::partition::{planned_text, steps_text};
 use crate::present::offline::review::PlanReview;
 use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::recovery;
-use crate::present::text::{bytes, capitalized, sentence};
+use crate::present::status::shown_totals;
+use crate::present::text::{bytes, capitalized, plural, sentence};
 use crate::terms::Order;
 
 /// The lines of a review that a full page may leave out, unless they are about a loss of valid data.
@@ -97,11 +97,9 @@ fn dir_heading(plan: &RecoveryPlan, dir: &LogDirPlan) -> String {
         StopState::Clean => "clean shutdown",
         StopState::Unclean => "unclean shutdown",
     };
-    let size = bytes(dir.partitions.iter().map(log_bytes).sum());
-    format!(
-        "{path} ({shutdown}, {}, {size})",
-        partitions(dir.partitions.len())
-    )
+    let (count, size) = shown_totals(dir);
+    let count = plural(count, "partition", "partitions");
+    format!("{path} ({shutdown}, {count}, {})", bytes(size))
 }
 
 fn worst(log: &PartitionPlan) -> Severity {

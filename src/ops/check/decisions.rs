@@ -9,7 +9,7 @@ use crate::format::file_name::PartitionFile;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
-use crate::plan::loss::{Holders, LossAccount, LossEntry, has_lost_tail};
+use crate::plan::loss::{Cause, Count, Holders, LossAccount, LossEntry, has_lost_tail};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::plan::{FileStamp, LossDecision, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::start_verdict::Impact;
@@ -27,6 +27,8 @@ pub(crate) struct OpenDecisions {
     unapplied: Vec<(String, LossDecision)>,
     /// What startup would delete from the partitions in `open`.
     pub(crate) loss: Vec<LossEntry>,
+    /// The corrupt tails that a plan would trim from unchanged partitions. They need no decision.
+    trims: BTreeMap<String, LossEntry>,
     /// Whether a partition needed a decision, but its segments have changed since.
     changed_since: bool,
 }
@@ -90,8 +92,40 @@ impl OpenDecisions {
                 self.open.push((log.dir_name, ask.clone()));
             }
             Verdict::Ask(_) => self.changed_since = true,
+            Verdict::Recover => {
+                let mut entries = LossAccount::of_log(&log, holders).entries.into_iter();
+                if let Some(trim) = entries.find(|it| it.cause == Cause::Plan)
+                    && is_same(&log, now)
+                {
+                    self.trims.insert(log.dir_name, trim);
+                }
+            }
             _ => {}
         }
+    }
+
+    /// Completes the account of a listing with the records that the stored plans have counted.
+    pub(super) fn count_in(&self, loss: &mut LossAccount) {
+        let mut listed = std::mem::replace(&mut loss.entries, self.loss.clone());
+        // A listing gives a cut no end, so a merge would keep it next to the counted one.
+        let counted: BTreeSet<_> = self
+            .loss
+            .iter()
+            .map(|it| (&it.partition, it.cause, it.first_offset))
+            .collect();
+        listed.retain(|it| {
+            it.count != Count::Unknown
+                || !counted.contains(&(&it.partition, it.cause, it.first_offset))
+        });
+        for cut in &mut listed {
+            if let Some(trim) = self.trims.get(&cut.partition)
+                && (cut.cause, cut.count) == (Cause::StartupRecovery, Count::Unknown)
+                && cut.first_offset == trim.first_offset
+            {
+                (cut.count, cut.bytes) = (trim.count, trim.bytes);
+            }
+        }
+        loss.merge(listed);
     }
 
     /// Adds a problem for each partition whose loss is not among `problems`.

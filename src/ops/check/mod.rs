@@ -393,9 +393,7 @@ impl Checked {
             .filter(|_| !inspection.presence.is_running())
         {
             decisions.add_to(problems);
-            // A stored plan has counted the records, so its entries take precedence.
-            let listed = std::mem::replace(&mut loss.entries, decisions.loss.clone());
-            loss.merge(listed);
+            decisions.count_in(&mut loss);
         }
         accept_confirmed_cuts(facts, plan, problems, &mut loss);
         settle_refetched(plan, &loss, problems);
@@ -421,10 +419,13 @@ impl Checked {
         self.skipped = skipped.len();
         problems.extend(skipped);
         loss.merge(leadership.losses);
-        if reading == Reading::Structure {
-            unscanned::ask_about_losses(facts, plan, &loss, &self.by_rules, problems);
-        }
-        self.report.assessment = Assessment::of(problems).with_account(&loss);
+        let was_asked = reading == Reading::Structure
+            && unscanned::ask_about_losses(facts, plan, &loss, &self.by_rules, problems).is_some();
+        self.report.assessment = if was_asked {
+            unscanned::assess(problems, &loss)
+        } else {
+            Assessment::of(problems).with_account(&loss)
+        };
         self.report.loss = loss;
         self.report.start_risk = None;
         self.report.stage = Stage::Scanned;

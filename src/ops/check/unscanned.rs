@@ -6,9 +6,9 @@ use super::{HostFacts, check_rules};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::offline::account::has_copy;
 use crate::plan::RecoveryPlan;
-use crate::plan::loss::LossAccount;
+use crate::plan::loss::{Cause, LossAccount};
 use crate::plan::preflight::Problem;
-use crate::present::start_verdict::Impact;
+use crate::present::start_verdict::{Assessment, Impact};
 
 /// Turns the losses that the leaders make up for into warnings. It connects only if nothing but a loss forbids the start.
 pub(super) fn ask_about_losses(
@@ -48,6 +48,21 @@ pub(super) fn ask_about_losses(
         }
     }
     Some(())
+}
+
+/// Returns the verdict after [`ask_about_losses`]. As after a scan, its count leaves out the cuts that are only warnings.
+pub(super) fn assess(problems: &[Problem], loss: &LossAccount) -> Assessment {
+    let losses = problems
+        .iter()
+        .filter(|it| Impact::of(it) == Impact::DataLoss);
+    let names: HashSet<_> = losses.filter_map(|it| it.partition.as_ref()).collect();
+    let mut counted = loss.clone();
+    if !names.is_empty() {
+        counted
+            .entries
+            .retain(|it| it.cause != Cause::StartupRecovery || names.contains(&it.partition));
+    }
+    Assessment::of(problems).with_account(&counted)
 }
 
 fn is_truncation(finding: &Finding) -> bool {

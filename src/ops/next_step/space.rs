@@ -14,7 +14,9 @@ use crate::ops::offline::resume_command;
 use crate::ops::offline::{location_options, repeated_options};
 use crate::ops::service::hold_line;
 use crate::plan::RecoveryPlan;
-use crate::plan::cleanup::{Also, Candidates, Choices, Marks, RowName, Selection, Way};
+use crate::plan::cleanup::{
+    Also, Candidates, Choices, DeletionCost, Marks, RowName, Selection, Way,
+};
 use crate::plan::preflight::{StartupFacts, missing_inodes};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::list::files_text;
@@ -251,11 +253,14 @@ pub(super) fn request(dir: &Path, ask: CleanupAsk) -> CleanupRequest {
 /// Describes what a selection does, as a command in lower case.
 fn action(dir: &Path, plan: &RecoveryPlan, selection: &Selection, topic: Option<&str>) -> String {
     let of = topic.map(|it| format!(" of {it}")).unwrap_or_default();
+    let mut segments = selection.plan.segments().into_values();
+    let has_expired = segments.any(|(_, cost)| cost == DeletionCost::PastRetention);
     let how = match selection.marked().filter(|it| it.is_move()).count() as u64 {
         _ if selection.deletes_records() => format!("by deleting the oldest records{of}"),
         0 if selection.also().contains(&Also::Replicas) => {
             "by dropping replicas that Kafka fetches again".to_owned()
         }
+        0 if has_expired => "and lose only expired records".to_owned(),
         0 => "without losing a record".to_owned(),
         moves => format!("by moving {}", plural(moves, "partition", "partitions")),
     };

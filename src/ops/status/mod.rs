@@ -216,6 +216,7 @@ fn log_dirs(
             dir: dir.map_or_else(String::new, |dir| dir.display().to_string()),
             state: ShutdownState::Unreadable,
             is_recovered: false,
+            shown: (0, 0),
             logs: None,
             segments: None,
             bytes: None,

@@ -243,6 +243,12 @@ fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
             Cause::OtherBrokers => continue,
             Cause::Plan | Cause::AlreadyLost => format!("{what}."),
             Cause::StartupRecovery => format!("{what}, at the next startup."),
+            Cause::StartupTruncation
+                if account.unchecked.contains(&Unchecked::Batches)
+                    && matches!(Count::total(of_cause), Count::AtMost(_)) =>
+            {
+                format!("{what}, to follow the leader after startup. Counted by offsets only.")
+            }
             Cause::StartupTruncation => format!("{what}, to follow the leader after startup."),
             Cause::StartupRetention => format!("{what}, soon after the next startup."),
         };

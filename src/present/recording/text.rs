@@ -4,6 +4,7 @@ use jiff::tz::TimeZone;
 
 use super::{Fact, Header, Recorded};
 use crate::observe::cluster::HiddenTopics;
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::replicas;
 use crate::present::startup::{crash_loop, status};
 use crate::present::text::{self, count, plural, sentence};
@@ -41,7 +42,8 @@ pub(crate) fn describe(fact: &Fact, hidden: &HiddenTopics) -> Vec<String> {
             None => format!("Broker with an unknown id, Kafka {}.", broker.version),
         }],
         Fact::Listed(dirs) => {
-            let partitions = dirs.iter().map(|dir| dir.partitions.len() as u64).sum();
+            let logs = dirs.iter().flat_map(|dir| &dir.partitions);
+            let partitions = logs.filter(|it| it.dir_name != METADATA_LOG_DIR).count() as u64;
             let partitions = plural(partitions, "partition", "partitions");
             vec![format!(
                 "{partitions} in {}.",

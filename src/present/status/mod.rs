@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::findings::problem_text;
 use super::start_verdict::StartVerdict;
 use super::startup::summary::StatusBoot;
+use crate::format::file_name::DirName;
 use crate::log::{Damage, FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::plan::{HostVote, LogDirPlan, PartitionPlan, ReplicaEnd, StopState};
@@ -154,6 +155,9 @@ pub(crate) struct StatusLogDir {
     /// Whether the clean shutdown marker is krescue's.
     #[serde(skip)]
     pub(crate) is_recovered: bool,
+    /// The [`shown_totals`]. The fields below include the metadata log.
+    #[serde(skip)]
+    pub(crate) shown: (u64, u64),
     pub(crate) logs: Option<u64>,
     pub(crate) segments: Option<u64>,
     pub(crate) bytes: Option<u64>,
@@ -182,6 +186,7 @@ impl StatusLogDir {
                 StopState::Unclean => ShutdownState::Unclean,
             },
             is_recovered: dir.is_recovered(version),
+            shown: shown_totals(dir),
             logs: Some(dir.partitions.len() as u64),
             segments: Some(logs().map(|log| log.segments.len() as u64).sum()),
             bytes: Some(logs().map(segment_bytes).sum()),
@@ -199,6 +204,13 @@ impl StatusLogDir {
             ..self
         }
     }
+}
+
+/// Returns the number of partitions in `dir` and their size. No text or screen counts the metadata log as a partition.
+pub(crate) fn shown_totals(dir: &LogDirPlan) -> (u64, u64) {
+    let logs = dir.partitions.iter();
+    let logs = logs.filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
+    (logs.clone().count() as u64, logs.map(segment_bytes).sum())
 }
 
 /// Returns the size of a partition's `.log` files.

@@ -82,7 +82,7 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
     };
     let (repair, count) = (&choice.repairs, form.choices.len());
     let mut dialog = Dialog::new(format!("Repair {}", repair.dir_name), 120);
-    dialog.badge = (count > 1).then(|| Span::raw(format!("Partition {} of {count}", index + 1)));
+    dialog.badge = (count > 1).then(|| Span::raw(format!("Decision {} of {count}", index + 1)));
     let is_wide = dialog.inner_width(screen) >= MIN_WIDTH_OF_THREE_COLUMNS;
     if repair.dir_name.len() > LABEL_WIDTH {
         // A title would shorten the name.

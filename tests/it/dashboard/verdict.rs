@@ -26,7 +26,7 @@ use super::screens::keep;
 use super::session::{Session, look, setup};
 
 /// The loss in the damaged segment alone, which is all that `crc()` reports.
-const LOSS: &str = "Kafka would delete 329 valid records from payments-1.";
+const LOSS: &str = "Kafka would delete valid records from payments-1.";
 
 fn verdict(session: &Session) -> String {
     Situation::of(&session.state).text

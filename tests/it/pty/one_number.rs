@@ -6,6 +6,7 @@ use std::ops::Range;
 use super::demos::demo;
 use super::*;
 use crate::support::namespace::needs_root;
+use crate::support::terminal::confirmation_phrase;
 
 const SIZE: (u16, u16) = (160, 45);
 
@@ -63,6 +64,49 @@ fn every_command_gives_the_cut_one_count() {
 }
 
 #[test]
+fn the_commands_and_the_dashboard_count_the_same_partitions() {
+    let home = tempfile::tempdir().unwrap();
+    let tree = crate::support::demo::write_only_copy(home.path());
+    let config = tree.config.to_str().unwrap();
+    for command in ["status", "scan", "recover"] {
+        let out = run(
+            home.path(),
+            &["--config", config, "--kafka-version", "4.4.0", command],
+        )
+        .out;
+        let dirs = out
+            .lines()
+            .filter(|it| it.starts_with('/') && it.contains("unclean"));
+        let counts = dirs.filter_map(|it| it.split(' ').find_map(|word| word.parse::<u64>().ok()));
+        assert_eq!(counts.sum::<u64>(), 19, "{out}");
+    }
+    let (_temp, mut terminal) = demo(&[], SIZE);
+    terminal.see("Next: press R");
+    terminal.type_keys("7");
+    terminal.see("checked 19 partitions");
+}
+
+#[test]
+fn status_repeats_the_total_of_preflight_once_a_plan_has_counted_it() {
+    let home = tempfile::tempdir().unwrap();
+    let tree = crate::support::demo::write_only_copy(home.path());
+    let config = tree.config.to_str().unwrap();
+    let [preflight, _, status] = ["preflight", "recover", "status"].map(|it| {
+        run(
+            home.path(),
+            &["--config", config, "--kafka-version", "4.4.0", it],
+        )
+        .out
+    });
+    for out in [preflight, status] {
+        assert!(
+            out.contains("Kafka would delete 781 records of payments-1."),
+            "{out}"
+        );
+    }
+}
+
+#[test]
 fn every_screen_gives_the_cut_one_count() {
     let (_temp, mut terminal) = demo(&[], SIZE);
     assert_counts_the_cut(&terminal.see("Next: press R"));
@@ -99,7 +143,15 @@ fn the_step_the_form_the_plan_and_the_result_free_the_same_size() {
         size_after(&terminal.see("w Enable changes"), "┌ Free "),
         size
     );
-    confirm(&mut terminal);
+    terminal.see("7 expired segments");
+    assert!(first.contains("and lose only expired records"), "{first}");
+    terminal.type_keys("w");
+    assert_eq!(
+        confirmation_phrase(&mut terminal),
+        Some(format!("free {size}"))
+    );
+    // The phrase of earlier releases still confirms.
+    terminal.type_keys("6 partitions\r");
     assert_eq!(size_after(&terminal.see("Press U to undo"), "Freed "), size);
 }
 

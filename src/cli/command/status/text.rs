@@ -74,9 +74,10 @@ pub(in crate::cli::command) fn write_log_dirs(
             ShutdownState::Clean => output::good("clean"),
             ShutdownState::Unclean => output::warning("unclean"),
         };
+        let (partitions, size) = dir.shown;
         let totals = [
-            dir.logs.map(count),
-            dir.bytes.map(bytes),
+            dir.logs.map(|_| count(partitions)),
+            dir.bytes.map(|_| bytes(size)),
             dir.scan_bytes.map(bytes),
         ];
         let mut cells = vec![printable(&dir.dir), state.to_string()];

@@ -167,6 +167,11 @@ impl Page<'_> {
         self.entry("Volume", focus == FreeFocus::Volume, self.volume());
         self.clickable_field(0, FreeFocus::Volume);
         let mut amount = field_spans(&form.fields.amount, focus == FreeFocus::Amount, theme);
+        let freed = form.freed();
+        let is_exceeded = |target| freed > target && text::bytes(freed) != text::bytes(target);
+        if form.fields.target.is_some_and(is_exceeded) {
+            amount.push(Span::styled(" or more", theme.text));
+        }
         if focus == FreeFocus::Amount {
             let hint = "  such as 500k or 1.5 GiB";
             amount.push(Span::styled(hint, theme.dim));

@@ -1,7 +1,7 @@
 //! A bar for each log dir: its progress while it is read, and its results afterwards.
 //!
 //! ```text
-//! data1  ▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇·········  64%  257/401  0.78/1.21 TiB  1.40 GiB/s  4 min left
+//! data1  ▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇·········  64%  0.78/1.21 TiB  1.40 GiB/s  4 min left  257/401 partitions
 //! data2  ▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▇▅▅▃▃  398 partitions  1.18 TiB  unclean shutdown
 //! ```
 
@@ -128,16 +128,22 @@ fn moving(meter: Meter, theme: &Theme) -> Vec<Cell<'_>> {
     let left = meter
         .seconds_left
         .map(|it| format!("{} left", text::duration(it)));
+    // The figure next to the percentage is the one that it is computed from.
+    let items = meter.items.map(|it| format!("{}/{}", it.done, it.total));
+    let (amount, partitions) = match meter.bytes {
+        Some(it) => (Some(text::bytes_of(it.done, it.total)), items),
+        None => (items, None),
+    };
     vec![
         Cell::drawn(move |width| gauge(done, total, width, style, theme)),
         cell(text::percent(done, total).map(|it| format!("{it}%")), 4),
-        cell(
-            meter.items.map(|it| format!("{}/{}", it.done, it.total)),
-            2 * digits + 1,
-        ),
+        cell(amount, 13),
         cell(meter.rate.map(text::rate), 10),
         cell(left.or(is_done.then(|| "done".to_owned())), 15),
-        cell(meter.bytes.map(|it| text::bytes_of(it.done, it.total)), 13),
+        cell(
+            partitions.map(|it| format!("{it} partitions")),
+            2 * digits + 12,
+        ),
     ]
 }
 

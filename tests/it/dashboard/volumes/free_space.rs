@@ -201,6 +201,8 @@ fn typing_replaces_the_proposal_and_shows_the_effect_without_reading_again() {
         let mut session = form();
         session.type_keys(typed);
         session.assert_readable(effect);
+        let screen = session.screen(120, 32);
+        assert_eq!(screen.contains(" or more"), typed != "73 GiB", "{screen}");
         assert_eq!(session.take_acts(), []);
         session.press(KeyCode::Enter);
         assert_eq!(requested(&mut session).ask, CleanupAsk::Free(bytes));
