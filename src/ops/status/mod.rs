@@ -256,9 +256,8 @@ fn metadata(inspection: &Inspection) -> Option<StatusMetadata> {
 fn active_changes(state_dir: &Path) -> Vec<String> {
     let (store, now) = (LiveStore::new(state_dir), clock::now());
     store
-        .active_changes()
+        .temporary_changes()
         .iter()
-        .filter(|saved| !saved.plan.only_keeps_more())
         .map(|saved| admin::reminder(&saved.plan, Timestamp(saved.since), now))
         .chain(store.unreadable())
         .collect()
