@@ -114,16 +114,20 @@ impl Row<'_> {
 }
 
 /// Chooses `count` of `rows` for a short list, and returns their indexes. Every group has a row before any has two.
+///
+/// If not all rows fit, a group has only one, apart from the selected rows that lose records.
 #[cfg(feature = "tui")]
 pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
     let indexed: Vec<(usize, Row<'_>)> = rows.iter().copied().enumerate().collect();
     let mut ranked = Vec::new();
     for group in indexed.chunk_by(|a, b| a.1.order() == b.1.order()) {
-        let (marked, others): (Vec<_>, Vec<_>) = group.iter().partition(|it| it.1.is_marked());
+        let (marked, others): (Vec<_>, Vec<_>) =
+            group.iter().copied().partition(|it| it.1.is_marked());
         let places = marked.into_iter().chain(others).enumerate();
-        ranked.extend(places.map(|(place, it): (_, &(usize, Row<'_>))| {
-            (place > 0, !it.1.is_marked(), place, it.0)
-        }));
+        let places = places.filter(|(place, (_, row))| {
+            *place == 0 || rows.len() <= count || row.is_marked() && row.risk().1 == Class::C
+        });
+        ranked.extend(places.map(|(place, it)| (place > 0, !it.1.is_marked(), place, it.0)));
     }
     ranked.sort_unstable();
     let mut chosen: Vec<usize> = ranked.iter().take(count).map(|it| it.3).collect();

@@ -223,6 +223,11 @@ pub(crate) struct Note {
     pub(crate) command: Option<String>,
 }
 
+impl Note {
+    pub(crate) const WARNING: &str = "Warning";
+    pub(crate) const STARTUP: &str = "Startup";
+}
+
 /// Returns the warnings of an offer, the other ways to free space, and the stale files that are kept.
 pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     let note = |label, text: String, command| Note {
@@ -233,7 +238,7 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     let warnings = offer
         .notes
         .iter()
-        .map(|it| note("Warning", finding_sentence(it), None));
+        .map(|it| note(Note::WARNING, finding_sentence(it), None));
     let costless = offer.costless.iter();
     let costless = costless.map(|it| note("Or", sentence(&it.text), Some(it.next.clone())));
     let ways = offer.ways.iter().map(|it| {
@@ -261,7 +266,11 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
             Some("krescue cleanup --stale-files".to_owned()),
         )
     });
-    let startup = note("Startup", format!("Kafka {}.", startup_needs(offer)), None);
+    let startup = note(
+        Note::STARTUP,
+        format!("Kafka {}.", startup_needs(offer)),
+        None,
+    );
     let all = warnings.chain(costless).chain(ways).chain(kept).chain(more);
     all.chain([startup]).collect()
 }

@@ -28,12 +28,14 @@ use crate::app::state::{FreeDialog, FreeStage, State, row_of};
 use crate::app::volume_pane;
 use crate::plan::Class;
 use crate::plan::cleanup::Way;
+use crate::present::cleanup::Note;
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::list::{List, Row, counts_text, digest};
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::request::Copies;
 use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
+use crate::present::text::finding_sentence;
 use crate::present::{cleanup as words, text};
 use crate::tui::canvas::{cut_middle, width};
 use crate::tui::drawn::Target;
@@ -90,17 +92,22 @@ pub(super) fn render(
     }
     page.problems();
     let mut dialog = page.dialog;
-    dialog.keys = key_hints(form.fields.focus);
+    dialog.keys = key_hints(form);
     dialog.render(theme, screen, buf);
 }
 
-fn key_hints(focus: FreeFocus) -> Vec<KeyHint> {
+fn key_hints(form: &FreeDialog) -> Vec<KeyHint> {
+    let focus = form.fields.focus;
+    let is_stale = form
+        .lines
+        .get(form.cursor)
+        .is_some_and(|it| it.log_start.is_none());
     let mut keys = vec![("Enter", "Review the plan"), ("↑↓", "Move")];
     match focus {
         FreeFocus::Volume | FreeFocus::Backup => keys.push(("←→", "Change")),
-        FreeFocus::Amount => keys.push(("Tab", "Next part")),
-        FreeFocus::Lines => keys.extend([("Space", "Select"), ("←→", "Segments")]),
-        FreeFocus::Way(_) => keys.push(("Space", "Select")),
+        FreeFocus::Amount => {}
+        FreeFocus::Lines if !is_stale => keys.extend([("Space", "Select"), ("←→", "Segments")]),
+        FreeFocus::Lines | FreeFocus::Way(_) => keys.push(("Space", "Select")),
         FreeFocus::Note(_) => keys.push(("r", "Update for this amount")),
     }
     if matches!(focus, FreeFocus::Lines | FreeFocus::Way(_)) {
@@ -172,7 +179,7 @@ impl Page<'_> {
         if form.fields.target.is_some_and(is_exceeded) {
             amount.push(Span::styled(" or more", theme.text));
         }
-        if focus == FreeFocus::Amount {
+        if focus == FreeFocus::Amount && form.fields.target.is_none() {
             let hint = "  such as 500k or 1.5 GiB";
             amount.push(Span::styled(hint, theme.dim));
         } else if let Some(all) = &form.fields.candidates
@@ -180,7 +187,7 @@ impl Page<'_> {
             && !form.fields.is_given
         {
             let needed = text::bytes(all.missing);
-            let hint = format!("  {needed} is needed, the rest is for new records");
+            let hint = format!("  {needed} needed, plus headroom");
             amount.push(Span::styled(hint, theme.dim));
         }
         self.entry("Amount", focus == FreeFocus::Amount, amount);
@@ -377,9 +384,37 @@ impl Page<'_> {
         spans
     }
 
+    /// Checks whether a note bears on the selection. The others are folded until `d` or the focus opens them.
+    fn is_relevant(&self, note: &Note, offer: &FreeOffer) -> bool {
+        let form = self.form;
+        let unknown_groups = form
+            .fields
+            .candidates
+            .as_ref()
+            .and_then(|it| it.groups.gaps());
+        match note.label {
+            _ if unknown_groups.is_some_and(|it| finding_sentence(&it) == note.text) => {
+                form.class() > Some(Class::A)
+            }
+            Note::WARNING => true,
+            Note::STARTUP => false,
+            // Other ways matter unless the selection is enough and loses nothing.
+            _ => {
+                form.class() != Some(Class::A)
+                    || form.gain() < offer.target
+                    || words::still_missing(offer, form.gain()).is_some()
+            }
+        }
+    }
+
     fn notes(&mut self, offer: &FreeOffer) {
+        let fields = &self.form.fields;
+        let is_open = fields.is_unfolded || matches!(fields.focus, FreeFocus::Note(_));
+        let (shown, folded): (Vec<_>, Vec<_>) = words::notes(offer)
+            .into_iter()
+            .partition(|it| is_open || self.is_relevant(it, offer));
         self.dialog.body.blank();
-        for (index, note) in words::notes(offer).into_iter().enumerate() {
+        for (index, note) in shown.into_iter().enumerate() {
             let has_focus = self.form.fields.focus == FreeFocus::Note(index);
             self.entry(note.label, has_focus, vec![Span::raw(note.text)]);
             if let Some(command) = note.command {
@@ -388,6 +423,17 @@ impl Page<'_> {
                 }
                 self.entry("", false, vec![Span::styled(command, self.theme.key)]);
             }
+        }
+        if !folded.is_empty() {
+            let count = text::plural(folded.len() as u64, "note", "notes");
+            let target = Target::row(FIELD_COUNT + self.form.row_count(), self.place());
+            // A typed amount takes `d` as text.
+            let is_typing = fields.focus == FreeFocus::Amount && fields.amount.is_typed();
+            let text = format!("  ▸ {count} ({})", if is_typing { "Tab" } else { "d" });
+            self.dialog
+                .body
+                .text(text, self.theme.dim)
+                .clickable(target);
         }
     }
 

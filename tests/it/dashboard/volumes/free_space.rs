@@ -561,3 +561,40 @@ fn a_plan_without_a_backup_says_that_the_loss_is_final() {
     );
     assert!(!screen.contains("No data loss"), "{screen}");
 }
+
+#[test]
+fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
+    let mut all = candidates();
+    all.groups = GroupCommits::default();
+    all.logs
+        .extend((0..40).map(|it| log(&format!("t{it}"), 0, 1)));
+    let mut offer = offer(180 * GIB);
+    offer.notes = vec![
+        all.groups.gaps().unwrap(),
+        "Topic old was deleted.".to_owned(),
+    ];
+    let mut session = on_pane(false);
+    session.type_keys("F");
+    update(&mut session, VolumeUpdate::Candidates(Arc::new(all)));
+    session.event(Event::FreeOffer(Ok(Arc::new(offer))));
+    let folded = ["of __consumer_offsets", "krescue move", "at an assumed"];
+    let screen = session.screen(200, 50);
+    assert!(!folded.iter().any(|it| screen.contains(it)), "{screen}");
+    assert_eq!(screen.matches("DATA LOSS").count(), 1, "{screen}");
+    assert_shows(
+        &mut session,
+        (80, 24),
+        &["Topic old was deleted.", "41 with data loss"],
+    );
+    session.type_keys("d");
+    assert_shows(&mut session, (200, 50), &folded);
+    session.type_keys("d80gA");
+    assert_shows(&mut session, (200, 50), &folded[..2]);
+    assert_eq!(
+        session
+            .screen(200, 50)
+            .matches("[x] 1.00 GiB  DATA LOSS")
+            .count(),
+        6
+    );
+}
