@@ -297,13 +297,13 @@ pub(crate) fn check_best(
         is_open,
         planner.observer,
     )?;
-    let planned = scan
+    let decided = scan
         .partitions()
         .filter_map(|it| Some((&it.dir_name, decision(it)?)));
     let best = repairs
         .iter()
         .filter_map(|it| Some((&it.dir_name, it.best()?.decision)));
-    let expected: BTreeMap<_, _> = planned.chain(best).collect();
+    let expected: BTreeMap<_, _> = decided.chain(best).collect();
     let different = stored.plan.partitions().find(|log| {
         is_open(log)
             && !matches!(log.verdict, Verdict::Skipped { .. })

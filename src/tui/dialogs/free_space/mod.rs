@@ -15,6 +15,7 @@
 //! └──────────────────────────────────────────────────────────────────────────────┘
 //! ```
 
+mod fields;
 mod live;
 
 use crossterm::event::KeyCode;
@@ -23,23 +24,21 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use crate::app::state::free_space::{ADD_RECORDS, AfterRead, FreeFocus, LiveList};
-use crate::app::state::{FreeDialog, FreeStage, State, row_of};
-use crate::app::volume_pane;
+use crate::app::state::free_space::{ADD_RECORDS, AfterRead, FreeFocus};
+use crate::app::state::{FreeDialog, FreeStage, State};
 use crate::plan::Class;
 use crate::plan::cleanup::Way;
 use crate::present::cleanup::Note;
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::list::{List, Row, counts_text, digest};
 use crate::present::cleanup::offer::FreeOffer;
-use crate::present::cleanup::request::Copies;
 use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
 use crate::present::text::finding_sentence;
 use crate::present::{cleanup as words, text};
 use crate::tui::canvas::{cut_middle, width};
 use crate::tui::drawn::Target;
-use crate::tui::kit::{Dialog, Prose, field_spans};
+use crate::tui::kit::{Dialog, Prose};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
 
@@ -158,44 +157,6 @@ impl Page<'_> {
         self.dialog.body.hanging(prefix, body);
     }
 
-    fn choice(&self, value: &str, field: FreeFocus) -> Span<'static> {
-        let has_focus = self.form.fields.focus == field;
-        let style = if has_focus {
-            self.theme.selected
-        } else {
-            self.theme.title
-        };
-        Span::styled(format!("‹ {value} ›"), style)
-    }
-
-    fn fields(&mut self) {
-        let (form, theme) = (self.form, self.theme);
-        let focus = form.fields.focus;
-        self.entry("Volume", focus == FreeFocus::Volume, self.volume());
-        self.clickable_field(0, FreeFocus::Volume);
-        let mut amount = field_spans(&form.fields.amount, focus == FreeFocus::Amount, theme);
-        let freed = form.freed();
-        let is_exceeded = |target| freed > target && text::bytes(freed) != text::bytes(target);
-        if form.fields.target.is_some_and(is_exceeded) {
-            amount.push(Span::styled(" or more", theme.text));
-        }
-        if focus == FreeFocus::Amount && form.fields.target.is_none() {
-            let hint = "  such as 500k or 1.5 GiB";
-            amount.push(Span::styled(hint, theme.dim));
-        } else if let Some(all) = &form.fields.candidates
-            && (1..form.fields.target.unwrap_or(0)).contains(&all.missing)
-            && !form.fields.is_given
-        {
-            let needed = text::bytes(all.missing);
-            let hint = format!("  {needed} needed, plus headroom");
-            amount.push(Span::styled(hint, theme.dim));
-        }
-        self.entry("Amount", focus == FreeFocus::Amount, amount);
-        self.clickable_field(1, FreeFocus::Amount);
-        self.entry("Backup", focus == FreeFocus::Backup, self.backup());
-        self.clickable_field(2, FreeFocus::Backup);
-    }
-
     /// Returns the place of the focus among the fields, the rows and the notes.
     fn place(&self) -> usize {
         match self.form.fields.focus {
@@ -207,67 +168,6 @@ impl Page<'_> {
             }
             FreeFocus::Note(index) => FIELD_COUNT + self.form.row_count() + index,
         }
-    }
-
-    /// Makes a click select a field, or change the selected one.
-    fn clickable_field(&mut self, place: usize, field: FreeFocus) {
-        let target = if self.form.fields.focus == field {
-            Target::Key(KeyCode::Right)
-        } else {
-            Target::row(place, self.place())
-        };
-        self.dialog.body.clickable(target);
-    }
-
-    fn volume(&self) -> Vec<Span<'static>> {
-        let (world, dir) = (&self.state.world, &self.form.dir);
-        let row = world
-            .volumes
-            .as_ref()
-            .and_then(|it| row_of(&it.report, dir));
-        let name = match row {
-            Some(row) => volume_pane::volume_label(world, row),
-            None if dir.as_os_str().is_empty() => "not known yet".to_owned(),
-            None => volume_pane::label(world, dir),
-        };
-        let usage = row.and_then(|row| row.facts.space).map(|space| {
-            let (free, total) = (text::bytes(space.free), text::bytes(space.total));
-            Span::raw(format!(
-                "  {}% used, {free} free of {total}",
-                space.used_percent()
-            ))
-        });
-        let name = self.choice(&name, FreeFocus::Volume);
-        std::iter::once(name).chain(usage).collect()
-    }
-
-    fn backup(&self) -> Vec<Span<'static>> {
-        let (form, theme) = (self.form, self.theme);
-        let room = form.backup_room();
-        let mut live = form.fields.live.iter().flat_map(LiveList::selected);
-        let plain = |value, text: &str| ((value, text.to_owned()), theme.text);
-        let ((value, text), style) = match form.copies {
-            _ if live.any(|it| it.request().is_some()) => {
-                plain("none", "Kafka makes this change itself.")
-            }
-            Copies::None if form.class().is_some() && !form.has_backup() => {
-                plain("not needed", "Stale files are deleted without a copy.")
-            }
-            Copies::None => (room.text(Copies::None), theme.warn),
-            Copies::Kept if form.class().is_none() => plain("keep a copy", ""),
-            Copies::Kept if form.marked_ways().any(Way::is_move) => {
-                let value = if form.has_backup() {
-                    "keep a copy"
-                } else {
-                    "not needed"
-                };
-                plain(value, "A plan with a move cannot be undone.")
-            }
-            Copies::Kept if room.fits() => (room.text(Copies::Kept), theme.text),
-            Copies::Kept => (room.text(Copies::Kept), theme.warn),
-        };
-        let value = self.choice(value, FreeFocus::Backup);
-        vec![value, Span::styled(format!("  {text}"), style)]
     }
 
     /// Adds the rows around the focus as a table, and what the focused row costs.
