@@ -42,6 +42,19 @@ pub(crate) fn amount(deletion: Deletion) -> String {
     )
 }
 
+/// Describes what a running broker would delete now. Only the plan bounds the records, because other replicas have other
+/// segments, and another segment can expire before Kafka's next retention check.
+pub(crate) fn local_amount(deletion: Deletion) -> String {
+    if deletion.segments == 0 {
+        return "nothing on this broker".to_owned();
+    }
+    format!(
+        "{} in {} on this broker",
+        text::bytes(deletion.bytes),
+        text::plural(deletion.segments, "whole segment", "whole segments"),
+    )
+}
+
 /// Compares the tried limits with the current settings.
 pub(crate) fn comparison(impact: &Impact) -> String {
     let expired = impact.deleted.bytes.saturating_sub(impact.additional.bytes);
@@ -77,7 +90,8 @@ pub(crate) fn exceptions(impact: &Impact) -> String {
 /// Says which plan Enter leads to.
 pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
     if let Operation::Live(_) = act {
-        return "Changes the topic on all brokers.".to_owned();
+        return "Changes the topic on all brokers. The plan counts all data past the limit."
+            .to_owned();
     }
     let Impact {
         offline, deleted, ..

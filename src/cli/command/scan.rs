@@ -122,7 +122,7 @@ impl Scanned<'_> {
                 .iter()
                 .map(|dir| StatusLogDir::of(dir, plan.kafka_version))
                 .collect();
-            write_log_dirs(out, &dirs, &inspection.presence)?;
+            write_log_dirs(out, &dirs, &inspection.presence, self.reading)?;
         }
         write_findings(out, &found, Occasion::Startup, layout())?;
         write_provenance(out, run)?;

@@ -261,10 +261,12 @@ fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
             "None. To undo the move, move the partition back.".to_owned(),
         ),
         Some(dir) if plan.act == PlanKind::CleanUp => {
-            let time = backup_time(plan.partitions().map(copied_bytes).sum());
+            let bytes = plan.partitions().map(copied_bytes).sum();
+            let (size, time) = (text::bytes(bytes), backup_time(bytes));
+            let cost = format!("Copying {size} takes about {time}.");
             (
                 Tone::Plain,
-                format!("In {}, so the plan can be undone. {time}", dir.display()),
+                format!("In {}, so the plan can be undone. {cost}", dir.display()),
             )
         }
         Some(dir) => (
@@ -286,12 +288,11 @@ fn copied_bytes(log: &PartitionPlan) -> u64 {
     steps.map(Step::removed_bytes).sum()
 }
 
-/// Returns a sentence with the time that a backup of `bytes` costs.
+/// Returns the time that a backup of `bytes` costs.
 pub(crate) fn backup_time(bytes: u64) -> String {
     /// The assumed rate of a copy between two volumes, in bytes per second.
     const COPY_RATE: u64 = 100 << 20;
-    let time = text::duration(bytes.div_ceil(COPY_RATE));
-    format!("Copying {} takes about {time}.", text::bytes(bytes))
+    text::duration(bytes.div_ceil(COPY_RATE))
 }
 
 const NO_BACKUP: &str = "None. The plan cannot be undone.";

@@ -55,7 +55,7 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
     };
     let scan = match listing.partitions().map(|log| log.scan_bytes).sum() {
         0 => String::new(),
-        total => format!(" Startup will scan {}.", bytes(total)),
+        total => format!(" Startup will scan about {}.", bytes(total)),
     };
     format!("The broker is stopped{history}.{scan}")
 }

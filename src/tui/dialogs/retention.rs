@@ -208,7 +208,11 @@ impl FormView<'_> {
         } else {
             theme.title
         };
-        let mut amount = vec![Span::styled(words::amount(impact.deleted), style)];
+        let amount = match self.state.world.presence() {
+            Some(Presence::Running { .. }) => words::local_amount(impact.deleted),
+            _ => words::amount(impact.deleted),
+        };
+        let mut amount = vec![Span::styled(amount, style)];
         if self.state.now.0.saturating_sub(facts.at.0) >= OLD_MS {
             let age = text::age(facts.at, self.state.now);
             amount.push(Span::styled(format!(" (read {age})"), theme.warn));

@@ -29,7 +29,9 @@ impl BackupRoom {
     pub(crate) fn text(self, copies: Copies) -> (&'static str, String) {
         let (value, note) = match (copies, self.fits()) {
             (Copies::Kept, true) if self.bytes > 0 => {
-                return ("keep a copy", backup_time(self.bytes));
+                // Only the plan knows the size of the copy.
+                let time = backup_time(self.bytes);
+                return ("keep a copy", format!("Copying takes about {time}."));
             }
             (Copies::Kept, true) => ("keep a copy", "allows undo"),
             (Copies::Kept, false) => ("keep a copy", "needs --quarantine DIR on another volume"),

@@ -9,6 +9,7 @@ use crate::cli::command::findings::{
 use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
+use crate::engine::Reading;
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::status::StatusReport;
 use crate::present::findings::{Occasion, printable};
@@ -31,7 +32,7 @@ pub(super) fn write_status(
     }
     write_filled_volume(out, &report.host)?;
     write_last_stop(out, report.host.last_stop.as_ref())?;
-    write_log_dirs(out, &status.dirs, &inspection.presence)?;
+    write_log_dirs(out, &status.dirs, &inspection.presence, Reading::Structure)?;
     write_diagnoses(out, &report.host)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
     if status.verdict.is_some() {
@@ -51,10 +52,14 @@ pub(in crate::cli::command) fn write_log_dirs(
     out: &mut dyn Write,
     dirs: &[StatusLogDir],
     presence: &Presence,
+    reading: Reading,
 ) -> io::Result<()> {
     let is_running = matches!(presence, Presence::Running { .. });
     let scan_heading = if is_running {
         "SCAN AFTER CRASH"
+    } else if reading == Reading::Structure {
+        // Kafka deletes the segments after a corrupt batch without reading them.
+        "SCAN IF UNDAMAGED"
     } else {
         "SCAN AT STARTUP"
     };

@@ -4,7 +4,7 @@
 //! ┌ Free space on data1 ─────────────────────────────────────────── No data loss ┐
 //! │   Volume   ‹ data1 ›  100% used, 0 B free of 1.75 TiB                        │
 //! │ › Amount   50 GiB▏                                                           │
-//! │   Backup   ‹ keep a copy ›  Copying 71.0 GiB takes about 12 min.             │
+//! │   Backup   ‹ keep a copy ›  Copying takes about 12 min.                      │
 //! │                                                                              │
 //! │           FREES  RISK          WHAT               WHERE                      │
 //! │   [x]  71.0 GiB  No data loss  deleted partition  old-3.3f0c…-delete         │

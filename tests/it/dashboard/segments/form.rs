@@ -255,7 +255,7 @@ fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
         session.assert_readable(if copies == Copies::None {
             "cannot be undone"
         } else {
-            "Copying 700 MiB takes about"
+            "Copying takes about 8 s."
         });
         session.type_keys("\n");
         assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], copies)]);
@@ -323,6 +323,20 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
         reset: Vec::new(),
     };
     assert_eq!(session.take_acts(), [Effect::PlanLive(change)]);
+}
+
+#[test]
+fn on_a_running_broker_only_the_plan_bounds_the_lost_records() {
+    for (keys, amount) in [
+        ("W1d", "whole segments on this broker"),
+        ("W9999d", "nothing on this broker"),
+    ] {
+        let mut session = on_pane();
+        set_presence(&mut session, Presence::Running { pid: Some(7) });
+        session.type_keys(keys);
+        session.assert_readable(amount);
+        session.assert_readable("The plan counts all data past the limit.");
+    }
 }
 
 #[test]

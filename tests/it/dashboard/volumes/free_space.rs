@@ -213,7 +213,7 @@ fn typing_replaces_the_proposal_and_shows_the_effect_without_reading_again() {
 fn the_form_gives_the_time_of_the_backup() {
     let mut session = form();
     session.type_keys("73g");
-    session.assert_readable("Copying 73.0 GiB takes about");
+    session.assert_readable("Copying takes about 12 min.");
 }
 
 #[test]
