@@ -28,6 +28,7 @@ pub fn code(code: FindingCode) -> String {
         FindingCode::ClusterNotAsked => "cluster not reachable",
         FindingCode::ControllerAway => "controller not reachable",
         FindingCode::NotLookedAt => "not checked",
+        FindingCode::SpaceStillMissing => "volume may fill up",
         FindingCode::BootTime => "startup time",
         FindingCode::BelowMinIsr => "below min ISR",
         FindingCode::MetadataLog => "missing or misplaced",

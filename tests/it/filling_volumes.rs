@@ -453,3 +453,15 @@ fn a_flood_with_hours_left_gets_a_limit_once_a_cleanup_took_its_records() {
     ));
     assert_next("limit_topic");
 }
+
+#[test]
+fn a_faster_topic_that_had_stopped_writing_is_not_the_flood() {
+    if !inside() {
+        return;
+    }
+    let mut host = Host::plain();
+    host.log("a/d/orders-0", 5, 2, 300);
+    host.log("a/d/bulk-0", 14, 8, 0);
+    host.locks.clear();
+    host.assert_prints("preflight", "topic bulk grew most");
+}

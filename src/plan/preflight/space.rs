@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::facts::{LogDirFacts, PartitionFacts, StartupFacts, VolumeFacts};
 use super::problem::{Problem, StartupEffect, effect_text, offline};
-use crate::format::file_name::{FileKind, PartitionFile};
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::quantity::size_text;
 use crate::log::FindingCode;
 use crate::plan::EntryKind;
@@ -18,6 +18,15 @@ const SPARE_BLOCKS: u64 = 16;
 pub(crate) const BLOCKS: &str = "blocks";
 /// An allowance for temporary files: one checkpoint `.tmp` per recovery thread, and those of the log dir.
 const TEMPORARY_FILES: u64 = 8;
+/// Each index of a segment of up to this size fits in 4 KiB.
+const SMALL_SEGMENT: u64 = 1 << 20;
+/// This many quiet logs count in full, which leaves room for the temporary files of the recovery threads.
+const QUIET_LOGS_IN_FULL: usize = 128;
+/// What a quiet log can write: one page of an index, and its entries in the checkpoints and the metadata log.
+const QUIET_LOG_PAGE: u64 = 4096;
+const QUIET_LOG_ENTRIES: u64 = 1024;
+/// Less headroom than this is not worth a mention.
+const NOTABLE_HEADROOM: u64 = 1 << 20;
 
 /// The log dirs that share one volume's free space.
 struct OnVolume<'a> {
@@ -131,8 +140,47 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
     problems
 }
 
+/// Checks whether Kafka recovers only one segment of `log`, which is empty, or small and has all its files already.
+fn is_quiet(log: &PartitionFacts) -> bool {
+    let [segment] = *log.scanned().as_slice() else {
+        return false;
+    };
+    let base = segment.base_offset;
+    let files = || {
+        log.entries
+            .iter()
+            .filter(|it| it.kind == EntryKind::File && it.len > 0)
+    };
+    let has = |kind| {
+        let name = segment_file_name(base, kind);
+        files().any(|it| it.name == name)
+    };
+    // Kafka deletes this snapshot before it writes the new one. The shutdown or recovery that left it also wrote the
+    // first page of the time index.
+    let has_later_snapshot = || {
+        files().any(|it| {
+            matches!(PartitionFile::parse(&it.name),
+                PartitionFile::Segment { offset, kind: FileKind::Snapshot } if offset > base)
+        })
+    };
+    let is_rewritten = segment.bytes <= SMALL_SEGMENT
+        && log.epochs.bytes().is_some_and(|it| !it.is_empty())
+        && has(FileKind::TimeIndex)
+        && has_later_snapshot();
+    (segment.bytes == 0 || is_rewritten) && (base.0 == 0 || has(FileKind::Snapshot))
+}
+
 impl OnVolume<'_> {
-    /// Returns the bytes that the recovery of the log dirs writes.
+    /// Returns the part of [`Self::startup_bytes`] that the quiet logs do not need.
+    fn unused_bytes(&self) -> u64 {
+        let unclean = self.dirs.iter().filter(|dir| !dir.is_clean());
+        let quiet = unclean.flat_map(|dir| dir.logs()).filter(|it| is_quiet(it));
+        let used = self.volume.block.max(QUIET_LOG_PAGE) + QUIET_LOG_ENTRIES;
+        let unused = (BLOCKS_PER_LOG * self.volume.block).saturating_sub(used);
+        quiet.skip(QUIET_LOGS_IN_FULL).count() as u64 * unused
+    }
+
+    /// Returns the bytes that the recovery of the log dirs writes if no log is quiet.
     fn startup_bytes(&self) -> u64 {
         let mut needed = 0;
         for dir in self.dirs.iter().filter(|dir| !dir.is_clean()) {
@@ -174,7 +222,7 @@ pub(crate) struct SpaceNeed {
     pub(crate) mount_point: PathBuf,
     /// The bytes that the broker's user can write.
     pub(crate) free: u64,
-    /// The bytes that recovery and startup need.
+    /// The bytes that recovery and startup need, with headroom for the first appends.
     pub(crate) startup: u64,
     /// The bytes that the followers write until they have caught up, as far as their leaders have answered.
     pub(crate) catch_up: u64,
@@ -200,7 +248,11 @@ impl SpaceNeed {
             let logs: u64 = dirs()
                 .flat_map(|dir| dir.logs().map(move |log| of_log(dir, log)))
                 .sum();
-            let minimum = of.startup_bytes().max(4 * volume.block);
+            let unused = of.unused_bytes();
+            let minimum = of
+                .startup_bytes()
+                .saturating_sub(unused)
+                .max(4 * volume.block);
             let free = if is_root {
                 volume.free
             } else {
@@ -210,7 +262,7 @@ impl SpaceNeed {
                 dirs: dirs().map(|it| it.path.clone()).collect(),
                 mount_point: volume.mount_point.clone(),
                 free,
-                startup: logs.max(minimum) + SPARE_BLOCKS * volume.block,
+                startup: logs.saturating_sub(unused).max(minimum) + SPARE_BLOCKS * volume.block,
                 catch_up: dirs().map(catch_up).sum(),
                 minimum: if logs == 0 { 0 } else { minimum },
                 reserved: volume.free.saturating_sub(free),
@@ -250,7 +302,11 @@ impl SpaceNeed {
             _ => " and to catch up with the leaders",
         };
         let needed = size_text(self.needed());
-        format!("Kafka needs about {needed} free to start{purpose}")
+        let headroom = match self.startup.saturating_sub(self.minimum) {
+            ..NOTABLE_HEADROOM => String::new(),
+            bytes => format!(" ({} of that is headroom)", size_text(bytes)),
+        };
+        format!("Kafka needs about {needed} free to start{purpose}{headroom}")
     }
 
     /// Returns the problem of a volume on which startup fails, or which fills up before the followers have caught up.

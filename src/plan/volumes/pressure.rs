@@ -50,6 +50,8 @@ pub(crate) struct Share {
     pub(crate) partitions: u64,
     /// Its growth in the last day and the next hour, beyond what retention deletes.
     surplus: u64,
+    /// Whether it was written in the last minute, which for a stopped broker ends with the last write to the volume.
+    is_active: bool,
 }
 
 impl Share {
@@ -60,6 +62,7 @@ impl Share {
             bytes_per_s,
             partitions: 0,
             surplus: 0,
+            is_active: false,
         }
     }
 }
@@ -104,6 +107,7 @@ impl Pressure {
             share.bytes += replica.bytes;
             share.bytes_per_s += replica.bytes_per_s;
             share.partitions += 1;
+            share.is_active |= replica.is_active();
             share.surplus = share.surplus.saturating_add(replica.surplus());
         }
         let other = space
@@ -243,10 +247,11 @@ impl Pressure {
         let used = self.space.used();
         let is_paused =
             self.is_nearly_full() && ahead.is_none_or(|it| it.bytes < used / MIN_FLOOD_DIVISOR);
-        let filler = self
-            .shares
-            .iter()
-            .find(|it| is_paused && it.surplus.min(it.bytes) > used / 2);
+        // A topic whose writes had ended did not fill the volume either, however fast they were.
+        let has_ended = self.is_nearly_full() && ahead.is_some_and(|it| !it.is_active);
+        let filler = self.shares.iter().find(|it| {
+            (is_paused || has_ended && it.is_active) && it.surplus.min(it.bytes) > used / 2
+        });
         let share = filler.or(ahead)?;
         match &share.cause {
             Cause::Topic(name) if !name.starts_with("__") => Some((name.as_str(), share)),

@@ -74,6 +74,12 @@ impl ReplicaLoad {
         Some(self.segments.iter().rfind(|it| it.bytes > 0)?.written_at)
     }
 
+    /// Checks whether it was written in the last minute before `until`.
+    pub(super) fn is_active(&self) -> bool {
+        self.written_at()
+            .is_some_and(|it| self.age(it) <= RATE_WINDOW_MS)
+    }
+
     fn age(&self, at: Timestamp) -> u64 {
         u64::try_from(self.until.0.saturating_sub(at.0)).unwrap_or(0)
     }

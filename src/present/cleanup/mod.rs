@@ -203,10 +203,17 @@ pub fn startup_needs(offer: &FreeOffer) -> String {
 }
 
 /// Returns how much space startup will still lack once `freed` bytes are deleted, or `None` if that is enough.
+/// `blocking` is what the volume lacks without headroom, if that is known.
 #[cfg(feature = "tui")]
-pub(crate) fn still_missing(offer: &FreeOffer, freed: u64) -> Option<String> {
+pub(crate) fn still_missing(
+    offer: &FreeOffer,
+    blocking: Option<u64>,
+    freed: u64,
+) -> Option<String> {
     let free = offer.space?.free.saturating_add(freed);
-    let missing = offer.boot_free.saturating_sub(free);
+    let missing = blocking.map_or(offer.boot_free.saturating_sub(free), |it| {
+        it.saturating_sub(freed)
+    });
     (missing > 0).then(|| {
         format!(
             "{} more must be freed before Kafka can start",

@@ -103,11 +103,23 @@ impl Loads {
         Some(match self.pressures.iter().find(|it| it.holds(dir)) {
             Some(known) => Pressure {
                 space,
-                ..known.clone()
+                ..without_old_rates(known, self.of(row).filter(|_| !row.is_full()))
             },
             None => Pressure::of(vec![dir.clone()], space, &[], None),
         })
     }
+}
+
+/// Drops the rates of the causes if the time left comes from far slower writes than the walk found, as after a restart.
+fn without_old_rates(walked: &Pressure, now: Option<Forecast>) -> Pressure {
+    const MAX_SLOWDOWN: u64 = 10;
+    let mut pressure = walked.clone();
+    if now.is_some_and(|it| it.is_soon() && it.bytes_per_s < walked.bytes_per_s / MAX_SLOWDOWN) {
+        for share in &mut pressure.shares {
+            share.bytes_per_s = 0;
+        }
+    }
+    pressure
 }
 
 #[cfg(test)]
@@ -149,6 +161,18 @@ mod tests {
             sampled.forecast.is_some_and(Forecast::is_soon)
         });
         (second, sampled)
+    }
+
+    #[test]
+    fn a_rate_that_contradicts_the_time_left_is_dropped() {
+        for (bytes_per_s, shown) in [(2 << 10, Some(3 << 10)), (100, None)] {
+            let now = Forecast {
+                bytes_per_s,
+                full_in: Some(3600),
+            };
+            let pressure = without_old_rates(&walk(None)[0], Some(now));
+            assert_eq!(pressure.fastest().map(|it| it.bytes_per_s), shown);
+        }
     }
 
     #[test]

@@ -302,7 +302,7 @@ impl Page<'_> {
             _ => {
                 form.class() != Some(Class::A)
                     || form.gain() < offer.target
-                    || words::still_missing(offer, form.gain()).is_some()
+                    || words::still_missing(offer, None, form.gain()).is_some()
             }
         }
     }
@@ -364,18 +364,17 @@ impl Page<'_> {
             Span::styled(format!("Frees {}. ", text::bytes(freed)), theme.title),
             Span::styled(loss, risk_style(class, theme)),
         ];
-        let missing = words::still_missing(offer, gain).filter(|_| {
-            form.fields
-                .candidates
-                .as_ref()
-                .is_none_or(|it| it.missing == 0 || gain < it.blocking)
-        });
+        let all = form.fields.candidates.as_ref();
+        let blocking = all.filter(|it| it.missing > 0).map(|it| it.blocking);
+        let missing = words::still_missing(offer, blocking, gain);
         if gain < offer.target && missing.is_none() {
             let short = text::bytes(offer.target - gain);
-            spans.push(Span::styled(
-                format!(" That is {short} less than the amount."),
-                theme.warn,
-            ));
+            let text = if blocking.is_some() && !form.fields.is_given {
+                format!(" That is enough space to start. The other {short} is headroom.")
+            } else {
+                format!(" That is {short} less than the amount.")
+            };
+            spans.push(Span::styled(text, theme.warn));
         }
         let inflow = form.fields.candidates.as_ref().map(|it| &it.others.inflow);
         let lasts = inflow.and_then(|it| lasts_text(it, gain));

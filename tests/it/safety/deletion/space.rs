@@ -84,3 +84,35 @@ fn a_cleanup_reports_a_shortage_only_if_the_verdict_after_it_does() {
         assert_eq!(ran.out.contains("[no_space]"), is_short, "{}", ran.out);
     }
 }
+
+#[test]
+fn startup_needs_no_new_blocks_for_the_files_that_it_replaces() {
+    if !inside() {
+        return;
+    }
+    for (bytes, has_snapshot, is_short) in [(0, false, false), (9, true, false), (9, false, true)] {
+        let tree = Tree::t4();
+        mount_tmpfs(&tree.path("volume"), "size=16m");
+        tree.add_log_dir("volume/d1", 1);
+        for number in 0..300 {
+            let dir = format!("volume/d1/t-{number}");
+            fs::create_dir(tree.path(&dir)).unwrap();
+            tree.write(&format!("{dir}/leader-epoch-checkpoint"), "0\n1\n0 0\n");
+            for (suffix, len) in [("log", bytes), ("index", 0), ("timeindex", 12)] {
+                tree.write(&format!("{dir}/{:020}.{suffix}", 0), vec![0; len]);
+            }
+            if has_snapshot {
+                tree.write(&format!("{dir}/{:020}.snapshot", 5), [0; 10]);
+            }
+        }
+        // Two pages stay free for each partition.
+        tree.write("volume/spare", vec![0; 600 * PAGE]);
+        fs::write(tree.path("volume/filler"), vec![0; 16 << 20]).unwrap_err();
+        fs::remove_file(tree.path("volume/spare")).unwrap();
+        let words = ["--log-dirs", "volume/d1", "preflight", "--json"];
+        let out = run(&tree.path("."), &words).out;
+        for text in ["\"no_space\"", "(2.40 MiB of that is headroom)"] {
+            assert_eq!(out.contains(text), is_short, "{bytes} bytes: {text}");
+        }
+    }
+}
