@@ -2,7 +2,7 @@
 
 use super::piped;
 use crate::server_log::logs;
-use crate::support::program::{RunOutput, run};
+use crate::support::program::{NO_BROKER, RunOutput, run};
 
 const UNKNOWN_HOST: &str = include_str!("../../golden/server-logs/running/unknown-host.txt");
 const MIN_ISR: &str = include_str!("../../golden/server-logs/running/min-isr.txt");
@@ -12,7 +12,7 @@ fn watch(log: &str) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
     piped(
         home.path(),
-        &["watch", "--log", "-", "--json"],
+        &[NO_BROKER, "watch", "--log", "-", "--json"],
         log.as_bytes(),
     )
 }
@@ -36,7 +36,10 @@ fn an_excerpt_is_diagnosed_and_is_no_startup() {
         std::fs::write(home.path().join("part.log"), log).unwrap();
         for ran in [
             watch(log),
-            run(home.path(), &["watch", "--log", "part.log", "--json"]),
+            run(
+                home.path(),
+                &[NO_BROKER, "watch", "--log", "part.log", "--json"],
+            ),
         ] {
             assert_eq!(codes(&ran), [code]);
             assert!(ran.kind("progress").is_empty());

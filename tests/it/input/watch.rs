@@ -9,9 +9,10 @@ use super::layouts::{
 };
 use super::{piped, with_open_pipe};
 use crate::server_log::logs;
-use crate::support::program::{RunOutput, run, run_output};
+use crate::support::fake_broker::FakeBroker;
+use crate::support::program::{NO_BROKER, RunOutput, run, run_output};
 
-const FROM_PIPE: [&str; 4] = ["watch", "--log", "-", "--json"];
+const FROM_PIPE: [&str; 5] = [NO_BROKER, "watch", "--log", "-", "--json"];
 
 fn rewritten(name: &str, pattern: &str) -> String {
     with_pattern(&events_of(str::from_utf8(&logs()[name]).unwrap()), pattern)
@@ -42,9 +43,12 @@ fn the_outcome_is_that_of_the_plain_log() {
                 .unwrap()
                 .set_modified(written)
                 .unwrap();
-            let summary = run(home.path(), &["watch", "--log", "saved", "--json"])
-                .exits(exit)
-                .summary();
+            let summary = run(
+                home.path(),
+                &[NO_BROKER, "watch", "--log", "saved", "--json"],
+            )
+            .exits(exit)
+            .summary();
             ["text", "next", "losses"].map(|key| summary[key].clone())
         };
         let plain = outcome(&logs()[name]);
@@ -164,5 +168,28 @@ fn the_end_of_a_pipe_does_not_prove_a_kill() {
     let start: String = log.split_inclusive('\n').take(300).collect();
     let home = tempfile::tempdir().unwrap();
     let ran = piped(home.path(), &FROM_PIPE, start.as_bytes()).exits(1);
+    assert!(ran.out.contains("may still be starting"), "{}", ran.out);
+}
+
+#[test]
+fn the_end_of_a_pipe_does_not_prove_that_the_local_broker_was_killed() {
+    let home = tempfile::tempdir().unwrap();
+    let [config, dir] = ["server.properties", "data"].map(|it| home.path().join(it));
+    fs::create_dir(&dir).unwrap();
+    fs::write(&config, format!("node.id=1\nlog.dirs={}\n", dir.display())).unwrap();
+    let _broker = FakeBroker::with_override(&config, "node.id=1");
+    let watch = |input: &str| {
+        let words = [
+            "--config=server.properties",
+            "watch",
+            "--log",
+            "-",
+            "--json",
+        ];
+        piped(home.path(), &words, input.as_bytes()).exits(1)
+    };
+    assert_eq!(watch("").summary()["error_code"], "file_invalid");
+    let log = rewritten("3.9.1-clean-boot.log", KAFKA);
+    let ran = watch(&log.split_inclusive('\n').take(5).collect::<String>());
     assert!(ran.out.contains("may still be starting"), "{}", ran.out);
 }

@@ -13,7 +13,7 @@ use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::ports::stop_listening;
-use crate::support::program::{RunOutput, run};
+use crate::support::program::{NO_BROKER, RunOutput, run};
 
 const VOTER_IS_BROKER: &str = include_str!("../../golden/server-logs/running/voter-is-broker.txt");
 const TOPIC: [u8; 16] = [9; 16];
@@ -241,7 +241,7 @@ fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
         format!("{log}{now} {fatal} (kafka.server.BrokerLifecycleManager)\n"),
     )
     .unwrap();
-    let out = run(home.path(), &["watch", "--log", "server.log"])
+    let out = run(home.path(), &[NO_BROKER, "watch", "--log", "server.log"])
         .exits(1)
         .out;
     assert!(out.contains(STEP), "{out}");

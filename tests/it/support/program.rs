@@ -5,6 +5,9 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
+/// Keeps `watch --log` from finding a broker on this host, such as the stand-in of a test that runs at the same time.
+pub(crate) const NO_BROKER: &str = "--config=none";
+
 /// The output and the exit code of a run.
 #[derive(Debug)]
 pub(crate) struct RunOutput {

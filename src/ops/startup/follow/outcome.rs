@@ -26,9 +26,7 @@ impl Follower<'_, '_> {
         let has_ended =
             self.watch.boot().is_some_and(|it| it.end.is_some()) || !self.watch.may_grow();
         let is_file = self.watch.is_by_file_alone();
-        if self.watch.boot().is_some_and(is_startup)
-            || self.watch.is_ours() && self.watch.has_process() && !self.was_up
-        {
+        if self.watch.boot().is_some_and(is_startup) || self.is_log_of_process() && !self.was_up {
             return false;
         }
         // An open pipe, or a file without a problem, may be watched for the next startup.
@@ -86,7 +84,7 @@ impl Follower<'_, '_> {
                 .hint("Pass the broker's server.log with --log FILE. krescue reads log4j patterns and JSON layouts, also from journalctl, kubectl and Docker."));
         }
         let boot = self.watch.boot();
-        if boot.is_none() && !self.watch.has_process() && !is_serving {
+        if boot.is_none() && !self.is_log_of_process() && !is_serving {
             return Err(OpError::failed("the server log is empty or has no line of a startup")
                 .code(ErrorCode::FileInvalid)
                 .hint("Pass the log from the start of the broker's process. It may be in a rotated file."));
@@ -168,10 +166,15 @@ impl Follower<'_, '_> {
         }
     }
 
+    /// Checks whether the log belongs to a known process. A piped log may come from another host.
+    fn is_log_of_process(&self) -> bool {
+        self.watch.is_ours() && self.watch.has_process()
+    }
+
     fn evidence(&self) -> Evidence {
         if self.watch.no_log().is_some() {
             Evidence::NoLog
-        } else if !self.watch.has_process()
+        } else if !self.is_log_of_process()
             && self
                 .watch
                 .boot()
@@ -182,7 +185,7 @@ impl Follower<'_, '_> {
             Evidence::Locks
         } else if self.watch.is_by_file_alone() {
             Evidence::FileOnly
-        } else if self.watch.has_process() {
+        } else if self.is_log_of_process() && !self.watch.is_running() {
             Evidence::Log
         } else {
             Evidence::PipeOnly
