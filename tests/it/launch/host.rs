@@ -1,7 +1,8 @@
 //! An empty host with its own root directory, processes and network, on which a test installs a broker.
 
 use std::fs::{self, File};
-use std::net::TcpListener;
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::os::fd::OwnedFd;
 use std::os::unix::fs::{PermissionsExt as _, chown, symlink};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -202,7 +203,7 @@ impl Host {
         Running {
             child,
             _locks: locks,
-            _ports: [9092, 9093].map(|port| TcpListener::bind(("0.0.0.0", port)).unwrap()),
+            _ports: [9092, 9093].map(Port::open),
         }
     }
 
@@ -224,7 +225,7 @@ impl Host {
 pub(super) struct Running {
     child: Child,
     _locks: Vec<File>,
-    _ports: [TcpListener; 2],
+    _ports: [Port; 2],
 }
 
 impl Running {
@@ -237,6 +238,25 @@ impl Drop for Running {
     fn drop(&mut self) {
         drop(self.child.stdin.take());
         self.child.wait().unwrap();
+    }
+}
+
+/// A port that closes every connection. If it stayed silent, each command would wait for its timeout.
+struct Port(TcpStream);
+
+impl Port {
+    fn open(number: u16) -> Self {
+        let listener = TcpListener::bind(("0.0.0.0", number)).unwrap();
+        // Only a stream has `shutdown`, which frees the port and ends the thread.
+        let socket = OwnedFd::from(listener.try_clone().unwrap()).into();
+        std::thread::spawn(move || while listener.accept().is_ok() {});
+        Self(socket)
+    }
+}
+
+impl Drop for Port {
+    fn drop(&mut self) {
+        self.0.shutdown(Shutdown::Both).unwrap();
     }
 }
 

@@ -121,8 +121,12 @@ fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
 
 /// Checks that a confirmation names what `partition` loses, and that the details list only a torn batch or expired records.
 fn is_named_as_harmless(partition: &str, confirmed: &str, details: &str) -> bool {
-    let flat =
-        |text: &str| Vec::from_iter(text.replace(['│', '┃'], " ").split_whitespace()).join(" ");
+    let flat = |text: &str| {
+        text.replace(['│', '┃'], " ")
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
     let (confirmed, details) = (flat(confirmed), flat(details));
     let is_named_after = |phrase: &str| {
         let mut sentences = confirmed.split(phrase).skip(1);
