@@ -15,17 +15,29 @@ use crate::settings::is_tmpfs;
 const PREFIX: &str = "krescue-demo-";
 
 /// Creates an empty folder, after removing those that killed demos left behind.
-pub(super) fn create(scenario: Scenario) -> Result<TempDir, OpError> {
+///
+/// The returned lock protects the folder from demos in other containers, which cannot see this process.
+pub(super) fn create(scenario: Scenario) -> Result<(TempDir, Option<fs::File>), OpError> {
     let parent = parent(scenario);
     remove_abandoned(&parent);
     tempfile::Builder::new()
         .prefix(&format!("{PREFIX}{}-", std::process::id()))
         .tempdir_in(&parent)
+        .map(|folder| {
+            let lock = lock(folder.path());
+            (folder, lock)
+        })
         .map_err(|error| {
             OpError::failed(format!("cannot create a folder in {}", parent.display()))
                 .code(ErrorCode::FileUnwritable)
                 .because(&error)
         })
+}
+
+fn lock(folder: &Path) -> Option<fs::File> {
+    // The dot keeps a named pipe from being opened.
+    let open = fs::File::open(folder.join(".")).ok();
+    open.filter(|it| it.try_lock().is_ok())
 }
 
 /// Returns the state dir of the demo in `folder`.
@@ -59,9 +71,26 @@ fn remove_abandoned(parent: &Path) {
             .and_then(|rest| rest.split('-').next())
             .and_then(|pid| pid.parse::<u32>().ok());
         let is_dead = pid.is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists());
-        if is_dead && !has_running_job(&entry.path()) {
+        if is_dead && lock(&entry.path()).is_some() && !has_running_job(&entry.path()) {
             // Another user's folder stays.
             let _ = files::remove_dir_all(&entry.path());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_locked_folder_stays_although_its_process_is_not_visible() {
+        let parent = tempfile::tempdir().unwrap();
+        let folders = ["used", "left"].map(|it| parent.path().join(format!("{PREFIX}0-{it}")));
+        for folder in &folders {
+            files::create_dir(folder, 0o700).unwrap();
+        }
+        let _lock = lock(&folders[0]).unwrap();
+        remove_abandoned(parent.path());
+        assert_eq!(folders.map(|it| it.exists()), [true, false]);
     }
 }

@@ -47,7 +47,7 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if let Some(recording) = scenario::recording(scenario)? {
         return open_recording(recording, 1, start, global);
     }
-    let folder = folder::create(scenario)?;
+    let (folder, _lock) = folder::create(scenario)?;
     let Written {
         tree,
         volume,
