@@ -246,6 +246,11 @@ impl Confirmation {
                 let meaning = format!("the number of records that {name} loses");
                 long.shortened(Phrase::Exactly(count.to_string()), Some(meaning))
             }
+            (_, Some(Class::C), [name], Some(count @ 1..))
+                if name.len() > MAX_TYPED_NAME && !plan.accepts_losses() =>
+            {
+                long.shortened(Phrase::Exactly(records(count)), None)
+            }
             _ => long,
         }
     }

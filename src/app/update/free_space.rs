@@ -257,9 +257,10 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         }
         (Action::Choose('t'), _) => set_focus(dialog, FreeFocus::Amount),
         (Action::Choose(' '), FreeFocus::Lines) => {
-            let position = dialog.focused_row().unwrap_or(0);
+            // The cursor stays, so that a second Space does not select the records of the next row.
+            let cursor = dialog.cursor;
             dialog.toggle();
-            dialog.focus_row(position + 1);
+            dialog.cursor = cursor;
         }
         (Action::Choose(' '), FreeFocus::Way(at)) => dialog.toggle_way(at),
         (Action::Choose('+' | 'l'), FreeFocus::Lines) => dialog.mark_by(1),

@@ -146,3 +146,21 @@ fn input_before_the_question_is_discarded() {
     let tree = class_b();
     refused(&tree, &[], "t-0\n", "\n");
 }
+
+#[test]
+fn the_phrase_leaves_out_a_long_name() {
+    let tree = Tree::t4();
+    let name = format!("{}-0", "long.".repeat(12));
+    tree.add_partition("d1", &name, 2);
+    let segment = tree.path(&format!("d1/{name}/00000000000000000000.log"));
+    tree.edit(&segment, |bytes| bytes[100] ^= 0xff);
+    let screen = refused(&tree, &["--like-kafka"], "", "y\n");
+    let question = screen
+        .lines()
+        .find(|it| it.contains("to apply this plan: "));
+    let question = question.unwrap();
+    assert!(
+        question.contains(" records") && !question.contains("long."),
+        "{screen}"
+    );
+}

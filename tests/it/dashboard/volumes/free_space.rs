@@ -598,3 +598,16 @@ fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
         6
     );
 }
+
+#[test]
+fn a_second_space_undoes_the_first() {
+    let mut session = on_pane(false);
+    session.type_keys(":free 76GiB data1\n");
+    answer(&mut session, offer(76 * GIB));
+    let mut marks_after = |keys| {
+        session.type_keys(keys);
+        session.screen(120, 32).matches("[x]").count()
+    };
+    let before = marks_after("");
+    assert_eq!([marks_after(" "), marks_after(" ")], [before - 1, before]);
+}
