@@ -88,9 +88,11 @@ pub(crate) fn read_valid_records(
     storage: &dyn Storage,
     dir: &Path,
 ) -> Result<ReadableRecords, DiskError> {
-    match files(storage, dir) {
-        Err(error) if error.is_not_found() => Ok(ReadableRecords::default()),
-        files => ReadableRecords::read(&files?, reader(storage, dir)),
+    match with_files(storage, dir, |files| {
+        ReadableRecords::read(files, reader(storage, dir))
+    }) {
+        Err(error) if error.is_not_found() && error.path == dir => Ok(ReadableRecords::default()),
+        result => result,
     }
 }
 
@@ -138,10 +140,16 @@ fn with_files<T>(
     dir: &Path,
     read: impl Fn(&[(String, u64)]) -> Result<T, DiskError>,
 ) -> Result<T, DiskError> {
-    match read(&files(storage, dir)?) {
-        Err(error) if error.is_not_found() => read(&files(&RealStorage, dir)?),
-        result => result,
+    /// A node deletes a snapshot and its segments one after the other.
+    const MAX_RETRIES: usize = 4;
+    let mut result = read(&files(storage, dir)?);
+    for _ in 0..MAX_RETRIES {
+        if !result.as_ref().is_err_and(DiskError::is_not_found) {
+            break;
+        }
+        result = read(&files(&RealStorage, dir)?);
     }
+    result
 }
 
 /// Returns the name and the size of each regular file in `dir`.
@@ -189,6 +197,20 @@ fn read_window(file: &dyn ReadAt, position: u64, count: usize) -> std::io::Resul
 mod tests {
     use super::*;
     use crate::format::record_batch::tests::case_batch;
+
+    #[test]
+    fn a_segment_that_is_deleted_after_the_listing_is_no_error() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = dir.path().join("00000000000000000000.log");
+        std::fs::write(&log, case_batch(0, 1)).unwrap();
+        let listed = crate::disk::Snapshot::default();
+        listed.begin();
+        assert_eq!(files(&listed, dir.path()).unwrap().len(), 1);
+        std::fs::remove_file(&log).unwrap();
+        for dir in [dir.path(), &dir.path().join("missing")] {
+            assert_eq!(read_valid_records(&listed, dir).unwrap().applied, 0);
+        }
+    }
 
     #[test]
     fn a_dir_without_metadata_has_no_image() {
