@@ -186,8 +186,8 @@ fn a_recovery_warns_if_the_next_startup_would_destroy_data() {
     for (hand_over, options, word) in [
         ("none", "nr_inodes=60", "inodes, but only"),
         ("verify", "nr_inodes=60", "inodes, but only"),
-        ("none", "size=1m", "Startup writes up to"),
-        ("verify", "size=1m", "Startup writes up to"),
+        ("none", "size=1m", "too little for the startup"),
+        ("verify", "size=1m", "too little for the startup"),
     ] {
         let tree = Tree::t4_unflushed();
         mount_tmpfs(&tree.path("mount"), options);

@@ -163,9 +163,18 @@ fn applied(world: &World, ended: &FinishedJob, when: &str) -> String {
     let Some(did) = ended.did else {
         return format!("A job of another session finished {when}.");
     };
-    let changed = text::plural(did.changed, "partition", "partitions");
     let is_undo = (world.plan.as_ref()).is_some_and(|it| it.applied && it.plan.undoes.is_some());
-    if !is_undo && (world.plan.as_ref()).is_some_and(|it| it.applied && it.plan.is_outside_only()) {
+    let plan = world.plan.as_ref().filter(|it| it.applied);
+    let outside = plan.iter().flat_map(|it| it.plan.partitions());
+    let outside = outside
+        .filter(|it| it.is_outside() && !it.steps.is_empty())
+        .count() as u64;
+    let changed = text::plural(
+        did.changed.saturating_sub(outside),
+        "partition",
+        "partitions",
+    );
+    if !is_undo && outside > 0 && outside >= did.changed {
         return format!("Removed files that are not Kafka's{time}, {when}.");
     }
     let effect = if is_undo {

@@ -8,7 +8,7 @@ use crate::engine::planning::log_target::LogTarget;
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::preflight::StartupUser;
+use crate::plan::preflight::{StartupUser, least_need};
 
 /// The files that Kafka creates when it recovers one partition: two snapshots and a checkpoint.
 const FILES_PER_LOG: u64 = 3;
@@ -66,11 +66,10 @@ pub(in crate::engine) fn startup_risks(facts: &DirFacts, targets: &[&LogTarget])
 fn space_risk(facts: &DirFacts, logs: u64) -> Option<Finding> {
     let space = VolumeSpace::of(&facts.path).ok()?;
     let files = logs * FILES_PER_LOG;
-    let bytes = files * space.block;
-    let what = if space.free < bytes {
+    // The verdict has the figure, because it knows the files of each partition.
+    let what = if space.free < least_need(space.block, logs) {
         format!(
-            "Startup writes up to {}, but only {} is free",
-            size_text(bytes),
+            "Only {} is free, which is too little for the startup",
             size_text(space.free)
         )
     } else if space.free_inodes.is_some_and(|free| free < files) {

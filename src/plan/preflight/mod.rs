@@ -57,7 +57,7 @@ pub(crate) use metadata_log::{
 pub use problem::{Fix, Problem, Rule, StartupEffect};
 pub use rules::{RULES, check_startup};
 pub(crate) use rules::{check_startup_with_metadata, metadata_log_problems};
-pub(crate) use space::{BLOCKS, SpaceNeed, log_need, missing_inodes};
+pub(crate) use space::{BLOCKS, SpaceNeed, least_need, log_need, missing_inodes};
 pub use startup_time::{
     ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time,
 };

@@ -175,9 +175,7 @@ impl OnVolume<'_> {
     fn unused_bytes(&self) -> u64 {
         let unclean = self.dirs.iter().filter(|dir| !dir.is_clean());
         let quiet = unclean.flat_map(|dir| dir.logs()).filter(|it| is_quiet(it));
-        let used = self.volume.block.max(QUIET_LOG_PAGE) + QUIET_LOG_ENTRIES;
-        let unused = (BLOCKS_PER_LOG * self.volume.block).saturating_sub(used);
-        quiet.skip(QUIET_LOGS_IN_FULL).count() as u64 * unused
+        quiet.skip(QUIET_LOGS_IN_FULL).count() as u64 * unused_by_quiet_log(self.volume.block)
     }
 
     /// Returns the bytes that the recovery of the log dirs writes if no log is quiet.
@@ -199,6 +197,16 @@ impl OnVolume<'_> {
         }
         needed
     }
+}
+
+/// Returns what the recovery of this many logs writes if all are quiet.
+pub(crate) fn least_need(block: u64, logs: u64) -> u64 {
+    let quiet = logs.saturating_sub(QUIET_LOGS_IN_FULL as u64);
+    logs * BLOCKS_PER_LOG * block - quiet * unused_by_quiet_log(block)
+}
+
+fn unused_by_quiet_log(block: u64) -> u64 {
+    (BLOCKS_PER_LOG * block).saturating_sub(block.max(QUIET_LOG_PAGE) + QUIET_LOG_ENTRIES)
 }
 
 /// Returns the bytes that one log needs for a recovery by krescue, Kafka's startup and the first append. `scanned` has the

@@ -114,5 +114,16 @@ fn startup_needs_no_new_blocks_for_the_files_that_it_replaces() {
         for text in ["\"no_space\"", "(2.40 MiB of that is headroom)"] {
             assert_eq!(out.contains(text), is_short, "{bytes} bytes: {text}");
         }
+        let words = [
+            "--log-dirs",
+            "volume/d1",
+            "--kafka-version",
+            "4.4.0",
+            "scan",
+            "--json",
+        ];
+        let ran = run(&tree.path("."), &words);
+        assert!(ran.lines().len() > 300, "{}", ran.err);
+        assert!(!ran.out.contains("too little for the startup"));
     }
 }
