@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::support::fixture::Tree;
+use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::{RunOutput, run};
 
 /// Returns the keys of each kind, in the order in which they are printed.
@@ -255,7 +256,12 @@ fn the_fields_that_scripts_rely_on_are_present() {
 /// Pins the field names of `segments`, `cleanup` and `move`.
 #[test]
 fn each_kind_of_retention_and_cleanup_has_its_fields() {
+    if !inside() {
+        return;
+    }
+    // A cleanup also lists other files of the volume, such as heap dumps.
     let home = tempfile::tempdir().unwrap();
+    mount_tmpfs(home.path(), "size=1g");
     let demo = krescue::demo::write_crashed(home.path()).unwrap();
     let stale = demo.log_dirs[0].join("t-9.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-delete");
     std::fs::create_dir(&stale).unwrap();
