@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 
 use super::frontier::Frontier;
 use super::index_end::{last_time, last_written_position, last_written_time};
+use super::offset_gaps::without_compaction_gaps;
 use crate::disk::{
     DiskAction, DiskError, EntryKind, FileStat, Listed, ReadOptions, ReadRateLimiter, SegmentBytes,
     Storage, WindowBuffer,
@@ -97,6 +98,7 @@ pub(in crate::engine) fn log_facts(
     } else {
         let read = reader.segments(&groups, context.recovered_from);
         let gaps = reader.gaps(listed, &groups, context.gaps);
+        let gaps = without_compaction_gaps(files.storage, &dir, listed, gaps);
         reader.findings.extend(gaps.findings());
         read
     };

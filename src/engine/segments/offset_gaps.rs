@@ -21,7 +21,17 @@ pub(in crate::engine) fn offset_gaps(
     listed: &[Listed],
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> GapSearch {
-    let mut search = suspect_gaps(storage, dir, listed, is_wanted);
+    let search = suspect_gaps(storage, dir, listed, is_wanted);
+    without_compaction_gaps(storage, dir, listed, search)
+}
+
+/// Leaves out the gaps from a time when the topic was compacted.
+pub(super) fn without_compaction_gaps(
+    storage: &dyn Storage,
+    dir: &Path,
+    listed: &[Listed],
+    mut search: GapSearch,
+) -> GapSearch {
     if !search.gaps.is_empty() {
         let with_len = |it: &Files| (it.base_offset, it.log.map_or(0, |stat| stat.len));
         let segments: Vec<_> = group(listed).0.iter().map(with_len).collect();

@@ -4,15 +4,16 @@
 //! adopt its log start offset. When Kafka deletes segments, it also moves the first leader epoch, which `rm` does not.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use tokio::time::timeout;
 
 use super::{Host, MissingRecords, Replica, TIMEOUT};
 use crate::client::OffsetSpec;
-use crate::format::file_name::{FileKind, LOG_START_CHECKPOINT, segment_file_name};
-
+use crate::disk::Storage;
+use crate::format::file_name::{FileKind, LOG_START_CHECKPOINT, leading_offset, segment_file_name};
+use crate::format::time_index;
 use crate::log::{FindingCode, Severity};
-
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState};
 use crate::plan::preflight::{PartitionFacts, Problem, StartupEffect};
@@ -127,7 +128,7 @@ impl<'a> Head<'a> {
             && !policy.deletes()
             && (leader.is_some() || replica.assigned.len() == 1)
             && host.inspection.presence.is_down();
-        if is_kafka_at_work(replica, first, end, only_compacts) {
+        if is_kafka_at_work(host, replica, first, end, only_compacts) {
             return None;
         }
         let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
@@ -209,20 +210,40 @@ impl<'a> Head<'a> {
 /// The cleaner works from the oldest segment on and keeps its base offset. So once it has replaced the segment at
 /// `end`, the earlier `.deleted` files of a log that `only_compacts` explain no gap.
 fn is_kafka_at_work(
+    host: &Host<'_>,
     replica: &Replica<'_>,
     first: Offset,
     end: Offset,
     only_compacts: bool,
 ) -> bool {
-    let [first, end] = [first, end].map(|it| segment_file_name(it, FileKind::Log));
+    let end = segment_file_name(end, FileKind::Log);
+    let dir = replica.dir.path.join(&replica.log.dir_name);
+    // The log start offset can be in the middle of a segment.
+    let reaches_first = |base| {
+        base >= first || last_indexed_of_deleted(host.inspection.disk(), &dir, base) >= Some(first)
+    };
     let (entries, replaced) = (&replica.log.entries, format!("{end}.deleted"));
     let is_cleaned = only_compacts
         && replica.log.segments().len() > 1
         && entries.iter().any(|it| it.name == replaced);
     entries.iter().take_while(|it| it.name < end).any(|it| {
         it.name.ends_with(".log.swap")
-            || !is_cleaned && it.name > first && it.name.ends_with(".log.deleted")
+            || !is_cleaned
+                && it.name.ends_with(".log.deleted")
+                && leading_offset(&it.name).is_some_and(reaches_first)
     })
+}
+
+/// Returns the last offset in the time index of a segment that Kafka is deleting. Kafka renames the files one by one.
+fn last_indexed_of_deleted(disk: &dyn Storage, dir: &Path, base: Offset) -> Option<Offset> {
+    let name = segment_file_name(base, FileKind::TimeIndex);
+    let names = [format!("{name}.deleted"), name];
+    let file = names.iter().find_map(|it| disk.open(&dir.join(it)).ok())?;
+    let mut bytes = [0; time_index::ENTRY_LEN];
+    let position = file.file_len().ok()?.checked_sub(bytes.len() as u64)?;
+    file.fill(&mut bytes, position).ok()?;
+    let entry = time_index::decode(&bytes).next()?;
+    Some(base.plus(entry.relative_offset.into()))
 }
 
 /// Checks whether the leader epochs of a topic's log begin before its first segment.
