@@ -15,8 +15,15 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     let facts = state.view.dialogs.facts_of(shown);
     let review = PlanReview::of(plan, &facts.loss);
     let backup = Vec::from_iter(review.backup);
+    let mut entries = account::detail_lines(&facts.loss);
+    // A loss is given once, with its own copies and groups.
+    let in_full = |short: PlanLine| {
+        let extends = |it: &PlanLine| it.label == short.label && it.text.starts_with(&short.text);
+        let at = entries.iter().position(extends);
+        at.map_or(short, |at| entries.remove(at))
+    };
     let mut lines = [
-        review.loss,
+        review.loss.into_iter().map(in_full).collect(),
         review.effect,
         review.remains.clone(),
         backup,
@@ -24,7 +31,7 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     ]
     .concat();
     lines.push(line("", Tone::Plain, ""));
-    lines.extend(account::further_lines(&facts.loss));
+    lines.extend(entries);
     for (dir, log) in applied(plan) {
         let place = format!("{} on {}", log.dir_name, dir_label(plan, &dir.path));
         lines.push(line("Partition", Tone::Warn, place));
