@@ -1,6 +1,7 @@
 //! The details of a plan: its whole review, every entry of its loss account, each partition, and every file operation.
 
 use crate::app::state::{ShownPlan, State, shortens};
+use crate::plan::loss::Cause;
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, Verdict};
 use crate::present::command_line::short_hash;
 use crate::present::offline::effect::{dir_label, remaining_problem};
@@ -16,14 +17,19 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     let review = PlanReview::of(plan, &facts.loss);
     let backup = Vec::from_iter(review.backup);
     let mut entries = account::detail_lines(&facts.loss);
-    // A loss is given once, with its own copies and groups.
-    let in_full = |short: PlanLine| {
-        let extends = |it: &PlanLine| it.label == short.label && it.text.starts_with(&short.text);
-        let at = entries.iter().position(extends);
-        at.map_or(short, |at| entries.remove(at))
-    };
+    // The only loss of its cause is given once, with its own copies and groups.
+    let mut loss = review.loss;
+    for cause in [Cause::Plan, Cause::AlreadyLost] {
+        let label = account::label(cause);
+        if facts.loss.of_cause(cause).count() == 1
+            && let Some(short) = loss.iter_mut().find(|it| it.label == label)
+            && let Some(at) = entries.iter().position(|it| it.label == label)
+        {
+            *short = entries.remove(at);
+        }
+    }
     let mut lines = [
-        review.loss.into_iter().map(in_full).collect(),
+        loss,
         review.effect,
         review.remains.clone(),
         backup,

@@ -139,7 +139,7 @@ fn partitions_of(entries: &[&LossEntry]) -> String {
     }
 }
 
-fn label(cause: Cause) -> &'static str {
+pub(crate) fn label(cause: Cause) -> &'static str {
     match cause {
         Cause::Plan => "Deletes",
         Cause::StartupRecovery => "Kafka cuts",
