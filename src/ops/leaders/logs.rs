@@ -1,6 +1,6 @@
 //! Asks running replicas for their offsets and leader epochs. This works without a leader.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
 use crate::plan::FollowerLog;
@@ -48,6 +48,26 @@ pub(super) async fn replica_logs(
         (replicas.logs).order_by_key(|(broker, _)| assigned(partition, *broker));
     }
     found
+}
+
+/// Returns the replicas of `partitions` that a reassignment has removed since `metadata` was read.
+pub(super) async fn removed_replicas(
+    client: &Client,
+    metadata: &ClusterMetadata,
+    partitions: &[TopicPartition],
+) -> BTreeSet<(TopicPartition, i32)> {
+    let topics: BTreeSet<_> = partitions.iter().map(|it| it.topic.clone()).collect();
+    let Ok(current) = client.metadata(Some(&Vec::from_iter(topics))).await else {
+        return BTreeSet::new();
+    };
+    let removed = current.partitions.iter().flat_map(|(partition, now)| {
+        let before = metadata.partitions.get(partition).into_iter();
+        before
+            .flat_map(|it| &it.replicas)
+            .filter(|id| !now.replicas.contains(id))
+            .map(|id| (partition.clone(), *id))
+    });
+    removed.collect()
 }
 
 /// Returns the start and the end of a broker's replicas. `start` selects the local or the tiered start.

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::logs::{Replicas, replica_logs};
+use super::logs::{Replicas, removed_replicas, replica_logs};
 use super::route::Route;
 use crate::client::ClusterMetadata;
 use crate::cluster::MetadataImage;
@@ -373,13 +373,19 @@ impl Broker<'_> {
             };
             self.leaderless(partition.clone(), &known.replicas, role)
         });
-        let found: Vec<_> = found.collect();
+        let mut found: Vec<_> = found.collect();
         let led = found.iter().filter(|it| it.role != Role::Follower);
         let led: Vec<_> = led.map(|it| it.partition.clone()).collect();
         let answers = cluster.ask_again(self.context, |client| async move {
-            replica_logs(&client, metadata, &led).await
+            let logs = replica_logs(&client, metadata, &led).await;
+            (removed_replicas(&client, metadata, &led).await, logs)
         });
-        (found, answers.unwrap_or_default())
+        let (removed, answers) = answers.unwrap_or_default();
+        found.retain_mut(|it| {
+            (it.others).retain(|id| !removed.contains(&(it.partition.clone(), *id)));
+            !it.others.is_empty()
+        });
+        (found, answers)
     }
 
     /// Asks the controllers. Without them, this host's metadata shows only which partitions have other replicas.

@@ -296,6 +296,19 @@ fn a_replica_that_is_not_in_sync_is_compared_only_if_the_topic_allows_an_unclean
 }
 
 #[test]
+fn preflight_does_not_wait_for_a_replica_that_a_reassignment_has_just_removed() {
+    for (replicas, awaited) in [(vec![1, 2], None), (vec![1, 2, 4], Some("Start broker 4"))] {
+        let cluster = leaderless([0, 0]);
+        (cluster.script().replicas, cluster.script().leaving) = (replicas, Some(2));
+        assign(&cluster, &[1]);
+        let findings = cluster.run("preflight --json").kind("finding");
+        let finding = findings.iter().find(|it| it["rule"] == "first_leader");
+        let step = finding.and_then(|it| it["next"].as_str()?.split(" first").next());
+        assert_eq!(step, awaited);
+    }
+}
+
+#[test]
 fn preflight_says_what_is_unknown_if_no_broker_answers() {
     let cluster = leaderless([100, 5000]);
     assign(&cluster, &[1]);

@@ -67,6 +67,8 @@ pub(crate) struct Script {
     pub(crate) isr: Vec<i32>,
     /// The broker whose log dir `/d1`, with its replica, is offline.
     pub(crate) dir_offline: Option<i32>,
+    /// The broker whose replica a reassignment removes just before it is asked for an offset.
+    pub(crate) leaving: Option<i32>,
     /// The total and the usable bytes of every volume. Brokers report them from Kafka 3.3 on.
     pub(crate) space: Option<[i64; 2]>,
     /// The groups that broker 2 coordinates, with their commits in `t-0`.
@@ -139,6 +141,7 @@ impl Scripted {
             replicas: vec![1, 2, 3],
             isr: vec![2, 3],
             dir_offline: None,
+            leaving: None,
             space: None,
             commits: Vec::new(),
             commit_epoch: -1,
@@ -343,6 +346,10 @@ impl Script {
             PARTITIONS => {
                 let partition = fields![self.partition(), self.down(), list([]), list([])];
                 [list([self.topic(partition)]), vec![0xff]].concat()
+            }
+            LIST_OFFSETS if self.leaving == Some(id) => {
+                self.replicas.retain(|it| *it != id);
+                of_t(fields![int(0), short(NOT_LEADER), [0xff; 20]])
             }
             LIST_OFFSETS => {
                 let offset = if tail(11).starts_with(&long(-2)) {
