@@ -96,7 +96,9 @@ pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_
 pub(crate) use read::replica_ends::read_replica_ends;
 pub(crate) use read::startup_facts::StartupReader;
 pub use read::startup_facts::{StartupReadProgress, read_startup_facts};
-pub(crate) use segments::{Frontier, read_retention_with_times, read_segment_time};
+pub(crate) use segments::{
+    Frontier, last_timed_offset, read_retention_with_times, read_segment_time,
+};
 pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};

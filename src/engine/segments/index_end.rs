@@ -17,6 +17,13 @@ pub(super) fn last_time(file: &dyn ReadAt, len: u64) -> io::Result<Option<Timest
     Ok(time_entry(file, slot)?.map(|(timestamp, _)| timestamp))
 }
 
+/// Returns the relative offset in the last entry of a closed segment's time index, if it can be read.
+pub(crate) fn last_timed_offset(file: &dyn ReadAt) -> Option<i32> {
+    let slots = file.opened_len().ok()? / time_index::ENTRY_LEN as u64;
+    let (_, offset) = time_entry(file, slots.checked_sub(1)?).ok()??;
+    Some(offset)
+}
+
 /// Returns the timestamp of a time index's last non-zero entry.
 pub(in crate::engine) fn last_written_time(
     file: &dyn ReadAt,

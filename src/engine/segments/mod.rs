@@ -11,6 +11,7 @@ mod open_transactions;
 mod read_logs;
 
 pub(crate) use frontier::{Frontier, read_segment_time};
+pub(crate) use index_end::last_timed_offset;
 pub(in crate::engine) use index_end::{last_position_before, last_written_time};
 pub(in crate::engine) use offset_gaps::{
     compacted_gaps, indexes_end_early, listed_gaps, offset_gaps,

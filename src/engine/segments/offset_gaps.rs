@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use super::index_end::last_timed_offset;
 use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
 use crate::disk::{Listed, ReadRateLimiter, Storage};
 use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, leftovers};
 use crate::engine::read::segment_file::segment_context;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
-use crate::format::{offset_index, time_index};
+use crate::format::offset_index;
 use crate::log::{GapSearch, HeaderTimes, OffsetGap, SegmentContext, TimeWalk, gap_suspects};
 use crate::terms::{Offset, Position};
 
@@ -65,21 +66,16 @@ pub(in crate::engine) fn indexes_end_early(
         .collect();
     let reaches_next = |number: usize| -> Option<bool> {
         let ((base, len), (next, _)) = (*sizes.get(number)?, *sizes.get(number + 1)?);
-        let last_entry = |kind: FileKind, entry_len: usize| -> Option<Vec<u8>> {
-            let file = storage
-                .open(&dir.join(segment_file_name(base, kind)))
-                .ok()?;
-            let mut bytes = vec![0; entry_len];
-            let position = file.opened_len().ok()?.checked_sub(entry_len as u64)?;
-            file.fill(&mut bytes, position).ok()?;
-            Some(bytes)
-        };
+        let open = |kind| storage.open(&dir.join(segment_file_name(base, kind))).ok();
         let last = i128::from(next.0) - i128::from(base.0) - 1;
-        let times = last_entry(FileKind::TimeIndex, time_index::ENTRY_LEN).unwrap_or_default();
-        if time_index::decode(&times).any(|it| i128::from(it.relative_offset) == last) {
+        let timed = open(FileKind::TimeIndex).and_then(|it| last_timed_offset(it.as_ref()));
+        if timed.map(i128::from) == Some(last) {
             return Some(true);
         }
-        let bytes = last_entry(FileKind::Index, offset_index::ENTRY_LEN)?;
+        let index = open(FileKind::Index)?;
+        let mut bytes = [0; offset_index::ENTRY_LEN];
+        let slot = index.opened_len().ok()?.checked_sub(bytes.len() as u64)?;
+        index.fill(&mut bytes, slot).ok()?;
         let entry = offset_index::decode(&bytes).next()?;
         let (offset, position) = (
             i128::from(entry.relative_offset),

@@ -11,8 +11,8 @@ use tokio::time::timeout;
 use super::{Host, MissingRecords, Replica, TIMEOUT};
 use crate::client::OffsetSpec;
 use crate::disk::Storage;
+use crate::engine::last_timed_offset;
 use crate::format::file_name::{FileKind, LOG_START_CHECKPOINT, leading_offset, segment_file_name};
-use crate::format::time_index;
 use crate::log::{FindingCode, Severity};
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState};
@@ -239,11 +239,7 @@ fn last_indexed_of_deleted(disk: &dyn Storage, dir: &Path, base: Offset) -> Opti
     let name = segment_file_name(base, FileKind::TimeIndex);
     let names = [format!("{name}.deleted"), name];
     let file = names.iter().find_map(|it| disk.open(&dir.join(it)).ok())?;
-    let mut bytes = [0; time_index::ENTRY_LEN];
-    let position = file.file_len().ok()?.checked_sub(bytes.len() as u64)?;
-    file.fill(&mut bytes, position).ok()?;
-    let entry = time_index::decode(&bytes).next()?;
-    Some(base.plus(entry.relative_offset.into()))
+    Some(base.plus(last_timed_offset(file.as_ref())?.into()))
 }
 
 /// Checks whether the leader epochs of a topic's log begin before its first segment.
