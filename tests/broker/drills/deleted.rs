@@ -104,6 +104,8 @@ fn retention_typo(host: &mut Host) {
     let saved = host.shell("krescue quarantine save");
     assert!(host.shell("krescue export clicks --below-log-start") == exported);
     assert_eq!(host.status()["diagnoses"][0], Value::Null);
+    // The export must not need the originals, and a later save would include them.
+    host.wait_for_files("clicks-*/*.deleted", 0);
     host.admin.run("create restored 1/1/1");
     host.shell(&format!(
         "{} | python3 produce.py $BROKER restored",
