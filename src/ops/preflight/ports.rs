@@ -1,5 +1,6 @@
 //! Checks the ports that a broker will bind, and the controllers that it will connect to.
 
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, sync_channel};
@@ -133,7 +134,17 @@ fn parse(address: &str) -> Option<(IpAddr, u16)> {
 /// Returns why an address cannot be bound; names are not resolved.
 fn bind_error(address: &str) -> Option<String> {
     let error = network::try_bind(parse(address)?).err()?;
-    Some(error.to_string())
+    obstacle(&error, || {
+        conflict(address, &listening_here(Path::new("/proc")))
+    })
+}
+
+/// Returns what a failed bind means for the broker. Its service may have the right to a low port that this user lacks.
+fn obstacle(error: &io::Error, look: impl FnOnce() -> Option<String>) -> Option<String> {
+    match error.kind() {
+        io::ErrorKind::PermissionDenied => look(),
+        _ => Some(error.to_string()),
+    }
 }
 
 /// Returns the reason if one of the `taken` sockets conflicts with `address`.
@@ -275,6 +286,14 @@ impl OwnController {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_port_that_this_user_may_not_bind_is_reported_only_if_it_is_taken() {
+        let denied = io::ErrorKind::PermissionDenied.into();
+        assert_eq!(obstacle(&denied, || None), None);
+        assert_eq!(obstacle(&denied, || Some("taken".into())).unwrap(), "taken");
+        assert!(obstacle(&io::ErrorKind::AddrInUse.into(), || None).is_some());
+    }
 
     #[test]
     fn a_port_is_taken_where_addresses_meet() {

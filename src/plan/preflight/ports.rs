@@ -17,12 +17,8 @@ pub(super) fn ports(facts: &StartupFacts) -> Vec<Problem> {
             };
             let text = format!("{} cannot be bound ({cause}). {when}.", port.listener);
             let number = port.listener.rsplit(':').next().unwrap_or("PORT");
-            let privilege = match number.parse::<u16>() {
-                Ok(..1024) => "A port below 1024 needs root or CAP_NET_BIND_SERVICE. ",
-                _ => "",
-            };
             Problem::new(FindingCode::PortInUse, StartupEffect::Exits, text).next(format!(
-                "{privilege}Find the process that uses the port: ss -ltnp 'sport = :{number}'"
+                "Find the process that uses the port: ss -ltnp 'sport = :{number}'"
             ))
         })
         .collect()
