@@ -2,7 +2,7 @@
 
 use super::text::{self, duration, plural};
 use crate::plan::retention::OpenTransaction;
-use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
+use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition, shell};
 
 /// Whether an open transaction will end by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,6 +40,19 @@ pub(crate) struct TransactionRow {
     pub(crate) state: TransactionState,
     /// Why it has this state, as a phrase.
     pub(crate) reason: String,
+    /// Whether it matches the last transaction that its producer committed, so that only its marker may be missing.
+    pub(crate) seems_committed: bool,
+}
+
+impl TransactionRow {
+    /// Returns the krescue subcommand that exports its records.
+    pub(crate) fn export_arguments(&self) -> String {
+        format!(
+            "export {} --from-offset {} --isolation-level read_uncommitted",
+            shell::quote(self.partition.to_string()),
+            self.start_offset
+        )
+    }
 }
 
 /// The open transactions of some partitions.

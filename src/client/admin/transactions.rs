@@ -31,6 +31,8 @@ pub(crate) struct CoordinatedProducer {
     pub(crate) transactional_id: String,
     /// The partitions to which the coordinator will still write a marker.
     pub(crate) partitions: BTreeSet<TopicPartition>,
+    /// The producer's epoch and the start of its last transaction, if that was committed.
+    pub(crate) last_commit: Option<(ProducerEpoch, Timestamp)>,
 }
 
 /// The open transactions of each partition, or the broker's error for it.
@@ -100,6 +102,10 @@ impl Client {
             let producer = CoordinatedProducer {
                 transactional_id: state.transactional_id.to_string(),
                 partitions: partitions.collect(),
+                last_commit: (state.transaction_state.as_str() == "CompleteCommit").then_some((
+                    ProducerEpoch(state.producer_epoch),
+                    Timestamp(state.transaction_start_time_ms),
+                )),
             };
             found.insert(ProducerId(state.producer_id.0), producer);
         }

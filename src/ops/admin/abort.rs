@@ -9,7 +9,7 @@ use crate::ops::{ErrorCode, OpError, clock};
 use crate::plan::{LiveAction, LiveLoss, LivePlan, TransactionAbort};
 use crate::present::text::sentence;
 use crate::present::transactions::{TransactionRow, TransactionState, idle_time};
-use crate::terms::{Offset, TopicPartition, shell};
+use crate::terms::{Offset, TopicPartition};
 
 /// Plans the abort of the transaction that starts at `start_offset`.
 pub(super) async fn plan(
@@ -32,9 +32,8 @@ pub(super) async fn plan(
         format!("Its producer dated its last record {age} ago."),
         "Its records here are discarded even if its producer committed it and only the marker is missing.".to_owned(),
         format!(
-            "To keep a copy, run on a replica's host: krescue export {} --from-offset {start_offset} \
-             --isolation-level read_uncommitted",
-            shell::quote(partition.to_string())
+            "To keep a copy, run on a replica's host: krescue {}",
+            row.export_arguments()
         ),
     ];
     Ok(plan)

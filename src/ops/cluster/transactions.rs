@@ -17,6 +17,8 @@ const HIDDEN_IDS: &str =
 pub(crate) const STATE_TOPIC: &str = "__transaction_state";
 /// The number of partitions in one request. A busy partition can have thousands of producers.
 pub(crate) const PARTITIONS_PER_REQUEST: usize = 500;
+/// A producer dates its first record up to this many ms before the coordinator starts the transaction.
+const START_DELAY_MS: i64 = 1000;
 
 /// Returns the open transactions of the named topics and partitions, or of all if the list is empty.
 pub(crate) async fn inspect_transactions(
@@ -156,8 +158,12 @@ impl Coordinators {
             leader,
             open,
         } = found;
-        let (state, reason) = self.state(&partition, open.producer_id);
+        let (state, mut reason) = self.state(&partition, open.producer_id);
         let known = self.producers.get(&open.producer_id);
+        let seems_committed = known.is_some_and(|it| matches_last_commit(&open, it));
+        if seems_committed {
+            reason.push_str(", but its producer seems to have committed it");
+        }
         TransactionRow {
             partition,
             leader,
@@ -168,6 +174,7 @@ impl Coordinators {
             transactional_id: known.map(|it| it.transactional_id.clone()),
             state,
             reason,
+            seems_committed,
         }
     }
 
@@ -195,6 +202,17 @@ impl Coordinators {
     }
 }
 
+/// A coordinator that restarts can complete a commit without its markers. This is no proof, because it does not keep the
+/// partitions of a completed transaction. With transaction version 2, each commit raises the epoch by one.
+fn matches_last_commit(open: &ProducerTransaction, producer: &CoordinatedProducer) -> bool {
+    producer.last_commit.is_some_and(|(epoch, start)| {
+        match epoch.0.checked_sub(open.producer_epoch.0) {
+            Some(0) => open.last_timestamp.0 >= start.0.saturating_sub(START_DELAY_MS),
+            raised => raised == Some(1),
+        }
+    })
+}
+
 /// Returns the leader epoch of each partition of the coordinators' topic, or why some transactions have no coordinator.
 async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, String> {
     let metadata = client.metadata(Some(&[STATE_TOPIC.to_owned()])).await;
@@ -213,6 +231,32 @@ async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::terms::{Offset, ProducerEpoch, Timestamp};
+
+    #[test]
+    fn only_the_last_commit_of_its_producer_can_match_a_transaction() {
+        let open = ProducerTransaction {
+            producer_id: ProducerId(1),
+            producer_epoch: ProducerEpoch(94),
+            coordinator_epoch: 2,
+            start_offset: Offset(558),
+            last_timestamp: Timestamp(25_057),
+        };
+        for (commit, matches) in [
+            (Some((95, 25_157)), true),
+            (Some((94, 25_157)), true),
+            (Some((94, 30_000)), false),
+            (Some((96, 25_157)), false),
+            (None, false),
+        ] {
+            let producer = CoordinatedProducer {
+                transactional_id: "billing".to_owned(),
+                partitions: BTreeSet::new(),
+                last_commit: commit.map(|(epoch, start)| (ProducerEpoch(epoch), Timestamp(start))),
+            };
+            assert_eq!(matches_last_commit(&open, &producer), matches, "{commit:?}");
+        }
+    }
 
     #[test]
     fn a_transaction_hangs_only_if_the_coordinators_prove_it() {
@@ -221,6 +265,7 @@ mod tests {
         let known = CoordinatedProducer {
             transactional_id: "billing".to_owned(),
             partitions: BTreeSet::from([ours.clone()]),
+            last_commit: None,
         };
         for (partition, producer, doubt, state) in [
             (&ours, 1, None, Active),

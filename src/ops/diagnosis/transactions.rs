@@ -4,6 +4,7 @@ use super::RunningFacts;
 use crate::client::Client;
 use crate::observe::process_usage::OpenFiles;
 use crate::ops::admin::next_step::{step, trial};
+use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::{Context, clock};
 use crate::plan::{AdminRequest, abort_arguments};
@@ -85,6 +86,14 @@ async fn describe(
         &request.arguments(),
         Some(CODE),
     );
+    if first.seems_committed {
+        let advice = format!(
+            "It seems committed, and an abort would discard its records. Save them first: `{}`. Then plan the abort: `{}`",
+            krescue_command(context, &first.export_arguments()),
+            abort.command()?
+        );
+        return Some(Diagnosis::new(CODE, Harm::Outage, reason, advice));
+    }
     let found = Diagnosis::new(
         CODE,
         Harm::Outage,

@@ -31,7 +31,7 @@ pub(super) fn status(kafka: &Kafka, broker: &Broker, code: Option<&str>) -> Valu
 }
 
 /// Returns the command that a step quotes first.
-fn quoted(status: &Value) -> &str {
+pub(super) fn quoted(status: &Value) -> &str {
     status["next_text"]
         .as_str()
         .unwrap()

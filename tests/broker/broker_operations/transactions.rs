@@ -224,6 +224,54 @@ mod lost_marker {
     }
 }
 
+/// The coordinator has completed a commit whose marker is not in the partition.
+mod committed {
+    use super::super::diagnoses::quoted;
+    use super::*;
+    use crate::support::batches::batches;
+
+    on_each_release!(without_marker);
+
+    fn without_marker(kafka: &Arc<Kafka>, folder: &Path) {
+        let settings = ["transaction.state.log.num.partitions=1"];
+        let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
+        broker.start();
+        let mut admin = Admin::start(kafka, &broker.bootstrap());
+        for topic in TOPICS {
+            admin.run(&format!("create {topic} 1"));
+        }
+        drop(admin);
+        client(kafka, &broker, "commit");
+        let list = format!(
+            "kafka-transactions.sh --bootstrap-server {} list",
+            broker.bootstrap()
+        );
+        eventually(
+            || kafka_tool(kafka, folder, &list),
+            |it| it.matches("CompleteCommit").count() == 2,
+        );
+        broker.kill();
+        let segment = partition_dir(&broker, "ledger-0").join(format!("{:020}.log", 0));
+        let log = fs::read(&segment).unwrap();
+        fs::write(&segment, &log[..batches(&log)[5].position]).unwrap();
+        broker.start();
+
+        let step = status(kafka, &broker, Some("hanging_transaction"));
+        assert!(step["next_command"].is_null(), "{step}");
+        assert_eq!(client(kafka, &broker, "count")[1], "ledger 0");
+        let (_, export) = quoted(&step).split_once(" export ").unwrap();
+        let saved = krescue(kafka, &broker, &format!("export {export}")).out;
+        assert_eq!(saved.matches(r#""offset":"#).count(), 5, "{saved}");
+
+        client(kafka, &broker, "commit");
+        eventually(
+            || client(kafka, &broker, "count"),
+            |it| it[1] == "ledger 10",
+        );
+        status(kafka, &broker, None);
+    }
+}
+
 /// An ACL hides the id of a transaction that is seconds old, but whose records are dated two hours back.
 mod hidden {
     use super::*;

@@ -11,18 +11,18 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /**
  * Leaves transactions open in partition 0 of each topic, or counts what a read_committed consumer gets there.
  *
- * <pre>java OpenTransactions BOOTSTRAP open|count TOPIC...</pre>
+ * <pre>java OpenTransactions BOOTSTRAP open|commit|count TOPIC...</pre>
  *
  * Each partition gets five committed records and their marker, three records of an open transaction that are dated two
- * hours back, and four records without a transaction.
+ * hours back, and four records without a transaction. {@code commit} stops after the marker.
  */
 public final class OpenTransactions {
     public static void main(String[] args) throws Exception {
         for (String topic : List.of(args).subList(2, args.length)) {
             Properties properties = new Properties();
             properties.put("bootstrap.servers", args[0]);
-            if (args[1].equals("open")) {
-                open(properties, topic);
+            if (!args[1].equals("count")) {
+                write(properties, topic, args[1].equals("open"));
             } else {
                 System.out.println("COUNT " + topic + " " + count(properties, topic));
             }
@@ -31,7 +31,7 @@ public final class OpenTransactions {
         Runtime.getRuntime().halt(0);
     }
 
-    private static void open(Properties properties, String topic) throws Exception {
+    private static void write(Properties properties, String topic, boolean leavesOpen) throws Exception {
         StringSerializer text = new StringSerializer();
         KafkaProducer<String, String> plain = new KafkaProducer<>(properties, text, text);
         properties.put("transactional.id", "writer-of-" + topic);
@@ -42,6 +42,9 @@ public final class OpenTransactions {
         producer.beginTransaction();
         send(producer, topic, 5, 0);
         producer.commitTransaction();
+        if (!leavesOpen) {
+            return;
+        }
         producer.beginTransaction();
         send(producer, topic, 3, 7_200_000);
         send(plain, topic, 4, 0);
