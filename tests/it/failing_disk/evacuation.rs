@@ -7,7 +7,8 @@ use serde_json::json;
 use super::{APPLY, FailingDisk, broker, krescue, segment_path};
 use crate::support::apply::{contents, copy_tree};
 use crate::support::fixture::{BATCH, Tree, file_name, segment};
-use crate::support::namespace::{inside, mount, mount_tmpfs};
+use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::volumes::remount_tmpfs;
 
 fn text(tree: &Tree, path: &str) -> String {
     fs::read_to_string(tree.path(path)).unwrap()
@@ -140,7 +141,7 @@ fn the_next_step_for_a_read_only_disk_is_its_evacuation() {
     let tree = broker();
     mount_tmpfs(&tree.path("disk"), "size=4m");
     copy_tree(&tree.path("d1"), &tree.path("disk/d1"));
-    mount(&["-o", "remount,ro"], &tree.path("disk"));
+    remount_tmpfs(&tree.path("disk"), "ro");
     let moved = krescue(&tree, "disk/d1,d2", "preflight").summary();
     let next = moved["next_command"].as_array().unwrap().iter();
     let next: Vec<_> = next

@@ -3,7 +3,7 @@
 use tempfile::TempDir;
 
 use super::*;
-use crate::support::namespace::needs_root;
+use crate::support::namespace::{is_root, needs_root};
 
 const PANES: [&str; 4] = [
     "┌ 2 Recovery",
@@ -83,7 +83,12 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
 
 #[test]
 fn the_full_disk_demo_opens_on_volumes() {
-    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or press F to choose.");
+    let hint = if is_root() {
+        "or press F to choose."
+    } else {
+        "full only if root runs this. To free space anyway, press F."
+    };
+    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], hint);
 }
 
 #[test]

@@ -136,7 +136,11 @@ impl Host {
 
     fn records(&self) -> Vec<PathBuf> {
         let entries = fs::read_dir(self.folder()).into_iter().flatten();
-        entries.map(|it| it.unwrap().path()).collect()
+        let files = entries.map(|it| it.unwrap().path());
+        // An ordinary user also leaves notes for root here.
+        files
+            .filter(|it| !it.to_str().unwrap().ends_with(".doubt.scan"))
+            .collect()
     }
 }
 
