@@ -21,6 +21,16 @@ const TOPICS: [&str; 2] = ["accounts", "ledger"];
 
 on_each_release!(hanging);
 
+fn start_with_topics(kafka: &Arc<Kafka>, folder: &Path, settings: &[&str]) -> Broker {
+    let mut broker = Broker::create(Arc::clone(kafka), folder, settings);
+    broker.start();
+    let mut admin = Admin::start(kafka, &broker.bootstrap());
+    for topic in TOPICS {
+        admin.run(&format!("create {topic} 1"));
+    }
+    broker
+}
+
 fn client(kafka: &Kafka, broker: &Broker, action: &str) -> Vec<String> {
     let mut program = kafka.program_from("OpenTransactions", CLIENT);
     program.arg(broker.bootstrap()).arg(action).args(TOPICS);
@@ -179,13 +189,7 @@ mod lost_marker {
 
     fn marker(kafka: &Arc<Kafka>, folder: &Path) {
         let settings = ["transaction.state.log.num.partitions=1"];
-        let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
-        broker.start();
-        let mut admin = Admin::start(kafka, &broker.bootstrap());
-        for topic in TOPICS {
-            admin.run(&format!("create {topic} 1"));
-        }
-        drop(admin);
+        let mut broker = start_with_topics(kafka, folder, &settings);
         client(kafka, &broker, "open");
         broker.kill();
         let segment = partition_dir(&broker, "ledger-0").join(format!("{:020}.log", 0));
@@ -234,13 +238,7 @@ mod committed {
 
     fn without_marker(kafka: &Arc<Kafka>, folder: &Path) {
         let settings = ["transaction.state.log.num.partitions=1"];
-        let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
-        broker.start();
-        let mut admin = Admin::start(kafka, &broker.bootstrap());
-        for topic in TOPICS {
-            admin.run(&format!("create {topic} 1"));
-        }
-        drop(admin);
+        let mut broker = start_with_topics(kafka, folder, &settings);
         client(kafka, &broker, "commit");
         let list = format!(
             "kafka-transactions.sh --bootstrap-server {} list",
@@ -284,13 +282,7 @@ mod hidden {
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "allow.everyone.if.no.acl.found=true",
         ];
-        let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
-        broker.start();
-        let mut admin = Admin::start(kafka, &broker.bootstrap());
-        for topic in TOPICS {
-            admin.run(&format!("create {topic} 1"));
-        }
-        drop(admin);
+        let broker = start_with_topics(kafka, folder, &settings);
         client(kafka, &broker, "open");
         let class = if kafka.version.starts_with('3') {
             "kafka.admin.AclCommand"
