@@ -17,6 +17,7 @@ pub(crate) mod kafka;
 pub(crate) mod krescue;
 pub(crate) mod loader;
 pub(crate) mod multiply;
+#[expect(dead_code, reason = "the integration tests use the rest")]
 #[path = "../../it/support/namespace.rs"]
 pub(crate) mod namespace;
 pub(crate) mod pack;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::support::apply::copy_tree;
 use crate::support::fixture::Tree;
+use crate::support::namespace::alone;
 use crate::support::program::{RunOutput, program, run_output};
 use crate::support::watch::Watch;
 
@@ -24,6 +25,9 @@ fn run(home: &Path, words: &[&str], more: &[&str]) -> RunOutput {
 
 #[test]
 fn a_watch_hears_of_an_open_for_writing_that_writes_nothing() {
+    if !alone() {
+        return;
+    }
     let tree = torn();
     let watch = Watch::over(&tree.path("d1"));
     assert!(std::fs::read(tree.t0(0, "log")).is_ok());
@@ -55,6 +59,9 @@ const COMMON: [&str; 4] = ["--log-dirs", "d1,d2", "--kafka-version", "4.4.0"];
 
 #[test]
 fn no_look_opens_anything_for_writing() {
+    if !alone() {
+        return;
+    }
     let tree = two_dirs();
     let home = tree.path(".");
     let log = tree.t0(0, "log");
@@ -98,6 +105,9 @@ fn no_look_opens_anything_for_writing() {
 /// Acts that ask who else has a log, over log dirs whose metadata log says so.
 #[test]
 fn no_plan_of_a_truncation_or_a_move_opens_anything_for_writing() {
+    if !alone() {
+        return;
+    }
     let tmp = tempfile::tempdir().unwrap();
     let folder = tmp.path();
     krescue::demo::write_crashed(folder).unwrap();
@@ -139,6 +149,9 @@ fn no_plan_of_a_truncation_or_a_move_opens_anything_for_writing() {
 
 #[test]
 fn no_act_of_a_read_only_session_changes_anything() {
+    if !alone() {
+        return;
+    }
     let tree = two_dirs();
     let home = tree.path(".");
     // What an undo would take back, done while that was allowed.
@@ -171,6 +184,9 @@ fn no_act_of_a_read_only_session_changes_anything() {
 
 #[test]
 fn a_read_only_session_refuses_to_apply_and_its_job_to_run() {
+    if !alone() {
+        return;
+    }
     let tree = torn();
     let home = tree.path(".");
     let common = ["--log-dirs", "d1", "--kafka-version", "4.4.0"];

@@ -31,7 +31,7 @@ use crate::support::apply::contents;
 use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::jobs::{StartedJob, halt_job};
-use crate::support::namespace::inside;
+use crate::support::namespace::{alone, inside};
 use crate::support::program::run;
 use crate::support::terminal::{TIMEOUT, Terminal, confirm};
 use crate::support::watch::Watch;

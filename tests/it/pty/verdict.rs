@@ -168,6 +168,9 @@ fn a_config_that_breaks_later_withdraws_the_all_clear() {
 
 #[test]
 fn the_check_changes_nothing_and_stores_no_plan() {
+    if !alone() {
+        return;
+    }
     let host = Host::crashed();
     let watches = ["data1", "data2"].map(|dir| Watch::over(&host.path(dir)));
     let mut terminal = host.dashboard(&[]);
@@ -258,6 +261,9 @@ fn a_plan_for_one_partition_does_not_wait_for_the_check() {
 
 #[test]
 fn preflight_and_verify_can_be_run_from_the_screen() {
+    if !alone() {
+        return;
+    }
     let tree = Tree::t4();
     std::fs::create_dir(tree.path("d1/lost+found")).unwrap();
     // Below the recovery point, where startup does not read.

@@ -1,4 +1,4 @@
-//! Runs tests that need mounts in a private mount namespace, where the test user is root.
+//! Runs a test in a process of its own, or in a private mount namespace where the test user is root.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -7,6 +7,8 @@ use super::skip::skip;
 
 /// The environment variable that is set inside the namespace.
 const INSIDE: &str = "KRESCUE_TEST_NAMESPACE";
+/// The environment variable that is set in a process that runs only one test.
+const ALONE: &str = "KRESCUE_TEST_ALONE";
 
 /// Returns an `unshare` command that creates a private mount namespace.
 pub(crate) fn unshare() -> Command {
@@ -50,27 +52,48 @@ pub(crate) fn inside_with(options: &[&str]) -> bool {
     if !can_mount() {
         return false;
     }
+    run_again(
+        unshare()
+            .args(options)
+            .arg(std::env::current_exe().unwrap())
+            .env(INSIDE, if is_root() { "root" } else { "mapped" }),
+    );
+    false
+}
+
+/// Works like [`inside`], but only with a new process, which needs no privilege.
+pub(crate) fn alone() -> bool {
+    if !is_alone() {
+        run_again(&mut Command::new(std::env::current_exe().unwrap()));
+    }
+    is_alone()
+}
+
+/// Checks whether this process runs no other test.
+pub(crate) fn is_alone() -> bool {
+    std::env::var_os(ALONE).is_some()
+}
+
+/// Runs the calling test with `command`, which starts the test binary, and repeats its failure or its skips.
+fn run_again(command: &mut Command) {
     let thread = std::thread::current();
     let Output {
         status,
         stdout,
         stderr,
-    } = unshare()
-        .args(options)
-        .arg(std::env::current_exe().unwrap())
+    } = command
         .args(["--exact", thread.name().unwrap(), "--nocapture"])
-        .env(INSIDE, if is_root() { "root" } else { "mapped" })
+        .env(ALONE, "1")
         .output()
         .unwrap();
     let said = String::from_utf8_lossy(&stdout) + String::from_utf8_lossy(&stderr);
     assert!(
         status.success() && said.contains("1 passed"),
-        "in a namespace: {said}"
+        "in its own process: {said}"
     );
     for line in said.lines().filter_map(|line| line.split_once("SKIPPED ")) {
         skip(line.1.split_once("needs ").unwrap().1);
     }
-    false
 }
 
 /// Checks whether [`inside`] started this process.

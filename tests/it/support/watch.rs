@@ -11,6 +11,8 @@ use std::path::{Path, PathBuf};
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::io::Errno;
 
+use super::namespace::is_alone;
+
 /// A watch over all dirs below a folder.
 pub(crate) struct Watch {
     inotify: OwnedFd,
@@ -19,7 +21,11 @@ pub(crate) struct Watch {
 
 impl Watch {
     /// Begins to watch `root` and every dir below it.
+    ///
+    /// The test must have its own process. Otherwise, another test's child can inherit a fixture file while it is being
+    /// written, and close it under the watch.
     pub(crate) fn over(root: &Path) -> Self {
+        assert!(is_alone(), "begin this test with `alone()`");
         let mut this = Self {
             inotify: inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC).unwrap(),
             dirs: BTreeMap::new(),
