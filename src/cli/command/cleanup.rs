@@ -28,7 +28,6 @@ use crate::plan::Class;
 use crate::plan::cleanup::{RowName, StaleProof, Way};
 use crate::present::cleanup::list::List;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
-use crate::present::next_step::NextStep;
 use crate::present::text::bytes;
 use crate::terms::shell;
 
@@ -83,13 +82,6 @@ pub(super) fn report(
         let better = Advisor::new(run.context, inspection, None, &mut Unobserved)
             .with_less_loss((&request, &choices), cleanup);
         run.better_step = better.map(|it| it.shown);
-    }
-    if let Some(text) = run.better_step.as_ref().and_then(NextStep::text) {
-        let command = run.better_step.as_ref().and_then(NextStep::command);
-        let text = format!("Another way loses less. {text}");
-        run.note(&output::lines(
-            ["", &text].into_iter().chain(command.as_deref()),
-        ))?;
     }
     if depends_on_given_time(run.context, made) {
         let text = "This is a preview for the time of --now. Remove --now to apply a cleanup.";

@@ -96,6 +96,23 @@ fn the_list_is_in_the_order_of_loss_and_released_flags_take_no_new_kind() {
 }
 
 #[test]
+fn the_way_that_loses_less_is_named_once() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    for mode in ["--dry-run", "--apply --yes-to-all"] {
+        let text = cleanup(
+            &broker,
+            &[],
+            &format!("--free 600k --quarantine none {mode}"),
+        )
+        .out;
+        assert_eq!(text.matches("--also moves --lossless").count(), 1, "{text}");
+    }
+}
+
+#[test]
 fn a_file_that_is_not_kafkas_is_moved_away_only_if_selected_and_undo_brings_it_back() {
     if !inside() {
         return;

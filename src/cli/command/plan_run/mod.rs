@@ -213,6 +213,7 @@ impl<'a> PlanRun<'a> {
         }
         let exit = match kept {
             PreparedPlan::Stored(stored) if self.answers.apply && has_work(plan) => {
+                self.note_better_step()?;
                 return self.apply(shown, stored);
             }
             PreparedPlan::Stored(_) if self.answers.apply => {
@@ -256,10 +257,12 @@ impl<'a> PlanRun<'a> {
                 Ok(better.unwrap_or(NextStep { kind, code: None }))
             }
             Ok(()) => {
+                self.note_better_step()?;
                 self.with_text(shown, |text| text.only_preview())?;
                 Ok(NextStep::NOTHING)
             }
             Err(refusal) => {
+                self.note_better_step()?;
                 let next = self.after_refusal(shown.inspection, &refusal);
                 self.with_text(shown, |text| text.refusal(&refusal.error, &next))?;
                 Ok(next)

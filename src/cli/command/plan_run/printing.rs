@@ -18,6 +18,7 @@ use crate::ops::offline::request::Request;
 use crate::ops::service::is_unattended;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::host_report::skipped_text;
+use crate::present::next_step::NextStep;
 use crate::present::offline::has_work;
 use crate::settings::state_dir_warning;
 
@@ -135,6 +136,18 @@ impl PlanRun<'_> {
 
     pub(in crate::cli::command) fn note(&mut self, text: &str) -> Result<(), OpError> {
         self.with_report(|report| Ok(report.note(text)?))
+    }
+
+    /// Names the way that loses less, for a plan that does not end with it as the next step.
+    pub(super) fn note_better_step(&mut self) -> Result<(), OpError> {
+        let better = self.better_step.take().unwrap_or(NextStep::NOTHING);
+        let Some(text) = better.text() else {
+            return Ok(());
+        };
+        let (text, command) = (format!("Another way loses less. {text}"), better.command());
+        self.note(&output::lines(
+            ["", &text].into_iter().chain(command.as_deref()),
+        ))
     }
 
     pub(in crate::cli::command) fn progress_line(
