@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::{JsonReport, Line, Report as _, Summary};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::admin::abort::export_first;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::{Context, Exit};
 use crate::plan::abort_arguments;
@@ -140,9 +141,15 @@ pub(crate) fn write_text(
     for text in unchecked(report) {
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
     }
-    for command in shown.iter().filter_map(|row| abort_command(context, row)) {
+    for row in shown {
+        let Some(command) = abort_command(context, row) else {
+            continue;
+        };
         writeln!(out)?;
-        output::next_command(out, "Plan the abort:", command)?;
+        match export_first(context, row) {
+            Some(advice) => output::next(out, advice)?,
+            None => output::next_command(out, "Plan the abort:", command)?,
+        }
     }
     Ok(())
 }

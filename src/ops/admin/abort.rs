@@ -3,13 +3,25 @@
 use super::apply::ApplyResult;
 use super::facts::unknown_partition;
 use super::plan::lossless_plan;
+use super::workflow::krescue_command;
 use crate::client::{Client, ClientError, KafkaError};
 use crate::ops::cluster::transactions::transactions_of;
-use crate::ops::{ErrorCode, OpError, clock};
-use crate::plan::{LiveAction, LiveLoss, LivePlan, TransactionAbort};
+use crate::ops::{Context, ErrorCode, OpError, clock};
+use crate::plan::{LiveAction, LiveLoss, LivePlan, TransactionAbort, abort_arguments};
 use crate::present::text::sentence;
 use crate::present::transactions::{TransactionRow, TransactionState, idle_time};
 use crate::terms::{Offset, TopicPartition};
+
+/// Returns the advice that replaces a proposed abort, if the hanging transaction of `row` seems committed.
+pub(crate) fn export_first(context: &Context, row: &TransactionRow) -> Option<String> {
+    (row.state == TransactionState::Hanging && row.seems_committed).then(|| {
+        format!(
+            "The transaction seems committed, and an abort would discard its records. Save them first: `{}`. Then plan the abort: `{}`",
+            krescue_command(context, &row.export_arguments()),
+            krescue_command(context, &abort_arguments(&row.partition, row.start_offset))
+        )
+    })
+}
 
 /// Plans the abort of the transaction that starts at `start_offset`.
 pub(super) async fn plan(

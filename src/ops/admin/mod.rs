@@ -1,6 +1,6 @@
 //! Plans and applies changes to the running cluster through the Kafka protocol.
 
-mod abort;
+pub(crate) mod abort;
 pub(crate) mod account;
 pub(crate) mod apply;
 pub(crate) mod balance;

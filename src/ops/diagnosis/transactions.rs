@@ -3,8 +3,8 @@
 use super::RunningFacts;
 use crate::client::Client;
 use crate::observe::process_usage::OpenFiles;
+use crate::ops::admin::abort::export_first;
 use crate::ops::admin::next_step::{step, trial};
-use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::{Context, clock};
 use crate::plan::{AdminRequest, abort_arguments};
@@ -75,6 +75,9 @@ async fn describe(
         "A transaction hangs in {partition}, so consumers with read_committed stop at offset {}.{more}",
         offset(start_offset)
     );
+    if let Some(advice) = export_first(context, first) {
+        return Some(Diagnosis::new(CODE, Harm::Outage, reason, advice));
+    }
     let typed = format!("type :{}", abort_arguments(&partition, start_offset));
     let request = AdminRequest::AbortTransaction {
         partition,
@@ -86,14 +89,6 @@ async fn describe(
         &request.arguments(),
         Some(CODE),
     );
-    if first.seems_committed {
-        let advice = format!(
-            "It seems committed, and an abort would discard its records. Save them first: `{}`. Then plan the abort: `{}`",
-            krescue_command(context, &first.export_arguments()),
-            abort.command()?
-        );
-        return Some(Diagnosis::new(CODE, Harm::Outage, reason, advice));
-    }
     let found = Diagnosis::new(
         CODE,
         Harm::Outage,

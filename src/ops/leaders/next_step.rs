@@ -10,6 +10,7 @@ use super::route::Route;
 use crate::client::ClusterMetadata;
 use crate::format::file_name::DirName;
 use crate::ops::Context;
+use crate::ops::admin::abort::export_first;
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::transactions::{STATE_TOPIC, transactions_of};
@@ -109,7 +110,7 @@ pub(crate) async fn after_sample(
     .await
 }
 
-/// Returns the abort of a transaction that hangs in a log which a plan of this host has cut.
+/// Returns the step for a transaction that hangs in a log which a plan of this host has cut.
 async fn for_cut_transaction(route: Route<'_>, metadata: &ClusterMetadata) -> Option<NextStep> {
     let saved = SavedCuts::read(route.context, metadata.cluster_id.as_deref()).ok()?;
     let all = metadata.partitions.keys();
@@ -126,6 +127,10 @@ async fn for_cut_transaction(route: Route<'_>, metadata: &ClusterMetadata) -> Op
         .rows
         .into_iter();
     let row = rows.find(|it| it.state == TransactionState::Hanging)?;
+    if let Some(advice) = export_first(route.context, &row) {
+        let text = format!("A transaction hangs in {}. {advice}", row.partition);
+        return Some(NextStep::outside(Some(HANGING), text));
+    }
     let action = format!("abort the hanging transaction in {}", row.partition);
     let request = AdminRequest::AbortTransaction {
         partition: row.partition,

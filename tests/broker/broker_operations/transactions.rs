@@ -260,6 +260,13 @@ mod committed {
         let (_, export) = quoted(&step).split_once(" export ").unwrap();
         let saved = krescue(kafka, &broker, &format!("export {export}")).out;
         assert_eq!(saved.matches(r#""offset":"#).count(), 5, "{saved}");
+        let listed = krescue(kafka, &broker, "transactions").exits(3).out;
+        let (first, _) = listed.split_once("--abort").unwrap();
+        assert!(first.contains(export), "{listed}");
+        let mut terminal = dashboard(kafka, &broker);
+        terminal.see("seems committed");
+        terminal.type_keys("\x03");
+        assert!(terminal.end());
 
         client(kafka, &broker, "commit");
         eventually(

@@ -444,6 +444,20 @@ fn a_transaction_that_the_cut_leaves_open_is_announced_and_leads_to_its_abort() 
 }
 
 #[test]
+fn a_cut_transaction_that_seems_committed_is_exported_before_its_abort() {
+    let cluster = with_open_transaction([100, 300]);
+    control(&cluster, |it| it.is_committed = true);
+    remote(&cluster, APPLY).exits(0);
+    let summary = remote(&cluster, "replicas --json").summary();
+    assert!(summary["next_command"].is_null(), "{summary}");
+    let listed = remote(&cluster, "transactions").exits(3).out;
+    for text in [summary["next_text"].as_str().unwrap(), &listed] {
+        let (first, _) = text.split_once("--abort t-0").expect(text);
+        assert!(first.contains("export t-0 --from-offset 50"), "{text}");
+    }
+}
+
+#[test]
 fn transactions_are_unchecked_if_the_new_leader_does_not_report_them() {
     for (code, unchecked, next) in [
         (0, json!([]), Value::Null),

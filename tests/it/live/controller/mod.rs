@@ -42,6 +42,8 @@ pub(super) struct Controller {
     pub(super) batch: Option<Vec<u8>>,
     /// The first offset of a transaction that is open on both brokers.
     pub(super) open_transaction: Option<i64>,
+    /// Whether the coordinator has completed the commit of that transaction.
+    pub(super) is_committed: bool,
     pub(super) producers_error: i16,
     /// The brokers that a running reassignment adds.
     pub(super) adding: Vec<i32>,
@@ -139,6 +141,20 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
             let producer = fields![long(7), int(0), int(0), long(1), int(-1), start];
             let code = short(controller.producers_error);
             of_t(fields![int(0), code, [0], list([producer])])
+        }
+        _ => answer_coordinator(controller, key, request),
+    }
+}
+
+fn answer_coordinator(controller: &Controller, key: i16, request: &[u8]) -> Vec<u8> {
+    let (id, state) = (text("billing"), text("CompleteCommit"));
+    match key {
+        LIST_TRANSACTIONS if controller.is_committed => {
+            [short(0), list([]), list([fields![id, long(7), state]])].concat()
+        }
+        DESCRIBE_TRANSACTIONS if controller.is_committed => {
+            let numbers = [int(0), long(1), long(7), short(0)].concat();
+            list([fields![short(0), id, state, numbers, list([])]])
         }
         LIST_TRANSACTIONS => [short(0), list([]), list([])].concat(),
         DESCRIBE_TRANSACTIONS => {
