@@ -446,7 +446,7 @@ fn a_transaction_that_the_cut_leaves_open_is_announced_and_leads_to_its_abort() 
 #[test]
 fn a_cut_transaction_that_seems_committed_is_exported_before_its_abort() {
     let cluster = with_open_transaction([100, 300]);
-    control(&cluster, |it| it.is_committed = true);
+    control(&cluster, |it| it.transaction_state = Some("CompleteCommit"));
     remote(&cluster, APPLY).exits(0);
     let summary = remote(&cluster, "replicas --json").summary();
     assert!(summary["next_command"].is_null(), "{summary}");

@@ -42,8 +42,8 @@ pub(super) struct Controller {
     pub(super) batch: Option<Vec<u8>>,
     /// The first offset of a transaction that is open on both brokers.
     pub(super) open_transaction: Option<i64>,
-    /// Whether the coordinator has completed the commit of that transaction.
-    pub(super) is_committed: bool,
+    /// The state of its producer on the coordinator, if that knows it.
+    pub(super) transaction_state: Option<&'static str>,
     pub(super) producers_error: i16,
     /// The brokers that a running reassignment adds.
     pub(super) adding: Vec<i32>,
@@ -147,12 +147,12 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
 }
 
 fn answer_coordinator(controller: &Controller, key: i16, request: &[u8]) -> Vec<u8> {
-    let (id, state) = (text("billing"), text("CompleteCommit"));
+    let id = text("billing");
     match key {
-        LIST_TRANSACTIONS if controller.is_committed => {
+        LIST_TRANSACTIONS if let Some(state) = controller.transaction_state.map(text) => {
             [short(0), list([]), list([fields![id, long(7), state]])].concat()
         }
-        DESCRIBE_TRANSACTIONS if controller.is_committed => {
+        DESCRIBE_TRANSACTIONS if let Some(state) = controller.transaction_state.map(text) => {
             let numbers = [int(0), long(1), long(7), short(0)].concat();
             list([fields![short(0), id, state, numbers, list([])]])
         }
