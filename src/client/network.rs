@@ -1,9 +1,11 @@
 //! The only place that resolves host names and opens sockets, so that one switch keeps a process off the network.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
 use std::sync::OnceLock;
 use std::time::Duration;
+
+use tokio::net::TcpSocket;
 
 use super::{Address, recorded};
 
@@ -61,8 +63,34 @@ pub(super) async fn connect(host: &str, port: u16) -> io::Result<tokio::net::Tcp
     tokio::net::TcpStream::connect((host, port)).await
 }
 
-/// Binds a port and releases it at once, to find out whether a broker could bind it.
-pub(crate) fn try_bind(address: (IpAddr, u16)) -> io::Result<()> {
+/// Binds a port, to find out whether a broker could bind it.
+///
+/// The socket has `SO_REUSEADDR` and does not listen, so it blocks neither another check nor a broker that starts.
+pub(crate) fn try_bind(address: (IpAddr, u16)) -> io::Result<TcpSocket> {
     check_enabled()?;
-    TcpListener::bind(SocketAddr::from(address)).map(drop)
+    let socket = match address.0 {
+        IpAddr::V4(_) => TcpSocket::new_v4(),
+        IpAddr::V6(_) => TcpSocket::new_v6(),
+    }?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address.into())?;
+    Ok(socket)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_port_is_taken_by_a_listener_but_not_by_a_check() {
+        let ip = IpAddr::from([127, 0, 0, 1]);
+        let first = try_bind((ip, 0)).unwrap();
+        let address = (ip, first.local_addr().unwrap().port());
+        let _second = try_bind(address).unwrap();
+        let _broker = std::net::TcpListener::bind(address).unwrap();
+        assert_eq!(
+            try_bind(address).unwrap_err().kind(),
+            io::ErrorKind::AddrInUse
+        );
+    }
 }

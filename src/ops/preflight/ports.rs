@@ -20,8 +20,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 pub enum Ports {
     /// Binds each port for a moment and connects to each controller. This is for checks that a person requested.
     Try,
-    /// Looks up the listening sockets in `/proc`, and neither binds nor connects. If krescue held a port, a broker that
-    /// starts at the same moment would fail on it after its whole recovery.
+    /// Looks up the listening sockets in `/proc`, and neither binds nor connects. This is for automatic checks.
     Look,
     /// Skips the check.
     Leave,
