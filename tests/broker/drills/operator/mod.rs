@@ -230,11 +230,19 @@ impl<'a> Shift<'a> {
             let summary = self.inspect(id, "verify")?;
             self.take_step(id, &summary)?;
         }
+        let mut has_waited = false;
         loop {
             let summary = self.inspect_after_waiting(id, "preflight")?;
+            let advice = summary["next_text"].as_str().unwrap_or_default();
             if self.operator == Operator::Disobedient {
                 assert_eq!(summary["verdict"], "do_not_start");
             } else if self.press_key(id, &summary)? || self.take_step(id, &summary)? {
+                continue;
+            } else if !has_waited
+                && advice.contains("Check again once this broker is out of the ISR")
+            {
+                self.scene.cluster.wait_until_fenced();
+                has_waited = true;
                 continue;
             } else if !matches!(
                 summary["verdict"].as_str(),
