@@ -462,12 +462,7 @@ fn prefixed(message: &str) -> Option<BootEvent> {
                     log: log.to_owned(),
                 })
         }
-        "[ReplicaManager" => {
-            let dir = text.strip_prefix("Stopped serving replicas in dir ")?;
-            Some(BootEvent::DirOffline {
-                dir: dir.to_owned(),
-            })
-        }
+        "[ReplicaManager" => shutdown_event(text),
         _ => None,
     }
 }

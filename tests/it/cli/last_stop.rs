@@ -196,6 +196,26 @@ fn a_taken_port_forbids_the_start_until_it_is_free() {
 }
 
 #[test]
+fn a_failed_metadata_log_dir_is_a_crash_with_its_cause() {
+    let host = Host::new();
+    host.log(&[BEGUN[0], STARTED]);
+    let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S,%3f");
+    let dir = host.path("data1").display().to_string();
+    // Kafka 4.4.0 wrote these lines when its volume filled up.
+    writeln!(
+        host.open("logs/server.log"),
+        "[{now}] ERROR [ReplicaManager broker=1] Error while writing to highwatermark file in directory {dir} (kafka.server.ReplicaManager)\n\
+         org.apache.kafka.common.errors.KafkaStorageException: Error while writing to checkpoint file {dir}/replication-offset-checkpoint\n\
+         Caused by: java.io.IOException: No space left on device\n\
+         [{now}] ERROR [ReplicaManager broker=1] Shutdown broker because the metadata log dir {dir} has failed (kafka.server.ReplicaManager)"
+    )
+    .unwrap();
+    let summary = host.run(&["preflight", "--json"]).summary();
+    assert_eq!(summary["last_stop"]["outcome"], "crashed");
+    assert_has(&summary["last_stop"]["text"], "No space left on device");
+}
+
+#[test]
 fn a_cause_in_the_log_dirs_is_gone_only_after_a_change() {
     let host = Host::new();
     host.fail("org.apache.kafka.common.KafkaException: Found directory x, 'x' is not in the form of topic-partition");
