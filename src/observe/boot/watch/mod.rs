@@ -1,5 +1,6 @@
 //! Watches one startup: polls its sources and reports what is new.
 
+mod read_ahead;
 mod search;
 
 use std::io;

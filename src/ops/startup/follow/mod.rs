@@ -281,6 +281,8 @@ impl Follower<'_, '_> {
         let mut last: Option<Instant> = None;
         let mut first: Option<Instant> = None;
         let mut foreign_polls = 0_u64;
+        let read = self.watch.read_ahead(clock::now(), outcome::is_startup);
+        read.map_err(|error| cannot_read("the broker's server log", &error))?;
         loop {
             let interval = if self.watch.has_process() {
                 POLL_INTERVAL

@@ -13,16 +13,18 @@ use crate::present::health::diagnosis::Diagnosis;
 use crate::present::startup::outcome::{AfterStart, Evidence, Outcome, is_outage};
 use crate::present::startup::remedy;
 
+/// Checks whether the lines of `boot` show a startup, and not only a running broker.
+pub(super) fn is_startup(boot: &Boot) -> bool {
+    boot.began.is_some()
+        || boot.logs().1 > 0
+        || boot.loaded_in_ms.is_some()
+        || boot.end == Some(BootEnd::Up)
+        || boot.fatal_error().is_some_and(|it| it.contains("startup"))
+}
+
 impl Follower<'_, '_> {
     /// Checks whether the log begins after the startup, and no startup is awaited.
     pub(super) fn is_log_of_running_broker(&mut self) -> bool {
-        let is_startup = |it: &Boot| {
-            it.began.is_some()
-                || it.logs().1 > 0
-                || it.loaded_in_ms.is_some()
-                || it.end == Some(BootEnd::Up)
-                || it.fatal_error().is_some_and(|it| it.contains("startup"))
-        };
         let has_ended =
             self.watch.boot().is_some_and(|it| it.end.is_some()) || !self.watch.may_grow();
         let is_file = self.watch.is_by_file_alone();
