@@ -42,18 +42,20 @@ pub(in crate::cli) fn retention(
     } else {
         write_configs(&live, args, out)?;
     }
-    let mut changes = saved_topic_changes(context, &args.topic);
-    if let (Some(dir), None) = (&context.settings.state_dir, args.wait_freed) {
-        changes.retain(|it| !LiveStore::new(&dir.value).is_lasting(&it.hash));
+    let saved = saved_topic_changes(context, &args.topic);
+    let mut temporary = saved.clone();
+    if let Some(dir) = &context.settings.state_dir {
+        temporary.retain(|it| !LiveStore::new(&dir.value).is_lasting(&it.hash));
     }
     if !args.json {
-        write_changes(&changes, out)?;
+        write_changes(&temporary, out)?;
     }
     let exit = report_unreadable(&unreadable_changes(context), args.json, out)?;
-    if changes.is_empty() {
+    let measured = args.wait_freed.map_or(&temporary, |_| &saved);
+    if measured.is_empty() {
         return Ok(exit);
     }
-    if let Some(watch) = live.run(FreedWatch::of_newest(&live.client, &changes))? {
+    if let Some(watch) = live.run(FreedWatch::of_newest(&live.client, measured))? {
         let report = FreedReport {
             context,
             live: &live,
@@ -64,8 +66,11 @@ pub(in crate::cli) fn retention(
     } else if !args.json {
         writeln!(out, "No segments will be deleted because of this.")?;
     }
+    if temporary.is_empty() {
+        return Ok(exit);
+    }
     if !args.json {
-        let (label, flag) = if changes.iter().all(|it| it.plan.limits_size()) {
+        let (label, flag) = if temporary.iter().all(|it| it.plan.limits_size()) {
             (KEEP_LIMIT, "--keep")
         } else {
             ("To restore the previous config:", "--restore")

@@ -63,6 +63,13 @@ fn a_deliberate_change_leaves_no_reminder_and_can_be_undone() {
     assert_eq!(cluster.script().retention, Some("3600000"));
     assert_eq!(reminders(&cluster), 0);
     cluster.run("--state-dir kept retention t").exits(0);
+    let waited = cluster.run("--state-dir kept retention t --wait-freed 1s");
+    let text = &waited.exits(0).out;
+    assert!(text.contains("FREED"), "{text}");
+    assert!(
+        !text.contains("Temporary") && !text.contains("--restore"),
+        "{text}"
+    );
     cluster
         .run("--state-dir kept retention t --restore")
         .exits(3);
