@@ -259,6 +259,15 @@ pub(super) fn on_freed(state: &mut State, freeing: Freeing, effects: &mut Effect
             let text = state.freed_summary(&freeing);
             state.view.tell(Level::Note, text, state.now);
         }
+    }
+    let deleted = |of: &Freeing| of.so_far.brokers.iter().map(|it| it.records).sum::<u64>();
+    let earlier = state
+        .world
+        .freeing
+        .iter()
+        .find(|of| of.hash == freeing.hash);
+    let has_deleted_more = deleted(&freeing) > earlier.map_or(0, deleted);
+    if freeing.stays.is_some() || has_deleted_more && state.world.retention.is_some() {
         segments::read(state, effects);
     }
     let all = &mut state.world.freeing;

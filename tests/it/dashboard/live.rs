@@ -253,6 +253,23 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
 }
 
 #[test]
+fn the_segments_are_read_again_as_soon_as_kafka_has_deleted_some() {
+    let mut session = at_orders();
+    session.event(Event::InForce(vec![TemporaryChange {
+        plan: shortened(),
+        since: NOW,
+    }]));
+    let facts = Arc::new(super::segments::host::facts());
+    let reads = [47, 49].map(|seconds| {
+        session.event(Event::Retention(Ok(Arc::clone(&facts))));
+        session.take();
+        session.event(freed_after(seconds, None));
+        session.take().contains(&Effect::ReadRetention)
+    });
+    assert_eq!(reads, [true, false]);
+}
+
+#[test]
 fn a_loss_of_valid_data_accepts_the_phrase_of_the_command_line() {
     let mut session = at_orders();
     let hash = planned(&mut session, deleted());

@@ -99,7 +99,7 @@ fn settings() -> SettingsTable {
 }
 
 /// Returns five partitions. Under a limit of 168 hours, two segments of orders-2 and one of clicks-0 can be deleted.
-pub(super) fn facts() -> RetentionFacts {
+pub(in crate::dashboard) fn facts() -> RetentionFacts {
     let mut seven_days = LogConfig::default();
     seven_days.retention_bytes.value = 700 << 20;
     seven_days.retention_bytes.source = ConfigSource::Topic;

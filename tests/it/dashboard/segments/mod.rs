@@ -2,7 +2,7 @@
 
 mod advice;
 mod form;
-mod host;
+pub(super) mod host;
 mod rows;
 
 use std::collections::BTreeSet;
