@@ -7,6 +7,8 @@ use crate::engine::JobOutcome;
 use crate::observe::History;
 use crate::observe::server_log::BootEnd;
 use crate::plan::StopState;
+use crate::plan::loss::Count;
+use crate::present::account::count_text;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::{BrokerFacts, Presence};
@@ -208,7 +210,8 @@ pub(crate) fn job_effect(world: &World, job: &str, did: &PlanSummary) -> String 
         did.cut_bytes.saturating_sub(moved_bytes),
     ) {
         (Some(records @ 1..), ..) => {
-            let records = text::plural(records, "record", "records");
+            let count = world.logs.rates.deleted;
+            let records = count_text(count.unwrap_or(Count::Exact(records)));
             parts.push(format!("Deleted {records}."));
         }
         (_, 1.., _) => parts.push(format!("Deleted {} of records.", text::bytes(deleted))),

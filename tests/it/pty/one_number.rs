@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use super::demos::demo;
 use super::*;
+use crate::support::fake_broker::unreachable_cluster;
 use crate::support::namespace::needs_root;
 use crate::support::terminal::confirmation_phrase;
 
@@ -124,6 +125,32 @@ fn every_screen_gives_the_cut_one_count() {
     terminal.see("w Enable changes");
     confirm(&mut terminal);
     assert_counts_the_cut(&terminal.see_wrapped("Press U to undo"));
+}
+
+#[test]
+fn a_bound_stays_a_bound_after_the_job() {
+    let home = tempfile::tempdir().unwrap();
+    krescue::demo::write_crashed(home.path()).unwrap();
+    let dirs = format!("{0}/data1,{0}/data2", home.path().display());
+    let client = unreachable_cluster(home.path());
+    let words = [
+        "--log-dirs",
+        &dirs,
+        "--command-config",
+        &client,
+        "--kafka-version",
+        "4.4.0",
+    ];
+    let mut terminal = Terminal::krescue(&words, home.path(), (200, 50));
+    terminal.see("Next: press R");
+    // Offsets 5 to 246 are valid, and the corrupt batch after them has an unknown number of records.
+    terminal.type_keys(":truncate orders-2 5\r");
+    terminal.see("At least 242 records");
+    confirm(&mut terminal);
+    let is_summary = |it: &str| {
+        it.contains("Changed 1 partition") && it.contains("Deleted at least 242 records")
+    };
+    terminal.wait_for("the job's summary", |it| it.lines().any(is_summary));
 }
 
 #[test]

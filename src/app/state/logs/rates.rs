@@ -7,6 +7,7 @@ use crate::app::state::work::{Work, WorkKind, per_second};
 use crate::engine::LogState;
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
+use crate::plan::loss::Count;
 use crate::plan::{OnLoss, Verdict};
 use crate::terms::Timestamp;
 
@@ -42,6 +43,8 @@ pub(crate) struct Rates {
     /// How long the watched startup took, once it has ended.
     startup_ms: Option<i64>,
     job: Option<Job>,
+    /// The records that the last finished job deleted. Its plan's summary cannot say that their number is a bound.
+    pub(crate) deleted: Option<Count>,
 }
 
 /// What the summary of the newest job needs after a new scan has replaced its rows.
@@ -58,6 +61,7 @@ impl Rates {
     pub(crate) fn restart(&mut self) {
         *self = Self {
             job: self.job.take(),
+            deleted: self.deleted,
             ..Self::default()
         };
     }

@@ -236,9 +236,11 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     // The summary of a plan counts only valid records, and every screen gives the account's number.
     let lost = facts
         .as_ref()
-        .and_then(|it| Count::total(it.loss.deleted_by_plan()).number());
+        .map(|it| Count::total(it.loss.deleted_by_plan()))
+        .filter(|it| it.number() > Some(0));
+    state.world.logs.rates.deleted = lost;
     let did = applied.map(|shown| PlanSummary {
-        lost_records: lost.filter(|it| *it > 0).or(shown.sum.lost_records),
+        lost_records: lost.and_then(Count::number).or(shown.sum.lost_records),
         ..shown.sum
     });
     if let Some(facts) = facts.filter(|_| !matches!(outcome, JobOutcome::Refused { .. })) {
