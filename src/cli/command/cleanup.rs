@@ -146,6 +146,12 @@ fn write_offer(
         offer
             .costless
             .extend(cleanup.selection.ways.iter().filter_map(file_finding));
+    } else if is_listed && cleanup.selection.deletes_records() {
+        // The rows that lose records can push the dump's row out of the list.
+        let ways = cleanup.selection.ways.iter();
+        let dumps = ways.filter(|it| it.is_heap_dump() && !it.is_marked);
+        let largest = dumps.max_by_key(|it| it.freed);
+        offer.costless.extend(largest.and_then(file_finding));
     }
     let list = List {
         lines: &offer.lines,

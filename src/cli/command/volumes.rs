@@ -20,7 +20,6 @@ use crate::ops::volumes::pressure::{Examine, loads, read_pressures};
 use crate::ops::volumes::usage;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::balance::is_uneven;
 use crate::plan::volumes::VolumeRow;
 
 pub(in crate::cli) fn volumes(
@@ -90,14 +89,7 @@ pub(in crate::cli) fn volumes(
         write_next_step(out, &next)?;
         return Ok(exit);
     }
-    write_next(out, &report.rows, &planning_options(context))?;
-    if is_uneven(&report) {
-        let command = format!("krescue{} balance", planning_options(context));
-        output::next_command(
-            out,
-            "The log dirs are uneven. Preview the moves that even them out:",
-            command,
-        )?;
-    }
+    let is_stopped = inspection.presence.is_down();
+    write_next(out, &report, is_stopped, &planning_options(context))?;
     Ok(exit)
 }

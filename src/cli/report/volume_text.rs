@@ -7,7 +7,8 @@ use std::path::PathBuf;
 use super::{Report as _, TextReport};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::log::{Finding, Severity};
-use crate::plan::volumes::{DirState, Pressure, VolumeRow};
+use crate::plan::balance::is_uneven;
+use crate::plan::volumes::{DirState, Pressure, VolumeReport, VolumeRow};
 use crate::present::pressure::worst_text;
 use crate::present::text::{bytes, plural};
 use crate::present::volumes::{Load, NEARLY_FULL};
@@ -55,7 +56,7 @@ pub(crate) fn write_volumes(
         for finding in findings {
             if finding.severity > Severity::Routine || is_nearly_full(row) || output::verbose() {
                 let mut finding = finding.clone();
-                // The last line has this command, with a real size and dir.
+                // The last line has a command that can be pasted.
                 if row.full_finding().as_ref() == Some(&finding) && is_nearly_full(row) {
                     finding.next.clear();
                 }
@@ -139,25 +140,39 @@ fn write_contents(out: &mut dyn Write, row: &VolumeRow, load: Option<Load>) -> i
     Ok(())
 }
 
-/// Writes the cleanup to preview, with the global `options`.
-pub(crate) fn write_next(out: &mut dyn Write, rows: &[VolumeRow], options: &str) -> io::Result<()> {
+/// Writes the one command to run next, with the global `options`.
+pub(crate) fn write_next(
+    out: &mut dyn Write,
+    report: &VolumeReport,
+    is_stopped: bool,
+    options: &str,
+) -> io::Result<()> {
+    let rows = &report.rows;
     let tight = rows.iter().filter(|row| is_nearly_full(row));
-    let tight = tight.filter_map(|row| Some((&row.facts.dir, row.facts.space?)));
+    let tight = tight.filter_map(|row| Some((row, row.facts.space?)));
     let (text, arguments) = match tight.min_by_key(|(_, space)| space.free) {
-        Some((dir, space)) => {
+        Some((row, _)) if is_stopped && row.is_full() => (
+            "Find out what the startup needs, and how to free it with the least loss:",
+            "preflight".to_owned(),
+        ),
+        Some((row, space)) => {
             let size = cleanup::size((space.total / SUGGESTED_SHARE_DIVISOR).max(1));
-            let dir = shell::quote(dir.as_os_str());
+            let dir = shell::quote(row.facts.dir.as_os_str());
             (
-                "Preview a cleanup, safest deletions first:",
-                format!("--free {size} --on {dir}"),
+                "Preview a cleanup that loses no record:",
+                format!("cleanup --free {size} --on {dir} --also moves --lossless"),
             )
         }
+        None if is_uneven(report) => (
+            "The log dirs are uneven. Preview the moves that even them out:",
+            "balance".to_owned(),
+        ),
         None if rows.iter().any(|row| row.leftovers().allocated > 0) => (
             "Preview which stale files can be deleted:",
-            "--stale-files".to_owned(),
+            "cleanup --stale-files".to_owned(),
         ),
         None => return Ok(()),
     };
     writeln!(out)?;
-    output::next_command(out, text, format!("krescue{options} cleanup {arguments}"))
+    output::next_command(out, text, format!("krescue{options} {arguments}"))
 }

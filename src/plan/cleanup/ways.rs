@@ -119,6 +119,10 @@ impl Way {
             .is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
     }
 
+    pub(crate) fn is_heap_dump(&self) -> bool {
+        matches!(self.action, WayAction::Files { kind, .. } if kind == OtherFileKind::HeapDump)
+    }
+
     /// Checks whether it is a move.
     pub(crate) fn is_move(&self) -> bool {
         matches!(self.action, WayAction::Move { .. })

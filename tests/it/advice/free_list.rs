@@ -113,6 +113,71 @@ fn the_way_that_loses_less_is_named_once() {
 }
 
 #[test]
+fn volumes_has_one_next_step_and_it_deletes_no_record() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    let dir = broker.path("data1");
+    let free = usize::try_from(free_bytes(&dir)).unwrap();
+    let next_step = |left: usize| {
+        broker.write(DUMP, vec![1; free - left]);
+        let text = broker.run("volumes").out;
+        assert_eq!(text.matches("\nNext: ").count(), 1, "{text}");
+        shlex::split(text.lines().last().unwrap()).unwrap()
+    };
+    assert_eq!(next_step(0).last().unwrap(), "preflight");
+    let plan = broker.run_exactly(&next_step(free / 12)[1..], "--json");
+    assert!(rows(&plan).iter().any(|it| it["chosen"] == true));
+    assert!(
+        losses(&plan.summary())
+            .iter()
+            .all(|it| it["cause"] != "plan")
+    );
+}
+
+#[test]
+fn a_refused_plan_names_the_way_that_loses_less_once() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    broker.write(DUMP, vec![1; 4 << 20]);
+    let dir = broker.path("data1").display().to_string();
+    let both = format!("{dir},{}", broker.path("data2").display());
+    let without_version = ["--log-dirs", &both, "cleanup", "--on", &dir].map(str::to_owned);
+    let text = broker
+        .run_exactly(&without_version, "--free 1G --quarantine none")
+        .out;
+    assert!(text.contains("cannot be applied"), "{text}");
+    assert_eq!(text.matches("--lossless").count(), 1, "{text}");
+}
+
+#[test]
+fn a_plan_that_deletes_records_says_how_to_delete_the_heap_dump_that_it_leaves() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    broker.write("data1/old heap.hprof", vec![1; 2 << 20]);
+    broker.write("data1/unknown.db", vec![1; 3 << 20]);
+    let dump = broker.path("data1/old heap.hprof").display().to_string();
+    let commands = |rows: &[String], more: &str| -> Vec<Vec<String>> {
+        let text = cleanup(
+            &broker,
+            rows,
+            &format!("--free 1G --quarantine none {more}"),
+        )
+        .out;
+        let lines = text.lines().filter(|it| it.trim().starts_with("rm "));
+        lines.map(|it| shlex::split(it).unwrap()).collect()
+    };
+    assert_eq!(commands(&[], ""), [["rm", &dump]]);
+    assert!(commands(&[], "--lossless").is_empty());
+    assert!(commands(&[format!("file:{dump}")], "").is_empty());
+}
+
+#[test]
 fn a_file_that_is_not_kafkas_is_moved_away_only_if_selected_and_undo_brings_it_back() {
     if !inside() {
         return;

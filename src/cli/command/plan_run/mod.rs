@@ -262,8 +262,10 @@ impl<'a> PlanRun<'a> {
                 Ok(NextStep::NOTHING)
             }
             Err(refusal) => {
-                self.note_better_step()?;
                 let next = self.after_refusal(shown.inspection, &refusal);
+                if self.better_step.as_ref() != Some(&next) {
+                    self.note_better_step()?;
+                }
                 self.with_text(shown, |text| text.refusal(&refusal.error, &next))?;
                 Ok(next)
             }
