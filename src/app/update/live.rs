@@ -210,6 +210,10 @@ pub(super) fn on_applied(
         state.view.segments.last_read.after_job = Some(state.now);
         segments::read(state, effects);
     }
+    // A limit or the end of a quota can end an alarm that rests on the last walk.
+    if state.view.volumes.loads.needs_walk {
+        super::volumes::read(state, effects);
+    }
     // The verdict on a stopped broker depends on the leaders.
     let is_election = (state.view.dialogs.cluster_plan.as_ref()).is_some_and(|it| it.hash == hash);
     // A move, a limit or a quota changes the next step for a volume.

@@ -197,12 +197,15 @@ impl VolumeLoad {
     }
 
     pub(super) fn pressure(&self) -> Pressure {
-        Pressure::of(
-            self.dirs.clone(),
-            self.space,
-            &self.replicas,
-            self.other_rate,
-        )
+        Pressure {
+            is_throttled: self.quota.is_some(),
+            ..Pressure::of(
+                self.dirs.clone(),
+                self.space,
+                &self.replicas,
+                self.other_rate,
+            )
+        }
     }
 
     fn tails(&self) -> Vec<Option<u64>> {

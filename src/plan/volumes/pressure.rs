@@ -85,6 +85,8 @@ pub(crate) struct Pressure {
     /// The bytes that moves and catch-ups are known to write still.
     pub(crate) incoming: u64,
     pub(crate) deletions: Vec<ExpectedDeletion>,
+    /// Whether krescue has set a quota, which can pause the producers for minutes.
+    pub(crate) is_throttled: bool,
 }
 
 impl Pressure {
@@ -128,6 +130,7 @@ impl Pressure {
             excess_limits: (limits > space.total).then_some(limits),
             incoming: sum(|it| it.incoming),
             deletions: replicas.iter().flat_map(ReplicaLoad::deletions).collect(),
+            is_throttled: false,
         };
         pressure.full_in = pressure.forecast(space.free).full_in;
         pressure
@@ -152,6 +155,11 @@ impl Pressure {
     /// Checks whether `meter` shows no more than a burst of the known writes, and those do not use up `free` soon.
     pub(crate) fn absorbs(&self, meter: &LoadMeter, free: u64) -> bool {
         meter.is_burst_of(self.bytes_per_s) && !self.forecast(free).is_soon()
+    }
+
+    /// Checks whether throttled producers fill the volume. A pause in their writes does not disprove that.
+    pub(crate) fn fills_under_quota(&self) -> bool {
+        self.is_throttled && self.time_left().is_some()
     }
 
     /// Returns the bytes per second that moves and catch-ups write.

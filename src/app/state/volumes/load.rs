@@ -46,7 +46,13 @@ impl Sampled {
         let trusts_walk = self.unexplained_since.is_some_and(|since| {
             at.0 - since.0 < EXPLANATION_MS || known.is_some_and(|it| it.absorbs(&self.meter, free))
         });
-        self.forecast = if trusts_walk { walked } else { sampled };
+        let is_paused = known.is_some_and(Pressure::fills_under_quota)
+            && !sampled.is_some_and(Forecast::is_soon);
+        self.forecast = if trusts_walk || is_paused {
+            walked
+        } else {
+            sampled
+        };
         is_unexplained && before.is_none() && known.is_some()
     }
 }
@@ -62,7 +68,9 @@ pub(crate) struct Loads {
 
 impl Loads {
     pub(crate) fn on_pressures(&mut self, pressures: Vec<Pressure>) {
-        self.needs_walk = pressures.iter().any(|it| it.copy_rate() > 0);
+        self.needs_walk = pressures
+            .iter()
+            .any(|it| it.copy_rate() > 0 || it.fills_under_quota());
         for sampled in self.by_volume.values_mut() {
             self.needs_walk |= sampled.judge(&pressures);
         }
@@ -182,6 +190,24 @@ mod tests {
         assert_eq!(first_alarm(&bounded, bursts).0, None);
         assert_eq!(first_alarm(&walk(None), bursts).0, Some(4));
         assert_eq!(first_alarm(&bounded, |it| it << 19).0, Some(16));
+    }
+
+    #[test]
+    fn a_pause_under_a_quota_keeps_the_alarm_until_a_walk_ends_it() {
+        let throttled = |limit| {
+            let mut all = walk(limit);
+            all[0].is_throttled = true;
+            all
+        };
+        let (second, idle) = first_alarm(&walk(None), |_| 0);
+        assert_eq!(second, None);
+        let mut loads = Loads::default();
+        loads.by_volume.insert("v".to_owned(), idle);
+        for (limit, fills) in [(None, true), (Some(34 << 20), false)] {
+            loads.on_pressures(throttled(limit));
+            assert_eq!(loads.by_volume["v"].forecast.unwrap().is_soon(), fills);
+            assert_eq!(loads.needs_walk, fills);
+        }
     }
 
     #[test]
