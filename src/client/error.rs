@@ -174,6 +174,7 @@ impl KafkaError {
     pub(crate) const CLUSTER_AUTHORIZATION_FAILED: Self = Self(31);
     pub(crate) const INVALID_REPLICA_ASSIGNMENT: Self = Self(39);
     pub(crate) const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: Self = Self(53);
+    pub(crate) const TRANSACTIONAL_ID_NOT_FOUND: Self = Self(105);
     /// `SECURITY_DISABLED`: there is no authorizer.
     pub const SECURITY_DISABLED: Self = Self(54);
     /// Kafka error code 69, `GROUP_ID_NOT_FOUND`.

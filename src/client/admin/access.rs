@@ -149,6 +149,28 @@ impl Client {
         Ok((described.transaction_states.iter()).any(|it| it.error_code == denied.0))
     }
 
+    /// Returns the error with which `broker` declines to coordinate one of the transactional `ids`, which need not exist.
+    pub(crate) async fn coordinator_error(
+        &self,
+        broker: i32,
+        ids: &[String],
+    ) -> Result<Option<KafkaError>, ClientError> {
+        const ABOUT_THE_ID: [KafkaError; 2] = [
+            KafkaError::TRANSACTIONAL_ID_NOT_FOUND,
+            KafkaError::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+        ];
+        let build = |_| {
+            let ids = ids
+                .iter()
+                .map(|id| TransactionalId(StrBytes::from_string(id.clone())));
+            DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
+        };
+        let (described, _) = self.ask(Recipient::Broker(broker), build).await?;
+        let mut errors =
+            (described.transaction_states.iter()).filter_map(|it| KafkaError::of(it.error_code));
+        Ok(errors.find(|it| !ABOUT_THE_ID.contains(it)))
+    }
+
     /// Returns the active producers of `partitions` from their leader `id`. Partitions with an error are omitted.
     ///
     /// # Errors

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::client::{
     Client, ClusterMetadata, CoordinatedProducer, KafkaError, ProducerTransaction,
 };
+use crate::format::group_record::partition_of_group;
 use crate::ops::{ErrorCode, OpError, clock};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState};
 use crate::terms::{LeaderEpoch, Order, ProducerId, TopicPartition};
@@ -225,13 +226,49 @@ async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, Strin
         let epoch = known.leader.map(|_| known.leader_epoch);
         epoch.ok_or_else(|| format!("{partition} has no leader"))
     });
-    epochs.collect()
+    let epochs = epochs.collect::<Result<Vec<_>, _>>()?;
+    // A new leader lists no transactions, and reports no error, until it begins to load them.
+    let mut probes = probe_ids(epochs.len().try_into().unwrap_or(0));
+    for (leader, led) in metadata.by_leader() {
+        let ids: Vec<_> = led
+            .iter()
+            .filter_map(|it| probes.remove(&it.partition))
+            .collect();
+        let answer = client.coordinator_error(leader, &ids).await;
+        if let Some(error) = answer.map_err(|error| error.in_one_line())? {
+            return Err(format!(
+                "the coordinator on broker {leader} is not ready: {error}"
+            ));
+        }
+    }
+    Ok(epochs)
+}
+
+/// Returns a transactional id for each of the `partitions` of the coordinators' topic. Kafka hashes them like group ids.
+fn probe_ids(partitions: i32) -> BTreeMap<i32, String> {
+    let probe = |number: i32| {
+        // Digits in base 31 give consecutive hashes in Java, so no two ids share a partition.
+        let digit = |place: u32| {
+            char::from_u32(u32::from('A') + number.unsigned_abs() / 31_u32.pow(place) % 31)
+        };
+        let digits: String = (0..4).rev().filter_map(digit).collect();
+        let id = format!("krescue.coordinator-probe.{digits}");
+        Some((partition_of_group(&id, partitions)?, id))
+    };
+    (0..partitions).filter_map(probe).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::terms::{Offset, ProducerEpoch, Timestamp};
+
+    #[test]
+    fn every_partition_gets_a_probe() {
+        for partitions in [0, 1, 31, 50, 961, 10_000] {
+            assert!(probe_ids(partitions).into_keys().eq(0..partitions));
+        }
+    }
 
     #[test]
     fn only_the_last_commit_of_its_producer_can_match_a_transaction() {

@@ -416,6 +416,24 @@ fn a_transaction_hangs_only_if_no_acl_can_hide_its_id() {
 }
 
 #[test]
+fn a_transaction_hangs_only_if_every_coordinator_has_loaded_its_state() {
+    let (loading, not_available, not_coordinator, not_found) = (14, 15, 16, 105);
+    for (error, state, exit) in [
+        (not_found, "hanging", 3),
+        (loading, "unknown", 4),
+        (not_available, "unknown", 4),
+        (not_coordinator, "unknown", 4),
+    ] {
+        let cluster = with_open_transaction([300, 300]);
+        cluster.script().leader = 2;
+        control(&cluster, |it| it.coordinator_error = Some(error));
+        let ran = remote(&cluster, "transactions --json").exits(3);
+        assert_eq!(ran.kind("transaction")[0]["state"], state, "{error}");
+        remote(&cluster, "transactions --abort t-0 --start-offset 50").exits(exit);
+    }
+}
+
+#[test]
 fn a_named_broker_wins_a_tie_but_does_not_beat_a_better_replica() {
     for (ends, broker, exit, leader) in [
         ([300, 300], 3, 0, 3),

@@ -423,6 +423,14 @@ impl Script {
                 error(TOPIC_DENIED)
             } else if name == "t" {
                 self.topic(fields![self.partition(), self.down()])
+            } else if name == "__transaction_state"
+                && self
+                    .controller
+                    .iter()
+                    .any(|it| it.coordinator_error.is_some())
+            {
+                let partition = fields![self.partition(), self.down()];
+                fields![short(0), text(&name), [1; 17], list([partition]), int(0)]
             } else {
                 error(UNKNOWN_TOPIC)
             }

@@ -44,6 +44,8 @@ pub(super) struct Controller {
     pub(super) open_transaction: Option<i64>,
     /// The state of its producer on the coordinator, if that knows it.
     pub(super) transaction_state: Option<&'static str>,
+    /// The coordinator's answer about an id that it does not know. If it is set, `__transaction_state` exists.
+    pub(super) coordinator_error: Option<i16>,
     pub(super) producers_error: i16,
     /// The brokers that a running reassignment adds.
     pub(super) adding: Vec<i32>,
@@ -160,7 +162,8 @@ fn answer_coordinator(controller: &Controller, key: i16, request: &[u8]) -> Vec<
         DESCRIBE_TRANSACTIONS => {
             let is_named = |name: &str| request.windows(name.len()).any(|it| it == name.as_bytes());
             let is_denied = (controller.acl).is_some_and(|(name, hides)| hides && is_named(name));
-            let code = short(if is_denied { ID_DENIED } else { ID_NOT_FOUND });
+            let unknown = controller.coordinator_error.unwrap_or(ID_NOT_FOUND);
+            let code = short(if is_denied { ID_DENIED } else { unknown });
             let numbers = [int(0), long(0), long(0), short(0)].concat();
             list([fields![code, text("any"), text(""), numbers, list([])]])
         }
