@@ -14,6 +14,8 @@ use crate::terms::{IsrExits, Recurrence, Timestamp, TopicPartition, limits};
 
 /// The number of different errors and partitions that are kept.
 const MAX_KEPT: usize = 1000;
+/// Part of the warning about a connection that failed without a timeout.
+const REFUSED: &str = "could not be established";
 /// Parts of messages and stack frames that only a broker with clients or replication logs.
 const SERVING: [&str; 15] = [
     "[ReplicaFetcher ",
@@ -191,6 +193,9 @@ impl Symptoms {
         if message.contains("ISR ") {
             self.isr_change(message);
         }
+        if message.contains("]: Starting") {
+            self.fetcher_start(message);
+        }
         if level >= Level::Warn {
             let (message, exception) = (capped(message).to_owned(), String::new());
             self.open = Some(OpenLine {
@@ -290,6 +295,12 @@ impl Symptoms {
         Some(())
     }
 
+    /// Kafka stops a fetcher when its leader leads nothing, so the failures before a new one belong to another outage.
+    fn fetcher_start(&mut self, message: &str) -> Option<()> {
+        let leader = *ids(after(after(message, "[ReplicaFetcherThread-")?, "-")?).first()?;
+        self.failed_fetches.remove(&leader).map(drop)
+    }
+
     fn failed_fetch(&mut self, text: &str) -> Option<()> {
         let leader = *ids(after(after(text, "[ReplicaFetcher ")?, "leaderId=")?).first()?;
         let has = |parts: &[&str]| parts.iter().any(|it| text.contains(it));
@@ -303,7 +314,7 @@ impl Symptoms {
         ]) {
             Some(ConnectFailure::Authentication)
         } else if has(&[
-            "could not be established",
+            REFUSED,
             "Failed to connect within",
             "was disconnected before",
         ]) {
@@ -316,8 +327,13 @@ impl Symptoms {
         };
         let at = self.now();
         let fetches = self.failed_fetches.entry(leader).or_default();
-        // An earlier restart of the leader must not add to the length of this outage.
-        if at.0.saturating_sub(fetches.times.last().0) > FailedFetches::MAX_SILENCE_MS {
+        // A log at level WARN shows no fetcher's start. A timeout explains a pause, but a refusal takes no time.
+        let is_same_outage = if has(&[REFUSED]) {
+            fetches.times.is_ongoing(at, FailedFetches::MAX_SILENCE_MS)
+        } else {
+            at.0.saturating_sub(fetches.times.last().0) <= FailedFetches::MAX_SILENCE_MS
+        };
+        if !is_same_outage {
             fetches.times = Recurrence::default();
         }
         fetches.failure = failure.unwrap_or(fetches.failure);
@@ -362,4 +378,40 @@ fn address(text: &str) -> Option<String> {
             .next()?,
     };
     Some(word.trim_start_matches('/').to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const REFUSAL: &str = "WARN [ReplicaFetcher replicaId=1, leaderId=2, fetcherId=0] Connection to node 2 \
+        (/127.0.0.1:9092) could not be established. Node may not be available. (org.apache.kafka.clients.NetworkClient)";
+    const TIMEOUT: &str = "WARN [ReplicaFetcher replicaId=1, leaderId=2, fetcherId=0] Error in response for fetch \
+        request (kafka.server.ReplicaFetcherThread)\njava.net.SocketTimeoutException: Failed to connect within 30000 ms";
+    const START: &str =
+        "INFO [ReplicaFetcherThread-0-2]: Starting (kafka.server.ReplicaFetcherThread)";
+
+    /// Returns for how many seconds broker 2 has been unreachable. Each line has its second.
+    fn outage(lines: &[(u32, &str)]) -> u64 {
+        let line =
+            |(second, text): &(u32, &str)| format!("[2026-12-31 11:33:{second:02},000] {text}\n");
+        let log: String = lines.iter().map(line).collect();
+        Symptoms::parse(&[log.into_bytes()], None).failed_fetches[&2]
+            .times
+            .seconds()
+    }
+
+    #[test]
+    fn failures_at_the_stop_and_at_the_return_of_a_leader_are_two_outages() {
+        assert_eq!(outage(&[(4, REFUSAL), (44, START), (44, REFUSAL)]), 0);
+        assert_eq!(outage(&[4, 5, 6, 44, 45].map(|it| (it, REFUSAL))), 1);
+    }
+
+    #[test]
+    fn slow_attempts_and_the_fetchers_of_other_leaders_do_not_end_an_outage() {
+        assert_eq!(outage(&[(4, REFUSAL), (5, REFUSAL), (36, TIMEOUT)]), 32);
+        assert_eq!(outage(&[0, 15, 30].map(|it| (it, REFUSAL))), 30);
+        let other = START.replace("-0-2", "-2-3");
+        assert_eq!(outage(&[(4, TIMEOUT), (20, &other), (35, TIMEOUT)]), 31);
+    }
 }
