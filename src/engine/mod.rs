@@ -94,6 +94,7 @@ pub use read::node_files::{NodeFiles, read_node_files};
 pub(crate) use read::obsolete_strays::obsolete_strays;
 pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_logs};
 pub(crate) use read::replica_ends::read_replica_ends;
+pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
 pub use read::startup_facts::{StartupReadProgress, read_startup_facts};
 pub(crate) use segments::{

@@ -202,7 +202,7 @@ fn index(position: u64) -> usize {
 }
 
 /// Reads the leader epochs of a partition dir. A missing or malformed checkpoint has none.
-pub(in crate::engine) fn read_epochs(storage: &dyn Storage, dir: &Path) -> Arc<[EpochEntry]> {
+pub(crate) fn read_epochs(storage: &dyn Storage, dir: &Path) -> Arc<[EpochEntry]> {
     let bytes = read_whole(
         storage,
         &dir.join(LEADER_EPOCH_CHECKPOINT),

@@ -416,6 +416,10 @@ fn a_sole_replica_and_a_running_follower_warn_unless_kafka_deleted_the_segment()
         out.contains("DEGRADED") && out.contains("Stop the"),
         "{out}"
     );
+    let new_epochs = format!("{EPOCHS}.tmp");
+    running.tree.write(&new_epochs, "");
+    assert!(severity(&running, "preflight", "segment_missing").is_null());
+    fs::remove_file(running.tree.path(&new_epochs)).unwrap();
     for cluster in [&sole, &running] {
         assert_eq!(severity(cluster, "preflight", "segment_missing"), "warning");
         cluster.tree.write(EPOCHS, "0\n1\n0 1000\n");

@@ -10,9 +10,11 @@ use tokio::time::timeout;
 
 use super::{Host, MissingRecords, Replica, TIMEOUT};
 use crate::client::OffsetSpec;
-use crate::disk::Storage;
-use crate::engine::last_timed_offset;
-use crate::format::file_name::{FileKind, LOG_START_CHECKPOINT, leading_offset, segment_file_name};
+use crate::disk::{RealStorage, Storage};
+use crate::engine::{last_timed_offset, read_epochs};
+use crate::format::file_name::{
+    FileKind, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT, leading_offset, segment_file_name,
+};
 use crate::log::{FindingCode, Severity};
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState};
@@ -56,7 +58,7 @@ pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut Miss
             (_, Some(answer)) => answer.is_some_and(|it| it < head.end),
             (Some(since), None) => head.is_removed && head.written_before >= since,
         };
-        if is_kept && (is_down || head.is_removed && host.image().is_some()) {
+        if is_kept && (is_down || head.is_removed && host.image().is_some() && head.is_settled()) {
             found.replace_gap(head.replica, head.first);
             found.problems.push(head.problem(host));
             found.losses.extend(head.losses().filter(|_| is_down));
@@ -150,6 +152,16 @@ impl<'a> Head<'a> {
         })
     }
 
+    fn is_settled(&self) -> bool {
+        let log = self.replica.log;
+        let was_listed = |name: &str| log.entries.iter().any(|it| it.name == name);
+        is_still_removed(
+            &self.replica.dir.path.join(&log.dir_name),
+            self.end,
+            was_listed,
+        )
+    }
+
     fn problem(&self, host: &Host<'_>) -> Problem {
         let (first, last) = (self.first, self.end.plus(-1));
         let holder = self.leader.map_or_else(String::new, |id| {
@@ -205,6 +217,22 @@ impl<'a> Head<'a> {
     }
 }
 
+/// Reads a running broker's partition `dir` again, and checks that Kafka has not just deleted the segments before `end`.
+///
+/// A listing can miss a file under both names while it is renamed, and Kafka writes the leader epochs in the background.
+fn is_still_removed(dir: &Path, end: Offset, was_listed: impl Fn(&str) -> bool) -> bool {
+    let is_changing = |name: &str| {
+        name.strip_suffix(".tmp") == Some(LEADER_EPOCH_CHECKPOINT)
+            || leading_offset(name).is_some_and(|base| base < end) && !was_listed(name)
+    };
+    RealStorage
+        .list(dir)
+        .is_ok_and(|all| !all.iter().any(|it| is_changing(&it.name)))
+        && read_epochs(&RealStorage, dir)
+            .first()
+            .is_some_and(|it| it.start_offset < end)
+}
+
 /// Checks whether Kafka was replacing a segment before `end`, or deleting one of `first..end`.
 ///
 /// The cleaner works from the oldest segment on and keeps its base offset. So once it has replaced the segment at
@@ -249,4 +277,30 @@ pub(super) fn is_suspect(log: &PartitionFacts) -> bool {
         && super::epochs(log)
             .first()
             .is_some_and(|it| Some(it.start_offset) < base)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deletion_that_kafka_began_during_the_listing_is_no_removal() {
+        for (name, text, was_listed, is_removed) in [
+            ("00000000000000002292.log.deleted", "", false, false),
+            ("leader-epoch-checkpoint.tmp", "", true, false),
+            ("leader-epoch-checkpoint", "0\n1\n7 2357\n", true, false),
+            ("00000000000000002292.index", "", true, true),
+            ("00000000000000002400.log", "", false, true),
+        ] {
+            let home = tempfile::tempdir().unwrap();
+            let dir = home.path();
+            std::fs::write(dir.join(LEADER_EPOCH_CHECKPOINT), "0\n1\n7 2292\n").unwrap();
+            std::fs::write(dir.join(name), text).unwrap();
+            assert_eq!(
+                is_still_removed(dir, Offset(2357), |_| was_listed),
+                is_removed,
+                "{name}"
+            );
+        }
+    }
 }
