@@ -19,16 +19,48 @@ use crate::terms::Order;
 
 /// The size of the `getdents` buffer, in bytes.
 const DIR_BUFFER_LEN: usize = 16 << 10;
+/// How often a directory that keeps changing is read. The last listing then lacks the entries that vanished during it.
+const MAX_READS: usize = 4;
 
-/// Lists a directory, sorted by name, without entries that vanish during the listing. Subdirectories that match
-/// `spares` are returned separately by name and without a `stat`, if the file system reports entry types.
+/// The result of reading a directory once.
+struct Listing {
+    entries: Vec<Listed>,
+    skipped: Vec<String>,
+    has_changed: bool,
+}
+
+/// Lists a directory, sorted by name. Subdirectories that match `spares` are returned separately by name and without a
+/// `stat`, if the file system reports entry types.
+///
+/// A file that Kafka renames meanwhile can be absent under both names, which looks like damage. So a directory that
+/// changes is read again.
 pub(super) fn list(
     dir: &Path,
     spares: fn(&str) -> bool,
 ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    let mut listing = read_once(dir, spares)?;
+    for _ in 1..MAX_READS {
+        if !listing.has_changed {
+            break;
+        }
+        listing = match read_once(dir, spares) {
+            Err(error) if error.is_not_found() => break,
+            read => read?,
+        };
+    }
+    super::activity::DIRS_LISTED.add(1);
+    listing.entries.order_by(|a, b| a.name.cmp(&b.name));
+    Ok((listing.entries, listing.skipped))
+}
+
+fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError> {
     let failed = |error: Errno| DiskError::new(DiskAction::List, dir, error.into());
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
     let opened = retry_on_intr(|| rustix::fs::open(dir, flags, Mode::empty())).map_err(failed)?;
+    let modified = || rustix::fs::fstat(&opened).map(|it| file_stat(&it).mtime_ns);
+    let before = modified();
+    // File times are coarse, so they can hide a change.
+    let mut has_lost_entry = false;
     let mut buffer = [MaybeUninit::uninit(); DIR_BUFFER_LEN];
     let mut names = RawDir::new(&opened, &mut buffer);
     let (mut entries, mut skipped) = (Vec::new(), Vec::new());
@@ -55,16 +87,18 @@ pub(super) fn list(
                 is_utf8: name.to_str().is_ok(),
                 stat: file_stat(&stat),
             }),
-            Err(Errno::NOENT) => {}
+            Err(Errno::NOENT) => has_lost_entry = true,
             Err(error) => {
                 let path = dir.join(OsStr::from_bytes(name.to_bytes()));
                 return Err(DiskError::new(DiskAction::Stat, &path, error.into()));
             }
         }
     }
-    super::activity::DIRS_LISTED.add(1);
-    entries.order_by(|a, b| a.name.cmp(&b.name));
-    Ok((entries, skipped))
+    Ok(Listing {
+        entries,
+        skipped,
+        has_changed: has_lost_entry || modified() != before,
+    })
 }
 
 /// Returns a file's metadata, following symlinks.
@@ -109,6 +143,8 @@ pub(super) fn file_stat(stat: &Stat) -> FileStat {
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::{MetadataExt as _, symlink};
+    use std::path::PathBuf;
+    use std::sync::Mutex;
 
     use super::*;
 
@@ -135,6 +171,33 @@ mod tests {
             mode: told.mode() & 0o7777,
         };
         assert_eq!(listed[7].stat, expected);
+    }
+
+    #[test]
+    fn files_that_are_renamed_during_a_listing_all_have_their_new_names() {
+        static PENDING: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+        let rename_all = |_: &str| {
+            for path in PENDING.lock().unwrap().drain(..) {
+                std::fs::rename(&path, path.with_extension("deleted")).unwrap();
+            }
+            true
+        };
+        for count in [3, 2000] {
+            let dir = tempfile::tempdir().unwrap();
+            std::fs::create_dir(dir.path().join("trigger")).unwrap();
+            for number in 0..count {
+                let path = dir.path().join(format!("{number:020}"));
+                std::fs::write(&path, "").unwrap();
+                PENDING.lock().unwrap().push(path);
+            }
+            std::fs::File::open(dir.path())
+                .unwrap()
+                .set_modified(std::time::UNIX_EPOCH)
+                .unwrap();
+            let (listed, _) = list(dir.path(), rename_all).unwrap();
+            let expected = (0..count).map(|number| format!("{number:020}.deleted"));
+            assert!(listed.into_iter().map(|it| it.name).eq(expected), "{count}");
+        }
     }
 
     #[test]
