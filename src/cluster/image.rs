@@ -25,6 +25,7 @@ pub struct MetadataImage {
     pub voters: Vec<i32>,
     /// The followers that have left an ISR since the last snapshot.
     pub(crate) isr_exits: IsrExits,
+    deleted_names: DeletedNames,
     /// Each topic with its name. A hash map by id, because every partition record looks up its topic.
     topics: HashMap<Uuid, (String, TopicImage)>,
     topic_ids: BTreeMap<String, Uuid>,
@@ -32,6 +33,17 @@ pub struct MetadataImage {
     brokers: BTreeMap<i32, BrokerImage>,
     features: BTreeMap<String, i16>,
     quotas: BTreeMap<QuotaEntity, BTreeMap<String, f64>>,
+}
+
+/// The topic names that were deleted since the last snapshot, each with the time at which it was last used again.
+#[derive(Debug, Clone, Default)]
+struct DeletedNames(BTreeMap<String, Option<Timestamp>>);
+
+/// Two images of the same state are equal, whichever snapshot they began with.
+impl PartialEq for DeletedNames {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 /// A topic in the metadata image.
@@ -68,6 +80,7 @@ impl Default for MetadataImage {
             timestamp: Timestamp::NONE,
             voters: Vec::new(),
             isr_exits: IsrExits::default(),
+            deleted_names: DeletedNames::default(),
             topics: HashMap::default(),
             topic_ids: BTreeMap::new(),
             configs: BTreeMap::new(),
@@ -79,6 +92,12 @@ impl Default for MetadataImage {
 }
 
 impl MetadataImage {
+    /// Returns the topics that were deleted and created again since the last snapshot, with about the time of that.
+    pub(crate) fn recreated_topics(&self) -> impl Iterator<Item = (String, Timestamp)> {
+        let names = self.deleted_names.0.iter();
+        names.filter_map(|(name, at)| at.map(|at| (name.clone(), at)))
+    }
+
     /// Returns the topics by name.
     pub fn topics(&self) -> impl Iterator<Item = (&str, &TopicImage)> {
         self.topic_ids
@@ -182,6 +201,9 @@ impl MetadataImage {
     pub(super) fn apply(&mut self, record: MetadataRecord) -> bool {
         match record {
             MetadataRecord::Topic { name, topic_id } => {
+                if let Some(at) = self.deleted_names.0.get_mut(&name) {
+                    *at = Some(self.timestamp);
+                }
                 if let Some(older) = self.topic_ids.insert(name.clone(), topic_id) {
                     self.topics.remove(&older);
                 }
@@ -238,6 +260,7 @@ impl MetadataImage {
             return false;
         };
         self.topic_ids.remove(&name);
+        self.deleted_names.0.entry(name.clone()).or_default();
         self.configs.remove(&(ResourceType::Topic, name));
         true
     }

@@ -77,7 +77,7 @@ impl ExportCheckpoints {
         ]
         .map(read);
         let superseded = LogDirListing::read(storage, log_dir)
-            .map(|it| superseded_watermarks(storage, &it, &recovery_point))
+            .map(|it| superseded_watermarks(storage, &it, &recovery_point, &BTreeMap::new()))
             .unwrap_or_default();
         Self {
             log_start,

@@ -1,5 +1,6 @@
 //! Runs recovery planning on a background thread and forwards its events.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex};
@@ -16,6 +17,7 @@ use crate::engine::job::context::JobContext;
 use crate::engine::store::plan_store::DraftPlan;
 use crate::engine::store::scans::ScanStore;
 use crate::engine::{EngineError, JobEvent, Progress};
+use crate::terms::Timestamp;
 
 /// The interval for forwarding buffered events.
 const TICK: Duration = Duration::from_millis(50);
@@ -42,6 +44,8 @@ pub(crate) struct PlanSources {
     pub(crate) stored: Option<Arc<ScanStore>>,
     /// Limits the reads although the broker is stopped.
     pub(crate) bytes_per_second: Option<u64>,
+    /// When deleted topics were created again, according to the metadata log.
+    pub(crate) recreated: BTreeMap<String, Timestamp>,
 }
 
 impl Default for PlanSources {
@@ -53,6 +57,7 @@ impl Default for PlanSources {
             stored: None,
             usage: PlanUse::Apply,
             bytes_per_second: None,
+            recreated: BTreeMap::new(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Reads a log dir's top-level files: the clean shutdown marker, the checkpoints, and names that prevent startup.
 
 use super::evidence::superseded_watermarks;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use crate::disk::{DiskError, LogDirListing, Storage, Volume};
@@ -15,7 +15,7 @@ use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedLosses};
 use crate::plan::{FileStamp, StopState};
-use crate::terms::{Offset, TopicPartition, limits};
+use crate::terms::{Offset, Timestamp, TopicPartition, limits};
 
 /// The top-level files whose stamps a plan records.
 pub(in crate::engine) const STAMPED: [&str; 7] = [
@@ -82,6 +82,15 @@ impl DirFacts {
 
     /// Reads a log dir's top-level files. It fails only if the directory cannot be listed.
     pub(in crate::engine) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
+        Self::read_with(storage, path, &BTreeMap::new())
+    }
+
+    /// Works like [`Self::read`], and knows from the metadata log when deleted topics were `recreated`.
+    pub(in crate::engine) fn read_with(
+        storage: &dyn Storage,
+        path: &Path,
+        recreated: &BTreeMap<String, Timestamp>,
+    ) -> Result<Self, DiskError> {
         let mut facts = Self::of_listing(LogDirListing::read(storage, path)?);
         if facts.listing.file(ACCEPTED_LOSSES).is_some() {
             facts.accepted = read_accepted_losses(storage, path);
@@ -90,7 +99,7 @@ impl DirFacts {
         // A malformed checkpoint lacks every partition.
         if facts.findings.is_empty() {
             facts.superseded =
-                superseded_watermarks(storage, &facts.listing, &facts.recovery_points);
+                superseded_watermarks(storage, &facts.listing, &facts.recovery_points, recreated);
         }
         facts.check_entry_names(storage);
         Ok(facts)

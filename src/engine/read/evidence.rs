@@ -2,7 +2,7 @@
 //!
 //! A file that is missing or cannot be read is no evidence.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::format::time_index::TimeEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::{producer_snapshot, time_index, txn_index};
 use crate::log::{BatchWalk, OffsetGap, SegmentContext, Witnesses, shows_compaction, valid_at};
-use crate::terms::{Offset, Order, TopicPartition, limits};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition, limits};
 
 /// How much of a segment is read to see whether it was compacted, in bytes.
 const DENSITY_SAMPLE: u64 = 256 << 10;
@@ -85,12 +85,16 @@ pub(in crate::engine) fn leftovers<'a>(
 /// Returns the partitions that were deleted and created again after the high watermarks were checkpointed.
 ///
 /// File times alone do not show that, because a copy changes them. A deletion leaves a `-delete` dir for a while, and
-/// Kafka rewrites the `recovery_points` without the partition at once.
+/// Kafka rewrites the `recovery_points` without the partition at once. A file time at which the metadata log has the topic
+/// `recreated` is not from a copy either.
 pub(in crate::engine) fn superseded_watermarks(
     storage: &dyn Storage,
     log_dir: &LogDirListing,
     recovery_points: &OffsetCheckpoint,
+    recreated: &BTreeMap<String, Timestamp>,
 ) -> BTreeSet<TopicPartition> {
+    /// A broker creates a new topic's dirs within this many ms.
+    const CREATION_MS: u64 = 10_000;
     let [written, flushed] = [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
         .map(|name| log_dir.file(name).map(|it| it.mtime_ns));
     let deleted = log_dir.sub_dirs().filter_map(|it| match it.parsed {
@@ -103,15 +107,23 @@ pub(in crate::engine) fn superseded_watermarks(
             return None;
         };
         let since = if deleted.contains(&partition) {
-            written?
+            written
         } else {
-            flushed.filter(|_| flushed > written && recovery_points.get(&partition).is_none())?
+            flushed.filter(|_| flushed > written && recovery_points.get(&partition).is_none())
         };
+        let recorded = recreated.get(&*partition.topic);
+        if since.is_none() && recorded.is_none() {
+            return None;
+        }
         let dir = log_dir.path.join(it.name);
         let created = storage
             .stat(&dir.join(PARTITION_METADATA))
             .or_else(|_| storage.stat(&dir));
-        (created.ok()?.mtime_ns > since).then_some(partition)
+        let created = created.ok()?.mtime_ns;
+        let is_by_kafka =
+            recorded.is_some_and(|it| it.0.abs_diff(created / 1_000_000) <= CREATION_MS);
+        let since = if is_by_kafka { written } else { since };
+        (created > since?).then_some(partition)
     });
     newer.collect()
 }

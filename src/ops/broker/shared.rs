@@ -89,6 +89,9 @@ impl Inspection {
             stored: None,
             usage,
             bytes_per_second: None,
+            recreated: (self.topics.image.iter())
+                .flat_map(|it| it.recreated_topics())
+                .collect(),
         }
     }
 

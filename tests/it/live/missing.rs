@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 
 use super::controller::Controller;
 use super::leaders::assign;
-use super::scripted::{Scripted, int, list, long, metadata_batch};
+use super::scripted::{Scripted, int, list, long, metadata_batch, text};
+use crate::support::fixture::set_modified;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::program::run;
 
@@ -441,4 +442,53 @@ fn a_follower_with_more_of_this_leaders_records_shows_lost_writes() {
         let out = cluster.run("preflight --json").out;
         assert_eq!(out.contains("solo-0 can be lost"), is_short, "{out}");
     }
+}
+
+#[test]
+fn the_metadata_log_shows_that_a_high_watermark_is_from_a_deleted_topic() {
+    const WATERMARKS: &str = "d1/replication-offset-checkpoint";
+    let cluster = sole_replica();
+    let (tree, old_id) = (&cluster.tree, [9; 16]);
+    tree.write(WATERMARKS, "0\n1\nt 0 5000\n");
+    // The times are in seconds after the last record, whose batch has its newest timestamp at byte 35.
+    let logged_ms = u64::from_be_bytes(metadata_batch(4, &[0])[35..43].try_into().unwrap());
+    let is_reported = |checkpointed: u64, created: u64| {
+        for (file, seconds) in [
+            (WATERMARKS, checkpointed),
+            ("d1/t-0/partition.metadata", created),
+        ] {
+            let time = SystemTime::UNIX_EPOCH + Duration::from_millis(logged_ms + 1000 * seconds);
+            set_modified(&tree.path(file), time);
+        }
+        ["preflight", "scan", "recover"]
+            .map(|it| severity(&cluster, it, "end_below_high_watermark") == "loss")
+    };
+    assert_eq!(is_reported(1, 2), [true; 3]);
+    let id = krescue::terms::Uuid::parse(cluster.script().topic_id)
+        .unwrap()
+        .0;
+    let replicas = list([int(1)]);
+    let records = [
+        fields![[1, 2, 0], text("t"), old_id],
+        fields![[1, 9, 0], old_id],
+        fields![[1, 2, 0], text("t"), id],
+        fields![
+            [1, 3, 0],
+            int(0),
+            id,
+            replicas,
+            replicas,
+            [1, 1],
+            int(1),
+            [0; 8]
+        ],
+    ];
+    for (offset, record) in (5..).zip(records) {
+        let log = "d1/__cluster_metadata-0/00000000000000000000.log";
+        append(&cluster, log, &metadata_batch(offset, &record));
+    }
+    assert_eq!(is_reported(1, 2), [false; 3]);
+    assert_eq!(is_reported(3, 2), [true; 3]);
+    // These are the times of a later copy.
+    assert_eq!(is_reported(601, 602), [true; 3]);
 }
