@@ -104,6 +104,7 @@ impl LeaderComparison {
         Some(CopyProof {
             leader: self.leader,
             same_until: self.same_until().filter(|_| self.will_refetch)?,
+            leader_start: self.leader_log.log_start,
             leader_end: self.leader_log.log_end,
         })
     }
@@ -124,6 +125,7 @@ impl LeaderComparison {
 pub(crate) struct CopyProof {
     pub(crate) leader: i32,
     same_until: Offset,
+    pub(crate) leader_start: Offset,
     leader_end: Offset,
 }
 

@@ -267,10 +267,14 @@ impl<'a> LogLosses<'a> {
             places.any(|it| it.first_offset >= first && it.resume_offset.is_none());
         let known_end = on_disk.filter(|end| *end >= acknowledged && !ends_in_damage);
         let reached = on_disk.unwrap_or(first).max(acknowledged);
+        // An emptied replica ends at offset 0, long before the records that retention has left.
+        let refill = (self.holders.proof)
+            .filter(|it| state == RecordState::Missing && it.refills(first, acknowledged));
+        let kept = refill.map_or(first, |it| it.leader_start.clamp(first, reached));
         let count = match known_end {
             Some(end) if self.is_dense() => Count::Exact(span(first, end)),
-            _ if self.is_dense() => Count::at_least(span(first, reached).max(valid.unwrap_or(0))),
-            _ => Count::at_least(valid.unwrap_or(0).max(u64::from(reached > first))),
+            _ if self.is_dense() => Count::at_least(span(kept, reached).max(valid.unwrap_or(0))),
+            _ => Count::at_least(valid.unwrap_or(0).max(u64::from(reached > kept))),
         };
         LossEntry {
             last_offset: known_end.map(|end| end.plus(-1)),

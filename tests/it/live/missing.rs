@@ -115,6 +115,18 @@ fn a_replica_without_its_oldest_segment_is_set_aside() {
 }
 
 #[test]
+fn an_emptied_replica_refetches_only_what_the_leader_still_has() {
+    let cluster = without_head();
+    follow(&cluster, "recover");
+    for (log_start, records) in [(0, json!(4000)), (2500, json!(1500)), (4000, Value::Null)] {
+        cluster.script().log_start = log_start;
+        let entry = &preflight(&cluster)["loss_account"]["entries"][0];
+        assert_eq!(entry["other_copies"], "proved");
+        assert_eq!(entry["records"], records);
+    }
+}
+
+#[test]
 fn a_recovery_keeps_the_finding_with_and_without_a_leader() {
     for (leader, expected) in [(3, "loss"), (-1, "warning")] {
         let cluster = without_head();
@@ -452,6 +464,7 @@ fn the_metadata_log_shows_that_a_high_watermark_is_from_a_deleted_topic() {
     tree.write(WATERMARKS, "0\n1\nt 0 5000\n");
     // The times are in seconds after the last record, whose batch has its newest timestamp at byte 35.
     let logged_ms = u64::from_be_bytes(metadata_batch(4, &[0])[35..43].try_into().unwrap());
+    set_modified(&tree.path("d1/meta.properties"), SystemTime::UNIX_EPOCH);
     let is_reported = |checkpointed: u64, created: u64| {
         for (file, seconds) in [
             (WATERMARKS, checkpointed),
