@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use crate::disk::{DiskAction, DiskError, EntryKind, FileStat, LogDirListing, Storage};
 use crate::engine::read::dir_facts::read_whole;
-use crate::engine::read::evidence::{leftovers, superseded_watermarks};
+use crate::engine::read::evidence::leftovers;
+use crate::engine::read::recreated::superseded_watermarks;
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
     PartitionFile, RECOVERY_POINT_CHECKPOINT, leading_offset,

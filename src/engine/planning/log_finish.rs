@@ -108,7 +108,11 @@ fn leave_to_the_broker(target: &LogTarget, plan: &mut PartitionPlan) {
         );
         // The high watermark keeps advancing while the partition is read.
         let moving = finding.code == FindingCode::EndBelowHighWatermark || (of_active && tail);
-        finding.severity > Severity::Routine && !moving
+        // A high watermark does not rule this out, because it can be of a topic that was just deleted.
+        let is_being_created = finding.code == FindingCode::PartitionMetadata
+            && finding.severity == Severity::Warning
+            && target.is_unwritten();
+        finding.severity > Severity::Routine && !moving && !is_being_created
     });
     if matches!(plan.verdict, Verdict::Nothing | Verdict::Recover) {
         plan.verdict = Verdict::Skipped {

@@ -44,7 +44,7 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
         // Kafka writes this file last when it creates a partition, but before any record.
         FindingCode::PartitionMetadata => {
             matches!(target.parsed, DirName::Stray(_))
-                || matches!(target.segments.as_slice(), [] | [(Offset(0), 0)])
+                || target.is_unwritten()
                     && target.inputs.high_watermark <= Some(Offset::ZERO)
                     && target.inputs.version >= MISSING_ID_IS_STRAY
         }

@@ -99,6 +99,11 @@ impl LogTarget {
         self.entry(&segment_file_name(offset, kind)).is_some()
     }
 
+    /// Checks whether its segments are those of a partition before the first record.
+    pub(super) fn is_unwritten(&self) -> bool {
+        matches!(self.segments.as_slice(), [] | [(Offset(0), 0)])
+    }
+
     /// Checks whether a swap is unfinished. The segments can then overlap or have gaps.
     pub(super) fn has_swap(&self) -> bool {
         let mut files = self

@@ -146,7 +146,7 @@ impl ScanJob<'_> {
     }
 
     fn read_dir(&self, path: &Path) -> DirReading {
-        match DirFacts::read_with(self.storage, path, &self.sources.recreated) {
+        match DirFacts::read_with_recreated(self.storage, path, &self.sources.recreated) {
             Ok(mut facts) => {
                 if self.spec.distrusts_marker && facts.stop == StopState::Clean {
                     facts.stop = StopState::Unclean;

@@ -1,9 +1,9 @@
 //! Reads a log dir's top-level files: the clean shutdown marker, the checkpoints, and names that prevent startup.
 
-use super::evidence::superseded_watermarks;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use super::recreated::superseded_watermarks;
 use crate::disk::{DiskError, LogDirListing, Storage, Volume};
 use crate::engine::read::file_stamp::stamp;
 use crate::format::checkpoint::CheckpointFailure;
@@ -82,11 +82,11 @@ impl DirFacts {
 
     /// Reads a log dir's top-level files. It fails only if the directory cannot be listed.
     pub(in crate::engine) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
-        Self::read_with(storage, path, &BTreeMap::new())
+        Self::read_with_recreated(storage, path, &BTreeMap::new())
     }
 
     /// Works like [`Self::read`], and knows from the metadata log when deleted topics were `recreated`.
-    pub(in crate::engine) fn read_with(
+    pub(in crate::engine) fn read_with_recreated(
         storage: &dyn Storage,
         path: &Path,
         recreated: &BTreeMap<String, Timestamp>,

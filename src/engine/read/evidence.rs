@@ -2,23 +2,19 @@
 //!
 //! A file that is missing or cannot be read is no evidence.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
 use super::dir_facts::read_whole;
 use super::segment_file::{SegmentFile, segment_context};
-use crate::disk::{LogDirListing, Storage};
-use crate::format::file_name::{
-    DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PARTITION_METADATA, PartitionFile,
-    RECOVERY_POINT_CHECKPOINT, leading_offset, segment_file_name,
-};
-use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::disk::Storage;
+use crate::format::file_name::{FileKind, PartitionFile, leading_offset, segment_file_name};
 use crate::format::time_index::TimeEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::{producer_snapshot, time_index, txn_index};
 use crate::log::{BatchWalk, OffsetGap, SegmentContext, Witnesses, shows_compaction, valid_at};
-use crate::terms::{Offset, Order, Timestamp, TopicPartition, limits};
+use crate::terms::{Offset, Order, limits};
 
 /// How much of a segment is read to see whether it was compacted, in bytes.
 const DENSITY_SAMPLE: u64 = 256 << 10;
@@ -80,52 +76,6 @@ pub(in crate::engine) fn leftovers<'a>(
         }
     }
     indexed.difference(&explained).copied().collect()
-}
-
-/// Returns the partitions that were deleted and created again after the high watermarks were checkpointed.
-///
-/// File times alone do not show that, because a copy changes them. A deletion leaves a `-delete` dir for a while, and
-/// Kafka rewrites the `recovery_points` without the partition at once. A file time at which the metadata log has the topic
-/// `recreated` is not from a copy either.
-pub(in crate::engine) fn superseded_watermarks(
-    storage: &dyn Storage,
-    log_dir: &LogDirListing,
-    recovery_points: &OffsetCheckpoint,
-    recreated: &BTreeMap<String, Timestamp>,
-) -> BTreeSet<TopicPartition> {
-    /// A broker creates a new topic's dirs within this many ms.
-    const CREATION_MS: u64 = 10_000;
-    let [written, flushed] = [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
-        .map(|name| log_dir.file(name).map(|it| it.mtime_ns));
-    let deleted = log_dir.sub_dirs().filter_map(|it| match it.parsed {
-        DirName::Delete(partition) => Some(partition),
-        _ => None,
-    });
-    let deleted: BTreeSet<_> = deleted.collect();
-    let newer = log_dir.sub_dirs().filter_map(|it| {
-        let (DirName::Normal(partition) | DirName::Future(partition)) = it.parsed else {
-            return None;
-        };
-        let since = if deleted.contains(&partition) {
-            written
-        } else {
-            flushed.filter(|_| flushed > written && recovery_points.get(&partition).is_none())
-        };
-        let recorded = recreated.get(&*partition.topic);
-        if since.is_none() && recorded.is_none() {
-            return None;
-        }
-        let dir = log_dir.path.join(it.name);
-        let created = storage
-            .stat(&dir.join(PARTITION_METADATA))
-            .or_else(|_| storage.stat(&dir));
-        let created = created.ok()?.mtime_ns;
-        let is_by_kafka =
-            recorded.is_some_and(|it| it.0.abs_diff(created / 1_000_000) <= CREATION_MS);
-        let since = if is_by_kafka { written } else { since };
-        (created > since?).then_some(partition)
-    });
-    newer.collect()
 }
 
 /// Checks whether Kafka has just deleted segments before `first`. It trims the leader epochs only afterward.

@@ -12,6 +12,7 @@ pub(in crate::engine) mod metadata_dir;
 pub(in crate::engine) mod node_files;
 pub(in crate::engine) mod obsolete_strays;
 pub(in crate::engine) mod patched;
+pub(in crate::engine) mod recreated;
 pub(in crate::engine) mod remote_logs;
 pub(in crate::engine) mod replica_ends;
 pub(in crate::engine) mod segment_file;

@@ -57,6 +57,7 @@ pub(super) fn stray_except(
     let history = LazyCell::new(|| History::of(facts));
     let mut problems = Vec::new();
     for dir in &facts.dirs {
+        let is_running = matches!(dir.lock, LockFacts::Held(_));
         for log in dir.logs() {
             let DirName::Normal(partition) = &log.parsed else {
                 continue;
@@ -77,7 +78,7 @@ pub(super) fn stray_except(
             };
             let routine = if log.topic_id().is_some_and(is_deleted) {
                 Some("its topic was deleted")
-            } else if is_missing && is_empty() && !history.had_records(partition) {
+            } else if is_missing && is_empty() && (is_running || !history.had_records(partition)) {
                 Some("Kafka had not finished creating it")
             } else {
                 image
@@ -90,7 +91,7 @@ pub(super) fn stray_except(
                 problems.push(note.dir(&dir.path).partition(&log.dir_name));
                 continue;
             }
-            if matches!(dir.lock, LockFacts::Held(_)) && is_created_since(facts, log) {
+            if is_running && is_created_since(facts, log) {
                 continue;
             }
             let fix = is_missing.then(|| write_metadata(facts, log)).flatten();

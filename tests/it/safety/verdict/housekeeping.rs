@@ -11,6 +11,7 @@ use krescue::terms::{KafkaVersion, Offset, Timestamp};
 
 use super::{corrupt, run_on};
 use crate::support::fixture::{BatchSpec, Tree};
+use crate::support::lock::hold_lock_as_broker;
 use crate::support::program::program;
 
 /// Returns the codes of the findings that are more than notes.
@@ -101,6 +102,22 @@ fn an_empty_dir_is_new_unless_a_checkpoint_shows_records() {
 }
 
 #[test]
+fn a_running_broker_may_be_creating_an_empty_partition_again() {
+    let tree = Tree::t4();
+    fs::create_dir(tree.path("d1/u-0")).unwrap();
+    tree.write("d1/u-0/leader-epoch-checkpoint", "");
+    tree.write("d1/u-0/00000000000000000000.log", "");
+    tree.write(
+        "d1/replication-offset-checkpoint",
+        "0\n2\nt 0 4000\nu 0 7\n",
+    );
+    let _lock = hold_lock_as_broker(&tree.path("d1"));
+    assert_eq!(alarms(&tree), [""; 0]);
+    fs::remove_file(tree.path("d1/t-0/partition.metadata")).unwrap();
+    assert!(alarms(&tree).contains(&"partition_metadata".to_owned()));
+}
+
+#[test]
 fn a_recreated_topic_does_not_inherit_the_high_watermark() {
     let tree = Tree::t4();
     let deleted = tree.path(&format!("d1/t-0.{:032x}-delete", 7));
@@ -114,10 +131,31 @@ fn a_recreated_topic_does_not_inherit_the_high_watermark() {
             .set_modified(time)
             .unwrap();
     };
+    // Second 0 is 22:13:20 UTC.
+    let formatted_at = |time: &str| {
+        let text = fs::read_to_string(tree.path("d1/meta.properties")).unwrap();
+        let keys: String = text
+            .split_inclusive('\n')
+            .filter(|it| !it.starts_with('#'))
+            .collect();
+        tree.write("d1/meta.properties", format!("#\n#{time} 2023\n{keys}"));
+        written_at("d1/meta.properties", 0);
+    };
+    formatted_at("Tue Nov 14 22:13:20 UTC");
     written_at("d1/replication-offset-checkpoint", 2);
     written_at("d1/t-0/partition.metadata", 1);
     assert_eq!(alarms(&tree), ["end_below_high_watermark"]);
     written_at("d1/t-0/partition.metadata", 3);
+    assert_eq!(alarms(&tree), [""; 0]);
+    // A copy has set the file times. That no longer matters a day later.
+    formatted_at("Tue Nov 14 22:09:00 UTC");
+    assert_eq!(alarms(&tree), ["end_below_high_watermark"]);
+    written_at("d1/replication-offset-checkpoint", 100_002);
+    written_at("d1/t-0/partition.metadata", 100_003);
+    assert_eq!(alarms(&tree), [""; 0]);
+    written_at("d1/replication-offset-checkpoint", 2);
+    written_at("d1/t-0/partition.metadata", 3);
+    formatted_at("Wed Nov 15 03:58:19 NPT");
     assert_eq!(alarms(&tree), [""; 0]);
     fs::remove_dir_all(deleted).unwrap();
     assert_eq!(alarms(&tree), ["end_below_high_watermark"]);
