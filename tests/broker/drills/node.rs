@@ -184,8 +184,13 @@ impl Node {
         }
     }
 
+    /// Kills a node that hangs, so that it counts as down. Kafka can hang in the shutdown after a failed startup.
     pub(super) fn wait_until_up(&mut self) -> Result<(), String> {
-        self.wait_for("Kafka Server started")
+        let outcome = self.wait_for("Kafka Server started");
+        if outcome.is_err() && self.is_running() {
+            self.stop(Signal::SIGKILL);
+        }
+        outcome
     }
 
     /// Returns the broker whose session timed out last, if this node is the controller.
