@@ -36,13 +36,9 @@ use std::time::Duration;
 const FRAME_TARGET: Duration = Duration::from_millis(5);
 
 fn main() {
-    let names: Vec<String> = std::env::args()
-        .skip(1)
-        .filter(|it| !it.starts_with('-'))
-        .collect();
+    let names: Vec<String> = std::env::args().skip(1).filter(|it| !it.starts_with('-')).collect();
     let runs = |part: &str| names.is_empty() || names.iter().any(|name| name == part);
-    let parent =
-        std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
+    let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     if runs("binary") || runs("frames") {
         let folder = tempfile::tempdir_in(&parent).unwrap();
         let dirs = host::write(folder.path());
@@ -74,10 +70,7 @@ fn percentile(times: &[Duration], percent: usize) -> Duration {
 }
 
 fn against(measured: Duration, target: Duration) -> String {
-    format!(
-        "{measured:.1?} ({:.2} of {target:?})",
-        measured.div_duration_f64(target)
-    )
+    format!("{measured:.1?} ({:.2} of {target:?})", measured.div_duration_f64(target))
 }
 
 /// Formats the median, the 99th percentile against its target, and the maximum of frame times.

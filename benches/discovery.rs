@@ -2,11 +2,7 @@
 //! the working directory. The difference is the search of this host. The goal is under 1 s.
 //!
 //! `cargo bench --bench discovery`. The host must have no other broker. The bench prints medians and asserts no time.
-#![expect(
-    clippy::unwrap_used,
-    clippy::print_stdout,
-    reason = "a bench prints, and fails by panicking"
-)]
+#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
 
 use std::fs;
 use std::path::Path;
@@ -23,20 +19,14 @@ fn main() {
         fs::write(home.join(path), text).unwrap();
     };
     let config = "kafka/config/server.properties";
-    write(
-        config,
-        &format!("broker.id=1\nlog.dirs={}/data\n", home.display()),
-    );
+    write(config, &format!("broker.id=1\nlog.dirs={}/data\n", home.display()));
     write("kafka/libs/kafka_2.13-3.9.1.jar", "");
     write("data/meta.properties", "version=0\nbroker.id=1\n");
     let given = median(home, &["--config", config], config);
     let found = median(home, &[], config);
     fs::remove_dir_all(home.join("kafka")).unwrap();
     let nothing = median(home, &[], "broker_not_found");
-    for (name, time) in [
-        ("found by its installation", found),
-        ("every step, and no broker", nothing),
-    ] {
+    for (name, time) in [("found by its installation", found), ("every step, and no broker", nothing)] {
         let ratio = time.as_secs_f64() / given.as_secs_f64();
         println!("{name}: {time:.1?}; with --config {given:.1?}; x {ratio:.1}");
     }

@@ -28,15 +28,8 @@ use support::process::Process;
 use support::startup_load::{Shape, sample, write_logs};
 use support::trio::{RunOutput, Trio, end_of_files};
 
-const FEW_LARGE: Shape = Shape {
-    bytes: 320 << 20,
-    ..Shape::USUAL
-};
-const MANY_SMALL: Shape = Shape {
-    logs: 1600,
-    every: 1,
-    bytes: 2 << 20,
-};
+const FEW_LARGE: Shape = Shape { bytes: 320 << 20, ..Shape::USUAL };
+const MANY_SMALL: Shape = Shape { logs: 1600, every: 1, bytes: 2 << 20 };
 
 /// The records of 1,000 bytes that the follower lacks. Each takes 1,010 bytes in a segment.
 const MISSING_RECORDS: i64 = 12_000;
@@ -46,10 +39,7 @@ const MISSING_RECORDS: i64 = 12_000;
 const CATCH_UP_S: i64 = 35;
 
 fn main() {
-    let names: Vec<String> = std::env::args()
-        .skip(1)
-        .filter(|word| !word.starts_with('-'))
-        .collect();
+    let names: Vec<String> = std::env::args().skip(1).filter(|word| !word.starts_with('-')).collect();
     let is_wanted = |name: &str| names.is_empty() || names.iter().any(|word| word == name);
     if is_wanted("startup") {
         for (version, threads) in [("3.9.1", 1), ("4.0.2", 1), ("4.4.0", 2)] {
@@ -109,9 +99,10 @@ fn startup(version: &str, threads: u32, shape: Shape) {
         .filter(|line| line["phase"] == "loading" && time(line, "at") >= Some(begin.midpoint(end)))
         .filter_map(|line| Some((time(line, "end_time")? - end).abs()))
         .collect();
-    let worst = errors.iter().max().map_or("unknown".to_owned(), |worst| {
-        format!("{:.0} %", *worst as f64 * 100.0 / (end - begin) as f64)
-    });
+    let worst = errors
+        .iter()
+        .max()
+        .map_or("unknown".to_owned(), |worst| format!("{:.0} %", *worst as f64 * 100.0 / (end - begin) as f64));
     println!(
         "startup, Kafka {version}, {} partitions: recovery took {} ms; the worst of {} end times is off by {worst} (goal 20 %); \
          watch used {core_share:.1} % of a core (goal 2 %), {:.1} % of the broker's CPU time",
@@ -157,10 +148,7 @@ fn catch_up(version: &str) {
 
     let (begin, mut seen) = (Instant::now(), Vec::new());
     while end_of_files(trio.broker(3).folder()) <= MISSING_RECORDS {
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "the follower does not catch up"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "the follower does not catch up");
         let new = progress_lines(&wait).split_off(seen.len());
         seen.extend(new.into_iter().map(|line| (Instant::now(), line)));
         std::thread::sleep(Duration::from_millis(50));

@@ -31,17 +31,11 @@ const ROUNDS: usize = 3;
 const BATCH_BYTES: usize = 16 << 10;
 
 fn main() {
-    let mib = std::env::args()
-        .find_map(|word| word.parse::<u32>().ok())
-        .unwrap_or(512);
-    let binary =
-        std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let mib = std::env::args().find_map(|word| word.parse::<u32>().ok()).unwrap_or(512);
+    let binary = std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let kafka = Kafka::resolve("4.4.0");
     // The tests' JVMs run without the optimizing compiler, which Kafka's script does use.
-    let optimizing = JvmExtras {
-        options: vec!["-XX:TieredStopAtLevel=4".to_owned()],
-        ..JvmExtras::default()
-    };
+    let optimizing = JvmExtras { options: vec!["-XX:TieredStopAtLevel=4".to_owned()], ..JvmExtras::default() };
     let folder = tempfile::tempdir_in(target()).unwrap();
     let dir = folder.path().join("orders-0");
     std::fs::create_dir(&dir).unwrap();
@@ -57,16 +51,11 @@ fn main() {
         let records = write_segment(&segment, u64::from(mib) << 20, &value);
         let mut export = Command::new(&binary);
         export.arg("export").arg(&dir).arg("--json");
-        let mut times: Vec<f64> = (0..ROUNDS)
-            .map(|_| seconds(&mut export, &format!("\"records\":{records},")))
-            .collect();
+        let mut times: Vec<f64> =
+            (0..ROUNDS).map(|_| seconds(&mut export, &format!("\"records\":{records},"))).collect();
         times.sort_by(f64::total_cmp);
         let ours = times[ROUNDS / 2];
-        let mut dump = kafka.java_with(
-            "512m",
-            "org.apache.kafka.tools.DumpLogSegments",
-            &optimizing,
-        );
+        let mut dump = kafka.java_with("512m", "org.apache.kafka.tools.DumpLogSegments", &optimizing);
         let theirs = seconds(dump.args(["--print-data-log", "--files"]).arg(&segment), "");
         println!(
             "{name}: export {:.0} MB/s (goal {GOAL_MB_PER_S}), kafka-dump-log {:.0} MB/s, {:.1} x faster",

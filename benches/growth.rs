@@ -55,10 +55,7 @@ fn main() {
             Shape::of(shape, count).write(folder.path());
             folder
         });
-        println!(
-            "{} and {large} {shape}: CPU seconds, growth; peak MiB, growth",
-            large / 10
-        );
+        println!("{} and {large} {shape}: CPU seconds, growth; peak MiB, growth", large / 10);
         for words in [&INSPECTIONS[..], &PLANS, &MIRROR].concat() {
             row(&folders, words, "", setting("KRESCUE_BENCH_ROUNDS", 3));
         }
@@ -85,12 +82,7 @@ fn damaged_rows(parent: &Path, large: i32) {
         for folder in &folders {
             cases::damage(folder.path(), how);
         }
-        row(
-            &folders,
-            "recover",
-            &format!(" ({how})"),
-            setting("KRESCUE_BENCH_ROUNDS", 3),
-        );
+        row(&folders, "recover", &format!(" ({how})"), setting("KRESCUE_BENCH_ROUNDS", 3));
     }
 }
 
@@ -120,11 +112,7 @@ fn row(folders: &[TempDir; 2], words: &str, note: &str, rounds: i32) {
 fn measure(folder: &Path, words: &str) -> Cost {
     let mut bench = Command::new(env::current_exe().unwrap());
     let output = bench.arg("--run").arg(folder).arg(words).output().unwrap();
-    assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
@@ -139,9 +127,5 @@ fn run(folder: &Path, words: &str) {
     cases::check_exit(folder, words, status.code());
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN).unwrap();
     let micros = (usage.user_time() + usage.system_time()).num_microseconds();
-    println!(
-        "[{}, {}]",
-        micros as f64 / 1e6,
-        usage.max_rss() as f64 / 1024.0
-    );
+    println!("[{}, {}]", micros as f64 / 1e6, usage.max_rss() as f64 / 1024.0);
 }

@@ -43,14 +43,8 @@ const TURNS: usize = 5;
 const PARTITIONS: i32 = 10_000;
 const PEAK_MEMORY: &str = include_str!("peak_memory.py");
 /// Each command, and its goal as a multiple of the time of `find`.
-const INSPECTIONS: [(&str, f64); 3] = [
-    ("status", 1.5),
-    ("preflight", 2.5),
-    (
-        "cleanup --free 900G --on primary/data1 --quarantine none",
-        2.5,
-    ),
-];
+const INSPECTIONS: [(&str, f64); 3] =
+    [("status", 1.5), ("preflight", 2.5), ("cleanup --free 900G --on primary/data1 --quarantine none", 2.5)];
 
 fn main() {
     let names: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
@@ -180,9 +174,7 @@ fn inspect() {
         let memory = peak_mib(large, words);
         println!("  {memory} MiB (goal 200); x {growth:.1} the time of a tenth (goal 12)");
     }
-    row("the dashboard's verdict", "preflight", 1.0, || {
-        (run(large, "preflight"), verdict(large))
-    });
+    row("the dashboard's verdict", "preflight", 1.0, || (run(large, "preflight"), verdict(large)));
 }
 
 fn run(folder: &Path, words: &str) -> f64 {
@@ -195,10 +187,7 @@ fn peak_mib(folder: &Path, words: &str) -> u64 {
     let krescue = cases::command(&binary(), folder, words);
     let mut command = Command::new("python3");
     command.args(["-c", PEAK_MEMORY]).arg(binary());
-    let output = command
-        .args(krescue.get_args())
-        .current_dir(folder)
-        .output();
+    let output = command.args(krescue.get_args()).current_dir(folder).output();
     let kib = String::from_utf8(output.unwrap().stdout).unwrap();
     kib.trim().parse::<u64>().unwrap() >> 10
 }

@@ -2,11 +2,7 @@
 //!
 //! `cargo bench --bench metadata [-- PARTITIONS]`. The folder is `KRESCUE_BENCH_DIR`, else the system's temporary one.
 //! `KRESCUE` names another binary. The bench needs `python3`. It checks the result but asserts no time.
-#![expect(
-    clippy::unwrap_used,
-    clippy::print_stdout,
-    reason = "a bench prints, and fails by panicking"
-)]
+#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,23 +16,14 @@ use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 const ROUNDS: usize = 3;
 const PARTITIONS_PER_TOPIC: usize = 10;
 const BATCHES: i64 = 20;
-const TARGET: [&str; 6] = [
-    "--config",
-    "server.properties",
-    "--state-dir",
-    "state",
-    "--kafka-version",
-    "4.4.0",
-];
+const TARGET: [&str; 6] = ["--config", "server.properties", "--state-dir", "state", "--kafka-version", "4.4.0"];
 const PEAK_MEMORY: &str = include_str!("peak_memory.py");
 
 fn main() {
     let partitions = std::env::args().find_map(|word| word.parse().ok());
     let partitions = partitions.unwrap_or(10_000_usize);
-    let parent =
-        std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
-    let binary =
-        std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
+    let binary = std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let folder = tempfile::tempdir_in(parent).unwrap();
     let folder = folder.path();
     write_node(folder, partitions);
@@ -46,17 +33,10 @@ fn main() {
         rebuild.args(["metadata", "rebuild", "--apply", "--yes-to-all"]);
         let started = Instant::now();
         let kib: u64 = output_of(&mut rebuild, folder).trim().parse().unwrap();
-        println!(
-            "{partitions} partitions: {:.1?}, {} MiB",
-            started.elapsed(),
-            kib / 1024
-        );
+        println!("{partitions} partitions: {:.1?}, {} MiB", started.elapsed(), kib / 1024);
 
         let mut show = Command::new(&binary);
-        let image = output_of(
-            show.args(TARGET).args(["metadata", "show", "--json"]),
-            folder,
-        );
+        let image = output_of(show.args(TARGET).args(["metadata", "show", "--json"]), folder);
         assert_eq!(image.matches("\"metadata_partition\"").count(), partitions);
         for dir in ["data/__cluster_metadata-0", "state"] {
             fs::remove_dir_all(folder.join(dir)).unwrap();
@@ -65,16 +45,8 @@ fn main() {
 }
 
 fn output_of(command: &mut Command, folder: &Path) -> String {
-    let output = command
-        .current_dir(folder)
-        .stdin(Stdio::null())
-        .output()
-        .unwrap();
-    assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    let output = command.current_dir(folder).stdin(Stdio::null()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -111,11 +83,7 @@ fn write_node(folder: &Path, partitions: usize) {
 
 fn batch(offset: i64) -> Vec<u8> {
     let mut records = Vec::new();
-    NewRecord {
-        value: Some(&[0; 100]),
-        ..NewRecord::default()
-    }
-    .encode_into(&mut records);
+    NewRecord { value: Some(&[0; 100]), ..NewRecord::default() }.encode_into(&mut records);
     let timestamp = Timestamp(1_700_000_000_000 + offset);
     let header = BatchHeader {
         base_offset: Offset(offset),

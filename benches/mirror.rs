@@ -30,8 +30,7 @@ const BATCH: i32 = 200;
 const ROUNDS: usize = 9;
 
 fn main() {
-    let parent =
-        std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
+    let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     let folder = tempfile::tempdir_in(parent).unwrap();
     let syncs = write(folder.path(), "mm2-offset-syncs.b.internal-0", SYNCS, |n| {
         let offset = Offset(i64::from(n / 1000 * 100));
@@ -43,22 +42,17 @@ fn main() {
         }
         .encode()
     });
-    let checkpoints = write(
-        folder.path(),
-        "a.checkpoints.internal-0",
-        CHECKPOINTS,
-        |n| {
-            MirrorCheckpoint {
-                group: &format!("group-{}", n % 500),
-                topic: "a.orders-1",
-                partition: n % 20,
-                upstream: Offset(i64::from(n)),
-                downstream: Offset(i64::from(n)),
-                metadata: "",
-            }
-            .encode()
-        },
-    );
+    let checkpoints = write(folder.path(), "a.checkpoints.internal-0", CHECKPOINTS, |n| {
+        MirrorCheckpoint {
+            group: &format!("group-{}", n % 500),
+            topic: "a.orders-1",
+            partition: n % 20,
+            upstream: Offset(i64::from(n)),
+            downstream: Offset(i64::from(n)),
+            metadata: "",
+        }
+        .encode()
+    });
     let dirs: Vec<PathBuf> = vec![folder.path().to_owned()];
     let mut times: Vec<Duration> = (0..ROUNDS).map(|_| read(&dirs)).collect();
     times.sort();
@@ -98,14 +92,8 @@ fn write(folder: &Path, name: &str, count: i32, record: impl Fn(i32) -> (Vec<u8>
         let mut records = vec![];
         for delta in 0..BATCH {
             let (key, value) = record(base + delta);
-            NewRecord {
-                timestamp_delta: 0,
-                offset_delta: delta,
-                key: Some(&key),
-                value: Some(&value),
-                headers: &[],
-            }
-            .encode_into(&mut records);
+            NewRecord { timestamp_delta: 0, offset_delta: delta, key: Some(&key), value: Some(&value), headers: &[] }
+                .encode_into(&mut records);
         }
         let mut header = BatchHeader::decode(&[0; HEADER_LEN]).unwrap();
         header.base_offset = Offset(i64::from(base));

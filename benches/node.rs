@@ -47,11 +47,7 @@ fn main() {
     let parent = env::var_os("KRESCUE_BENCH_DIR").map_or_else(env::temp_dir, PathBuf::from);
     let temp = tempfile::tempdir_in(parent).unwrap();
     let folder = temp.path();
-    let shape = Shape {
-        partitions: 10,
-        segments: 30,
-        ..Shape::of("topics", partitions / 10)
-    };
+    let shape = Shape { partitions: 10, segments: 30, ..Shape::of("topics", partitions / 10) };
     let node = Node::write(folder, &shape);
     node.add_records("t0-0", &[&[2 * MIB; 29][..], &[MIB]].concat());
     node.add_records("t0-1", &[&[1024 * MIB; 16][..], &[512 * MIB]].concat());
@@ -60,9 +56,7 @@ fn main() {
     let mut find = Command::new("find");
     find.args(["primary", "-printf", "%p %s %T@\n"]);
     let find = cold_seconds(&mut find, folder);
-    println!(
-        "find: {find:.2} s. Goals: 2.5 x find for preflight and cleanup, 1.3 x preflight for the dashboard."
-    );
+    println!("find: {find:.2} s. Goals: 2.5 x find for preflight and cleanup, 1.3 x preflight for the dashboard.");
     let krescue = || {
         let mut command = Command::new(&binary);
         command.args(cases::GLOBAL.split(' '));
@@ -71,10 +65,7 @@ fn main() {
     let measure = |words: &str| {
         let seconds = cold_seconds(krescue().args(words.split(' ')), folder);
         let counts = counts_text(&Reads::of(&binary, folder, words).0);
-        println!(
-            "{words}: {seconds:.2} s, {:.2} x find; {counts}",
-            seconds / find
-        );
+        println!("{words}: {seconds:.2} s, {:.2} x find; {counts}", seconds / find);
         seconds
     };
     let preflight = measure("preflight");
@@ -82,10 +73,7 @@ fn main() {
     let seconds = verdict_seconds(&krescue(), folder);
     verdict_seconds(&Reads::tracer(&binary, folder), folder);
     let counts = counts_text(&Reads::collect(folder));
-    println!(
-        "the dashboard's verdict: {seconds:.2} s, {:.2} x preflight; {counts}",
-        seconds / preflight
-    );
+    println!("the dashboard's verdict: {seconds:.2} s, {:.2} x preflight; {counts}", seconds / preflight);
     measure("truncate t0-0 --to-offset 147");
     measure("cleanup --free 10M --on primary/data1 --quarantine none");
     println!("With one bad page at the end of the largest partition:");
@@ -112,11 +100,7 @@ fn drop_caches() {
 fn cold_seconds(command: &mut Command, folder: &Path) -> f64 {
     drop_caches();
     let started = Instant::now();
-    let output = command
-        .current_dir(folder)
-        .stdout(Stdio::null())
-        .output()
-        .unwrap();
+    let output = command.current_dir(folder).stdout(Stdio::null()).output().unwrap();
     assert!(matches!(output.status.code(), Some(0 | 3)), "{output:?}");
     started.elapsed().as_secs_f64()
 }

@@ -31,25 +31,19 @@ const BROKER: [u8; 4] = 2_i32.to_be_bytes();
 type Workload = fn(u32) -> Vec<Vec<u8>>;
 
 fn main() {
-    let mib = std::env::args()
-        .find_map(|word| word.parse().ok())
-        .unwrap_or(256_usize);
-    let parent =
-        std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
+    let mib = std::env::args().find_map(|word| word.parse().ok()).unwrap_or(256_usize);
+    let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     let workloads: [(&str, Workload); 2] = [
         ("no-ops, one in each batch", |_| vec![vec![1, 20, 0, 0]]),
         ("leader changes, 100 in each batch", leader_changes),
     ];
-    println!(
-        "{mib} MiB without a snapshot, so that every record is replayed; warm, {ROUNDS} rounds"
-    );
+    println!("{mib} MiB without a snapshot, so that every record is replayed; warm, {ROUNDS} rounds");
     for (name, workload) in workloads {
         let folder = tempfile::tempdir_in(&parent).unwrap();
         let log = write_node(folder.path());
         write_log(&log, mib << 20, workload);
-        let (mut plain, mut checked): (Vec<_>, Vec<_>) = (0..ROUNDS)
-            .map(|_| (timed(|| read_all(&log)), timed(|| preflight(folder.path()))))
-            .unzip();
+        let (mut plain, mut checked): (Vec<_>, Vec<_>) =
+            (0..ROUNDS).map(|_| (timed(|| read_all(&log)), timed(|| preflight(folder.path())))).unzip();
         plain.sort();
         checked.sort();
         let (plain, checked) = (plain[ROUNDS / 2], checked[ROUNDS / 2]);
@@ -107,27 +101,9 @@ fn new_topic(topic: u32) -> Vec<Vec<u8>> {
     let id = topic_id(topic);
     let brokers = [&[2][..], &BROKER].concat();
     let partition = |index: u32| {
-        [
-            &[1, 3, 0][..],
-            &index.to_be_bytes(),
-            &id,
-            &brokers,
-            &brokers,
-            &[1, 1],
-            &BROKER,
-            &[0; 9],
-        ]
-        .concat()
+        [&[1, 3, 0][..], &index.to_be_bytes(), &id, &brokers, &brokers, &[1, 1], &BROKER, &[0; 9]].concat()
     };
-    let mut values = vec![
-        [
-            &[1, 2, 0][..],
-            &compact(&format!("topic-{topic}")),
-            &id,
-            &[0],
-        ]
-        .concat(),
-    ];
+    let mut values = vec![[&[1, 2, 0][..], &compact(&format!("topic-{topic}")), &id, &[0]].concat()];
     values.extend((0..PARTITIONS_PER_TOPIC).map(partition));
     values
 }
@@ -145,12 +121,7 @@ fn leader_changes(number: u32) -> Vec<Vec<u8>> {
 fn batch(offset: i64, values: &[Vec<u8>]) -> Vec<u8> {
     let mut records = Vec::new();
     for (value, offset_delta) in values.iter().zip(0..) {
-        NewRecord {
-            offset_delta,
-            value: Some(value),
-            ..NewRecord::default()
-        }
-        .encode_into(&mut records);
+        NewRecord { offset_delta, value: Some(value), ..NewRecord::default() }.encode_into(&mut records);
     }
     let count = i32::try_from(values.len()).unwrap();
     let timestamp = Timestamp(1_700_000_000_000 + offset);
@@ -183,23 +154,11 @@ fn read_all(dir: &Path) {
 fn preflight(folder: &Path) {
     let output = Command::new(env!("CARGO_BIN_EXE_krescue"))
         .current_dir(folder)
-        .args([
-            "--config",
-            "server.properties",
-            "--state-dir",
-            "state",
-            "--kafka-version",
-            "4.4.0",
-            "preflight",
-        ])
+        .args(["--config", "server.properties", "--state-dir", "state", "--kafka-version", "4.4.0", "preflight"])
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        text.starts_with("SAFE TO START"),
-        "{text}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(text.starts_with("SAFE TO START"), "{text}{}", String::from_utf8_lossy(&output.stderr));
 }
 
 fn timed(work: impl FnOnce()) -> Duration {

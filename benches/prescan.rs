@@ -71,12 +71,7 @@ fn main() {
         in_folder(name, |folder| match name {
             "crash" => crash(folder, rounds.unwrap_or(1), record_bytes),
             "cost" | "pinned" => cost(folder, rounds.unwrap_or(1), record_bytes, name == "pinned"),
-            _ => latency::compare(
-                folder,
-                rounds.unwrap_or(5),
-                record_bytes,
-                name == "saturated",
-            ),
+            _ => latency::compare(folder, rounds.unwrap_or(5), record_bytes, name == "saturated"),
         });
     }
 }
@@ -108,10 +103,7 @@ fn crash(folder: &Path, rounds: u64, record_bytes: u64) {
         let direct = measure(&|| node.step("recover", &recover).0 + node.load());
         forget(folder, &partition_dirs(folder), false);
         let (kafka_took, kafka_read) = measure(&|| node.load());
-        println!(
-            "  Kafka alone: {kafka_took:.2?}, {} MB read",
-            kafka_read / MB
-        );
+        println!("  Kafka alone: {kafka_took:.2?}, {} MB read", kafka_read / MB);
         for (label, (took, read)) in [("recover", direct), ("next steps", steps)] {
             println!(
                 "  {label} and loading: {took:.2?}, {:.1} x as fast (goal: 20 x); {} MB read, {:.2} % (goal: 5 %)",
@@ -174,10 +166,7 @@ fn pin_files(folder: &Path, ended: &Receiver<()>) {
     paths.push(node::krescue(&[]).get_program().into());
     let mut maps = HashMap::new();
     loop {
-        for (path, file) in paths
-            .iter()
-            .filter_map(|it| Some((it, fs::File::open(it).ok()?)))
-        {
+        for (path, file) in paths.iter().filter_map(|it| Some((it, fs::File::open(it).ok()?))) {
             // SAFETY: nothing reads through the mapping.
             let map = unsafe { memmap2::Mmap::map(&file) }.unwrap();
             if !map.is_empty() {
@@ -199,16 +188,12 @@ fn percent(part: u64, whole: u64) -> f64 {
 /// Returns the size of the topic. No segment rolls, so all of it is unflushed.
 fn log_bytes(folder: &Path) -> u64 {
     let dirs = partition_dirs(folder).into_iter();
-    dirs.map(|dir| dir.join(format!("{:020}.log", 0)).metadata().unwrap().len())
-        .sum()
+    dirs.map(|dir| dir.join(format!("{:020}.log", 0)).metadata().unwrap().len()).sum()
 }
 
 /// Adds up the `size` of the files below `path`.
 fn total(path: &Path, size: fn(&Metadata) -> u64) -> u64 {
-    files(path)
-        .iter()
-        .map(|it| size(&it.metadata().unwrap()))
-        .sum()
+    files(path).iter().map(|it| size(&it.metadata().unwrap())).sum()
 }
 
 fn files(path: &Path) -> Vec<PathBuf> {

@@ -87,11 +87,7 @@ const SHAPES: [Shape; 5] = [
         ..FAST
     },
     FAST,
-    Shape {
-        name: "fast-cold",
-        cold: true,
-        ..FAST
-    },
+    Shape { name: "fast-cold", cold: true, ..FAST },
     Shape {
         name: "large",
         partitions: 1,
@@ -164,16 +160,8 @@ impl<'a> Host<'a> {
     }
 
     fn compare(&self, rounds: usize) {
-        let Shape {
-            name,
-            partitions,
-            goal,
-            ..
-        } = self.shape;
-        println!(
-            "{name}: {} MiB in {partitions} partitions",
-            self.shape.bytes() >> 20
-        );
+        let Shape { name, partitions, goal, .. } = self.shape;
+        println!("{name}: {} MiB in {partitions} partitions", self.shape.bytes() >> 20);
         let round = |_| {
             let ours = self.measure("with krescue", Self::with_krescue);
             (ours, self.measure("Kafka alone", |host| host.node.load()))
@@ -196,18 +184,14 @@ impl<'a> Host<'a> {
         for dir in dirs.iter().filter(|_| self.shape.follows_steps) {
             // Kafka preallocates the indexes of an active segment.
             for (suffix, len) in [("index", 10_485_760), ("timeindex", 10_485_756)] {
-                let index = File::options()
-                    .write(true)
-                    .open(dir.join(format!("{:020}.{suffix}", 0)));
+                let index = File::options().write(true).open(dir.join(format!("{:020}.{suffix}", 0)));
                 index.unwrap().set_len(len).unwrap();
             }
         }
         forget(self.node.folder, &dirs, false);
         let read = || self.node.disk.map(SlowDisk::bytes_read);
         let (before, took, after) = (read(), way(self), read());
-        let passes = after
-            .zip(before)
-            .map(|(after, before)| (after - before) as f64 / self.shape.bytes() as f64);
+        let passes = after.zip(before).map(|(after, before)| (after - before) as f64 / self.shape.bytes() as f64);
         let passes = passes.map(|it| format!(", {it:.3} passes"));
         println!("  {label}: {took:.2?}{}", passes.unwrap_or_default());
         took.as_secs_f64()

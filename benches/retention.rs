@@ -16,8 +16,8 @@ use std::time::{Duration, Instant};
 use krescue::cluster::{ImageFold, LogConfig};
 use krescue::format::record_batch::{BatchHeader, UncheckedBatch, encode_batch};
 use krescue::plan::retention::{
-    BrokerRules, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog, RetentionLimits,
-    SegmentFacts, TimeSource, WhatIf, WhatIfScope,
+    BrokerRules, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog, RetentionLimits, SegmentFacts,
+    TimeSource, WhatIf, WhatIfScope,
 };
 use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
@@ -32,10 +32,7 @@ fn main() {
     let none = WhatIf::default();
     let took = median(|| host.judge(none, &WhatIfScope::Host));
     println!("verdicts on {} segments: {took:?}", LOGS * SEGMENTS);
-    let wish = WhatIf {
-        retention_ms: Some(259_200_000),
-        retention_bytes: Some(20 << 30),
-    };
+    let wish = WhatIf { retention_ms: Some(259_200_000), retention_bytes: Some(20 << 30) };
     let took = median(|| {
         let judged = host.judge(wish, &WhatIfScope::Host);
         host.topics(&judged)
@@ -52,10 +49,7 @@ fn main() {
         fold.finish()
     });
     let rate = bytes as f64 / took.as_secs_f64() / 1e6;
-    println!(
-        "image of {} MiB of a snapshot: {took:?}, {rate:.0} MB/s",
-        bytes >> 20
-    );
+    println!("image of {} MiB of a snapshot: {took:?}, {rate:.0} MB/s", bytes >> 20);
 }
 
 fn median<T>(work: impl Fn() -> T) -> Duration {
@@ -109,12 +103,7 @@ fn host() -> HostRetention {
             gave_up: None,
         }
     };
-    HostRetention {
-        logs: (0..LOGS).map(log).collect(),
-        broker: BrokerRules::default(),
-        now: NOW,
-        is_served: false,
-    }
+    HostRetention { logs: (0..LOGS).map(log).collect(), broker: BrokerRules::default(), now: NOW, is_served: false }
 }
 
 /// Returns batches of a snapshot: topics with 100 partitions each, in batches of about 1 MiB.

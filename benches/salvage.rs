@@ -35,11 +35,8 @@ type Case = (&'static str, fn(&File, u64), bool, i32);
 type Word = fn(u64) -> u64;
 
 fn main() {
-    let mib = std::env::args()
-        .find_map(|word| word.parse().ok())
-        .unwrap_or(1024_u64);
-    let parent =
-        std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
+    let mib = std::env::args().find_map(|word| word.parse().ok()).unwrap_or(1024_u64);
+    let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     let folder = tempfile::tempdir_in(parent).unwrap();
     let folder = folder.path();
     let intact = folder.join("donor/t-0");
@@ -49,12 +46,7 @@ fn main() {
         ("one bit", flip_bit, false, 0),
         ("4 KiB of zeros, dropped", zeros, false, 3),
         ("4 KiB of zeros, from a donor", zeros, true, 0),
-        (
-            "half of the segment, from a donor",
-            |file, len| fill(file, len / 4..len / 4 * 3, |_| 0),
-            true,
-            0,
-        ),
+        ("half of the segment, from a donor", |file, len| fill(file, len / 4..len / 4 * 3, |_| 0), true, 0),
     ];
     println!("{mib} MiB in 16 KiB batches; warm, {ROUNDS} rounds");
     for (name, damage, has_donor, exit) in cases {
@@ -65,18 +57,9 @@ fn main() {
             // krescue refuses to change a segment that is open for writing.
             drop(file);
             let mut words = vec!["--apply", "--yes-to-all"];
-            words.extend(if has_donor {
-                &["--from", "donor"][..]
-            } else {
-                &[]
-            });
+            words.extend(if has_donor { &["--from", "donor"][..] } else { &[] });
             let (salvaged, kib) = salvage(folder, &words, exit);
-            (
-                salvaged.as_secs_f64() / copied.as_secs_f64(),
-                copied,
-                salvaged,
-                kib >> 10,
-            )
+            (salvaged.as_secs_f64() / copied.as_secs_f64(), copied, salvaged, kib >> 10)
         };
         let mut rounds: Vec<_> = (0..ROUNDS).map(round).collect();
         rounds.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -90,11 +73,7 @@ fn main() {
         "evacuate, with {SMALL_PARTITIONS} small partitions: cp -a {copied:.2?}; evacuate {evacuated:.2?}; x {ratio:.2}; {memory} MiB"
     );
     let garbage: [(&str, Word); 2] = [
-        ("random bytes", |at| {
-            (at ^ (at >> 7))
-                .wrapping_mul(0x9e37_79b9_7f4a_7c15)
-                .rotate_left(31)
-        }),
+        ("random bytes", |at| (at ^ (at >> 7)).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(31)),
         ("magic bytes", |_| u64::from_be_bytes([2; 8])),
     ];
     for (name, word) in garbage {
@@ -113,18 +92,10 @@ fn main() {
 /// Writes a partition of one segment with its offset index, and returns its log end offset.
 fn write_partition(dir: &Path, bytes: u64) -> i64 {
     fs::create_dir_all(dir).unwrap();
-    fs::write(
-        dir.join("partition.metadata"),
-        "version: 0\ntopic_id: WJP-YmuvQ7ieid7KZyv-lA",
-    )
-    .unwrap();
+    fs::write(dir.join("partition.metadata"), "version: 0\ntopic_id: WJP-YmuvQ7ieid7KZyv-lA").unwrap();
     let mut records = Vec::new();
     for offset_delta in 0..16 {
-        let record = NewRecord {
-            offset_delta,
-            value: Some(&[7; 1010]),
-            ..NewRecord::default()
-        };
+        let record = NewRecord { offset_delta, value: Some(&[7; 1010]), ..NewRecord::default() };
         record.encode_into(&mut records);
     }
     let mut file = BufWriter::new(File::create(dir.join(SEGMENT)).unwrap());
@@ -133,9 +104,7 @@ fn write_partition(dir: &Path, bytes: u64) -> i64 {
     for number in 0..batches {
         let position = number * (i64::try_from(records.len()).unwrap() + 61);
         if number > 0 {
-            index.extend(
-                [number * 16 + 15, position].map(|it| i32::try_from(it).unwrap().to_be_bytes()),
-            );
+            index.extend([number * 16 + 15, position].map(|it| i32::try_from(it).unwrap().to_be_bytes()));
         }
         let time = Timestamp(1_700_000_000_000 + number);
         let header = BatchHeader {
@@ -167,28 +136,14 @@ fn damaged_copy(folder: &Path, intact: &Path, end: i64) -> (Duration, File) {
     }
     let dir = folder.join("data/t-0");
     fs::create_dir_all(&dir).unwrap();
-    fs::copy(
-        intact.join("partition.metadata"),
-        dir.join("partition.metadata"),
-    )
-    .unwrap();
-    fs::write(
-        folder.join("data/replication-offset-checkpoint"),
-        format!("0\n1\nt 0 {end}\n"),
-    )
-    .unwrap();
+    fs::copy(intact.join("partition.metadata"), dir.join("partition.metadata")).unwrap();
+    fs::write(folder.join("data/replication-offset-checkpoint"), format!("0\n1\nt 0 {end}\n")).unwrap();
     rustix::fs::syncfs(File::open(folder).unwrap()).unwrap();
     let started = Instant::now();
     let mut copy = Command::new("cp");
-    copy.arg("--reflink=never")
-        .arg(intact.join(SEGMENT))
-        .arg(&dir);
+    copy.arg("--reflink=never").arg(intact.join(SEGMENT)).arg(&dir);
     assert!(copy.status().unwrap().success());
-    let file = File::options()
-        .read(true)
-        .write(true)
-        .open(dir.join(SEGMENT))
-        .unwrap();
+    let file = File::options().read(true).write(true).open(dir.join(SEGMENT)).unwrap();
     file.sync_all().unwrap();
     (started.elapsed(), file)
 }
@@ -220,24 +175,10 @@ fn evacuation(folder: &Path, intact: &Path) -> (f64, Duration, Duration, u64) {
     sync();
     let copied = started.elapsed();
     clear();
-    let words = [
-        "--log-dirs",
-        "source",
-        "evacuate",
-        "source",
-        "--to",
-        "target",
-        "--apply",
-        "--yes-to-all",
-    ];
+    let words = ["--log-dirs", "source", "evacuate", "source", "--to", "target", "--apply", "--yes-to-all"];
     let (evacuated, kib) = krescue(folder, &words, 0);
     clear();
-    (
-        evacuated.as_secs_f64() / copied.as_secs_f64(),
-        copied,
-        evacuated,
-        kib >> 10,
-    )
+    (evacuated.as_secs_f64() / copied.as_secs_f64(), copied, evacuated, kib >> 10)
 }
 
 fn flip_bit(file: &File, len: u64) {
@@ -262,29 +203,13 @@ fn salvage(folder: &Path, words: &[&str], exit: i32) -> (Duration, u64) {
 
 /// Returns the time and the peak memory in KiB. Needs `python3`.
 fn krescue(folder: &Path, words: &[&str], exit: i32) -> (Duration, u64) {
-    let binary =
-        std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let mut command = Command::new("python3");
-    command
-        .args(["-c", PEAK_MEMORY])
-        .arg(binary)
-        .current_dir(folder)
-        .stdin(Stdio::null());
+    command.args(["-c", PEAK_MEMORY]).arg(binary).current_dir(folder).stdin(Stdio::null());
     command.args(["--state-dir", "state"]);
     let started = Instant::now();
     let output = command.args(words).output().unwrap();
     let elapsed = started.elapsed();
-    assert_eq!(
-        output.status.code(),
-        Some(exit),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    (
-        elapsed,
-        String::from_utf8_lossy(&output.stdout)
-            .trim()
-            .parse()
-            .unwrap(),
-    )
+    assert_eq!(output.status.code(), Some(exit), "{}", String::from_utf8_lossy(&output.stderr));
+    (elapsed, String::from_utf8_lossy(&output.stdout).trim().parse().unwrap())
 }

@@ -20,9 +20,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
-use krescue::disk::{
-    ReadOptions, ReadRateLimiter, RealStorage, SegmentBytes, Storage as _, WindowBuffer,
-};
+use krescue::disk::{ReadOptions, ReadRateLimiter, RealStorage, SegmentBytes, Storage as _, WindowBuffer};
 use krescue::engine::{PlanSpec, start_plan};
 use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::log::{Feed, SegmentLimits, SegmentParser as _, SegmentScanner};
@@ -32,19 +30,11 @@ const SEGMENT: usize = 1 << 30;
 const ROUNDS: usize = 9;
 
 fn main() {
-    let parent =
-        std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
+    let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     let folder = tempfile::tempdir_in(parent).unwrap();
-    println!(
-        "two segments of 1 GiB, warm, {ROUNDS} rounds; x = times the plain reads of the same round"
-    );
-    println!(
-        "{:>8} {:>14} {:>20} {:>20}",
-        "batch", "plain 1 MiB", "scan, 1 thread", "scan, 2 threads"
-    );
-    let wanted: Vec<usize> = std::env::args()
-        .filter_map(|size| size.parse().ok())
-        .collect();
+    println!("two segments of 1 GiB, warm, {ROUNDS} rounds; x = times the plain reads of the same round");
+    println!("{:>8} {:>14} {:>20} {:>20}", "batch", "plain 1 MiB", "scan, 1 thread", "scan, 2 threads");
+    let wanted: Vec<usize> = std::env::args().filter_map(|size| size.parse().ok()).collect();
     let sizes = [300, 4 << 10, 16 << 10, 1 << 20];
     let is_wanted = |size: &usize| wanted.is_empty() || wanted.contains(size);
     for batch in sizes.into_iter().filter(is_wanted) {
@@ -69,13 +59,7 @@ fn main() {
             ]);
         }
         let plain = median(rounds.iter().map(|[plain, ..]| plain.as_secs_f64()));
-        let ratio = |n: usize| {
-            median(
-                rounds
-                    .iter()
-                    .map(|round| round[n].as_secs_f64() / round[0].as_secs_f64()),
-            )
-        };
+        let ratio = |n: usize| median(rounds.iter().map(|round| round[n].as_secs_f64() / round[0].as_secs_f64()));
         let seconds = |n: usize| median(rounds.iter().map(|round| round[n].as_secs_f64()));
         println!(
             "{batch:>8} {plain:>12.3} s {:>10.3} s {:>5.2} x {:>10.3} s {:>5.2} x",
@@ -98,11 +82,7 @@ fn one_long_log(dir: &Path) {
     }
     let [one, two] = [1, 2].map(|threads| {
         median((0..ROUNDS).map(|_| {
-            let mut spec = PlanSpec::new(
-                vec![dir.to_owned()],
-                KafkaVersion::NEWEST_KNOWN,
-                Timestamp(0),
-            );
+            let mut spec = PlanSpec::new(vec![dir.to_owned()], KafkaVersion::NEWEST_KNOWN, Timestamp(0));
             spec.threads = NonZeroUsize::new(threads);
             timed(|| drop(start_plan(spec).unwrap().join().unwrap())).as_secs_f64()
         }))
@@ -173,26 +153,13 @@ fn read_plain(files: &[PathBuf]) {
 fn scan(path: &Path) {
     let file = RealStorage.open(path).unwrap();
     let len = file.file_len().unwrap();
-    let (pace, counter, mut buffer) = (
-        ReadRateLimiter::unlimited(),
-        AtomicU64::new(0),
-        WindowBuffer::default(),
-    );
-    let manner = ReadOptions {
-        pace: &pace,
-        keeps_cache: false,
-        counter: &counter,
-    };
+    let (pace, counter, mut buffer) = (ReadRateLimiter::unlimited(), AtomicU64::new(0), WindowBuffer::default());
+    let manner = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
     let mut bytes = SegmentBytes::new(file, path, len, &mut buffer, manner);
-    let limits = SegmentLimits {
-        index_interval_bytes: 4096,
-        segment_index_bytes: 10 << 20,
-    };
+    let limits = SegmentLimits { index_interval_bytes: 4096, segment_index_bytes: 10 << 20 };
     let mut scanner = SegmentScanner::new(Offset(0), len, limits);
     let mut needed = 0;
-    while let Feed::More { needed: more } =
-        scanner.feed(bytes.window(scanner.position().0, needed).unwrap())
-    {
+    while let Feed::More { needed: more } = scanner.feed(bytes.window(scanner.position().0, needed).unwrap()) {
         needed = more;
     }
     assert_eq!(scanner.finish().valid_up_to.0, len);

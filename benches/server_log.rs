@@ -20,10 +20,7 @@ fn main() {
     let log = log();
     let mut rates: Vec<usize> = (0..ROUNDS).map(|_| round(&log)).collect();
     rates.sort_unstable();
-    println!(
-        "1 GiB of server.log, one thread: {} MB/s, {ROUNDS} rounds {rates:?}",
-        rates[ROUNDS / 2]
-    );
+    println!("1 GiB of server.log, one thread: {} MB/s, {ROUNDS} rounds {rates:?}", rates[ROUNDS / 2]);
 }
 
 /// Parses the log repeatedly until 1 GiB is read, and returns MB per second.
@@ -51,9 +48,7 @@ fn log() -> String {
     line(
         "Registered `kafka:type=kafka.Log4jController` MBean (org.apache.kafka.server.logger.Log4jControllerRegistration)",
     );
-    line(
-        "Loading logs from log dirs [/var/lib/kafka/data1] (org.apache.kafka.storage.internals.log.LogManager)",
-    );
+    line("Loading logs from log dirs [/var/lib/kafka/data1] (org.apache.kafka.storage.internals.log.LogManager)");
     line(
         "Recovering 2000 logs from /var/lib/kafka/data1 since no clean shutdown file was found (org.apache.kafka.storage.internals.log.LogManager)",
     );

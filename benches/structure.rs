@@ -24,13 +24,10 @@ const ROUNDS: usize = 7;
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
 fn main() {
-    let parent =
-        std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
+    let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     let folder = tempfile::tempdir_in(parent).unwrap();
     scan_sparse(&folder.path().join("sparse"));
-    let dirs: Vec<PathBuf> = (0..DIRS)
-        .map(|n| folder.path().join(format!("d{n}")))
-        .collect();
+    let dirs: Vec<PathBuf> = (0..DIRS).map(|n| folder.path().join(format!("d{n}"))).collect();
     for dir in &dirs {
         write_log_dir(dir);
     }
@@ -60,18 +57,13 @@ fn scan_sparse(dir: &Path) {
     let partition = dir.join("sparse-0");
     std::fs::create_dir_all(&partition).unwrap();
     for number in 0..64 {
-        let file = |suffix| {
-            std::fs::File::create(partition.join(format!("{:020}.{suffix}", number * 1000)))
-        };
+        let file = |suffix| std::fs::File::create(partition.join(format!("{:020}.{suffix}", number * 1000)));
         file("index").unwrap();
         file("log").unwrap().set_len(1 << 30).unwrap();
     }
     let spec = PlanSpec::new(vec![dir.to_owned()], KafkaVersion::NEWEST_KNOWN, NOW);
     let took = timed(|| start_plan(spec).unwrap().join().unwrap());
-    println!(
-        "scan of 64 GiB {took:.1?}; largest resident size {} MiB",
-        largest_resident_kib() / 1024
-    );
+    println!("scan of 64 GiB {took:.1?}; largest resident size {} MiB", largest_resident_kib() / 1024);
 }
 
 /// Ten files a partition: two segments with their indexes, epochs, topic id, two snapshots.
@@ -128,9 +120,6 @@ fn timed<T>(work: impl FnOnce() -> T) -> Duration {
 /// Returns `VmHWM` of this process.
 fn largest_resident_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let line = status
-        .lines()
-        .find(|line| line.starts_with("VmHWM:"))
-        .unwrap();
+    let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
     line.split_whitespace().nth(1).unwrap().parse().unwrap()
 }

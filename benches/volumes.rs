@@ -55,11 +55,7 @@ fn main() {
     let took = median(|| survey_all(&RealStorage, &dirs, now));
     ratio("all that fills it", took, walk);
     let took = median(|| first_screen(&dirs, now));
-    ratio(
-        "all that fills it, judged, sorted, entered to its topics",
-        took,
-        walk,
-    );
+    ratio("all that fills it, judged, sorted, entered to its topics", took, walk);
 }
 
 fn ratio(what: &str, took: Duration, walk: Duration) {
@@ -69,8 +65,7 @@ fn ratio(what: &str, took: Duration, walk: Duration) {
 
 fn count(dir: &Path) -> usize {
     let logs = std::fs::read_dir(dir).unwrap();
-    logs.map(|log| std::fs::read_dir(log.unwrap().path()).unwrap().count())
-        .sum()
+    logs.map(|log| std::fs::read_dir(log.unwrap().path()).unwrap().count()).sum()
 }
 
 /// Returns the bytes of all files on one thread, as `du` counts them.
@@ -93,12 +88,7 @@ fn first_screen(dirs: &[PathBuf], now: Timestamp) -> usize {
     for (facts, usage) in facts.iter_mut().zip(survey_all(&RealStorage, dirs, now)) {
         facts.usage = usage.unwrap();
     }
-    let facts = VolumesFacts {
-        report: VolumeReport::of(facts, &[], now, 100),
-        dirs_done: 0,
-        dirs_total: 0,
-        at: now,
-    };
+    let facts = VolumesFacts { report: VolumeReport::of(facts, &[], now, 100), dirs_done: 0, dirs_total: 0, at: now };
     let mut view = VolumesView::default();
     view.refresh(Some(&facts));
     for _ in 0..2 {

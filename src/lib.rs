@@ -96,11 +96,7 @@
 
 #![cfg_attr(
     not(feature = "tui"),
-    expect(
-        dead_code,
-        unused_imports,
-        reason = "some crate-private state and text are used only by the dashboard"
-    )
+    expect(dead_code, unused_imports, reason = "some crate-private state and text are used only by the dashboard")
 )]
 
 // The dashboard's tests share a file with the integration tests, which use this name.

@@ -38,8 +38,7 @@ pub(crate) fn run(folder: &Path, dirs: &[PathBuf]) {
     terminal.see("STOPPED (crashed)");
     println!("log dirs listed: {:.1?} after launch", launched.elapsed());
     terminal.wait_for("verdict", |screen| {
-        screen.contains("START WITH CARE")
-            || screen.contains("DO NOT START") && !screen.contains("Still checking")
+        screen.contains("START WITH CARE") || screen.contains("DO NOT START") && !screen.contains("Still checking")
     });
     println!("verdict: {:.1?} after launch", launched.elapsed());
     let deadline = Instant::now() + TIMEOUT;
@@ -53,30 +52,17 @@ pub(crate) fn run(folder: &Path, dirs: &[PathBuf]) {
         terminal.type_keys(key);
         core_percent(&mut terminal, pid, SETTLE);
         let times: Vec<Duration> = (0..KEYS).map(|_| key_to_output(&mut terminal)).collect();
-        println!(
-            "{pane} 200x50, key to terminal output: {}",
-            frame_times(&times)
-        );
+        println!("{pane} 200x50, key to terminal output: {}", frame_times(&times));
     }
     let peak = peak_memory_mib(pid);
-    println!(
-        "peak memory: {peak:.0} MiB ({:.2} of {MEMORY_TARGET_MIB} MiB)",
-        peak / MEMORY_TARGET_MIB
-    );
+    println!("peak memory: {peak:.0} MiB ({:.2} of {MEMORY_TARGET_MIB} MiB)", peak / MEMORY_TARGET_MIB);
     quit(terminal);
 }
 
 fn launch(folder: &Path, dirs: &[PathBuf]) -> (Terminal, Instant) {
     let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
     let (dirs, state) = (dirs.join(","), folder.join("state").display().to_string());
-    let arguments = [
-        "--log-dirs",
-        &dirs,
-        "--state-dir",
-        &state,
-        "--kafka-version",
-        "4.4.0",
-    ];
+    let arguments = ["--log-dirs", &dirs, "--state-dir", &state, "--kafka-version", "4.4.0"];
     let launched = Instant::now();
     (Terminal::krescue(&arguments, folder, (200, 50)), launched)
 }
@@ -117,23 +103,12 @@ fn core_percent(terminal: &mut Terminal, pid: u32, period: Duration) -> f64 {
 fn processor_seconds(pid: u32) -> f64 {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
     let fields = stat.rsplit_once(')').unwrap().1.split_whitespace();
-    let ticks = fields
-        .skip(11)
-        .take(2)
-        .map(|ticks| ticks.parse::<f64>().unwrap());
+    let ticks = fields.skip(11).take(2).map(|ticks| ticks.parse::<f64>().unwrap());
     ticks.sum::<f64>() / 100.0
 }
 
 fn peak_memory_mib(pid: u32) -> f64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status
-        .lines()
-        .find(|line| line.starts_with("VmHWM:"))
-        .unwrap();
-    line.split_whitespace()
-        .nth(1)
-        .unwrap()
-        .parse::<f64>()
-        .unwrap()
-        / 1024.0
+    let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
+    line.split_whitespace().nth(1).unwrap().parse::<f64>().unwrap() / 1024.0
 }

@@ -18,8 +18,8 @@ use krescue::disk::RealStorage;
 use krescue::engine::{JobEvent, PlanSpec, start_plan, survey_all, volume_facts};
 use krescue::observe::cluster::{ClusterSample, ReplicaMeter};
 use krescue::plan::retention::{
-    BrokerRules, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog,
-    RetentionLimits, SegmentFacts, TimeSource,
+    BrokerRules, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog, RetentionLimits,
+    SegmentFacts, TimeSource,
 };
 use krescue::plan::volumes::VolumeReport;
 use krescue::plan::{PartitionPlan, RecoveryPlan};
@@ -36,13 +36,8 @@ use crate::{frame_times, host, percentile};
 
 pub(crate) const NOW: Timestamp = Timestamp(1_796_047_351_000);
 pub(crate) const SIZES: [(u16, u16); 2] = [(80, 24), (200, 50)];
-pub(crate) const PANES: [(&str, &str); 5] = [
-    ("overview", "1"),
-    ("recovery", "2"),
-    ("segments", "3"),
-    ("volumes", "4"),
-    ("replicas", "5"),
-];
+pub(crate) const PANES: [(&str, &str); 5] =
+    [("overview", "1"), ("recovery", "2"), ("segments", "3"), ("volumes", "4"), ("replicas", "5")];
 const FRAMES: usize = 1000;
 /// A scan is spread over this many frames.
 const SCAN_FRAMES: usize = 200;
@@ -64,15 +59,8 @@ impl Screen {
             armed: false,
             now: NOW,
         };
-        let look = Appearance {
-            theme: Theme::built_in(true),
-            charset: Charset::Unicode,
-            log_times: true,
-        };
-        Self {
-            state: State::new(setup),
-            root: Root::new(look),
-        }
+        let look = Appearance { theme: Theme::built_in(true), charset: Charset::Unicode, log_times: true };
+        Self { state: State::new(setup), root: Root::new(look) }
     }
 
     pub(crate) fn event(&mut self, event: Event) {
@@ -81,11 +69,7 @@ impl Screen {
 
     pub(crate) fn type_keys(&mut self, keys: &str) {
         for key in keys.chars() {
-            let code = if key == '\n' {
-                KeyCode::Enter
-            } else {
-                KeyCode::Char(key)
-            };
+            let code = if key == '\n' { KeyCode::Enter } else { KeyCode::Char(key) };
             let action = self.root.on_key(&self.state, code.into());
             self.event(Event::Action { action, at: NOW });
         }
@@ -114,22 +98,14 @@ impl Screen {
 }
 
 pub(crate) fn run(dirs: &[PathBuf]) {
-    let handle = start_plan(PlanSpec::new(
-        dirs.to_vec(),
-        KafkaVersion::NEWEST_KNOWN,
-        NOW,
-    ))
-    .unwrap();
+    let handle = start_plan(PlanSpec::new(dirs.to_vec(), KafkaVersion::NEWEST_KNOWN, NOW)).unwrap();
     let events: Vec<JobEvent> = handle.events().iter().collect();
     let plan = Arc::new(handle.join().unwrap().plan);
     let mut screen = Screen::new();
     screen.event(Event::Opened(Box::new(broker())));
     let arrivals = [
         ("listing", Event::Listed(listing(&plan))),
-        (
-            "retention facts",
-            Event::Retention(Ok(Arc::new(retention(&plan)))),
-        ),
+        ("retention facts", Event::Retention(Ok(Arc::new(retention(&plan))))),
         ("volumes", Event::Volumes(Ok(Arc::new(volumes(dirs))))),
         ("cluster sample", Event::Cluster(Box::new(cluster()))),
     ];
@@ -212,10 +188,7 @@ fn listing(plan: &RecoveryPlan) -> Vec<LogDirFacts> {
 fn retention(plan: &RecoveryPlan) -> RetentionFacts {
     let config = Arc::new(LogConfig::default());
     let retained = |log_dir: &PathBuf, log: &PartitionPlan| {
-        let segments = log
-            .segments
-            .iter()
-            .zip((0..i64::from(host::SEGMENTS)).rev());
+        let segments = log.segments.iter().zip((0..i64::from(host::SEGMENTS)).rev());
         let segments = segments.map(|(segment, days)| SegmentFacts {
             base_offset: segment.base_offset,
             bytes: segment.bytes,
@@ -253,12 +226,7 @@ fn retention(plan: &RecoveryPlan) -> RetentionFacts {
     let dirs = plan.log_dirs.iter();
     let logs = dirs.flat_map(|dir| dir.partitions.iter().map(|log| retained(&dir.path, log)));
     RetentionFacts {
-        host: HostRetention {
-            logs: logs.collect(),
-            broker: BrokerRules::default(),
-            now: NOW,
-            is_served: false,
-        },
+        host: HostRetention { logs: logs.collect(), broker: BrokerRules::default(), now: NOW, is_served: false },
         settings_source: "bench".to_owned(),
         settings: Arc::default(),
         sources: FactSources::default(),
@@ -272,12 +240,7 @@ fn volumes(dirs: &[PathBuf]) -> VolumesFacts {
     for (facts, usage) in facts.iter_mut().zip(survey_all(&RealStorage, dirs, NOW)) {
         facts.usage = usage.unwrap();
     }
-    VolumesFacts {
-        report: VolumeReport::of(facts, &[], NOW, 100),
-        dirs_done: 0,
-        dirs_total: 0,
-        at: NOW,
-    }
+    VolumesFacts { report: VolumeReport::of(facts, &[], NOW, 100), dirs_done: 0, dirs_total: 0, at: NOW }
 }
 
 /// Returns a cluster of three brokers in which this one is down.
@@ -290,10 +253,7 @@ fn cluster() -> ClusterFacts {
             isr: (1..=number % 2 + 1).collect(),
             ..PartitionMetadata::default()
         };
-        sample
-            .metadata
-            .partitions
-            .insert(host::partition(number), partition);
+        sample.metadata.partitions.insert(host::partition(number), partition);
     }
     ClusterFacts {
         at: NOW,

@@ -35,18 +35,9 @@ pub(crate) fn write(folder: &Path) -> Vec<PathBuf> {
         let flushed = i64::from(SEGMENTS - 1) * RECORDS;
         for number in numbers {
             write_partition(&dir.join(partition(number).to_string()), number);
-            writeln!(
-                checkpoint,
-                "topic-{} {} {flushed}",
-                number / 100,
-                number % 100
-            )
-            .unwrap();
+            writeln!(checkpoint, "topic-{} {} {flushed}", number / 100, number % 100).unwrap();
         }
-        for name in [
-            "recovery-point-offset-checkpoint",
-            "replication-offset-checkpoint",
-        ] {
+        for name in ["recovery-point-offset-checkpoint", "replication-offset-checkpoint"] {
             fs::write(dir.join(name), &checkpoint).unwrap();
         }
         dir
@@ -71,9 +62,5 @@ fn write_partition(dir: &Path, number: i32) {
         fs::write(dir.join(file_name(base, "timeindex")), time_index).unwrap();
     }
     fs::write(dir.join("leader-epoch-checkpoint"), "0\n1\n0 0\n").unwrap();
-    fs::write(
-        dir.join("partition.metadata"),
-        format!("version: 0\ntopic_id: {TOPIC_ID}"),
-    )
-    .unwrap();
+    fs::write(dir.join("partition.metadata"), format!("version: 0\ntopic_id: {TOPIC_ID}")).unwrap();
 }

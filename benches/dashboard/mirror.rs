@@ -7,8 +7,8 @@ use std::time::Instant;
 use krescue::app::Event;
 use krescue::format::mirror_record::OffsetSync;
 use krescue::mirror::{
-    ClusterFacts, CommitFact, Content, Facts, GroupFacts, InternalRecord, InternalTopic, LogFacts,
-    Thinning, known_flows,
+    ClusterFacts, CommitFact, Content, Facts, GroupFacts, InternalRecord, InternalTopic, LogFacts, Thinning,
+    known_flows,
 };
 use krescue::present::mirror::MirrorState;
 use krescue::terms::Offset;
@@ -23,11 +23,7 @@ pub(crate) fn run() {
     let facts = mirrored();
     let begin = Instant::now();
     let world = Arc::new(MirrorState::new(&facts, &known_flows(&facts, None), None));
-    println!(
-        "mirror, {} positions: computed in {:.1?}",
-        world.flows[0].positions.len(),
-        begin.elapsed()
-    );
+    println!("mirror, {} positions: computed in {:.1?}", world.flows[0].positions.len(), begin.elapsed());
     for size in SIZES {
         let mut screen = Screen::new();
         screen.type_keys("6");
@@ -58,19 +54,9 @@ fn mirrored() -> Facts {
             let name = format!("topic-{topic}");
             source.put(&name, partition, log(None));
             target.put(&format!("east.{name}"), partition, log(None));
-            let (key, value) = OffsetSync {
-                topic: &name,
-                partition,
-                upstream: Offset(99_000),
-                downstream: Offset(99_000),
-            }
-            .encode();
-            syncs.push(&InternalRecord {
-                offset: Offset(0),
-                timestamp: NOW,
-                key: &key,
-                value: Some(&value),
-            });
+            let (key, value) =
+                OffsetSync { topic: &name, partition, upstream: Offset(99_000), downstream: Offset(99_000) }.encode();
+            syncs.push(&InternalRecord { offset: Offset(0), timestamp: NOW, key: &key, value: Some(&value) });
         }
     }
     for group in 0..GROUPS {
@@ -93,8 +79,5 @@ fn mirrored() -> Facts {
     source.put("mm2-offset-syncs.west.internal", 0, log(Some(syncs)));
     let checkpoints = Content::new(InternalTopic::Checkpoints, Thinning::Cursor);
     target.put("east.checkpoints.internal", 0, log(Some(checkpoints)));
-    Facts {
-        clusters: BTreeMap::from([("east".to_owned(), source), ("west".to_owned(), target)]),
-        ..Facts::default()
-    }
+    Facts { clusters: BTreeMap::from([("east".to_owned(), source), ("west".to_owned(), target)]), ..Facts::default() }
 }

@@ -21,18 +21,9 @@ pub(crate) fn run(folder: &Path) {
     write(&dir);
     let state = folder.join("state");
     let (dirs, state) = (dir.to_str().unwrap(), state.to_str().unwrap());
-    let arguments = [
-        "--log-dirs",
-        dirs,
-        "--state-dir",
-        state,
-        "--kafka-version",
-        "4.4.0",
-    ];
+    let arguments = ["--log-dirs", dirs, "--state-dir", state, "--kafka-version", "4.4.0"];
     let mut terminal = Terminal::krescue(&arguments, folder, (160, 45));
-    terminal.wait_for("verdict", |it| {
-        it.contains(" START") && !it.contains("Next: wait")
-    });
+    terminal.wait_for("verdict", |it| it.contains(" START") && !it.contains("Next: wait"));
     terminal.type_keys(":records t-0 0\r");
     terminal.see("├ Offset 0 ─");
     let records = BATCHES as u64 * 10;
@@ -40,13 +31,7 @@ pub(crate) fn run(folder: &Path) {
         let jump = |number: u64| {
             if cache == "cold" {
                 for entry in fs::read_dir(dir.join("t-0")).unwrap() {
-                    fadvise(
-                        File::open(entry.unwrap().path()).unwrap(),
-                        0,
-                        None,
-                        Advice::DontNeed,
-                    )
-                    .unwrap();
+                    fadvise(File::open(entry.unwrap().path()).unwrap(), 0, None, Advice::DontNeed).unwrap();
                 }
             }
             // The offsets are spread over the segment, and begin with its last one.
@@ -81,18 +66,8 @@ fn write(dir: &Path) {
         let batch = BatchSpec::new(i64::from(last - 9));
         log.write_all(&batch.encode()).unwrap();
         if number > 0 && number % 4 == 0 {
-            offsets.extend(
-                [last, i32::try_from(number * BATCH).unwrap()]
-                    .map(i32::to_be_bytes)
-                    .concat(),
-            );
-            times.extend(
-                [
-                    &(batch.timestamp + 9).to_be_bytes()[..],
-                    &last.to_be_bytes(),
-                ]
-                .concat(),
-            );
+            offsets.extend([last, i32::try_from(number * BATCH).unwrap()].map(i32::to_be_bytes).concat());
+            times.extend([&(batch.timestamp + 9).to_be_bytes()[..], &last.to_be_bytes()].concat());
         }
     }
     log.into_inner().unwrap().sync_all().unwrap();
@@ -101,20 +76,11 @@ fn write(dir: &Path) {
     for (path, bytes) in [
         (file("index"), offsets),
         (file("timeindex"), times),
-        (
-            partition.join("partition.metadata"),
-            format!("version: 0\ntopic_id: {TOPIC_ID}").into(),
-        ),
+        (partition.join("partition.metadata"), format!("version: 0\ntopic_id: {TOPIC_ID}").into()),
         (dir.join("meta.properties"), identity.into()),
-        (
-            dir.join("recovery-point-offset-checkpoint"),
-            checkpoint.clone(),
-        ),
+        (dir.join("recovery-point-offset-checkpoint"), checkpoint.clone()),
         (dir.join("replication-offset-checkpoint"), checkpoint),
-        (
-            dir.join(".kafka_cleanshutdown"),
-            br#"{"version":0,"brokerEpoch":1}"#.into(),
-        ),
+        (dir.join(".kafka_cleanshutdown"), br#"{"version":0,"brokerEpoch":1}"#.into()),
     ] {
         fs::write(&path, bytes).unwrap();
         File::open(path).unwrap().sync_all().unwrap();

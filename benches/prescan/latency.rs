@@ -24,10 +24,7 @@ pub(crate) fn compare(folder: &Path, rounds: u64, record_bytes: u64, is_saturate
     let disk = SlowDisk::mount(folder, 16 << 30, u64::MAX);
     let device = fs::read_link(format!("/sys/dev/block/{}", disk.device)).unwrap();
     let device = Path::new("/dev").join(device.file_name().unwrap());
-    run(
-        Command::new("losetup").arg("--direct-io=on").arg(device),
-        "bypassing the image's page cache",
-    );
+    run(Command::new("losetup").arg("--direct-io=on").arg(device), "bypassing the image's page cache");
     let (node, broker) = Node::start(folder, 200, RECOVERY_THREADS);
     let mut producer = Producer::start(&node, &broker, record_bytes);
     // Both JVMs compile their hot code.
@@ -39,16 +36,12 @@ pub(crate) fn compare(folder: &Path, rounds: u64, record_bytes: u64, is_saturate
         let service = is_on.then(|| Service::caught_up(&node, INTERVAL));
         let _writer = is_saturated.then(|| saturate(folder));
         let latencies = producer.send(TURN_BYTES, PRODUCER_RATE);
-        let label = service.map_or("without".to_owned(), |it| {
-            format!("with, {} MB scanned", it.stop() / MB)
-        });
+        let label = service.map_or("without".to_owned(), |it| format!("with, {} MB scanned", it.stop() / MB));
         println!("    p99 {:.2} ms {label}", permille(&latencies, 990));
         turns[usize::from(is_on)].push(latencies);
     }
     for (label, rank) in [("p50", 500), ("p99", 990), ("p99.9", 999)] {
-        let [without, with] = turns
-            .each_ref()
-            .map(|arm| median(arm.iter().map(|it| permille(it, rank))));
+        let [without, with] = turns.each_ref().map(|arm| median(arm.iter().map(|it| permille(it, rank))));
         let [all_without, all_with] = turns.each_ref().map(|arm| permille(&arm.concat(), rank));
         println!(
             "  {label} of the median turn: {without:.2} ms without, {with:.2} ms with, {:+.0} %; of all records: {all_without:.2} ms, {all_with:.2} ms",
@@ -66,11 +59,7 @@ fn permille(values: &[f64], rank: usize) -> f64 {
 
 /// Starts a writer that takes all of the disk's spare bandwidth.
 fn saturate(folder: &Path) -> Process {
-    let script =
-        "while dd if=/dev/zero of=ballast bs=16M count=64 oflag=direct conv=notrunc; do :; done";
+    let script = "while dd if=/dev/zero of=ballast bs=16M count=64 oflag=direct conv=notrunc; do :; done";
     let mut shell = Command::new("sh");
-    Process::spawn(
-        shell.args(["-c", script]).current_dir(folder),
-        &folder.join("dd.log"),
-    )
+    Process::spawn(shell.args(["-c", script]).current_dir(folder), &folder.join("dd.log"))
 }

@@ -16,19 +16,10 @@ pub(crate) struct Producer(Admin);
 
 impl Producer {
     pub(crate) fn start(node: &Node<'_>, broker: &Broker, record_bytes: u64) -> Self {
-        let jar = node
-            .kafka
-            .jar_from("PacedProducer", include_str!("PacedProducer.java"));
-        let extras = JvmExtras {
-            jars: vec![jar],
-            ..JvmExtras::default()
-        };
+        let jar = node.kafka.jar_from("PacedProducer", include_str!("PacedProducer.java"));
+        let extras = JvmExtras { jars: vec![jar], ..JvmExtras::default() };
         let mut command = node.kafka.java_with("512m", "PacedProducer", &extras);
-        command.args([
-            broker.bootstrap(),
-            node.partitions.to_string(),
-            record_bytes.to_string(),
-        ]);
+        command.args([broker.bootstrap(), node.partitions.to_string(), record_bytes.to_string()]);
         Self(Admin::spawn(command))
     }
 
@@ -36,9 +27,7 @@ impl Producer {
     pub(crate) fn send(&mut self, bytes: u64, rate: u64) -> Vec<f64> {
         let answer = self.0.run(&format!("{bytes} {rate}"));
         let micros = answer.split_whitespace();
-        micros
-            .map(|it| it.parse::<f64>().unwrap() / 1000.0)
-            .collect()
+        micros.map(|it| it.parse::<f64>().unwrap() / 1000.0).collect()
     }
 }
 

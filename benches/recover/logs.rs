@@ -8,8 +8,7 @@ use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 /// The command that is measured.
-pub(crate) const RECOVER: &str =
-    "recover --hand-over verify --quarantine none --apply --yes-to-all";
+pub(crate) const RECOVER: &str = "recover --hand-over verify --quarantine none --apply --yes-to-all";
 
 pub(crate) fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.collect();
@@ -79,10 +78,7 @@ pub(crate) fn forget(folder: &Path, dirs: &[PathBuf], cold: bool) {
     for dir in dirs {
         for entry in fs::read_dir(dir).unwrap() {
             let path = entry.unwrap().path();
-            if path
-                .extension()
-                .is_some_and(|extension| extension == "snapshot")
-            {
+            if path.extension().is_some_and(|extension| extension == "snapshot") {
                 fs::rename(path, aside.join(number.to_string())).unwrap();
                 number += 1;
             }

@@ -41,11 +41,7 @@ impl<'a> Node<'a> {
         let kafka = Kafka::resolve(VERSION);
         let threads = format!("num.recovery.threads.per.data.dir={threads}");
         let dirs = format!("log.dirs={}", log_dir(folder).display());
-        let mut broker = Broker::create(
-            kafka.clone(),
-            folder,
-            &["log.retention.ms=-1", &threads, &dirs],
-        );
+        let mut broker = Broker::create(kafka.clone(), folder, &["log.retention.ms=-1", &threads, &dirs]);
         broker.start();
         let mut create = kafka.java("256m", "org.apache.kafka.tools.TopicCommand");
         create.args(["--bootstrap-server", &broker.bootstrap()]);
@@ -55,19 +51,10 @@ impl<'a> Node<'a> {
         let asked = Instant::now();
         let is_made = |dir: &&PathBuf| dir.join("partition.metadata").exists();
         while partition_dirs(folder).iter().filter(is_made).count() < partitions {
-            assert!(
-                asked.elapsed() < STARTUP_TIMEOUT,
-                "the broker does not make its partitions"
-            );
+            assert!(asked.elapsed() < STARTUP_TIMEOUT, "the broker does not make its partitions");
             std::thread::sleep(Duration::from_millis(100));
         }
-        let node = Self {
-            folder,
-            kafka,
-            partitions,
-            cold: false,
-            disk: None,
-        };
+        let node = Self { folder, kafka, partitions, cold: false, disk: None };
         (node, broker)
     }
 
@@ -75,38 +62,22 @@ impl<'a> Node<'a> {
     pub(crate) fn follow_steps(&self) -> Duration {
         let preflight = || self.step("preflight", &self.words("preflight --json"));
         let (mut total, mut summary) = preflight();
-        if let Ok(mut next) = serde_json::from_value::<Vec<String>>(summary["next_command"].take())
-        {
+        if let Ok(mut next) = serde_json::from_value::<Vec<String>>(summary["next_command"].take()) {
             next.extend(["--apply", "--yes-to-all", "--json"].map(str::to_owned));
             total += self.step(&summary["next_text"].to_string(), &next).0;
             let (took, last) = preflight();
             (total, summary) = (total + took, last);
         }
-        assert!(
-            summary["next_command"].is_null() && summary["verdict"] != "do_not_start",
-            "{summary}"
-        );
+        assert!(summary["next_command"].is_null() && summary["verdict"] != "do_not_start", "{summary}");
         let loading = self.load();
         println!("    Kafka's loading: {loading:.2?}");
         total + loading
     }
 
     pub(crate) fn words(&self, command: &str) -> Vec<String> {
-        let [config, state] =
-            ["server.properties", "state"].map(|it| self.folder.join(it).display().to_string());
-        let options = [
-            "--config",
-            &config,
-            "--state-dir",
-            &state,
-            "--kafka-version",
-            VERSION,
-        ];
-        options
-            .into_iter()
-            .chain(command.split(' '))
-            .map(str::to_owned)
-            .collect()
+        let [config, state] = ["server.properties", "state"].map(|it| self.folder.join(it).display().to_string());
+        let options = ["--config", &config, "--state-dir", &state, "--kafka-version", VERSION];
+        options.into_iter().chain(command.split(' ')).map(str::to_owned).collect()
     }
 
     /// Runs krescue, and returns its time and its summary.
@@ -125,10 +96,7 @@ impl<'a> Node<'a> {
     pub(crate) fn load(&self) -> Duration {
         let test = self.kafka.java("1g", "BootAndHalt");
         let mut command = Command::new(test.get_program());
-        command.args(
-            test.get_args()
-                .filter(|it| !it.to_string_lossy().starts_with("-XX:")),
-        );
+        command.args(test.get_args().filter(|it| !it.to_string_lossy().starts_with("-XX:")));
         command.arg(self.folder.join("server.properties"));
         let mut process = Process::spawn(&mut self.prepare(command), &self.folder.join("boot.log"));
         process.wait(Duration::from_hours(1));
@@ -166,18 +134,12 @@ pub(crate) fn partition_dirs(folder: &Path) -> Vec<PathBuf> {
     fs::read_dir(log_dir(folder))
         .unwrap()
         .map(|entry| entry.unwrap().path())
-        .filter(|path| {
-            path.file_name()
-                .unwrap()
-                .to_string_lossy()
-                .starts_with("bench-")
-        })
+        .filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("bench-"))
         .collect()
 }
 
 pub(crate) fn krescue(words: &[String]) -> Command {
-    let binary =
-        std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let mut command = Command::new(binary);
     command.args(words);
     command

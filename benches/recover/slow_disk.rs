@@ -23,10 +23,7 @@ impl SlowDisk {
         let mut format = Command::new("mkfs.ext4");
         format.args(["-qF", "-E", "lazy_itable_init=0"]).arg(&image);
         run(format.arg(format!("{}k", size >> 10)), "making a volume");
-        run(
-            Command::new("mount").arg(&image).arg(mount_point),
-            "mounting a loop device",
-        );
+        run(Command::new("mount").arg(&image).arg(mount_point), "mounting a loop device");
         fs::remove_file(image).unwrap();
         let device = mount_point.metadata().unwrap().dev();
         let device = format!("{}:{}", major(device), minor(device));
@@ -41,11 +38,8 @@ impl SlowDisk {
             device,
         };
         fs::create_dir_all(&disk.cgroup).unwrap();
-        fs::write(
-            disk.cgroup.join(file),
-            format!("{} {key}{rate}", disk.device),
-        )
-        .unwrap_or_else(|error| panic!("the I/O controller must be enabled in {root}: {error}"));
+        fs::write(disk.cgroup.join(file), format!("{} {key}{rate}", disk.device))
+            .unwrap_or_else(|error| panic!("the I/O controller must be enabled in {root}: {error}"));
         disk
     }
 
@@ -69,10 +63,7 @@ impl SlowDisk {
 impl Drop for SlowDisk {
     fn drop(&mut self) {
         // This also runs during a panic, which a second one would hide.
-        let _ = Command::new("umount")
-            .arg("--lazy")
-            .arg(&self.mount_point)
-            .status();
+        let _ = Command::new("umount").arg("--lazy").arg(&self.mount_point).status();
         let _ = fs::remove_dir(&self.cgroup);
     }
 }

@@ -30,15 +30,8 @@ pub enum PaneId {
 
 impl PaneId {
     /// The panes that exist, in their order.
-    pub const ALL: [Self; 7] = [
-        Self::Overview,
-        Self::Recovery,
-        Self::Segments,
-        Self::Volumes,
-        Self::Replicas,
-        Self::Mirror,
-        Self::Log,
-    ];
+    pub const ALL: [Self; 7] =
+        [Self::Overview, Self::Recovery, Self::Segments, Self::Volumes, Self::Replicas, Self::Mirror, Self::Log];
 
     /// Returns the digit that shows the pane.
     pub fn digit(self) -> char {

@@ -10,9 +10,7 @@ use super::state::VolumeUpdate;
 use super::state::advice::{Advice, PlanFacts, Refused};
 use super::state::forms::query::{Answer, Question};
 use super::state::forms::service::ServiceEvent;
-use super::state::forms::{
-    AdminCheck, BrokerResults, ClusterChange, ClusterReview, FormReply, FormRequest, Query,
-};
+use super::state::forms::{AdminCheck, BrokerResults, ClusterChange, ClusterReview, FormReply, FormRequest, Query};
 use super::state::free_space::FreeFacts;
 use super::state::lifecycle::Lifecycle;
 use super::{Effect, Event};

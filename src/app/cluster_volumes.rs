@@ -26,14 +26,10 @@ pub fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
         let texts = [broker.as_str(), it.dir.as_str(), state_word(it)];
         state.view.volumes.filter.lets_pass(texts.into_iter())
     };
-    let rows: Vec<_> = facts
-        .flat_map(|facts| &facts.volumes)
-        .filter(passes)
-        .collect();
+    let rows: Vec<_> = facts.flat_map(|facts| &facts.volumes).filter(passes).collect();
     let cursor = state.view.cluster_volumes.as_ref().and_then(|view| {
         let (broker, dir) = view.selected.as_ref()?;
-        rows.iter()
-            .position(|it| it.broker == *broker && it.dir == *dir)
+        rows.iter().position(|it| it.broker == *broker && it.dir == *dir)
     });
     (rows, cursor.unwrap_or(0))
 }
@@ -48,9 +44,7 @@ pub(super) fn selected(state: &State) -> Option<&BrokerVolume> {
 pub(super) fn moved(state: &State, step: isize) -> ClusterVolumesView {
     let (rows, cursor) = rows(state);
     let row = rows.get(cursor.saturating_add_signed(step)).or(rows.last());
-    ClusterVolumesView {
-        selected: row.map(|it| (it.broker, it.dir.clone())),
-    }
+    ClusterVolumesView { selected: row.map(|it| (it.broker, it.dir.clone())) }
 }
 
 #[doc(hidden)]

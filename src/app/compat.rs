@@ -12,9 +12,7 @@ pub(super) mod cluster_volumes {
 }
 
 pub(super) mod effect {
-    pub use crate::present::cleanup::request::{
-        CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat, Shorten,
-    };
+    pub use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat, Shorten};
 }
 
 pub(super) mod event {
@@ -22,9 +20,7 @@ pub(super) mod event {
 }
 
 pub mod mirror_act {
-    pub use crate::present::mirror::failover::{
-        FailoverAction as FailoverAct, FailoverRequest as FailoverWish,
-    };
+    pub use crate::present::mirror::failover::{FailoverAction as FailoverAct, FailoverRequest as FailoverWish};
 }
 
 pub(super) mod recording {
@@ -38,19 +34,15 @@ pub(super) mod situation {
 
 pub(super) mod state {
     pub use crate::app::state::{
-        BrokerActivity as Beside, FinishedJob as Ended, OneTimeEvents as Once,
-        PROMPT_GUARD_MS as PROMPT_DEAF_MS, StartupProblem as BootTold,
-        TemporaryChange as KeptChange, WhatIfExtent as WhatIfReach,
+        BrokerActivity as Beside, FinishedJob as Ended, OneTimeEvents as Once, PROMPT_GUARD_MS as PROMPT_DEAF_MS,
+        StartupProblem as BootTold, TemporaryChange as KeptChange, WhatIfExtent as WhatIfReach,
     };
     pub use crate::present::admin::freeing::Freeing;
     pub use crate::present::cleanup::offer::{
-        CleanupCandidates as FreeCandidates, FreeLine, FreeOffer, FreePiece, KeptLeftover,
-        free_lines,
+        CleanupCandidates as FreeCandidates, FreeLine, FreeOffer, FreePiece, KeptLeftover, free_lines,
     };
     pub use crate::present::mirror::{MirrorFlow, MirrorRead, MirrorState as MirrorWorld};
-    pub use crate::present::replicas::facts::{
-        ClusterFacts, ClusterTotals as ClusterSums, ReplicaForecast,
-    };
+    pub use crate::present::replicas::facts::{ClusterFacts, ClusterTotals as ClusterSums, ReplicaForecast};
     pub use crate::present::volumes::VolumesFacts;
 }
 
@@ -69,8 +61,7 @@ pub mod words {
 pub mod crash_loop {
     pub use crate::present::startup::crash_loop::*;
     pub use crate::present::startup::crash_loop::{
-        Forecast as Foresight, ForecastInput as Prospect, forecast as foresee,
-        forecast_report as foresee_report,
+        Forecast as Foresight, ForecastInput as Prospect, forecast as foresee, forecast_report as foresee_report,
     };
 }
 
@@ -92,8 +83,7 @@ pub mod live_words {
     pub use crate::present::admin::*;
     pub use crate::present::admin::{
         OutcomeKind as Told, class_text as class_words, next_check_countdown as next_pass_in,
-        next_check_text as next_pass, restore_arguments as restore_words,
-        what_if_arguments as what_if_words,
+        next_check_text as next_pass, restore_arguments as restore_words, what_if_arguments as what_if_words,
     };
 }
 
@@ -120,8 +110,7 @@ pub mod metadata_words {
 pub mod replica_words {
     pub use crate::present::replicas::*;
     pub use crate::present::replicas::{
-        remedy as next, state_text as state_words, truncation_note as will_cut,
-        truncation_summary as cut_sentence,
+        remedy as next, state_text as state_words, truncation_note as will_cut, truncation_summary as cut_sentence,
     };
 }
 

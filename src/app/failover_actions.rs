@@ -16,9 +16,7 @@ fn request(state: &State, act: FailoverAction) -> Result<FailoverRequest, String
 /// Parses the arguments of `:failover`.
 pub(super) fn parse(words: &[&str], state: &State) -> Result<FailoverRequest, String> {
     let act = match words {
-        ["set", groups @ ..] => {
-            FailoverAction::Set(groups.iter().map(|it| (*it).to_owned()).collect())
-        }
+        ["set", groups @ ..] => FailoverAction::Set(groups.iter().map(|it| (*it).to_owned()).collect()),
         ["restore"] => FailoverAction::Restore,
         _ => return Err("usage: :failover set [GROUP...] or :failover restore".to_owned()),
     };
@@ -31,13 +29,8 @@ pub(super) fn menu_requests(state: &State) -> Vec<(char, FailoverRequest)> {
     if let Some(MirrorRow::Group(group, ..)) = state.view.mirror.selected() {
         acts.push(('s', FailoverAction::Set(vec![group.clone()])));
     }
-    acts.extend([
-        ('a', FailoverAction::Set(vec![])),
-        ('r', FailoverAction::Restore),
-    ]);
-    acts.into_iter()
-        .filter_map(|(letter, act)| Some((letter, request(state, act).ok()?)))
-        .collect()
+    acts.extend([('a', FailoverAction::Set(vec![])), ('r', FailoverAction::Restore)]);
+    acts.into_iter().filter_map(|(letter, act)| Some((letter, request(state, act).ok()?))).collect()
 }
 
 /// Returns why a request cannot be planned now. It needs the target only, not this host's own cluster.

@@ -17,10 +17,7 @@ pub use super::compat::lines::*;
 fn command(state: &State, arguments: &[&str]) -> String {
     let flags = state.shown().broker.iter().flat_map(|broker| &broker.flags);
     let words = ["krescue"].into_iter().chain(flags.map(String::as_str));
-    let words: Vec<_> = words
-        .chain(arguments.iter().copied())
-        .map(shell::quote)
-        .collect();
+    let words: Vec<_> = words.chain(arguments.iter().copied()).map(shell::quote).collect();
     words.join(" ")
 }
 
@@ -58,13 +55,7 @@ pub fn lines(state: &State) -> Vec<String> {
         }
         for (option, _) in available {
             let decision = format!("{}={}", row.dir_name, option_name(option));
-            lines.push(line(&[
-                "recover",
-                "--partition",
-                &row.dir_name,
-                "--decide",
-                &decision,
-            ]));
+            lines.push(line(&["recover", "--partition", &row.dir_name, "--decide", &decision]));
         }
         if let Some(detail) = &state.view.detail
             && detail.log == row.id
@@ -85,10 +76,7 @@ pub fn lines(state: &State) -> Vec<String> {
     if let Some(broker) = &world.broker
         && let Some(supervisor) = &broker.supervisor
     {
-        lines.push(format!(
-            "# Keep {} stopped during a change",
-            supervisor.name
-        ));
+        lines.push(format!("# Keep {} stopped during a change", supervisor.name));
         lines.push(supervisor.hold.clone());
         lines.push("# Allow it to start afterward".to_owned());
         lines.push(supervisor.release.clone());
@@ -116,21 +104,13 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
         words.extend(["--what-if", &values]);
     }
     let mut lines = vec!["# List these segments".to_owned(), line(&words)];
-    let scope = state
-        .shown()
-        .retention
-        .as_ref()
-        .map(|facts| view.scope(facts));
+    let scope = state.shown().retention.as_ref().map(|facts| view.scope(facts));
     if let Some(of) = crate::app::operation::tried(state, Copies::Kept) {
         let mut words = vec!["cleanup", "--past-retention"];
         let names: Vec<String> = match &scope {
             // `a-1` would select a topic of that name.
             Some(WhatIfScope::Partition(it)) => vec![format!("{}:{}", it.topic, it.partition)],
-            _ => of
-                .names
-                .iter()
-                .map(|name| shell::name_argument(name))
-                .collect(),
+            _ => of.names.iter().map(|name| shell::name_argument(name)).collect(),
         };
         words.extend(names.iter().map(String::as_str));
         words.extend(["--what-if", &values]);
@@ -142,12 +122,13 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
         Some(WhatIfScope::Topic(topic)) => Some(topic),
         _ => None,
     };
-    let entity =
-        entity.map(|topic| format!("topics {}", shell::quote_option("--entity-name", topic)));
+    let entity = entity.map(|topic| format!("topics {}", shell::quote_option("--entity-name", topic)));
     if let (Some(entity), false) = (entity, values.is_empty()) {
         lines.push("# Set these limits for the whole topic on the running cluster".to_owned());
         lines.push(format!(
-            "kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type {entity} --add-config {values}", values = shell::quote_display(&values)));
+            "kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type {entity} --add-config {values}",
+            values = shell::quote_display(&values)
+        ));
     }
     lines
 }
@@ -163,11 +144,7 @@ fn mirror_lines(state: &State) -> Vec<String> {
         let words: Vec<String> = words.chain(sources).map(shell::quote).collect();
         words.join(" ")
     };
-    let mut lines = vec![
-        "# Inspect MirrorMaker 2".to_owned(),
-        line(&["flows", "--partitions"]),
-        line(&["lint"]),
-    ];
+    let mut lines = vec!["# Inspect MirrorMaker 2".to_owned(), line(&["flows", "--partitions"]), line(&["lint"])];
     let flow = match &state.view.mirror.page {
         MirrorPage::Flows => match state.view.mirror.selected() {
             Some(MirrorRow::Flow(name)) => Some(name.to_string()),
@@ -176,10 +153,7 @@ fn mirror_lines(state: &State) -> Vec<String> {
         MirrorPage::Partitions(name) | MirrorPage::Groups(name, _) => Some(name.to_string()),
     };
     if let Some(flow) = flow {
-        lines.push(
-            "# Write the failover offsets for kafka-consumer-groups.sh, and check a promotion"
-                .to_owned(),
-        );
+        lines.push("# Write the failover offsets for kafka-consumer-groups.sh, and check a promotion".to_owned());
         lines.push(line(&["failover", &flow, "--csv", "positions"]));
         lines.push(line(&["promote", &flow]));
     }

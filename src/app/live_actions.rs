@@ -1,8 +1,8 @@
 //! The actions on the running cluster: their commands, their menu rows, and why one is not available.
 
 use crate::plan::{
-    AdminRequest, Class, ClusterRequest, LivePlan, QuotaLimit, RecordsTo, parse_partition,
-    parse_rate, parse_size, parse_time, parse_topic_setting,
+    AdminRequest, Class, ClusterRequest, LivePlan, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size,
+    parse_time, parse_topic_setting,
 };
 use crate::terms::{Offset, TopicPartition};
 
@@ -29,11 +29,7 @@ pub(super) struct LiveSubject {
 
 /// Returns the selection of the pane in front.
 fn subject(state: &State) -> LiveSubject {
-    let here = state
-        .shown()
-        .broker
-        .as_ref()
-        .and_then(|broker| broker.node_id);
+    let here = state.shown().broker.as_ref().and_then(|broker| broker.node_id);
     let of_partition = |partition: TopicPartition| LiveSubject {
         topic: Some(partition.topic.clone()),
         partition: Some(partition),
@@ -41,10 +37,9 @@ fn subject(state: &State) -> LiveSubject {
         moves: None,
     };
     match state.view.pane {
-        PaneId::Volumes if let Some(volume) = cluster_volumes::selected(state) => LiveSubject {
-            broker: Some(volume.broker),
-            ..LiveSubject::default()
-        },
+        PaneId::Volumes if let Some(volume) = cluster_volumes::selected(state) => {
+            LiveSubject { broker: Some(volume.broker), ..LiveSubject::default() }
+        }
         PaneId::Replicas => {
             let facts = state.shown().cluster.facts.as_ref();
             let row = facts.and_then(|facts| {
@@ -57,17 +52,13 @@ fn subject(state: &State) -> LiveSubject {
                 ..of_partition(row.partition.clone())
             })
         }
-        _ if let Some(topic) = super::menu::selected_topic(state) => LiveSubject {
-            topic: Some(topic),
-            broker: here,
-            ..LiveSubject::default()
-        },
+        _ if let Some(topic) = super::menu::selected_topic(state) => {
+            LiveSubject { topic: Some(topic), broker: here, ..LiveSubject::default() }
+        }
         PaneId::Segments => {
             let facts = state.shown().retention.as_ref();
             let log = facts.and_then(|facts| state.view.segments.selected_log(facts));
-            log.map_or_else(LiveSubject::default, |it| {
-                of_partition(it.facts.topic_partition.clone())
-            })
+            log.map_or_else(LiveSubject::default, |it| of_partition(it.facts.topic_partition.clone()))
         }
         _ => super::menu::selected_partition(state)
             .and_then(|row| parse_partition(&row.dir_name).ok())
@@ -76,11 +67,7 @@ fn subject(state: &State) -> LiveSubject {
 }
 
 /// Parses a command for the running cluster. Returns `None` for any other command.
-pub(super) fn parse(
-    name: &str,
-    words: &[&str],
-    state: &State,
-) -> Option<Result<AdminRequest, String>> {
+pub(super) fn parse(name: &str, words: &[&str], state: &State) -> Option<Result<AdminRequest, String>> {
     let subject = subject(state);
     Some(match name {
         "retention" => retention(words, subject),
@@ -94,23 +81,15 @@ pub(super) fn parse(
 
 /// Parses a command that keeps a temporary change. Returns `None` for any other command.
 pub(super) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<ClusterRequest> {
-    let words: Vec<&str> = words
-        .iter()
-        .map(String::as_str)
-        .filter(|it| *it != "--apply")
-        .collect();
+    let words: Vec<&str> = words.iter().map(String::as_str).filter(|it| *it != "--apply").collect();
     Some(match (name, words.as_slice()) {
         ("retention", ["keep"]) => ClusterRequest::KeepConfigs(match &*state.world.in_force {
             [only] => only.topic().cloned().or(subject(state).topic)?,
             _ => subject(state).topic?,
         }),
-        ("retention", [topic, "keep" | "--keep"]) => {
-            ClusterRequest::KeepConfigs((*topic).to_owned())
-        }
+        ("retention", [topic, "keep" | "--keep"]) => ClusterRequest::KeepConfigs((*topic).to_owned()),
         ("quota", ["keep" | "--keep"]) => ClusterRequest::KeepQuota(None),
-        ("quota", ["keep", id] | ["--client-id", id, "--keep"]) => {
-            ClusterRequest::KeepQuota(Some((*id).to_owned()))
-        }
+        ("quota", ["keep", id] | ["--client-id", id, "--keep"]) => ClusterRequest::KeepQuota(Some((*id).to_owned())),
         _ => return None,
     })
 }
@@ -127,10 +106,7 @@ fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, Strin
         ["restore"] => Ok(AdminRequest::Restore { topic }),
         ["set", pairs @ ..] if !pairs.is_empty() => Ok(AdminRequest::Configs {
             topic,
-            set: pairs
-                .iter()
-                .map(|pair| parse_topic_setting(pair))
-                .collect::<Result<_, _>>()?,
+            set: pairs.iter().map(|pair| parse_topic_setting(pair)).collect::<Result<_, _>>()?,
             reset: Vec::new(),
         }),
         ["reset", keys @ ..] if !keys.is_empty() => Ok(AdminRequest::Configs {
@@ -143,34 +119,17 @@ fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, Strin
 }
 
 fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
-    let (partition, words) = named(
-        words,
-        &[
-            "delete-before",
-            "delete-before-time",
-            "to-offset",
-            "to-time",
-            "free",
-        ],
-        subject,
-    )?;
+    let (partition, words) =
+        named(words, &["delete-before", "delete-before-time", "to-offset", "to-time", "free"], subject)?;
     let to = match words {
         ["delete-before" | "to-offset", offset] => {
-            let offset = offset
-                .replace(',', "")
-                .parse()
-                .ok()
-                .filter(|offset| *offset >= 0);
-            RecordsTo::Offset(Offset(
-                offset.ok_or("The offset must be a whole number, 0 or more.")?,
-            ))
+            let offset = offset.replace(',', "").parse().ok().filter(|offset| *offset >= 0);
+            RecordsTo::Offset(Offset(offset.ok_or("The offset must be a whole number, 0 or more.")?))
         }
         ["delete-before-time" | "to-time", time] => RecordsTo::Time(parse_time(time)?),
         ["free", size] => RecordsTo::Free(parse_size(size)?),
         _ => {
-            return Err(
-                "Expected delete-before N, delete-before-time TIME or free SIZE.".to_owned(),
-            );
+            return Err("Expected delete-before N, delete-before-time TIME or free SIZE.".to_owned());
         }
     };
     Ok(AdminRequest::DeleteRecords { partition, to })
@@ -185,11 +144,7 @@ fn move_replica(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, St
         ["cancel"] => None,
         _ => return Err("Expected to DIR, or cancel.".to_owned()),
     };
-    Ok(AdminRequest::Move {
-        partition,
-        broker,
-        to,
-    })
+    Ok(AdminRequest::Move { partition, broker, to })
 }
 
 fn quota(words: &[&str]) -> Result<AdminRequest, String> {
@@ -208,19 +163,13 @@ fn quota(words: &[&str]) -> Result<AdminRequest, String> {
 }
 
 fn cordon(words: &[&str], subject: &LiveSubject) -> Result<AdminRequest, String> {
-    let broker = subject
-        .broker
-        .ok_or("No broker is selected. Select one of its replicas or log dirs.")?;
+    let broker = subject.broker.ok_or("No broker is selected. Select one of its replicas or log dirs.")?;
     let (dir, on) = match words {
         [dir] => (*dir, true),
         [dir, "lift"] => (*dir, false),
         _ => return Err("Expected DIR, or DIR lift.".to_owned()),
     };
-    Ok(AdminRequest::Cordon {
-        broker,
-        dir: dir.to_owned(),
-        on,
-    })
+    Ok(AdminRequest::Cordon { broker, dir: dir.to_owned(), on })
 }
 
 /// Returns the partition that is named before one of `verbs`, else the selected one.
@@ -232,11 +181,7 @@ fn named<'a>(
     match words {
         [name, rest @ ..] if !verbs.contains(name) => {
             let partition = parse_partition(name);
-            Ok((
-                partition
-                    .map_err(|_| format!("{name} is not a partition name such as orders-0."))?,
-                rest,
-            ))
+            Ok((partition.map_err(|_| format!("{name} is not a partition name such as orders-0."))?, rest))
         }
         words => {
             let none = "No partition is selected. Type its name after the command.";
@@ -253,62 +198,31 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
     }
     let mut items = Vec::new();
     let mut add = |letter, act: Operation, text: String, class| {
-        items.push(MenuItem {
-            letter,
-            refused: refusal(state, &act),
-            act,
-            text,
-            class,
-        });
+        items.push(MenuItem { letter, refused: refusal(state, &act), act, text, class });
     };
     let ask = |line: String| Operation::AskLive(line);
     if let Some(topic) = &subject.topic {
         if let Some(tried) = previewed_configs(state) {
-            let request = AdminRequest::Configs {
-                topic: topic.clone(),
-                set: tried,
-                reset: Vec::new(),
-            };
+            let request = AdminRequest::Configs { topic: topic.clone(), set: tried, reset: Vec::new() };
             let text = format!("Set the previewed retention on {topic}");
             add('P', Operation::Live(request), text, RISK_IN_PLAN);
         }
         let line = format!("retention {topic} set retention.ms=");
-        add(
-            'i',
-            ask(line),
-            format!("Change the retention of {topic}"),
-            RISK_IN_PLAN,
-        );
-        let request = AdminRequest::Restore {
-            topic: topic.clone(),
-        };
+        add('i', ask(line), format!("Change the retention of {topic}"), RISK_IN_PLAN);
+        let request = AdminRequest::Restore { topic: topic.clone() };
         let text = format!("Restore the old retention of {topic}");
         add('O', Operation::Live(request), text, RISK_IN_PLAN);
     }
     if let Some(partition) = &subject.partition {
         let line = format!("delete-records {partition} delete-before ");
-        add(
-            'z',
-            ask(line),
-            format!("Delete the oldest records of {partition}"),
-            class_word(Some(Class::C)),
-        );
+        add('z', ask(line), format!("Delete the oldest records of {partition}"), class_word(Some(Class::C)));
         if let Some(broker) = subject.broker {
             let line = format!("move {partition} to ");
             let text = format!("Move {partition} to another dir of broker {broker}");
             add('m', ask(line), text, class_word(Some(Class::A)));
-            let request = AdminRequest::Move {
-                partition: partition.clone(),
-                broker,
-                to: None,
-            };
+            let request = AdminRequest::Move { partition: partition.clone(), broker, to: None };
             let text = format!("Cancel the move of {partition} on broker {broker}");
-            add(
-                'N',
-                Operation::Live(request),
-                text,
-                class_word(Some(Class::A)),
-            );
+            add('N', Operation::Live(request), text, class_word(Some(Class::A)));
         }
     }
     if let Some(partition) = leaderless(state) {
@@ -317,28 +231,13 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
     }
     if let Some(request) = abort_request(state) {
         let text = "Abort the open transaction, if it hangs".to_owned();
-        add(
-            'A',
-            Operation::Live(request),
-            text,
-            class_word(Some(Class::C)),
-        );
+        add('A', Operation::Live(request), text, class_word(Some(Class::C)));
     }
     if let Some(broker) = subject.broker.filter(|_| subject.topic.is_none()) {
         let text = "Limit the producers with a quota".to_owned();
-        add(
-            'Q',
-            ask("quota ".to_owned()),
-            text,
-            class_word(Some(Class::A)),
-        );
+        add('Q', ask("quota ".to_owned()), text, class_word(Some(Class::A)));
         let text = format!("Cordon a log dir of broker {broker}");
-        add(
-            'C',
-            ask("cordon ".to_owned()),
-            text,
-            class_word(Some(Class::A)),
-        );
+        add('C', ask("cordon ".to_owned()), text, class_word(Some(Class::A)));
     }
     items
 }
@@ -368,9 +267,7 @@ fn previewed_configs(state: &State) -> Option<Vec<(String, String)>> {
         return None;
     }
     let (request, error) = state.view.segments.what_if.wish();
-    let ms = request
-        .retention_ms
-        .map(|ms| ("retention.ms".to_owned(), ms.to_string()));
+    let ms = request.retention_ms.map(|ms| ("retention.ms".to_owned(), ms.to_string()));
     let bytes = request.retention_bytes;
     let bytes = bytes.map(|bytes| ("retention.bytes".to_owned(), bytes.to_string()));
     let all: Vec<_> = ms.into_iter().chain(bytes).collect();
@@ -440,15 +337,10 @@ pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
     }
     match act {
         Operation::Live(AdminRequest::Restore { topic }) => {
-            let known = world
-                .in_force
-                .iter()
-                .any(|kept| kept.topic() == Some(topic));
+            let known = world.in_force.iter().any(|kept| kept.topic() == Some(topic));
             (!known).then(|| format!("krescue has no saved retention of {topic} to restore."))
         }
-        Operation::Live(AdminRequest::Move { to: None, .. })
-            if subject(state).moves == Some(false) =>
-        {
+        Operation::Live(AdminRequest::Move { to: None, .. }) if subject(state).moves == Some(false) => {
             Some("The replica is not being moved.".to_owned())
         }
         _ => None,
@@ -470,41 +362,24 @@ mod tests {
 
     #[test]
     fn a_command_defaults_to_the_selection() {
-        let set =
-            |words: &[&str]| retention(words, subject()).map(|request| request.command_text());
+        let set = |words: &[&str]| retention(words, subject()).map(|request| request.command_text());
         let line = "retention orders --set retention.ms=3600000".to_owned();
         assert_eq!(set(&["set", "retention.ms=1h"]), Ok(line));
         let line = "retention clicks --reset retention.ms".to_owned();
         assert_eq!(set(&["clicks", "reset", "retention.ms"]), Ok(line));
-        assert_eq!(
-            set(&["restore"]),
-            Ok("retention orders --restore".to_owned())
-        );
-        for words in [
-            &["set"][..],
-            &["clicks"],
-            &[],
-            &["set", "retention.ms=soon"],
-        ] {
+        assert_eq!(set(&["restore"]), Ok("retention orders --restore".to_owned()));
+        for words in [&["set"][..], &["clicks"], &[], &["set", "retention.ms=soon"]] {
             assert!(set(words).is_err(), "{words:?}");
         }
-        let delete =
-            |words: &[&str]| delete_records(words, subject()).map(|request| request.command_text());
+        let delete = |words: &[&str]| delete_records(words, subject()).map(|request| request.command_text());
         let line = "delete-records orders-7 --free 1073741824".to_owned();
         assert_eq!(delete(&["free", "1GiB"]), Ok(line));
         let line = "delete-records a-b-1 --delete-before 12000".to_owned();
         assert_eq!(delete(&["a-b-1", "to-offset", "12,000"]), Ok(line));
         assert!(delete(&["to-offset", "-1"]).is_err());
-        let move_it =
-            |words: &[&str]| move_replica(words, subject()).map(|request| request.command_text());
-        assert_eq!(
-            move_it(&["to", "/d2"]),
-            Ok("move orders-7 --to /d2 --broker 3".to_owned())
-        );
-        assert_eq!(
-            move_it(&["cancel"]),
-            Ok("move orders-7 --cancel --broker 3".to_owned())
-        );
+        let move_it = |words: &[&str]| move_replica(words, subject()).map(|request| request.command_text());
+        assert_eq!(move_it(&["to", "/d2"]), Ok("move orders-7 --to /d2 --broker 3".to_owned()));
+        assert_eq!(move_it(&["cancel"]), Ok("move orders-7 --cancel --broker 3".to_owned()));
         assert!(retention(&["set", "a.ms=1"], LiveSubject::default()).is_err());
     }
 }

@@ -3,8 +3,7 @@
 //! No letter is a key that means something else everywhere: c, d, g, h, j, k, l, o, q, x and y.
 
 use super::operation::{
-    CHANGES_NOTHING, MenuItem, Operation, RISK_IN_PLAN, Target, item, repair_choices,
-    selected_volume, tried,
+    CHANGES_NOTHING, MenuItem, Operation, RISK_IN_PLAN, Target, item, repair_choices, selected_volume, tried,
 };
 use super::state::replicas::ReplicaPage;
 use super::state::{Detail, DetailItem, LogRow, Overlay, State, UsageKey};
@@ -18,11 +17,7 @@ use crate::terms::{Offset, shell};
 /// Returns the partition of this host that the viewer or the pane in front has selected.
 pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
     let (view, world) = (&state.view, state.shown());
-    let find = |dir: &std::path::Path, name: &str| {
-        world
-            .logs
-            .row(world.logs.id(world.logs.dir_at(dir)?, name)?)
-    };
+    let find = |dir: &std::path::Path, name: &str| world.logs.row(world.logs.id(world.logs.dir_at(dir)?, name)?);
     if let Some(viewer) = &view.dialogs.viewer {
         return find(&viewer.partition.log_dir, &viewer.partition.name);
     }
@@ -42,11 +37,7 @@ pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
             })
         }
         PaneId::Replicas if view.replicas.page() != ReplicaPage::Brokers => {
-            let name = view
-                .replicas
-                .selected(&world.cluster)?
-                .partition
-                .to_string();
+            let name = view.replicas.selected(&world.cluster)?.partition.to_string();
             world.logs.row(command::find_log(&name, state)?)
         }
         _ => None,
@@ -63,9 +54,7 @@ pub(super) fn selected_topic(state: &State) -> Option<String> {
             let is_topic = view.segments.selected_log(facts).is_none();
             view.segments.topic(facts).filter(|_| is_topic)
         }
-        PaneId::Volumes if view.cluster_volumes.is_none() => {
-            view.volumes.selected_topic().map(str::to_owned)
-        }
+        PaneId::Volumes if view.cluster_volumes.is_none() => view.volumes.selected_topic().map(str::to_owned),
         _ => None,
     }
 }
@@ -78,9 +67,7 @@ pub(super) fn selected_offset(state: &State) -> Option<Offset> {
     }
     match view.pane {
         PaneId::Recovery => match *Detail::items(world, row).get(view.detail.as_ref()?.cursor)? {
-            DetailItem::Segment(index) => {
-                Some(world.planned(row)?.segments.get(index)?.base_offset)
-            }
+            DetailItem::Segment(index) => Some(world.planned(row)?.segments.get(index)?.base_offset),
             DetailItem::Finding(_) => None,
         },
         PaneId::Segments => {
@@ -104,11 +91,7 @@ pub(super) fn dialog(state: &State) -> Overlay {
     for item in &mut items {
         item.letter = shown_key(state, &item.act).unwrap_or(item.letter);
     }
-    Overlay::Acts {
-        refused: why.filter(|_| items.is_empty()),
-        items,
-        cursor: 0,
-    }
+    Overlay::Acts { refused: why.filter(|_| items.is_empty()), items, cursor: 0 }
 }
 
 /// Returns the key that agrees with those of the panes. The action's letter in [`menu`] works too.
@@ -153,9 +136,7 @@ pub fn menu(state: &State) -> Vec<MenuItem> {
         _ if view.dialogs.viewer.is_some() => of_partition(),
         PaneId::Mirror => {
             let requests = failover_actions::menu_requests(state).into_iter();
-            requests
-                .map(|(letter, it)| item(state, letter, Operation::Failover(it)))
-                .collect()
+            requests.map(|(letter, it)| item(state, letter, Operation::Failover(it))).collect()
         }
         PaneId::Replicas => live_actions::items(state),
         PaneId::Segments => {
@@ -163,11 +144,7 @@ pub fn menu(state: &State) -> Vec<MenuItem> {
             let shorten = shorten.map(|it| item(state, 'X', Operation::CleanUp(it)));
             let (offline, live) = (of_partition(), live_actions::items(state));
             let is_stopped = state.world.presence() == Some(&Presence::Down);
-            let rest = if is_stopped {
-                [offline, live]
-            } else {
-                [live, offline]
-            };
+            let rest = if is_stopped { [offline, live] } else { [live, offline] };
             shorten.into_iter().chain(rest.concat()).collect()
         }
         _ if partition.is_some() => of_partition(),
@@ -181,31 +158,19 @@ pub fn menu(state: &State) -> Vec<MenuItem> {
 /// Returns the name of what the menu acts on.
 pub(crate) fn subject(state: &State) -> String {
     let partition = selected_partition(state).map(|row| row.dir_name.clone());
-    let name = partition
-        .or_else(|| selected_topic(state))
-        .or_else(|| match state.view.pane {
-            PaneId::Overview | PaneId::Recovery | PaneId::Log => Some("this broker".to_owned()),
-            PaneId::Volumes if state.view.cluster_volumes.is_none() => Some(
-                super::volume_pane::label(state.shown(), &selected_volume(state)?),
-            ),
-            _ => None,
-        });
+    let name = partition.or_else(|| selected_topic(state)).or_else(|| match state.view.pane {
+        PaneId::Overview | PaneId::Recovery | PaneId::Log => Some("this broker".to_owned()),
+        PaneId::Volumes if state.view.cluster_volumes.is_none() => {
+            Some(super::volume_pane::label(state.shown(), &selected_volume(state)?))
+        }
+        _ => None,
+    });
     name.unwrap_or_else(|| "the selected row".to_owned())
 }
 
 /// Returns the row of a `:` command.
-fn command_item(
-    state: &State,
-    letter: char,
-    line: String,
-    text: &str,
-    class: &'static str,
-) -> MenuItem {
-    MenuItem {
-        text: text.to_owned(),
-        class,
-        ..item(state, letter, Operation::AskLive(line))
-    }
+fn command_item(state: &State, letter: char, line: String, text: &str, class: &'static str) -> MenuItem {
+    MenuItem { text: text.to_owned(), class, ..item(state, letter, Operation::AskLive(line)) }
 }
 
 /// Returns the start of the command that salvages a partition from another copy.
@@ -217,26 +182,14 @@ fn partition_menu(state: &State, row: &LogRow) -> Vec<MenuItem> {
     let name = &row.dir_name;
     let reading = |letter, command: &str, verb: &str| {
         let line = format!("{command} {}", shell::quote(name));
-        command_item(
-            state,
-            letter,
-            line,
-            &format!("{verb} the records of {name}"),
-            CHANGES_NOTHING,
-        )
+        command_item(state, letter, line, &format!("{verb} the records of {name}"), CHANGES_NOTHING)
     };
-    let mut items = vec![
-        reading('V', "records", "Show"),
-        reading('E', "export", "Export"),
-    ];
+    let mut items = vec![reading('V', "records", "Show"), reading('E', "export", "Export")];
     if row.is_metadata_log() {
         items.push(item(state, 'r', Operation::RepairMetadata));
         return items;
     }
-    let mut options: Vec<_> = repair_choices(state, row)
-        .into_iter()
-        .map(|it| it.0)
-        .collect();
+    let mut options: Vec<_> = repair_choices(state, row).into_iter().map(|it| it.0).collect();
     // Damage below the recovery point needs no decision, but can be salvaged too.
     if !options.contains(&OnLoss::Salvage) {
         options.push(OnLoss::Salvage);
@@ -268,11 +221,7 @@ fn log_dir_menu(state: &State) -> Vec<MenuItem> {
     let mut items = vec![
         item(state, 'f', Operation::AskFree),
         item(state, 's', Operation::CleanUp(CleanupAsk::Leftovers)),
-        item(
-            state,
-            'r',
-            Operation::CleanUp(CleanupAsk::PastRetention(Vec::new())),
-        ),
+        item(state, 'r', Operation::CleanUp(CleanupAsk::PastRetention(Vec::new()))),
         item(state, 't', Operation::CleanUp(CleanupAsk::Strays)),
         item(state, 'b', Operation::Balance),
     ];
@@ -280,10 +229,7 @@ fn log_dir_menu(state: &State) -> Vec<MenuItem> {
     if let Some(path) = selected_volume(state)
         && let Some(dir) = logs.dir_at(&path)
     {
-        let (line, text) = (
-            format!("evacuate {}", shell::quote(&path)),
-            format!("Evacuate {}", subject(state)),
-        );
+        let (line, text) = (format!("evacuate {}", shell::quote(&path)), format!("Evacuate {}", subject(state)));
         items.push(command_item(state, 'e', line, &text, RISK_IN_PLAN));
         items.push(item(state, 'v', Operation::Verify(Target::Dir(dir))));
         items.push(item(state, 'a', Operation::Recover(Target::Dir(dir))));
@@ -297,26 +243,14 @@ fn cluster_volumes_menu(state: &State) -> Vec<MenuItem> {
         let volume = cluster_volumes::selected(state)?;
         let (broker, dir) = (volume.broker, volume.dir.clone());
         let act = Operation::Live(AdminRequest::Cordon { broker, dir, on });
-        Some(MenuItem {
-            class: class_word(Some(Class::A)),
-            ..item(state, letter, act)
-        })
+        Some(MenuItem { class: class_word(Some(Class::A)), ..item(state, letter, act) })
     };
-    [('C', true), ('u', false)]
-        .into_iter()
-        .filter_map(cordon)
-        .collect()
+    [('C', true), ('u', false)].into_iter().filter_map(cordon).collect()
 }
 
 fn broker_menu(state: &State) -> Vec<MenuItem> {
-    let report = |letter, line: &str, text| {
-        command_item(state, letter, line.to_owned(), text, CHANGES_NOTHING)
-    };
-    let mode = if state.session.is_armed() {
-        Operation::Disarm
-    } else {
-        Operation::Arm
-    };
+    let report = |letter, line: &str, text| command_item(state, letter, line.to_owned(), text, CHANGES_NOTHING);
+    let mode = if state.session.is_armed() { Operation::Disarm } else { Operation::Arm };
     vec![
         item(state, 's', Operation::Scan),
         item(state, 'v', Operation::Verify(Target::All)),

@@ -113,11 +113,7 @@ pub fn tried(state: &State, copies: Copies) -> Option<Shorten> {
         WhatIfScope::Topic(topic) => vec![topic],
         WhatIfScope::Host => Vec::new(),
     };
-    (error.is_none() && !limits.is_empty()).then_some(Shorten {
-        names,
-        limits,
-        copies,
-    })
+    (error.is_none() && !limits.is_empty()).then_some(Shorten { names, limits, copies })
 }
 
 /// Returns the repair options of a partition, each with the reason why it is not available.
@@ -127,36 +123,19 @@ pub(super) fn repair_choices(state: &State, row: &LogRow) -> Vec<(OnLoss, Option
     let advice = state.shown().logs.advice().into_iter();
     let mut compared = advice.flat_map(|it| &it.repairs);
     if let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name) {
-        let options = repairs
-            .options
-            .iter()
-            .filter(|it| it.decision != OnLoss::Ask);
-        return options
-            .map(|it| (it.decision, it.outcome.clone().err()))
-            .collect();
+        let options = repairs.options.iter().filter(|it| it.decision != OnLoss::Ask);
+        return options.map(|it| (it.decision, it.outcome.clone().err())).collect();
     }
     let Some(ask) = row.open_ask() else {
         let is_refused = matches!(row.verdict, Some(Verdict::Refused { .. }));
         return Vec::from_iter(is_refused.then_some((OnLoss::SetAside, None)));
     };
-    let why_not = |option| {
-        ask.no_set_aside
-            .as_deref()
-            .filter(|_| option == OnLoss::SetAside)
-    };
-    OPTIONS
-        .map(|it| (it, why_not(it).map(text::sentence)))
-        .to_vec()
+    let why_not = |option| ask.no_set_aside.as_deref().filter(|_| option == OnLoss::SetAside);
+    OPTIONS.map(|it| (it, why_not(it).map(text::sentence))).to_vec()
 }
 
 pub(super) fn item(state: &State, letter: char, act: Operation) -> MenuItem {
-    MenuItem {
-        letter,
-        text: describe(state, &act),
-        class: risk(state, &act),
-        refused: refusal(state, &act),
-        act,
-    }
+    MenuItem { letter, text: describe(state, &act), class: risk(state, &act), refused: refusal(state, &act), act }
 }
 
 fn describe(state: &State, act: &Operation) -> String {
@@ -188,9 +167,7 @@ fn describe(state: &State, act: &Operation) -> String {
         Operation::AskFree => "Free disk space".to_owned(),
         Operation::CleanUp(ask) => describe_cleanup(state, ask),
         Operation::ListKept | Operation::Undo(_) => "Undo an applied plan".to_owned(),
-        Operation::Live(AdminRequest::Cordon {
-            broker, dir, on, ..
-        }) => {
+        Operation::Live(AdminRequest::Cordon { broker, dir, on, .. }) => {
             let verb = if *on { "Cordon" } else { "Uncordon" };
             format!("{verb} {dir} on broker {broker}")
         }
@@ -234,14 +211,10 @@ pub(super) const RISK_IN_PLAN: &str = "Shown in the plan";
 
 fn risk(state: &State, act: &Operation) -> &'static str {
     match act {
-        Operation::Scan | Operation::Verify(_) | Operation::Preflight | Operation::Leave(_) => {
-            CHANGES_NOTHING
-        }
+        Operation::Scan | Operation::Verify(_) | Operation::Preflight | Operation::Leave(_) => CHANGES_NOTHING,
         Operation::AskTruncate(_)
         | Operation::Truncate(..)
-        | Operation::CleanUp(CleanupAsk::Strays | CleanupAsk::Shorten(_)) => {
-            class_word(Some(Class::C))
-        }
+        | Operation::CleanUp(CleanupAsk::Strays | CleanupAsk::Shorten(_)) => class_word(Some(Class::C)),
         Operation::CleanUp(CleanupAsk::Leftovers) => class_word(Some(Class::A)),
         Operation::CleanUp(CleanupAsk::PastRetention(_)) => class_word(Some(Class::B)),
         Operation::AskFree
@@ -254,9 +227,7 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::ListKept => RISK_IN_PLAN,
         Operation::ShowPlan => {
             let plan = state.world.plan.as_ref();
-            plan.map_or("", |it| {
-                Risk::of(&it.plan, &state.view.dialogs.facts_of(it).loss).label
-            })
+            plan.map_or("", |it| Risk::of(&it.plan, &state.view.dialogs.facts_of(it).loss).label)
         }
         _ => "",
     }
@@ -274,9 +245,7 @@ pub fn refusal(state: &State, act: &Operation) -> Option<String> {
         | Operation::AskFree
         | Operation::Balance
         | Operation::CleanUp(_) => busy(state),
-        Operation::Recover(Target::Log(id)) => {
-            offline().or_else(|| cannot_recover(world.logs.row(*id)?))
-        }
+        Operation::Recover(Target::Log(id)) => offline().or_else(|| cannot_recover(world.logs.row(*id)?)),
         Operation::Decide(id, option) => offline().or_else(|| {
             let mut choices = repair_choices(state, world.logs.row(*id)?).into_iter();
             choices.find(|(it, _)| it == option)?.1
@@ -290,9 +259,10 @@ pub fn refusal(state: &State, act: &Operation) -> Option<String> {
         Operation::AskLive(line) => match line.split_whitespace().next().unwrap_or_default() {
             "mouse" => None,
             "salvage" | "evacuate" => offline(),
-            "records" | "export" | "audit" | "jobs" | "quarantine" | "preflight" | "explain"
-            | "groups" | "transactions" => (state.setup.subject == Subject::Recording)
-                .then(|| "A recording does not hold this.".to_owned()),
+            "records" | "export" | "audit" | "jobs" | "quarantine" | "preflight" | "explain" | "groups"
+            | "transactions" => {
+                (state.setup.subject == Subject::Recording).then(|| "A recording does not hold this.".to_owned())
+            }
             _ => live_actions::refusal(state, act),
         },
         Operation::Live(_) => live_actions::refusal(state, act),
@@ -315,9 +285,7 @@ fn busy(state: &State) -> Option<String> {
     let text = match state.world.busy() {
         _ if state.world.broker.is_none() => "No broker is open.",
         _ if state.world.logs.is_at_gate() => "A plan is about to be applied. Wait for it.",
-        Some(work) if work.is_apply() => {
-            "A plan is being applied. Wait for it, or type :stop to stop it."
-        }
+        Some(work) if work.is_apply() => "A plan is being applied. Wait for it, or type :stop to stop it.",
         Some(_) => "A scan is running. Wait for it, or type :stop to stop it.",
         None => return None,
     };
@@ -330,13 +298,9 @@ fn broker_refusal(presence: &Presence) -> Option<String> {
         Presence::Down => return None,
         Presence::Running { pid: Some(pid) } => format!("The broker is running (pid {pid})."),
         Presence::Running { pid: None } => "The broker is running.".to_owned(),
-        Presence::Unknown { why } => with_period(&format!(
-            "It is unknown whether the broker is running: {why}"
-        )),
+        Presence::Unknown { why } => with_period(&format!("It is unknown whether the broker is running: {why}")),
     };
-    Some(format!(
-        "{cause} krescue changes its files only while it is stopped."
-    ))
+    Some(format!("{cause} krescue changes its files only while it is stopped."))
 }
 
 /// Returns the log dir that is selected in the Volumes pane, if that pane is in front.
@@ -358,9 +322,9 @@ fn cannot_recover(row: &LogRow) -> Option<String> {
         Verdict::Refused { cause } => format!("Kafka cannot load {name}: {cause}"),
         Verdict::Unreadable { cause } => format!("{name} cannot be read: {cause}"),
         Verdict::Skipped { why } => format!("{name} is skipped: {why}"),
-        Verdict::Ask(_) => format!(
-            "{name} needs a decision, because Kafka would delete valid records. Press R to compare the repairs"
-        ),
+        Verdict::Ask(_) => {
+            format!("{name} needs a decision, because Kafka would delete valid records. Press R to compare the repairs")
+        }
         _ => return None,
     };
     Some(with_period(&text))
@@ -371,12 +335,7 @@ pub fn scope(state: &State, target: &Target) -> Scope {
     let logs = &state.world.logs;
     let name = |row: &LogRow| Some((logs.dir_of(row)?.path.clone(), row.dir_name.clone()));
     let named = |wanted: &dyn Fn(&LogRow) -> bool| {
-        Scope::Logs(
-            logs.rows()
-                .filter(|row| wanted(row))
-                .filter_map(name)
-                .collect(),
-        )
+        Scope::Logs(logs.rows().filter(|row| wanted(row)).filter_map(name).collect())
     };
     match target {
         Target::All => Scope::All,

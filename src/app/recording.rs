@@ -20,15 +20,9 @@ impl Recorded {
             Fact::Boot(report) => Event::Boot(report),
             Fact::PastBoots(history) => Event::PastBoots(history),
             Fact::Volumes(facts) => Event::Volumes(Ok(Arc::from(facts))),
-            Fact::Found {
-                log_dir,
-                dir_name,
-                finding,
-            } => Event::Work(JobEvent::Finding {
-                log_dir,
-                dir_name,
-                finding: *finding,
-            }),
+            Fact::Found { log_dir, dir_name, finding } => {
+                Event::Work(JobEvent::Finding { log_dir, dir_name, finding: *finding })
+            }
             Fact::Verified(verified) => Event::Verified(verified),
             Fact::Cluster(facts) => Event::Cluster(facts),
             Fact::HiddenTopics(hidden) => Event::HiddenTopics(hidden),
@@ -46,21 +40,13 @@ impl Fact {
             Event::Boot(report) => Self::Boot(report.clone()),
             Event::PastBoots(history) => Self::PastBoots(history.clone()),
             Event::Volumes(Ok(facts)) => Self::of_volumes(facts)?,
-            Event::Work(JobEvent::Finding {
-                log_dir,
-                dir_name,
-                finding,
-            }) => Self::Found {
-                log_dir: log_dir.clone(),
-                dir_name: dir_name.clone(),
-                finding: Box::new(finding.clone()),
-            },
+            Event::Work(JobEvent::Finding { log_dir, dir_name, finding }) => {
+                Self::Found { log_dir: log_dir.clone(), dir_name: dir_name.clone(), finding: Box::new(finding.clone()) }
+            }
             Event::Verified(verified) => Self::Verified(*verified),
             Event::Cluster(facts) => Self::Cluster(facts.clone()),
             Event::HiddenTopics(hidden) => Self::HiddenTopics(hidden.clone()),
-            Event::ClusterLost { cause, .. } => Self::ClusterLost {
-                cause: cause.clone(),
-            },
+            Event::ClusterLost { cause, .. } => Self::ClusterLost { cause: cause.clone() },
             _ => return None,
         })
     }
@@ -73,14 +59,8 @@ impl Fact {
 
 /// Returns what is known already, for a recording that begins in the middle.
 pub fn known(world: &World) -> Vec<Fact> {
-    let broker = world
-        .broker
-        .clone()
-        .map(|broker| Fact::Broker(Box::new(broker)));
-    let boot = world
-        .boot
-        .as_ref()
-        .map(|boot| Fact::Boot(Box::new(boot.whole())));
+    let broker = world.broker.clone().map(|broker| Fact::Broker(Box::new(broker)));
+    let boot = world.boot.as_ref().map(|boot| Fact::Boot(Box::new(boot.whole())));
     let listed = world.listed.map(|_| Fact::Listed(listing(&world.logs)));
     let cluster = world.cluster.facts.clone();
     let cluster = cluster.map(|facts| Fact::Cluster(Box::new(facts)));
@@ -132,10 +112,7 @@ mod tests {
         let header = Header::new("kafka-07", Timestamp(5));
         let line = serde_json::to_string(&header).unwrap();
         assert_eq!(Header::parse(&line), Ok(header));
-        let recorded = Recorded {
-            at: Timestamp(7),
-            fact: Fact::Listed(Vec::new()),
-        };
+        let recorded = Recorded { at: Timestamp(7), fact: Fact::Listed(Vec::new()) };
         let line = serde_json::to_string(&recorded).unwrap();
         assert_eq!(line, r#"{"at":7,"listed":[]}"#);
         assert_eq!(Recorded::parse(&line), Ok(Some(recorded)));
@@ -168,16 +145,8 @@ mod tests {
             volumes: Vec::new(),
             features: BTreeMap::new(),
         };
-        for fact in [
-            Fact::Cluster(Box::new(facts)),
-            Fact::ClusterLost {
-                cause: "refused".to_owned(),
-            },
-        ] {
-            let recorded = Recorded {
-                at: Timestamp(7),
-                fact,
-            };
+        for fact in [Fact::Cluster(Box::new(facts)), Fact::ClusterLost { cause: "refused".to_owned() }] {
+            let recorded = Recorded { at: Timestamp(7), fact };
             let line = serde_json::to_string(&recorded).unwrap();
             assert_eq!(Recorded::parse(&line), Ok(Some(recorded)), "{line}");
         }
@@ -193,23 +162,14 @@ mod tests {
         // Layout 1 knew no cluster, and its looks had fewer fields.
         let old = r#"{"recording":1,"krescue":"0.1.0","host":"h","at":1}"#;
         assert!(Header::parse(old).is_ok());
-        for line in [
-            r#"{"at":1}"#,
-            r#"{"metrics":1}"#,
-            r#"{"at":1,"a":1,"b":2}"#,
-            "7",
-        ] {
+        for line in [r#"{"at":1}"#, r#"{"metrics":1}"#, r#"{"at":1,"a":1,"b":2}"#, "7"] {
             assert!(Recorded::parse(line).is_err(), "{line}");
         }
     }
 
     #[test]
     fn what_is_no_recording_is_said_to_be_none() {
-        assert!(
-            Header::parse("[2026-11-30 07:51:11,146] INFO x (y)")
-                .unwrap_err()
-                .contains("no recording")
-        );
+        assert!(Header::parse("[2026-11-30 07:51:11,146] INFO x (y)").unwrap_err().contains("no recording"));
         let later = r#"{"recording":9,"krescue":"7.0.0","host":"h","at":1}"#;
         assert!(Header::parse(later).unwrap_err().contains("krescue 7.0.0"));
     }

@@ -27,10 +27,7 @@ pub struct Session {
 impl Session {
     /// Returns a read-only session. `forbidden` is the reason why write mode can never be enabled.
     pub fn new(forbidden: Option<String>) -> Self {
-        Self {
-            mode: Mode::Looking,
-            forbidden,
-        }
+        Self { mode: Mode::Looking, forbidden }
     }
 
     /// Returns the mode.

@@ -16,14 +16,8 @@ pub struct Situation {
 }
 
 /// The keys of the next step, and the offer that stands for each.
-const OFFERS: [(char, &str); 6] = [
-    ('R', ":recover"),
-    ('W', ":retention"),
-    ('r', "r"),
-    ('2', "2"),
-    ('4', "4"),
-    ('5', "5"),
-];
+const OFFERS: [(char, &str); 6] =
+    [('R', ":recover"), ('W', ":retention"), ('r', "r"), ('2', "2"), ('4', "4"), ('5', "5")];
 
 impl Situation {
     /// Returns the situation of the host that the screen shows.
@@ -32,15 +26,9 @@ impl Situation {
         let is_running = matches!(state.shown().presence(), Some(Presence::Running { .. }));
         // A running broker without a known problem needs no action, even while its health is unknown.
         let is_open = verdict.is(Label::Checking) || verdict.is(Label::Unknown);
-        let offer = OFFERS
-            .iter()
-            .find(|(key, _)| verdict.next.key == Some(*key));
+        let offer = OFFERS.iter().find(|(key, _)| verdict.next.key == Some(*key));
         Self {
-            urgency: if is_running && is_open {
-                Urgency::Fine
-            } else {
-                verdict.urgency
-            },
+            urgency: if is_running && is_open { Urgency::Fine } else { verdict.urgency },
             text: format!("{}: {}", verdict.label, verdict.reason),
             offer: offer.map_or("", |(_, offer)| offer),
         }

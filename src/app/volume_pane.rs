@@ -6,9 +6,7 @@ use std::cmp::Reverse;
 use std::path::Path;
 
 use crate::log::{Finding, UsageKind};
-use crate::plan::volumes::{
-    DirProblem, DirState, Growth, GrowthSource, Pressure, SOON_SECONDS, VolumeRow,
-};
+use crate::plan::volumes::{DirProblem, DirState, Growth, GrowthSource, Pressure, SOON_SECONDS, VolumeRow};
 use crate::terms::{Order, Timestamp};
 
 use super::state::{State, Subject, UsageItem, UsageKey, World};
@@ -87,10 +85,7 @@ pub(crate) fn signed_bytes(bytes: i64) -> String {
 
 /// Returns a growth rate per hour: `+18.0 GiB/h`.
 pub(crate) fn hourly(growth: Growth) -> String {
-    format!(
-        "{}/h",
-        signed_bytes(growth.bytes_per_s.saturating_mul(3600))
-    )
+    format!("{}/h", signed_bytes(growth.bytes_per_s.saturating_mul(3600)))
 }
 
 /// Returns the growth rates of the last 10 minutes and the last 24 hours, with their sources.
@@ -260,9 +255,7 @@ pub fn state_line(row: &VolumeRow, now: Timestamp) -> Option<String> {
         let since = since.map(|at| format!(" since {} ({})", at.rfc3339(), text::age(at, now)));
         let cause = match cause {
             Some(cause) => format!("First error: {cause}"),
-            None => {
-                "The broker holds the locks of its other log dirs, but not this one.".to_owned()
-            }
+            None => "The broker holds the locks of its other log dirs, but not this one.".to_owned(),
         };
         Some(format!("Offline{}. {cause}", since.unwrap_or_default()))
     })
@@ -273,13 +266,9 @@ pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
     let (facts, now) = (&row.facts, state.now);
     let mut lines = vec![format!("Path: {}", facts.dir.display())];
     lines.extend(state_line(row, now));
-    if let (Some(kind), Some(source), Some(mount)) =
-        (&facts.fs_type, &facts.source, &facts.mount_point)
-    {
+    if let (Some(kind), Some(source), Some(mount)) = (&facts.fs_type, &facts.source, &facts.mount_point) {
         let (mount, options) = (mount.display(), &facts.options);
-        lines.push(format!(
-            "File system: {kind} on {source}, mounted at {mount} ({options})"
-        ));
+        lines.push(format!("File system: {kind} on {source}, mounted at {mount} ({options})"));
     }
     if let Some((free, all)) = facts.space.and_then(|it| it.free_inodes.zip(it.inodes)) {
         let (free, all) = (text::count(free), text::count(all));
@@ -287,18 +276,13 @@ pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
     }
     let contents = volumes::contents(row).into_iter();
     lines.extend(contents.map(|(size, what)| format!("On disk: {}, {what}.", text::bytes(size))));
-    lines.push(format!(
-        "Other files on the volume: {}.",
-        known(row.foreign)
-    ));
+    lines.push(format!("Other files on the volume: {}.", known(row.foreign)));
     lines.extend(volumes::growth(row, load(state, row)));
     let cause = pressure(state, row).map(|it| cause_text(&it));
     lines.extend(cause.filter(|it| !it.is_empty()));
     if row.sparse_indexes() > 0 {
         let sparse = text::bytes(row.sparse_indexes());
-        lines.push(format!(
-            "Preallocated indexes look {sparse} larger in ls, but use no space for that."
-        ));
+        lines.push(format!("Preallocated indexes look {sparse} larger in ls, but use no space for that."));
     }
     if row.takes_next {
         lines.push("Kafka will place the next new replica in this log dir.".to_owned());
@@ -327,9 +311,7 @@ pub(crate) fn condition(row: &VolumeRow) -> (Urgency, &'static str) {
 }
 
 /// Returns the worst condition among `rows`.
-pub(crate) fn worst_condition<'a>(
-    rows: impl Iterator<Item = &'a VolumeRow>,
-) -> Option<(Urgency, &'static str)> {
+pub(crate) fn worst_condition<'a>(rows: impl Iterator<Item = &'a VolumeRow>) -> Option<(Urgency, &'static str)> {
     let worst = rows.max_by_key(|row| (condition(row).0 == Urgency::Danger, row.state));
     worst.map(condition)
 }
@@ -342,32 +324,17 @@ pub(crate) fn needs_repair(row: &VolumeRow) -> bool {
 /// Returns the most important fact about the volumes in a few words.
 pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
     let world = state.shown();
-    let in_danger = rows(world)
-        .rev()
-        .filter(|row| condition(row).0 == Urgency::Danger);
+    let in_danger = rows(world).rev().filter(|row| condition(row).0 == Urgency::Danger);
     if let Some(row) = in_danger.max_by_key(|row| row.state) {
         let name = label(world, &row.facts.dir);
         return Some((Urgency::Danger, format!("{name} is {}", condition(row).1)));
     }
     if let Some((projection, row)) = Projection::soonest(state).filter(|it| it.0.is_soon()) {
-        let text = format!(
-            "{} is full in {}",
-            volume_label(world, row),
-            projection.time()
-        );
+        let text = format!("{} is full in {}", volume_label(world, row), projection.time());
         let is_nearly_full = used_percent(row) >= Some(NEARLY_FULL);
-        return Some((
-            if is_nearly_full {
-                Urgency::Danger
-            } else {
-                Urgency::Work
-            },
-            text,
-        ));
+        return Some((if is_nearly_full { Urgency::Danger } else { Urgency::Work }, text));
     }
-    if let Some(row) =
-        rows(world).find(|it| it.state == DirState::Unknown || it.facts.space.is_none())
-    {
+    if let Some(row) = rows(world).find(|it| it.state == DirState::Unknown || it.facts.space.is_none()) {
         let name = label(world, &row.facts.dir);
         return Some((Urgency::Work, format!("{name} cannot be read")));
     }
@@ -396,9 +363,7 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
 
 /// Returns the worst problem of the volumes: a failed log dir, a full volume, or one that will be full soon.
 pub fn trouble(world: &World) -> Option<(Urgency, String)> {
-    failed(world)
-        .or_else(|| full(world))
-        .or_else(|| filling(world))
+    failed(world).or_else(|| full(world)).or_else(|| filling(world))
 }
 
 /// Returns which log dir failed worst, since when and why.
@@ -429,11 +394,8 @@ pub fn failed(world: &World) -> Option<(Urgency, String)> {
 pub fn full(world: &World) -> Option<(Urgency, String)> {
     let row = rows(world).find(|row| row.is_full() || is_out_of_inodes(row))?;
     let name = label(world, &row.facts.dir);
-    let text = if row.is_full() {
-        format!("{name} is full ({} free)", free(row))
-    } else {
-        format!("{name} is out of inodes")
-    };
+    let text =
+        if row.is_full() { format!("{name} is full ({} free)", free(row)) } else { format!("{name} is out of inodes") };
     Some((Urgency::Danger, text))
 }
 
@@ -464,17 +426,9 @@ pub fn fullest(world: &World) -> Option<String> {
 pub(crate) fn fullest_dir(world: &World) -> Option<&Path> {
     let need = |row: &&VolumeRow| {
         let free = Reverse(row.facts.space.map(|space| space.free));
-        (
-            row.is_full(),
-            is_out_of_inodes(row),
-            used_percent(row),
-            free,
-        )
+        (row.is_full(), is_out_of_inodes(row), used_percent(row), free)
     };
-    rows(world)
-        .rev()
-        .max_by_key(need)
-        .map(|row| &*row.facts.dir)
+    rows(world).rev().max_by_key(need).map(|row| &*row.facts.dir)
 }
 
 /// Returns one line for each of the `most` worst log dirs, and a line that counts the rest.
@@ -485,10 +439,7 @@ pub fn summary(world: &World, most: usize) -> Vec<(Urgency, String)> {
         let (urgency, condition) = condition(row);
         let name = label(world, &row.facts.dir);
         let total = known(row.facts.space.map(|space| space.total));
-        (
-            urgency,
-            format!("{name} is {condition}: {} of {total} free", free(row)),
-        )
+        (urgency, format!("{name} is {condition}: {} of {total} free", free(row)))
     };
     let mut lines: Vec<(Urgency, String)> = rows.iter().take(most).map(line).collect();
     if rows.len() > most {

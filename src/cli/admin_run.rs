@@ -5,9 +5,7 @@ use std::io::{self, Write};
 use super::args::Answers;
 use super::confirm;
 use super::output;
-use super::report::{
-    Advice, JsonReport, Line, LivePlanLine, LiveSummaryLine, MovingLine, Summary, write_lines,
-};
+use super::report::{Advice, JsonReport, Line, LivePlanLine, LiveSummaryLine, MovingLine, Summary, write_lines};
 use crate::engine::Confirmed;
 use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::apply::ApplyResult;
@@ -66,10 +64,7 @@ pub(crate) fn run_request(
         Some(exit) => exit,
         None => run.show(&live.run(plan_request(context, &live.client, request))?)?,
     };
-    Ok(RequestOutcome {
-        exit,
-        applied: run.applied,
-    })
+    Ok(RequestOutcome { exit, applied: run.applied })
 }
 
 /// One run of a command that changes the running cluster.
@@ -95,12 +90,8 @@ pub(crate) trait Reviewed: Change {
     /// Checks whether the cluster already is as the plan would leave it.
     fn is_idle(&self) -> bool;
     fn write(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan<Self>) -> Result<(), OpError>;
-    fn apply(
-        run: &mut AdminRun<'_>,
-        hash: &str,
-        made: &AdminPlan<Self>,
-        confirmed: Confirmed,
-    ) -> Result<Exit, OpError>;
+    fn apply(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan<Self>, confirmed: Confirmed)
+    -> Result<Exit, OpError>;
 }
 
 impl Reviewed for LivePlan {
@@ -120,12 +111,7 @@ impl Reviewed for LivePlan {
         run.write_plan(hash, made)
     }
 
-    fn apply(
-        run: &mut AdminRun<'_>,
-        hash: &str,
-        made: &AdminPlan,
-        confirmed: Confirmed,
-    ) -> Result<Exit, OpError> {
+    fn apply(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan, confirmed: Confirmed) -> Result<Exit, OpError> {
         run.apply(hash, made, confirmed)
     }
 }
@@ -141,8 +127,7 @@ impl AdminRun<'_> {
         let Some(prefix) = self.answers.stored() else {
             return Ok(None);
         };
-        let (hash, made) =
-            find_matching_plan(self.context, &prefix.0, &self.words(), matches_command)?;
+        let (hash, made) = find_matching_plan(self.context, &prefix.0, &self.words(), matches_command)?;
         self.write_plan(&hash, &made)?;
         self.apply(&hash, &made, Confirmed::ByHash).map(Some)
     }
@@ -170,12 +155,7 @@ impl AdminRun<'_> {
     }
 
     fn gate<'g, P>(&'g self, plan: &'g P) -> Gate<'g, P> {
-        Gate {
-            context: self.context,
-            client: &self.live.client,
-            plan,
-            words: Some(self.words()),
-        }
+        Gate { context: self.context, client: &self.live.client, plan, words: Some(self.words()) }
     }
 
     /// Asks the gate, and then the operator.
@@ -184,26 +164,18 @@ impl AdminRun<'_> {
         self.live.run(self.gate(plan).pass(Confirmed::Typed))?;
         if !confirm::can_ask() {
             let command = self.apply_command(hash);
-            return Err(
-                OpError::usage("cannot ask for confirmation: the input is not a terminal")
-                    .code(ErrorCode::NoTerminal)
-                    .hint(format!("Apply the plan by its hash: {command}")),
-            );
+            return Err(OpError::usage("cannot ask for confirmation: the input is not a terminal")
+                .code(ErrorCode::NoTerminal)
+                .hint(format!("Apply the plan by its hash: {command}")));
         }
         self.out.flush()?;
-        let warning = (plan.risk() == Class::C).then(|| {
-            account::plan_warning(&made.loss).unwrap_or_else(|| admin::LOSES_RECORDS.to_owned())
-        });
+        let warning = (plan.risk() == Class::C)
+            .then(|| account::plan_warning(&made.loss).unwrap_or_else(|| admin::LOSES_RECORDS.to_owned()));
         confirm::ask_for(&P::confirmation(made, &self.context.host), warning)
     }
 
     /// Reports why a plan was not applied, with the step that leads on from it.
-    fn refuse<P>(
-        &mut self,
-        hash: &str,
-        made: &AdminPlan<P>,
-        error: OpError,
-    ) -> Result<Exit, OpError> {
+    fn refuse<P>(&mut self, hash: &str, made: &AdminPlan<P>, error: OpError) -> Result<Exit, OpError> {
         if !self.json {
             return Err(error);
         }
@@ -227,12 +199,7 @@ impl AdminRun<'_> {
         Ok(error.exit)
     }
 
-    fn apply(
-        &mut self,
-        hash: &str,
-        made: &AdminPlan,
-        confirmed: Confirmed,
-    ) -> Result<Exit, OpError> {
+    fn apply(&mut self, hash: &str, made: &AdminPlan, confirmed: Confirmed) -> Result<Exit, OpError> {
         let (plan, words) = (&made.plan, self.words());
         let equivalent = kafka_equivalent(self.context, &self.live.client, plan);
         let apply = LiveApply {
@@ -248,11 +215,7 @@ impl AdminRun<'_> {
         let mut on_progress = |moving_left, moved_in_s| {
             let text = replicas::move_left(moving_left, moved_in_s);
             if self.json {
-                let line = MovingLine {
-                    moving_left,
-                    moved_in_s,
-                    text,
-                };
+                let line = MovingLine { moving_left, moved_in_s, text };
                 let _ = JsonReport::new(self.out).line(&Line::Moving(line));
                 let _ = self.out.flush();
             } else {
@@ -264,9 +227,7 @@ impl AdminRun<'_> {
             Err(error) => return self.fail(hash, made, error),
         };
         self.applied = Some(AppliedChange::of(plan, &done));
-        let keep = plan
-            .keep_request()
-            .filter(|_| plan.limits_size() && plan.can_be_restored());
+        let keep = plan.keep_request().filter(|_| plan.limits_size() && plan.can_be_restored());
         let (label, later) = match keep {
             Some(keep) => {
                 let arguments = format!("{} --apply", shell::join(keep.arguments()));
@@ -281,19 +242,12 @@ impl AdminRun<'_> {
             }
         }
         // A restore is no command to run now: it would undo the change before that has had its effect.
-        let next = later.map_or(NextStep::NOTHING, |it| {
-            NextStep::outside(None, format!("{label} {it}"))
-        });
+        let next = later.map_or(NextStep::NOTHING, |it| NextStep::outside(None, format!("{label} {it}")));
         self.end((hash, made), &done, &next)
     }
 
     /// Reports an apply that was refused or has failed.
-    pub(super) fn fail<P: Change>(
-        &mut self,
-        hash: &str,
-        made: &AdminPlan<P>,
-        error: OpError,
-    ) -> Result<Exit, OpError> {
+    pub(super) fn fail<P: Change>(&mut self, hash: &str, made: &AdminPlan<P>, error: OpError) -> Result<Exit, OpError> {
         if error.exit == Exit::Refused {
             return self.refuse(hash, made, error);
         }
@@ -332,11 +286,7 @@ impl AdminRun<'_> {
         let row = |(label, text): (&'static str, String)| line(label, Tone::Plain, text);
         let risk = format!("{} (class {:?})", admin::risk_label(plan), plan.class());
         let mut rows = vec![line("Risk", tone, risk)];
-        rows.extend(
-            changed_values(plan)
-                .into_iter()
-                .map(|it| row(("Changes", it))),
-        );
+        rows.extend(changed_values(plan).into_iter().map(|it| row(("Changes", it))));
         rows.extend(if output::verbose() && !made.loss.is_empty() {
             account::detail_lines(&made.loss)
         } else {
@@ -372,10 +322,7 @@ impl AdminRun<'_> {
         let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
         match checked {
             Ok(()) if plan.is_idle() => {
-                writeln!(
-                    out,
-                    "There is nothing to apply: the cluster is in this state already."
-                )?;
+                writeln!(out, "There is nothing to apply: the cluster is in this state already.")?;
                 Ok(NextStep::NOTHING)
             }
             Ok(()) => {
@@ -402,11 +349,7 @@ impl AdminRun<'_> {
         (plan.can_be_restored()).then(|| krescue_command(self.context, &arguments))
     }
 
-    pub(super) fn write_result(
-        &mut self,
-        loss: &LossAccount,
-        done: &ApplyResult,
-    ) -> io::Result<()> {
+    pub(super) fn write_result(&mut self, loss: &LossAccount, done: &ApplyResult) -> io::Result<()> {
         if done.left.is_empty() {
             writeln!(self.out, "{}", output::good("Applied."))?;
         } else {
@@ -448,13 +391,7 @@ impl AdminRun<'_> {
 
 /// Writes the command for Kafka's own tools. The description of a move's input file gets its own line.
 fn write_equivalent(out: &mut dyn Write, plan: &LivePlan, options: &str) -> io::Result<()> {
-    let LiveAction::MoveReplica {
-        partition,
-        broker,
-        to,
-        ..
-    } = &plan.act
-    else {
+    let LiveAction::MoveReplica { partition, broker, to, .. } = &plan.act else {
         return writeln!(out, "  {}\n", output::dim(plan.kafka_command(options)));
     };
     let command = LivePlan::kafka_move_command(options);

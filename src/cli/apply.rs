@@ -35,10 +35,7 @@ pub(super) struct Applied {
 impl Applied {
     /// Returns whether a partition is in its planned final state.
     pub(super) fn reached(&self, dir: &LogDirPlan, log: &PartitionPlan) -> PartitionState {
-        let reported = self
-            .logs
-            .get(&dir.path)
-            .and_then(|logs| logs.get(&log.dir_name));
+        let reported = self.logs.get(&dir.path).and_then(|logs| logs.get(&log.dir_name));
         let is_finished = matches!(self.exit, Exit::Ok | Exit::Findings);
         match reported {
             Some(LogState::Done) => PartitionState::Finished,
@@ -74,9 +71,7 @@ pub(super) fn apply(
             if let Some(text) = event.text {
                 let _ = writeln!(output::stderr(), "krescue: {text}");
             }
-            if let (Some(log_dir), Some(name), Some(state)) =
-                (event.log_dir, event.dir_name, event.state)
-            {
+            if let (Some(log_dir), Some(name), Some(state)) = (event.log_dir, event.dir_name, event.state) {
                 logs.entry(log_dir).or_default().insert(name, state);
             }
         }
@@ -86,18 +81,12 @@ pub(super) fn apply(
         if signal.was_received() && !is_stopping {
             is_stopping = true;
             handle.request_stop()?;
-            let _ = writeln!(
-                output::stderr(),
-                "krescue: job {job} will stop after its current step"
-            );
+            let _ = writeln!(output::stderr(), "krescue: job {job} will stop after its current step");
         }
         if let Some(counters) = &tail.progress
             && let Some(line) = progress.tick(counters)
         {
-            on_line(ProgressLine {
-                job: Some(job.clone()),
-                ..line
-            })?;
+            on_line(ProgressLine { job: Some(job.clone()), ..line })?;
         }
         handle.wait(TICK);
     };

@@ -61,18 +61,8 @@ pub(crate) fn run_cluster_request(
             output::paragraph(run.out, 0, text)?;
         }
     }
-    let exit = if made.plan.notes.is_empty() {
-        Exit::Ok
-    } else {
-        Exit::Findings
-    };
-    run.finish(
-        (&made.plan.hash(), &made),
-        exit,
-        &NextStep::NOTHING,
-        None,
-        None,
-    )
+    let exit = if made.plan.notes.is_empty() { Exit::Ok } else { Exit::Findings };
+    run.finish((&made.plan.hash(), &made), exit, &NextStep::NOTHING, None, None)
 }
 
 impl Reviewed for ClusterPlan {
@@ -99,11 +89,7 @@ impl Reviewed for ClusterPlan {
         let title = sentence(&leaders::action_text(plan));
         output::paragraph(run.out, 0, format!("{name} {title}"))?;
         let (risk, tone) = leaders::risk(plan);
-        let mut rows = vec![line(
-            "Risk",
-            tone,
-            format!("{risk} (class {:?})", plan.class),
-        )];
+        let mut rows = vec![line("Risk", tone, format!("{risk} (class {:?})", plan.class))];
         rows.extend(leaders::change_lines(plan));
         rows.extend(if output::verbose() && !made.loss.is_empty() {
             account::detail_lines(&made.loss)
@@ -112,11 +98,7 @@ impl Reviewed for ClusterPlan {
         });
         rows.extend(plan.notes.iter().map(|it| line("Note", Tone::Warn, it)));
         let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
-        rows.push(line(
-            "Cluster",
-            Tone::Plain,
-            cluster.escape_debug().to_string(),
-        ));
+        rows.push(line("Cluster", Tone::Plain, cluster.escape_debug().to_string()));
         writeln!(run.out)?;
         write_lines(run.out, &rows)?;
         Ok(writeln!(run.out)?)
@@ -129,10 +111,7 @@ impl Reviewed for ClusterPlan {
         confirmed: Confirmed,
     ) -> Result<Exit, OpError> {
         let route = run.live.route(run.context);
-        let (done, loss) = match run
-            .live
-            .run(route.apply(made, (confirmed, Some(run.words()))))
-        {
+        let (done, loss) = match run.live.run(route.apply(made, (confirmed, Some(run.words())))) {
             Ok(applied) => applied,
             Err(error) => return run.fail(hash, made, error),
         };

@@ -3,9 +3,7 @@
 
 pub use crate::ops::admin::{LiveApply, MoveEnd, kafka_options, make_live_plan};
 pub use crate::ops::broker::{Inspection as Look, ReadWhileRunning as BesideBroker};
-pub use crate::ops::cluster::{
-    HostBroker, LiveClient, ReportedLogs as LivingLogs, forecast_truncations, live_client,
-};
+pub use crate::ops::cluster::{HostBroker, LiveClient, ReportedLogs as LivingLogs, forecast_truncations, live_client};
 pub use crate::ops::recording::{Recorder, Recording};
 pub use crate::ops::{Context, DataOrigin as Whose, Exit, OpError as CliError};
 
@@ -22,9 +20,8 @@ pub mod boot_ports {
 
 pub mod target {
     pub use crate::ops::broker::{
-        Candidate, Identity, NOT_DETECTED, Presence, SearchResult as Found, TopicSettings,
-        VersionBasis, VersionChoice, choose_version, find_candidates, only_candidate, presence_of,
-        topic_settings,
+        Candidate, Identity, NOT_DETECTED, Presence, SearchResult as Found, TopicSettings, VersionBasis, VersionChoice,
+        choose_version, find_candidates, only_candidate, presence_of, topic_settings,
     };
     pub use crate::ops::retention::{
         EffectiveConfig, HostLogs, ReportedSettings as TopicsTold, Unsure, read_host_logs,
@@ -33,9 +30,7 @@ pub mod target {
 }
 
 pub(super) mod args {
-    pub use crate::ops::mirror::{
-        ClusterLocation as ClusterAt, ClusterSource as ClusterPlace, MirrorSources,
-    };
+    pub use crate::ops::mirror::{ClusterLocation as ClusterAt, ClusterSource as ClusterPlace, MirrorSources};
 }
 
 pub(super) mod command {

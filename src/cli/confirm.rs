@@ -68,9 +68,7 @@ fn typed(question: &str, accepts: impl FnOnce(&str) -> bool) -> Result<(), OpErr
     if accepts(&typed) {
         return Ok(());
     }
-    Err(OpError::refused("the change was not confirmed")
-        .code(ErrorCode::NotConfirmed)
-        .hint("Nothing was changed."))
+    Err(OpError::refused("the change was not confirmed").code(ErrorCode::NotConfirmed).hint("Nothing was changed."))
 }
 
 /// Refuses `--apply` for the reasons that are known before any log dir is read. `like_kafka` is `--like-kafka`.

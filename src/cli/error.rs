@@ -34,9 +34,7 @@ mod tests {
     #[test]
     fn an_error_says_what_why_and_what_next() {
         let source = Outer(io::Error::other("inner"));
-        let error = OpError::refused("the lock of /d1 is held")
-            .because(&source)
-            .hint("Stop the broker first.");
+        let error = OpError::refused("the lock of /d1 is held").because(&source).hint("Stop the broker first.");
         let mut text = Vec::new();
         error.write(&mut text).unwrap();
         assert_eq!(

@@ -30,11 +30,7 @@ impl FreedReport<'_> {
     /// Writes the freed space, and then why the other segments remain.
     ///
     /// With a `timeout`, polls until every broker has freed the expected space or must have run its retention check.
-    pub(super) fn write(
-        &self,
-        timeout: Option<Duration>,
-        out: &mut dyn Write,
-    ) -> Result<(), OpError> {
+    pub(super) fn write(&self, timeout: Option<Duration>, out: &mut dyn Write) -> Result<(), OpError> {
         let is_final = if let Some(timeout) = timeout {
             self.wait(timeout, out)?
         } else {
@@ -46,9 +42,7 @@ impl FreedReport<'_> {
             let (context, live) = (self.context, self.live);
             let local = Inspection::open(context, ReadWhileRunning::StructureOnly).ok();
             let (host, local) = (live.host.as_ref(), local.as_ref());
-            let reasons = self
-                .watch
-                .why_segments_remain(context, &live.client, host, local);
+            let reasons = self.watch.why_segments_remain(context, &live.client, host, local);
             let reasons = live.run(reasons)?;
             writeln!(out, "\n{}", output::heading("Remaining segments"))?;
             for reason in reasons {
@@ -79,8 +73,7 @@ impl FreedReport<'_> {
                 }
                 return Ok(false);
             }
-            self.live
-                .run(async { tokio::time::sleep(POLL_INTERVAL).await });
+            self.live.run(async { tokio::time::sleep(POLL_INTERVAL).await });
         }
     }
 
@@ -102,10 +95,7 @@ impl FreedReport<'_> {
                 promised_bytes: freed.so_far.promised,
                 freed_records: broker.records.unwrap_or(0),
                 pending_bytes: broker.pending.map_or(0, |it| it.bytes),
-                pending_until: broker
-                    .pending
-                    .and_then(|it| it.until)
-                    .map(Timestamp::rfc3339),
+                pending_until: broker.pending.and_then(|it| it.until).map(Timestamp::rfc3339),
                 reason: broker.reason,
             }))?;
         }
@@ -115,9 +105,9 @@ impl FreedReport<'_> {
 
 fn write_table(sample: &FreedSample, out: &mut dyn Write) -> Result<(), OpError> {
     let freed = &sample.so_far;
-    let expected = freed.promised.map_or_else(String::new, |expected| {
-        format!(" (expected: at most {} on each broker)", bytes(expected))
-    });
+    let expected = freed
+        .promised
+        .map_or_else(String::new, |expected| format!(" (expected: at most {} on each broker)", bytes(expected)));
     writeln!(out, "\n{}{expected}", output::heading("Freed so far"))?;
     let headings = ["BROKER", "FREED", "BEFORE", "NOW", "RECORDS DELETED"];
     let mut table = Table::new(&headings.map(|name| (name, Align::Right))).indented(2);

@@ -19,12 +19,7 @@ pub(super) fn only_candidate_with_notes(found: SearchResult) -> Result<Candidate
 
 impl Inspection {
     /// Returns the `run` line, which says what was inspected.
-    pub(super) fn run_line(
-        &self,
-        context: &Context,
-        command: &'static str,
-        reading: Reading,
-    ) -> RunLine {
+    pub(super) fn run_line(&self, context: &Context, command: &'static str, reading: Reading) -> RunLine {
         let broker = &self.candidate.broker;
         RunLine {
             schema: 1,
@@ -38,12 +33,7 @@ impl Inspection {
             cluster_id: self.identity.cluster_id.clone(),
             config: broker.path.as_ref().map(|path| path.display().to_string()),
             found_by: self.candidate.found_by.clone(),
-            log_dirs: broker
-                .log_dirs
-                .value
-                .iter()
-                .map(|dir| dir.display().to_string())
-                .collect(),
+            log_dirs: broker.log_dirs.value.iter().map(|dir| dir.display().to_string()).collect(),
             broker: self.presence.label(),
             pid: self.presence.pid().or(self.candidate.pid),
             unit: self.candidate.unit.clone(),

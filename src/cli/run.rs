@@ -5,8 +5,7 @@ use std::io::{self, Write};
 
 use super::args::command::Command;
 use super::args::{
-    ElectArgs, GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineAction,
-    QuarantineCommand, StatusArgs,
+    ElectArgs, GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineAction, QuarantineCommand, StatusArgs,
 };
 use super::cluster_run::run_cluster_request;
 use super::command;
@@ -38,11 +37,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
         Err(error) => {
             // clap reports `--help` and `--version` as errors with exit code 0.
             print_usage_error(&error, &words);
-            return if error.exit_code() == 0 {
-                Exit::Ok
-            } else {
-                Exit::Usage
-            };
+            return if error.exit_code() == 0 { Exit::Ok } else { Exit::Usage };
         }
     };
     let options = invocation.output_options();
@@ -50,14 +45,8 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     crate::terms::rights::set_root(nix::unistd::geteuid().is_root());
     let stdout = IgnoreBrokenPipe::new(io::BufWriter::new(status_line::stdout()));
     // The audit log is a listing, and the choices of an incomplete command go to standard error.
-    let is_whole = matches!(
-        invocation.command,
-        Some(Command::Audit(_) | Command::Incomplete(_))
-    );
-    let stdout = output::Page::new(
-        stdout,
-        !(is_whole || output::verbose() || invocation.prints_data()),
-    );
+    let is_whole = matches!(invocation.command, Some(Command::Audit(_) | Command::Incomplete(_)));
+    let stdout = output::Page::new(stdout, !(is_whole || output::verbose() || invocation.prints_data()));
     let mut out: Box<dyn Write> = if options.ascii && !invocation.prints_data() {
         Box::new(TextWriter(AsciiWriter(stdout)))
     } else if invocation.is_for_programs() {
@@ -79,9 +68,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     tracing::debug!(target: "krescue", code = exit.code(), "Exiting");
     if crate::disk::has_stuck_call() {
         let _ = out.flush();
-        output::warn(
-            "krescue is done, but the kernel may keep its process until the disk answers.",
-        );
+        output::warn("krescue is done, but the kernel may keep its process until the disk answers.");
     }
     exit
 }
@@ -131,66 +118,43 @@ fn execute(invocation: &mut Invocation, out: &mut dyn Write) -> Result<Exit, OpE
 /// Adds the topics and partitions among the plain arguments to the command's own selection.
 fn narrow(invocation: &mut Invocation) -> Result<(), OpError> {
     let names = &invocation.names;
-    let selected =
-        match invocation.command.as_mut().filter(|_| !names.is_empty()) {
-            Some(Command::Scan(args)) => &mut args.partition,
-            Some(Command::Verify(args)) => &mut args.partition,
-            Some(Command::Segments(args)) => &mut args.partition,
-            Some(Command::Recover { args, .. }) => &mut args.partition,
-            Some(Command::Cleanup { args, .. }) => {
-                let only = args.what.past_retention.as_mut().ok_or_else(|| {
-OpError::usage("only cleanup --past-retention can be narrowed to a topic or partition")
-.hint("With --free, --from-topic TOPIC names the topic that may lose valid records.")
-})?;
-                only.extend_from_slice(names);
-                return Ok(());
-            }
-            _ => return Ok(()),
-        };
-    select_on_host(
-        &Context::read(&invocation.global, Flags::default())?,
-        names,
-        selected,
-    )
+    let selected = match invocation.command.as_mut().filter(|_| !names.is_empty()) {
+        Some(Command::Scan(args)) => &mut args.partition,
+        Some(Command::Verify(args)) => &mut args.partition,
+        Some(Command::Segments(args)) => &mut args.partition,
+        Some(Command::Recover { args, .. }) => &mut args.partition,
+        Some(Command::Cleanup { args, .. }) => {
+            let only = args.what.past_retention.as_mut().ok_or_else(|| {
+                OpError::usage("only cleanup --past-retention can be narrowed to a topic or partition")
+                    .hint("With --free, --from-topic TOPIC names the topic that may lose valid records.")
+            })?;
+            only.extend_from_slice(names);
+            return Ok(());
+        }
+        _ => return Ok(()),
+    };
+    select_on_host(&Context::read(&invocation.global, Flags::default())?, names, selected)
 }
 
 /// Checks the options that all commands share. Returns a warning to print if the command fails.
 fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
-    let Invocation {
-        global, command, ..
-    } = invocation;
-    if matches!(
-        command,
-        Some(Command::Explain { .. } | Command::Json | Command::Options)
-    ) {
+    let Invocation { global, command, .. } = invocation;
+    if matches!(command, Some(Command::Explain { .. } | Command::Json | Command::Options)) {
         return Ok(None);
     }
     warn_of_unused_topic_config(invocation);
     if let Some(now) = global.now.filter(|now| (1..1_000_000_000).contains(&now.0)) {
-        output::warn(format!(
-            "--now {} is a number of milliseconds, which means {}.",
-            now.0,
-            now.rfc3339()
-        ));
+        output::warn(format!("--now {} is a number of milliseconds, which means {}.", now.0, now.rfc3339()));
     }
     if !invocation.partition_paths.is_empty() {
         let context = Context::read(global, Flags::default())?;
         check_partition_paths(&context, &invocation.partition_paths)?;
     }
     // Scripts may pass the option to these commands, which accept and ignore it.
-    let ignores_record = matches!(
-        command,
-        Some(
-            Command::AcceptLoss(_) | Command::Evacuate(_) | Command::Elect(_) | Command::Groups(_)
-        )
-    );
-    if global.record.is_some()
-        && !ignores_record
-        && !matches!(command, None | Some(Command::Watch(_)))
-    {
-        return Err(OpError::usage(
-            "--record works only with the dashboard and with `krescue watch`",
-        ));
+    let ignores_record =
+        matches!(command, Some(Command::AcceptLoss(_) | Command::Evacuate(_) | Command::Elect(_) | Command::Groups(_)));
+    if global.record.is_some() && !ignores_record && !matches!(command, None | Some(Command::Watch(_))) {
+        return Err(OpError::usage("--record works only with the dashboard and with `krescue watch`"));
     }
     Ok(warn_of_hidden_settings(invocation))
 }
@@ -240,9 +204,7 @@ fn warn_of_hidden_settings(args: &Invocation) -> Option<Finding> {
         Some(Command::Mirror(mirror)) => mirror.sources.mm2.as_deref(),
         _ => None,
     };
-    mm2.into_iter()
-        .flat_map(halted_connectors)
-        .for_each(output::warn);
+    mm2.into_iter().flat_map(halted_connectors).for_each(output::warn);
     let others = [args.global.command_config.as_deref(), mm2];
     for finding in others.into_iter().flatten().filter_map(hidden_settings) {
         warn(&finding);
@@ -274,26 +236,16 @@ fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
     Ok(Exit::Ok)
 }
 
-fn quarantine(
-    action: &QuarantineAction,
-    invocation: &Invocation,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+fn quarantine(action: &QuarantineAction, invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
     let global = &invocation.global;
     let plain = || Context::read(global, Flags::default());
     match action {
-        QuarantineAction::Backups(QuarantineCommand::Ls(args)) => {
-            command::quarantine_ls(&plain()?, args, out)
-        }
+        QuarantineAction::Backups(QuarantineCommand::Ls(args)) => command::quarantine_ls(&plain()?, args, out),
         QuarantineAction::Backups(QuarantineCommand::Purge(args)) => {
             command::quarantine_purge(&plain()?, args, invocation.is_dry_run, out)
         }
         QuarantineAction::Save(args) => {
-            let flags = Flags {
-                quarantine: args.quarantine.clone(),
-                rate: args.rate,
-                ..Flags::default()
-            };
+            let flags = Flags { quarantine: args.quarantine.clone(), rate: args.rate, ..Flags::default() };
             command::quarantine_save(&Context::read(global, flags)?, args, out)
         }
     }
@@ -308,18 +260,10 @@ fn elect(context: &Context, args: &ElectArgs, out: &mut dyn Write) -> Result<Exi
     run_cluster_request(context, &request, (&args.answers, args.json), out)
 }
 
-fn dispatch(
-    command: &Command,
-    invocation: &Invocation,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
     let global = &invocation.global;
     let with_rate = |rate, quarantine| {
-        let flags = Flags {
-            quarantine,
-            rate,
-            ..Flags::default()
-        };
+        let flags = Flags { quarantine, rate, ..Flags::default() };
         Context::read(global, flags)
     };
     let with_quarantine = |quarantine| with_rate(None, quarantine);
@@ -330,44 +274,26 @@ fn dispatch(
             let context = with_quarantine(args.quarantine.clone())?;
             command::recover(&context, (args, donor), out)
         }
-        Command::Salvage(args) => {
-            command::salvage(&with_quarantine(args.quarantine.clone())?, args, out)
-        }
-        Command::Truncate(args) => {
-            command::truncate(&with_quarantine(args.quarantine.clone())?, args, out)
-        }
-        Command::Verify(args) => {
-            command::verify(&with_rate(args.rate, args.quarantine.clone())?, args, out)
-        }
-        Command::Preflight(args) => {
-            command::preflight(&with_quarantine(args.quarantine.clone())?, args, out)
-        }
+        Command::Salvage(args) => command::salvage(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Truncate(args) => command::truncate(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Verify(args) => command::verify(&with_rate(args.rate, args.quarantine.clone())?, args, out),
+        Command::Preflight(args) => command::preflight(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Prescan(args) => command::prescan(&with_rate(args.rate, None)?, args, out),
         Command::Undo(args) => command::undo(&plain()?, args, out),
-        Command::Metadata(args) => {
-            command::metadata(&with_quarantine(args.quarantine())?, args, out)
-        }
+        Command::Metadata(args) => command::metadata(&with_quarantine(args.quarantine())?, args, out),
         Command::Segments(args) => command::segments(&plain()?, args, out),
         Command::Dump(args) => {
-            let depth = if args.records {
-                DumpDepth::Records
-            } else {
-                DumpDepth::Batches
-            };
+            let depth = if args.records { DumpDepth::Records } else { DumpDepth::Batches };
             command::dump(&args.file, depth, args.json, out)
         }
         Command::Export(args) => command::export(args, global),
         Command::RescuePod(args) => command::rescue_pod(args, global, out),
         Command::Status(args) => command::status(&plain()?, args, out),
-        Command::Cleanup { args, choices } => command::cleanup(
-            &with_quarantine(args.quarantine.clone())?,
-            (args, choices),
-            out,
-        ),
-        Command::Volumes(args) => command::volumes(&plain()?, args, out),
-        Command::Replicas { args, reassignment } => {
-            command::replicas(&plain()?, (args, reassignment), out)
+        Command::Cleanup { args, choices } => {
+            command::cleanup(&with_quarantine(args.quarantine.clone())?, (args, choices), out)
         }
+        Command::Volumes(args) => command::volumes(&plain()?, args, out),
+        Command::Replicas { args, reassignment } => command::replicas(&plain()?, (args, reassignment), out),
         Command::Watch(args) => command::watch(&plain()?, args, global.record.as_deref(), out),
         Command::Replay(args) => command::replay(args, global, out),
         Command::Retention { args, keep } => command::retention(&plain()?, args, *keep, out),
@@ -385,12 +311,8 @@ fn dispatch(
         Command::Job(args) => command::job(&plain()?, args),
         Command::Completions(args) => command::completions(args, out),
         Command::Man => command::man(out),
-        Command::AcceptLoss(args) => {
-            command::accept_loss(&with_quarantine(args.quarantine.clone())?, args, out)
-        }
-        Command::Evacuate(args) => {
-            command::evacuate(&with_quarantine(args.quarantine.clone())?, args, out)
-        }
+        Command::AcceptLoss(args) => command::accept_loss(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Evacuate(args) => command::evacuate(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Elect(args) => elect(&plain()?, args, out),
         Command::Groups(args) => command::groups(&plain()?, args, out),
         Command::Explain { code, json } => command::explain(code.as_deref(), *json, out),
@@ -400,9 +322,7 @@ fn dispatch(
         #[cfg(feature = "tui")]
         Command::Demo(args) => command::demo(args, global),
         #[cfg(not(feature = "tui"))]
-        Command::Demo(_) => Err(OpError::usage(
-            "the demo needs the dashboard, which this build leaves out",
-        )
-        .hint("Build krescue with the default features, which include \"tui\".")),
+        Command::Demo(_) => Err(OpError::usage("the demo needs the dashboard, which this build leaves out")
+            .hint("Build krescue with the default features, which include \"tui\".")),
     }
 }

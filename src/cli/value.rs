@@ -50,13 +50,11 @@ pub(super) fn parse_decision(text: &str) -> Result<(TopicPartition, OnLoss), Str
         return Ok((TopicPartition::new("rest", 0), OnLoss::Ask));
     }
     if text.starts_with("rest=") {
-        return Err(format!(
-            "the rest can only get its best option: use {REST_BEST}"
-        ));
+        return Err(format!("the rest can only get its best option: use {REST_BEST}"));
     }
-    let (partition, name) = text.rsplit_once('=').ok_or_else(|| {
-        "expected PARTITION=HOW, such as orders-7=cut-here, or rest=best".to_owned()
-    })?;
+    let (partition, name) = text
+        .rsplit_once('=')
+        .ok_or_else(|| "expected PARTITION=HOW, such as orders-7=cut-here, or rest=best".to_owned())?;
     let repair = match name {
         "like-kafka" => OnLoss::LikeKafka,
         "cut-here" => OnLoss::CutHere,
@@ -64,9 +62,7 @@ pub(super) fn parse_decision(text: &str) -> Result<(TopicPartition, OnLoss), Str
         "set-aside" => OnLoss::SetAside,
         "salvage" => OnLoss::Salvage,
         other => {
-            return Err(format!(
-                "unknown repair \"{other}\"; use salvage, set-aside, cut-here, like-kafka or leave"
-            ));
+            return Err(format!("unknown repair \"{other}\"; use salvage, set-aside, cut-here, like-kafka or leave"));
         }
     };
     // The command reads a saved list, once it knows the state dir.
@@ -119,10 +115,7 @@ mod tests {
 
     #[test]
     fn a_hash_needs_eight_digits() {
-        assert_eq!(
-            parse_hash("7F3A91C2"),
-            Ok(HashPrefix("7f3a91c2".to_owned()))
-        );
+        assert_eq!(parse_hash("7F3A91C2"), Ok(HashPrefix("7f3a91c2".to_owned())));
         assert!(parse_hash("7f3a91c").is_err());
         assert!(parse_hash("7f3a91cx").is_err());
     }

@@ -22,19 +22,14 @@ impl Address {
         let bare = text.trim();
         let bare = bare.split_once("://").map_or(bare, |(_, rest)| rest);
         let (host, port) = bare.rsplit_once(':').ok_or_else(error)?;
-        let inner = host
-            .strip_prefix('[')
-            .and_then(|host| host.strip_suffix(']'));
+        let inner = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
         let host = inner.unwrap_or(host);
         let port: u16 = port.parse().map_err(|_| error())?;
         let clean = !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '/');
         if !clean || port == 0 || (inner.is_none() && host.contains(':')) {
             return Err(error());
         }
-        Ok(Self {
-            host: host.to_owned(),
-            port,
-        })
+        Ok(Self { host: host.to_owned(), port })
     }
 
     /// Parses a comma-separated list of addresses.
@@ -44,10 +39,7 @@ impl Address {
     /// Fails if an entry is invalid or the list is empty.
     pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         let entries = text.split(',').map(str::trim);
-        let list: Vec<_> = entries
-            .filter(|entry| !entry.is_empty())
-            .map(Self::parse)
-            .collect::<Result<_, _>>()?;
+        let list: Vec<_> = entries.filter(|entry| !entry.is_empty()).map(Self::parse).collect::<Result<_, _>>()?;
         if list.is_empty() {
             return Err("the list is empty: expected at least one HOST:PORT".to_owned());
         }
@@ -73,20 +65,8 @@ mod tests {
         for text in ["kafka-1:9092", "[::1]:9092", "10.0.0.1:1"] {
             assert_eq!(Address::parse(text).unwrap().to_string(), text);
         }
-        assert_eq!(
-            Address::parse("SASL_SSL://b:9093").unwrap().to_string(),
-            "b:9093"
-        );
-        for text in [
-            "",
-            "host",
-            "host:",
-            ":9092",
-            "host:0",
-            "host:70000",
-            "::1:9092",
-            "a b:1",
-        ] {
+        assert_eq!(Address::parse("SASL_SSL://b:9093").unwrap().to_string(), "b:9093");
+        for text in ["", "host", "host:", ":9092", "host:0", "host:70000", "::1:9092", "a b:1"] {
             assert!(Address::parse(text).is_err(), "{text}");
         }
         assert_eq!(Address::parse_list("a:1, b:2,").unwrap().len(), 2);

@@ -1,34 +1,29 @@
 //! The requests that krescue sends, each with the layout of its response (Kafka's message definitions, 2.8 to 4.x).
 
 use kafka_protocol::messages::{
-    AlterClientQuotasRequest, AlterClientQuotasResponse, AlterReplicaLogDirsRequest,
-    AlterReplicaLogDirsResponse, ApiVersionsRequest, ApiVersionsResponse, DeleteRecordsRequest,
-    DeleteRecordsResponse, DescribeAclsRequest, DescribeAclsResponse, DescribeClientQuotasRequest,
-    DescribeClientQuotasResponse, DescribeConfigsRequest, DescribeConfigsResponse,
-    DescribeGroupsRequest, DescribeGroupsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse,
-    DescribeProducersRequest, DescribeProducersResponse, DescribeQuorumRequest,
-    DescribeQuorumResponse, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
-    FetchRequest, FetchResponse, FetchSnapshotRequest, FetchSnapshotResponse,
-    FindCoordinatorRequest, FindCoordinatorResponse, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse, ListGroupsRequest, ListGroupsResponse, ListOffsetsRequest,
-    ListOffsetsResponse, MetadataRequest, MetadataResponse, OffsetCommitRequest,
+    AlterClientQuotasRequest, AlterClientQuotasResponse, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse,
+    ApiVersionsRequest, ApiVersionsResponse, DeleteRecordsRequest, DeleteRecordsResponse, DescribeAclsRequest,
+    DescribeAclsResponse, DescribeClientQuotasRequest, DescribeClientQuotasResponse, DescribeConfigsRequest,
+    DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse, DescribeLogDirsRequest,
+    DescribeLogDirsResponse, DescribeProducersRequest, DescribeProducersResponse, DescribeQuorumRequest,
+    DescribeQuorumResponse, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, FetchRequest,
+    FetchResponse, FetchSnapshotRequest, FetchSnapshotResponse, FindCoordinatorRequest, FindCoordinatorResponse,
+    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, ListGroupsRequest, ListGroupsResponse,
+    ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, MetadataResponse, OffsetCommitRequest,
     OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse, OffsetForLeaderEpochRequest,
-    OffsetForLeaderEpochResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
-    SaslHandshakeRequest, SaslHandshakeResponse,
+    OffsetForLeaderEpochResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
+    SaslHandshakeResponse,
 };
 use kafka_protocol::messages::{
-    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
-    DescribeTransactionsRequest, DescribeTransactionsResponse, ElectLeadersRequest,
-    ElectLeadersResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
-    ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersRequest,
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, DescribeTransactionsRequest,
+    DescribeTransactionsResponse, ElectLeadersRequest, ElectLeadersResponse, ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse, ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersRequest,
     WriteTxnMarkersResponse,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
 
 use super::message::{MessageError, decode_response};
-use super::shape::Kind::{
-    Array, Bytes, Fixed, Numbers, Optional, Struct, TaggedArray, Text, Texts,
-};
+use super::shape::Kind::{Array, Bytes, Fixed, Numbers, Optional, Struct, TaggedArray, Text, Texts};
 use super::shape::{Field, Shape, all, between, since};
 
 /// A request type, with its API key and its response type.
@@ -170,13 +165,7 @@ api!(DescribeClientQuotasRequest => DescribeClientQuotasResponse, 48, "DescribeC
 api!(AlterClientQuotasRequest => AlterClientQuotasResponse, 49, "AlterClientQuotas", 1,
     &[INT, all(Array(&[SHORT, TEXT, all(Array(&[TEXT, TEXT]))]))]);
 
-const QUORUM_REPLICA: Field = all(Array(&[
-    INT,
-    since(2, Fixed(16)),
-    LONG,
-    since(1, Fixed(8)),
-    since(1, Fixed(8)),
-]));
+const QUORUM_REPLICA: Field = all(Array(&[INT, since(2, Fixed(16)), LONG, since(1, Fixed(8)), since(1, Fixed(8))]));
 
 api!(DescribeQuorumRequest => DescribeQuorumResponse, 55, "DescribeQuorum", 0, &[
     SHORT,
@@ -297,11 +286,7 @@ impl Api for FetchRequest {
                         since(11, Fixed(4)),
                         all(Bytes),
                     ],
-                    &[
-                        (0, Struct(&[INT, LONG])),
-                        (1, Struct(&[INT, INT])),
-                        (2, Struct(&[LONG, INT])),
-                    ],
+                    &[(0, Struct(&[INT, LONG])), (1, Struct(&[INT, INT])), (2, Struct(&[LONG, INT]))],
                 )),
             ])),
         ],

@@ -107,11 +107,7 @@ impl Client {
     /// the reason why the id of the intended cluster is not known.
     #[must_use]
     pub(crate) fn restricted(self, cluster_ids: Vec<String>, unconfirmed: Option<String>) -> Self {
-        Self {
-            cluster_ids,
-            unconfirmed,
-            ..self
-        }
+        Self { cluster_ids, unconfirmed, ..self }
     }
 
     /// Returns why the cluster cannot be confirmed as the intended one, if that is the case.
@@ -131,16 +127,9 @@ impl Client {
 
     /// Replaces the known brokers and controller with those of a metadata response.
     pub(super) fn set_brokers(&self, brokers: &[BrokerNode], controller: Option<i32>) {
-        tracing::debug!(
-            brokers = brokers.len(),
-            ?controller,
-            "updated the broker list"
-        );
+        tracing::debug!(brokers = brokers.len(), ?controller, "updated the broker list");
         let mut known = self.known();
-        known.brokers = brokers
-            .iter()
-            .map(|broker| (broker.id, broker.address.clone()))
-            .collect();
+        known.brokers = brokers.iter().map(|broker| (broker.id, broker.address.clone())).collect();
         known.controller = controller;
     }
 
@@ -230,12 +219,7 @@ impl Client {
     }
 
     /// Prepares a connection for a request with this `effect`, and returns the broker's API versions.
-    async fn connect(
-        &self,
-        key: Key,
-        address: &Address,
-        effect: Effect,
-    ) -> Result<Versions, ClientError> {
+    async fn connect(&self, key: Key, address: &Address, effect: Effect) -> Result<Versions, ClientError> {
         let node = self.node(key);
         let mut node = node.lock().await;
         node.drop_if_stale(address, effect);
@@ -273,24 +257,15 @@ impl Client {
         let bootstrap = self.config.bootstrap.iter();
         let bootstrap = bootstrap.map(|address| (Key::Bootstrap(address.clone()), address.clone()));
         let mut all: Vec<_> = brokers.chain(bootstrap).collect();
-        if let Some(at) = all
-            .iter()
-            .position(|(_, address)| Some(address) == known.last_responder.as_ref())
-        {
+        if let Some(at) = all.iter().position(|(_, address)| Some(address) == known.last_responder.as_ref()) {
             all.swap(0, at);
         }
         drop(known);
-        let has_failed = |key: &Key| {
-            self.node(key.clone())
-                .try_lock()
-                .is_ok_and(|it| it.has_failed())
-        };
+        let has_failed = |key: &Key| self.node(key.clone()).try_lock().is_ok_and(|it| it.has_failed());
         let failed = all.iter().filter(|(key, _)| has_failed(key));
         let failed: Vec<_> = failed.map(|(_, address)| address.clone()).collect();
         let preferred = preferred.map(Key::Broker);
-        all.order_by_key(|(key, address)| {
-            (failed.contains(address), Some(key) != preferred.as_ref())
-        });
+        all.order_by_key(|(key, address)| (failed.contains(address), Some(key) != preferred.as_ref()));
         all
     }
 
@@ -352,8 +327,7 @@ impl Client {
         loop {
             let connection = self.connected(&mut node, address).await?;
             let answer = connection.ask(build).await;
-            self.requests
-                .fetch_add(connection.take_sent(), Ordering::Relaxed);
+            self.requests.fetch_add(connection.take_sent(), Ordering::Relaxed);
             match &answer {
                 // The broker may have closed the old connection just as the request left.
                 Err(ClientError::Broken { .. }) if may_repeat => {
@@ -390,18 +364,10 @@ impl Client {
     }
 
     /// Returns the connection of `node`, connecting if it has none.
-    async fn connected<'a>(
-        &self,
-        node: &'a mut Node,
-        address: &Address,
-    ) -> Result<&'a mut Connection, ClientError> {
+    async fn connected<'a>(&self, node: &'a mut Node, address: &Address) -> Result<&'a mut Connection, ClientError> {
         if node.connection.is_none() {
             if let Some((ago, cause)) = node.backing_off(address, Instant::now()) {
-                return Err(ClientError::BackingOff {
-                    address: address.to_string(),
-                    ago,
-                    cause,
-                });
+                return Err(ClientError::BackingOff { address: address.to_string(), ago, cause });
             }
             match self.open(address).await {
                 Ok(connection) => node.connection = Some(connection),
@@ -411,12 +377,10 @@ impl Client {
                 }
             }
         }
-        node.connection
-            .as_mut()
-            .ok_or_else(|| ClientError::Connect {
-                address: address.to_string(),
-                source: std::io::ErrorKind::NotConnected.into(),
-            })
+        node.connection.as_mut().ok_or_else(|| ClientError::Connect {
+            address: address.to_string(),
+            source: std::io::ErrorKind::NotConnected.into(),
+        })
     }
 }
 
@@ -431,9 +395,5 @@ pub(super) fn check_error_code(
     };
     let what = what();
     tracing::debug!(operation = %what, %code, "the broker returned an error");
-    Err(ClientError::Refused {
-        what,
-        code,
-        message: message.map(str::to_owned).filter(|text| !text.is_empty()),
-    })
+    Err(ClientError::Refused { what, code, message: message.map(str::to_owned).filter(|text| !text.is_empty()) })
 }

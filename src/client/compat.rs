@@ -1,8 +1,7 @@
 //! The released paths of items that have moved or were renamed.
 
 pub use crate::client::{
-    EpochRequest as EpochQuestion, OffsetResult as AnsweredOffset, OffsetSpec as Special,
-    Recipient as Whom,
+    EpochRequest as EpochQuestion, OffsetResult as AnsweredOffset, OffsetSpec as Special, Recipient as Whom,
 };
 
 mod methods {

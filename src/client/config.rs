@@ -115,10 +115,7 @@ impl ClientConfig {
     /// # Errors
     ///
     /// Fails on a value that is invalid or that this type cannot hold.
-    pub fn of_properties(
-        bootstrap: Vec<Address>,
-        properties: &Properties,
-    ) -> Result<Self, ClientError> {
+    pub fn of_properties(bootstrap: Vec<Address>, properties: &Properties) -> Result<Self, ClientError> {
         match Self::read(bootstrap, Keys(properties))? {
             (config, _, Some(other)) if config.sasl.is_none() => {
                 let cause = format!("{} needs Client::of_properties", other.mechanism());
@@ -197,13 +194,9 @@ mod tests {
         assert_eq!(sasl.mechanism, Mechanism::ScramSha512);
         assert_eq!(sasl.login.password.expose(), "b;c");
         assert_eq!(config.request_timeout, Duration::from_secs(5));
-        let Transport::Tls(tls) = config.transport else {
-            panic!("TLS is on")
-        };
+        let Transport::Tls(tls) = config.transport else { panic!("TLS is on") };
         assert!(!tls.check_name && tls.identity.is_none());
-        assert!(
-            matches!(tls.trust, Some(Pem::File(file)) if file == std::path::Path::new("/t.pem"))
-        );
+        assert!(matches!(tls.trust, Some(Pem::File(file)) if file == std::path::Path::new("/t.pem")));
     }
 
     #[test]
@@ -211,10 +204,7 @@ mod tests {
         let iam = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=AWS_MSK_IAM\n";
         let error = config(iam).unwrap_err().to_string();
         assert!(error.starts_with("sasl.mechanism in line 2: "), "{error}");
-        assert!(
-            error.contains("AWS_MSK_IAM") && error.contains("kafka-topics.sh"),
-            "{error}"
-        );
+        assert!(error.contains("AWS_MSK_IAM") && error.contains("kafka-topics.sh"), "{error}");
         assert!(config("security.protocol=TLS\n").is_err());
         assert!(config("request.timeout.ms=0\n").is_err());
     }

@@ -43,10 +43,7 @@ enum Peer {
 }
 
 impl Peer {
-    async fn open(
-        address: &Address,
-        tls: Option<&Arc<rustls::ClientConfig>>,
-    ) -> Result<Self, ClientError> {
+    async fn open(address: &Address, tls: Option<&Arc<rustls::ClientConfig>>) -> Result<Self, ClientError> {
         if let Some(cluster) = recorded::installed()
             && let Some(broker) = cluster.connect(address)?
         {
@@ -85,33 +82,24 @@ impl Connection {
         let span = tracing::debug_span!("connect", broker = %address);
         let established = Self::establish(address, config, security);
         // With TLS 1.3 a broker refuses the client's certificate only after the client has finished its handshake.
-        established
-            .instrument(span)
-            .await
-            .map_err(|error| match error {
-                ClientError::Broken { address, source } if tls::cause_of(&source).is_some() => {
-                    let source = tls::explain(source);
-                    ClientError::Tls { address, source }
-                }
-                other => other,
-            })
+        established.instrument(span).await.map_err(|error| match error {
+            ClientError::Broken { address, source } if tls::cause_of(&source).is_some() => {
+                let source = tls::explain(source);
+                ClientError::Tls { address, source }
+            }
+            other => other,
+        })
     }
 
-    async fn establish(
-        address: &Address,
-        config: &ClientConfig,
-        security: &Security,
-    ) -> Result<Self, ClientError> {
+    async fn establish(address: &Address, config: &ClientConfig, security: &Security) -> Result<Self, ClientError> {
         let started = Instant::now();
         let (limit, tls) = (config.connect_timeout, security.tls.as_ref());
         tracing::debug!(tls = tls.is_some(), timeout = ?limit, "connecting");
-        let peer = timeout(limit, Peer::open(address, tls))
-            .await
-            .map_err(|_| ClientError::TimedOut {
-                address: address.to_string(),
-                what: "the connection",
-                limit,
-            })??;
+        let peer = timeout(limit, Peer::open(address, tls)).await.map_err(|_| ClientError::TimedOut {
+            address: address.to_string(),
+            what: "the connection",
+            limit,
+        })??;
         let mut this = Self {
             address: address.clone(),
             client_id: config.client_id.clone(),
@@ -229,11 +217,7 @@ impl Connection {
     }
 
     /// Sends a request of `version` and waits for its response.
-    pub(super) async fn send<A: Api>(
-        &mut self,
-        request: &A,
-        version: i16,
-    ) -> Result<A::Response, ClientError> {
+    pub(super) async fn send<A: Api>(&mut self, request: &A, version: i16) -> Result<A::Response, ClientError> {
         if let Peer::Recorded(broker) = self.peer {
             self.sent += 1;
             return broker.answer(request);
@@ -246,20 +230,12 @@ impl Connection {
         let decoded = decode_response::<A>(frame, version, self.correlation);
         decoded.map_err(|error| {
             self.broken = true;
-            ClientError::Malformed {
-                address: self.address.to_string(),
-                what: A::NAME,
-                cause: error.to_string(),
-            }
+            ClientError::Malformed { address: self.address.to_string(), what: A::NAME, cause: error.to_string() }
         })
     }
 
     /// Sends a request and returns the response frame.
-    async fn exchange<A: Api>(
-        &mut self,
-        request: &A,
-        version: i16,
-    ) -> Result<Vec<u8>, ClientError> {
+    async fn exchange<A: Api>(&mut self, request: &A, version: i16) -> Result<Vec<u8>, ClientError> {
         self.correlation = self.correlation.wrapping_add(1);
         let bytes = encode_request(request, version, self.correlation, &self.client_id);
         let bytes = bytes.map_err(|cause| ClientError::Malformed {
@@ -287,13 +263,8 @@ impl Connection {
     ) -> Result<Vec<u8>, ClientError> {
         let (started, limit) = (Instant::now(), self.timeout);
         let result = timeout(limit, self.round_trip(bytes)).await;
-        let result = result.unwrap_or_else(|_| {
-            Err(ClientError::TimedOut {
-                address: self.address.to_string(),
-                what: api,
-                limit,
-            })
-        });
+        let result = result
+            .unwrap_or_else(|_| Err(ClientError::TimedOut { address: self.address.to_string(), what: api, limit }));
         let (broker, elapsed) = (&self.address, started.elapsed());
         match &result {
             Ok(frame) => {
@@ -309,10 +280,7 @@ impl Connection {
 
     async fn round_trip(&mut self, bytes: &[u8]) -> Result<Vec<u8>, ClientError> {
         let address = self.address.to_string();
-        let broke = |source| ClientError::Broken {
-            address: address.clone(),
-            source,
-        };
+        let broke = |source| ClientError::Broken { address: address.clone(), source };
         let Peer::Socket(stream) = &mut self.peer else {
             return Err(broke(std::io::ErrorKind::NotConnected.into()));
         };
@@ -321,10 +289,7 @@ impl Connection {
         let mut buffer = vec![0; READ_BUFFER_LEN];
         loop {
             let frame = self.reader.next_frame();
-            let frame = frame.map_err(|source| ClientError::NotKafka {
-                address: address.clone(),
-                source,
-            })?;
+            let frame = frame.map_err(|source| ClientError::NotKafka { address: address.clone(), source })?;
             if let Some(frame) = frame {
                 return Ok(frame);
             }

@@ -57,9 +57,7 @@ pub enum ClientError {
         cause: String,
     },
     /// The broker and krescue have no version of an API in common.
-    #[error(
-        "{address} and krescue have no {what} version in common (broker: {theirs}, krescue: {ours})"
-    )]
+    #[error("{address} and krescue have no {what} version in common (broker: {theirs}, krescue: {ours})")]
     Unsupported {
         /// The broker's address, as `HOST:PORT`.
         address: String,
@@ -113,9 +111,7 @@ pub enum ClientError {
         tried: Vec<String>,
     },
     /// The broker belongs to a different cluster than expected.
-    #[error(
-        "the broker at {address} belongs to cluster {theirs}, but these log dirs belong to {ours}"
-    )]
+    #[error("the broker at {address} belongs to cluster {theirs}, but these log dirs belong to {ours}")]
     OtherCluster {
         /// The broker's address, as `HOST:PORT`.
         address: String,
@@ -150,11 +146,7 @@ pub enum ClientError {
 
 /// Formats a timeout, in milliseconds unless it is a whole number of seconds.
 fn timeout_text(limit: Duration) -> String {
-    if limit.subsec_millis() == 0 {
-        format!("{} s", limit.as_secs())
-    } else {
-        format!("{} ms", limit.as_millis())
-    }
+    if limit.subsec_millis() == 0 { format!("{} s", limit.as_secs()) } else { format!("{} ms", limit.as_millis()) }
 }
 
 /// A numbered error of Kafka's protocol.
@@ -228,9 +220,7 @@ impl ClientError {
     /// applied.
     pub fn is_definite(&self) -> bool {
         match self {
-            Self::Refused { code, .. } => {
-                !code.is_retriable() && *code != KafkaError::UNKNOWN_SERVER_ERROR
-            }
+            Self::Refused { code, .. } => !code.is_retriable() && *code != KafkaError::UNKNOWN_SERVER_ERROR,
             Self::Unsupported { .. } | Self::NotRecorded { .. } => true,
             _ => false,
         }

@@ -16,9 +16,7 @@ const LENGTH_LEN: usize = 4;
 
 /// A frame length outside the range that a broker sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "the response declares a length of {length} bytes, outside the valid range of {MIN_FRAME} to {MAX_FRAME}"
-)]
+#[error("the response declares a length of {length} bytes, outside the valid range of {MIN_FRAME} to {MAX_FRAME}")]
 pub struct FrameError {
     /// The value of the length field, in bytes.
     pub length: i32,
@@ -77,11 +75,7 @@ mod tests {
 
     #[test]
     fn frames_are_reassembled_from_any_split() {
-        let stream = [
-            &[0, 0, 0, 4, 1, 2, 3, 4][..],
-            &[0, 0, 0, 5, 9, 8, 7, 6, 5][..],
-        ]
-        .concat();
+        let stream = [&[0, 0, 0, 4, 1, 2, 3, 4][..], &[0, 0, 0, 5, 9, 8, 7, 6, 5][..]].concat();
         for step in 1..=stream.len() {
             let mut reader = FrameReader::new();
             let mut frames = Vec::new();

@@ -8,10 +8,7 @@ use super::sasl::http::Response;
 /// Opens a JKS, PKCS12 or PEM store, decrypts its keys and parses its certificates.
 pub fn key_store(bytes: &[u8], password: Option<&str>) -> bool {
     Store::read(bytes, password).is_ok_and(|store| {
-        let has_keys = store
-            .keys
-            .iter()
-            .all(|entry| entry.private_key(password).is_ok());
+        let has_keys = store.keys.iter().all(|entry| entry.private_key(password).is_ok());
         store.into_trusted().iter().all(|it| certificate(it)) && has_keys
     })
 }
@@ -25,10 +22,7 @@ pub fn certificate(bytes: &[u8]) -> bool {
 pub fn jaas(text: &str) -> bool {
     let mut modules = LoginModule::parse_file(text).unwrap_or_default();
     modules.extend(LoginModule::parse(text));
-    !modules.is_empty()
-        && modules
-            .iter_mut()
-            .all(|it| it.expand(|_| Some("x")).is_ok())
+    !modules.is_empty() && modules.iter_mut().all(|it| it.expand(|_| Some("x")).is_ok())
 }
 
 /// Parses the response of a token endpoint.

@@ -92,9 +92,7 @@ impl LoginModule {
                 continue;
             }
             if tokens.next()? != Some(Token::Sign('{')) {
-                return Err(format!(
-                    "expected a section such as {CLIENT_SECTION} {{ ... }};"
-                ));
+                return Err(format!("expected a section such as {CLIENT_SECTION} {{ ... }};"));
             }
             let mut modules = Vec::new();
             loop {
@@ -114,9 +112,7 @@ impl LoginModule {
     /// Reads the control flag and the options, up to the semicolon.
     fn read(class: String, tokens: &mut Tokens<'_>) -> Result<Self, String> {
         if !matches!(tokens.next()?, Some(Token::Text(_))) {
-            return Err(
-                "expected the class of a login module and a flag such as required".to_owned(),
-            );
+            return Err("expected the class of a login module and a flag such as required".to_owned());
         }
         let mut entries = Vec::new();
         loop {
@@ -125,36 +121,23 @@ impl LoginModule {
                 Some(Token::Text(key)) => key,
                 Some(Token::Sign(_)) => return Err("expected an option or a semicolon".to_owned()),
             };
-            let (Some(Token::Sign('=')), Some(Token::Text(value))) =
-                (tokens.next()?, tokens.next()?)
-            else {
+            let (Some(Token::Sign('=')), Some(Token::Text(value))) = (tokens.next()?, tokens.next()?) else {
                 return Err("an option has no value: write each as NAME=\"VALUE\"".to_owned());
             };
-            entries.push(Property {
-                key,
-                value,
-                line: 0,
-            });
+            entries.push(Property { key, value, line: 0 });
         }
         let options = Properties { entries };
         Ok(Self { class, options })
     }
 
     /// Replaces `${NAME}` in the options with a system property, as Java does in a JAAS file.
-    pub(super) fn expand<'a>(
-        &mut self,
-        property: impl Fn(&str) -> Option<&'a str>,
-    ) -> Result<(), String> {
+    pub(super) fn expand<'a>(&mut self, property: impl Fn(&str) -> Option<&'a str>) -> Result<(), String> {
         for option in &mut self.options.entries {
             let (mut expanded, mut rest) = (String::new(), option.value.as_str());
             while let Some((before, opened)) = rest.split_once("${")
                 && let Some((name, after)) = opened.split_once('}')
             {
-                let value = if name == "/" {
-                    Some("/")
-                } else {
-                    property(name)
-                };
+                let value = if name == "/" { Some("/") } else { property(name) };
                 let value = value.ok_or(
                     "an option refers to a system property with ${NAME}, but KAFKA_OPTS has no -DNAME=VALUE for it",
                 )?;
@@ -170,11 +153,7 @@ impl LoginModule {
 impl<'a> Tokens<'a> {
     fn new(text: &'a str, signs: &'static str) -> Self {
         let chars = text.chars().peekable();
-        Self {
-            chars,
-            signs,
-            line: 1,
-        }
+        Self { chars, signs, line: 1 }
     }
 
     fn next_char(&mut self) -> Option<char> {
@@ -194,19 +173,14 @@ impl<'a> Tokens<'a> {
                 '/' if self.chars.next_if_eq(&'*').is_some() => {
                     while let Some(next) = self.next_char()
                         && !(next == '*' && self.chars.next_if_eq(&'/').is_some())
-                    {
-                    }
+                    {}
                 }
                 _ if signs.contains(first) => return Ok(Some(Token::Sign(first))),
                 '"' | '\'' => return self.quoted(first).map(|text| Some(Token::Text(text))),
                 _ => {
-                    let goes_on = |c: &char| {
-                        !c.is_whitespace() && !signs.contains(*c) && !matches!(c, '"' | '\'')
-                    };
+                    let goes_on = |c: &char| !c.is_whitespace() && !signs.contains(*c) && !matches!(c, '"' | '\'');
                     let rest = std::iter::from_fn(|| self.chars.next_if(goes_on));
-                    return Ok(Some(Token::Text(
-                        std::iter::once(first).chain(rest).collect(),
-                    )));
+                    return Ok(Some(Token::Text(std::iter::once(first).chain(rest).collect())));
                 }
             }
         }
@@ -222,10 +196,7 @@ impl<'a> Tokens<'a> {
                 Some(end) if end == quote => return Ok(text),
                 Some('\\') => text.extend(self.escaped()),
                 Some('\n' | '\r') => {
-                    return Err(
-                        "a quoted value has a line break, or its closing quote is missing"
-                            .to_owned(),
-                    );
+                    return Err("a quoted value has a line break, or its closing quote is missing".to_owned());
                 }
                 Some(inner) => text.push(inner),
                 None => return Err("a closing quote is missing".to_owned()),
@@ -260,7 +231,8 @@ mod tests {
 
     #[test]
     fn a_login_is_read_with_quotes_and_escapes() {
-        let text = "o.a.k.ScramLoginModule required\n username=\"al=ice\" password='p\\'w; x\\t\\101//' tokenauth=\"true\" ;";
+        let text =
+            "o.a.k.ScramLoginModule required\n username=\"al=ice\" password='p\\'w; x\\t\\101//' tokenauth=\"true\" ;";
         let found = login(text).unwrap();
         assert_eq!(found.username, "al=ice");
         assert_eq!(found.password.expose(), "p'w; x\tA//");

@@ -29,8 +29,7 @@ impl<'a> Keys<'a> {
     }
 
     pub(super) fn is_true(self, key: &str) -> bool {
-        self.text(key)
-            .is_some_and(|text| text.eq_ignore_ascii_case("true"))
+        self.text(key).is_some_and(|text| text.eq_ignore_ascii_case("true"))
     }
 
     pub(super) fn millis(self, key: &str) -> Result<Option<Duration>, ClientError> {
@@ -88,9 +87,7 @@ pub(super) fn open_file(path: &Path) -> Result<std::fs::File, String> {
 /// Reads a small regular file.
 pub(super) fn read_file(path: &Path) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
-    let read = open_file(path)?
-        .take(MAX_FILE_LEN + 1)
-        .read_to_end(&mut bytes);
+    let read = open_file(path)?.take(MAX_FILE_LEN + 1).read_to_end(&mut bytes);
     read.map_err(|error| unreadable(path, &error))?;
     if bytes.len() as u64 > MAX_FILE_LEN {
         let cause = format!("the file is larger than {} MiB", MAX_FILE_LEN >> 20);

@@ -57,11 +57,7 @@ impl MockBroker {
             API_VERSIONS => {
                 // No error, three APIs with one version each, no throttle time, no tagged fields.
                 response.extend([0, 0, 4]);
-                for (key, version) in [
-                    (SASL_HANDSHAKE, 1),
-                    (API_VERSIONS, 3),
-                    (SASL_AUTHENTICATE, 0),
-                ] {
+                for (key, version) in [(SASL_HANDSHAKE, 1), (API_VERSIONS, 3), (SASL_AUTHENTICATE, 0)] {
                     response.extend([key, version, version].map(i16::to_be_bytes).concat());
                     response.push(0);
                 }
@@ -74,11 +70,7 @@ impl MockBroker {
                 self.tokens.push(String::from_utf8(token).unwrap());
                 let (code, message, token) = match self.next_token() {
                     Some(token) => (0, "", token),
-                    None => (
-                        SASL_AUTHENTICATION_FAILED,
-                        "invalid credentials",
-                        String::new(),
-                    ),
+                    None => (SASL_AUTHENTICATION_FAILED, "invalid credentials", String::new()),
                 };
                 response.extend(code.to_be_bytes());
                 put_string(&mut response, message);
@@ -109,36 +101,20 @@ fn server_signature(message: &str) -> String {
     let sign = |key: &[u8], text: &[u8]| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text);
     let mut salted = [0; 32];
     let iterations = NonZeroU32::new(ITERATIONS).unwrap();
-    pbkdf2::derive(
-        pbkdf2::PBKDF2_HMAC_SHA256,
-        iterations,
-        SALT,
-        PASSWORD.as_bytes(),
-        &mut salted,
-    );
-    STANDARD.encode(sign(
-        sign(&salted, b"Server Key").as_ref(),
-        message.as_bytes(),
-    ))
+    pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, iterations, SALT, PASSWORD.as_bytes(), &mut salted);
+    STANDARD.encode(sign(sign(&salted, b"Server Key").as_ref(), message.as_bytes()))
 }
 
 /// Returns `bytes` with a 4-byte length prefix.
 fn sized(bytes: &[u8]) -> Vec<u8> {
-    [
-        &u32::try_from(bytes.len()).unwrap().to_be_bytes()[..],
-        bytes,
-    ]
-    .concat()
+    [&u32::try_from(bytes.len()).unwrap().to_be_bytes()[..], bytes].concat()
 }
 
 /// Logs in and sends one request. Returns the log and the SASL tokens that the client sent.
 fn log_of_login(mechanism: &str, outcome: Outcome) -> (String, Vec<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = Address::parse(&listener.local_addr().unwrap().to_string()).unwrap();
-    let broker = MockBroker {
-        outcome,
-        tokens: Vec::new(),
-    };
+    let broker = MockBroker { outcome, tokens: Vec::new() };
     let broker = std::thread::spawn(move || broker.serve(listener.accept().unwrap().0));
 
     let log = tempfile::NamedTempFile::new().unwrap();
@@ -156,25 +132,15 @@ fn log_of_login(mechanism: &str, outcome: Outcome) -> (String, Vec<String>) {
              sasl.jaas.config=M required username=\"anna\" password=\"{PASSWORD}\";\n"
         );
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        let client =
-            Client::new(ClientConfig::of_properties(vec![address], &properties).unwrap()).unwrap();
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()
-            .unwrap();
+        let client = Client::new(ClientConfig::of_properties(vec![address], &properties).unwrap()).unwrap();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(client.ask(Recipient::Any, |_| ApiVersionsRequest::default()))
     });
     match outcome {
         Outcome::Accept => assert!(result.is_ok(), "{result:?}"),
-        Outcome::Reject => assert!(
-            matches!(result, Err(ClientError::Login { .. })),
-            "{result:?}"
-        ),
+        Outcome::Reject => assert!(matches!(result, Err(ClientError::Login { .. })), "{result:?}"),
     }
-    (
-        std::fs::read_to_string(log.path()).unwrap(),
-        broker.join().unwrap(),
-    )
+    (std::fs::read_to_string(log.path()).unwrap(), broker.join().unwrap())
 }
 
 /// Checks that the login was logged, and that `secret` is absent as text, hex, base64 and a list of bytes.
@@ -183,13 +149,7 @@ fn assert_logged_without(log: &str, mechanism: &str, outcome: Outcome, secret: &
         Outcome::Accept => "SASL authentication succeeded",
         Outcome::Reject => "invalid credentials",
     };
-    for expected in [
-        "TRACE",
-        mechanism,
-        "SaslAuthenticate",
-        "elapsed=",
-        last_event,
-    ] {
+    for expected in ["TRACE", mechanism, "SaslAuthenticate", "elapsed=", last_event] {
         assert!(log.contains(expected), "{expected} is missing from:\n{log}");
     }
     let list = format!("{:?}", secret.as_bytes());

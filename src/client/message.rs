@@ -62,11 +62,7 @@ pub(super) fn encode_request<A: Api>(
 ///
 /// Fails if the frame is not a valid response. No memory is allocated for elements that the frame declares but does not
 /// contain.
-pub fn decode_response<A: Api>(
-    frame: &[u8],
-    version: i16,
-    correlation: i32,
-) -> Result<A::Response, MessageError> {
+pub fn decode_response<A: Api>(frame: &[u8], version: i16, correlation: i32) -> Result<A::Response, MessageError> {
     if version > A::MOST && (A::KEY, version) != (FetchRequest::KEY, METADATA_FETCH_VERSION) {
         let text = format!("krescue does not use version {version}");
         return Err(MessageError::Value(text));
@@ -75,10 +71,7 @@ pub fn decode_response<A: Api>(
     let mut cursor = Cursor::new(frame);
     let got = cursor.i32()?;
     if got != correlation {
-        return Err(MessageError::Correlation {
-            got,
-            asked: correlation,
-        });
+        return Err(MessageError::Correlation { got, asked: correlation });
     }
     if header >= 1 {
         for _ in 0..cursor.unsigned_varint()? {

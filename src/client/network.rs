@@ -23,8 +23,8 @@ pub(crate) fn disabled() -> Option<&'static str> {
 
 /// Returns why the brokers at `addresses` cannot be asked, or `None` if the network or a recorded cluster reaches them.
 pub(crate) fn refusal(addresses: &[Address]) -> Option<&'static str> {
-    let is_recorded = recorded::installed()
-        .is_some_and(|cluster| addresses.iter().all(|address| cluster.contains(address)));
+    let is_recorded =
+        recorded::installed().is_some_and(|cluster| addresses.iter().all(|address| cluster.contains(address)));
     disabled().filter(|_| !is_recorded)
 }
 
@@ -88,9 +88,6 @@ mod tests {
         let address = (ip, first.local_addr().unwrap().port());
         let _second = try_bind(address).unwrap();
         let _broker = std::net::TcpListener::bind(address).unwrap();
-        assert_eq!(
-            try_bind(address).unwrap_err().kind(),
-            io::ErrorKind::AddrInUse
-        );
+        assert_eq!(try_bind(address).unwrap_err().kind(), io::ErrorKind::AddrInUse);
     }
 }

@@ -29,9 +29,7 @@ impl Node {
     pub(super) fn drop_if_stale(&mut self, address: &Address, effect: Effect) {
         let reason = self.connection.as_ref().and_then(|connection| {
             let has_moved = connection.address() != address;
-            has_moved
-                .then_some("the broker has a new address")
-                .or_else(|| connection.why_stale(effect))
+            has_moved.then_some("the broker has a new address").or_else(|| connection.why_stale(effect))
         });
         if let Some(reason) = reason {
             tracing::debug!(broker = %address, reason, "reconnecting");
@@ -40,11 +38,7 @@ impl Node {
     }
 
     /// Returns the age and the cause of the last failure while the backoff lasts.
-    pub(super) fn backing_off(
-        &self,
-        address: &Address,
-        now: Instant,
-    ) -> Option<(Duration, String)> {
+    pub(super) fn backing_off(&self, address: &Address, now: Instant) -> Option<(Duration, String)> {
         let failure = self.failure.as_ref()?;
         let ago = now.saturating_duration_since(failure.at);
         // A broker with a new address is tried immediately.
@@ -64,11 +58,7 @@ impl Node {
     pub(super) fn failed(&mut self, address: &Address, now: Instant, cause: String) {
         self.connection = None;
         // A broker that stays down is polled repeatedly, so only a new cause is a warning.
-        if self
-            .failure
-            .as_ref()
-            .is_some_and(|last| last.cause == cause)
-        {
+        if self.failure.as_ref().is_some_and(|last| last.cause == cause) {
             tracing::debug!(broker = %address, error = %cause, "connection failed again");
         } else {
             tracing::warn!("A broker is unavailable: {cause}");
@@ -96,10 +86,7 @@ mod tests {
 
     #[test]
     fn each_failure_doubles_the_wait_up_to_a_second() {
-        let (address, other) = (
-            Address::parse("a:1").unwrap(),
-            Address::parse("b:1").unwrap(),
-        );
+        let (address, other) = (Address::parse("a:1").unwrap(), Address::parse("b:1").unwrap());
         let mut node = Node::default();
         let begin = Instant::now();
         assert!(node.backing_off(&address, begin).is_none());

@@ -31,11 +31,7 @@ mod tests {
 
     #[test]
     fn a_secret_is_not_shown() {
-        let shown = format!(
-            "{:?} {:#?}",
-            Secret::new("hunter2"),
-            Some(Secret::new("hunter2"))
-        );
+        let shown = format!("{:?} {:#?}", Secret::new("hunter2"), Some(Secret::new("hunter2")));
         assert!(!shown.contains("hunter2"), "{shown}");
     }
 }

@@ -27,11 +27,7 @@ impl Security {
         Self::open(config, &TlsOptions::default(), sasl)
     }
 
-    fn open(
-        config: &ClientConfig,
-        options: &TlsOptions,
-        sasl: Option<Authenticator>,
-    ) -> Result<Self, ClientError> {
+    fn open(config: &ClientConfig, options: &TlsOptions, sasl: Option<Authenticator>) -> Result<Self, ClientError> {
         let tls = match &config.transport {
             Transport::Plain => None,
             Transport::Tls(tls) => Some(rustls_config(tls, options)?),

@@ -69,21 +69,14 @@ impl Shape {
     ///
     /// Returns the first field that does not fit.
     pub fn check(&self, message: &[u8], version: i16) -> Result<(), FormatError> {
-        let mut walk = Walk {
-            cursor: Cursor::new(message),
-            version,
-            compact: version >= self.flexible,
-        };
+        let mut walk = Walk { cursor: Cursor::new(message), version, compact: version >= self.flexible };
         walk.fields(self.fields)?;
         if walk.compact {
             walk.tags(self.tagged)?;
         }
         match walk.cursor.remaining() {
             0 => Ok(()),
-            count => Err(FormatError::TrailingBytes {
-                count,
-                position: walk.cursor.position(),
-            }),
+            count => Err(FormatError::TrailingBytes { count, position: walk.cursor.position() }),
         }
     }
 }
@@ -152,10 +145,9 @@ impl Walk<'_> {
             Kind::Numbers(len) => {
                 let position = self.cursor.position();
                 let count = self.length(Width::Four)?;
-                let bytes = count.checked_mul(len).ok_or(FormatError::InvalidLength {
-                    length: i64::try_from(count).unwrap_or(i64::MAX),
-                    position,
-                })?;
+                let bytes = count
+                    .checked_mul(len)
+                    .ok_or(FormatError::InvalidLength { length: i64::try_from(count).unwrap_or(i64::MAX), position })?;
                 self.cursor.bytes(bytes).map(|_| ())
             }
         }
@@ -171,9 +163,7 @@ impl Walk<'_> {
         };
         match length {
             -1 => Ok(0),
-            _ => {
-                usize::try_from(length).map_err(|_| FormatError::InvalidLength { length, position })
-            }
+            _ => usize::try_from(length).map_err(|_| FormatError::InvalidLength { length, position }),
         }
     }
 
@@ -191,10 +181,7 @@ impl Walk<'_> {
             let begin = self.cursor.position();
             self.kind(*kind)?;
             if self.cursor.position() - begin != usize::try_from(size).unwrap_or(usize::MAX) {
-                return Err(FormatError::InvalidLength {
-                    length: i64::from(size),
-                    position,
-                });
+                return Err(FormatError::InvalidLength { length: i64::from(size), position });
             }
         }
         Ok(())
@@ -207,10 +194,7 @@ mod tests {
 
     const OLD: Shape = Shape {
         flexible: 2,
-        fields: &[
-            all(Kind::Array(&[all(Kind::Text), all(Kind::Numbers(4))])),
-            since(1, Kind::Fixed(1)),
-        ],
+        fields: &[all(Kind::Array(&[all(Kind::Text), all(Kind::Numbers(4))])), since(1, Kind::Fixed(1))],
         tagged: &[(0, Kind::Numbers(2))],
     };
 

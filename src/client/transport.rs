@@ -26,28 +26,16 @@ pub(super) enum Stream {
 
 impl Stream {
     /// Connects, and performs the TLS handshake if `tls` is given.
-    pub(super) async fn open(
-        address: &Address,
-        tls: Option<&Arc<rustls::ClientConfig>>,
-    ) -> Result<Self, ClientError> {
-        let failed = |source| ClientError::Connect {
-            address: address.to_string(),
-            source,
-        };
-        let stream = network::connect(&address.host, address.port)
-            .await
-            .map_err(failed)?;
+    pub(super) async fn open(address: &Address, tls: Option<&Arc<rustls::ClientConfig>>) -> Result<Self, ClientError> {
+        let failed = |source| ClientError::Connect { address: address.to_string(), source };
+        let stream = network::connect(&address.host, address.port).await.map_err(failed)?;
         stream.set_nodelay(true).map_err(failed)?;
         tracing::debug!(peer = ?stream.peer_addr().ok(), "TCP connection established");
         let Some(tls) = tls else {
             return Ok(Self::Plain(stream));
         };
-        let failed = |source| ClientError::Tls {
-            address: address.to_string(),
-            source: explain(source),
-        };
-        let name = ServerName::try_from(address.host.clone())
-            .map_err(|error| failed(io::Error::other(error)))?;
+        let failed = |source| ClientError::Tls { address: address.to_string(), source: explain(source) };
+        let name = ServerName::try_from(address.host.clone()).map_err(|error| failed(io::Error::other(error)))?;
         let connector = TlsConnector::from(Arc::clone(tls));
         let stream = connector.connect(name, stream).await.map_err(failed)?;
         let (_, session) = stream.get_ref();
@@ -73,11 +61,7 @@ impl Stream {
 }
 
 impl AsyncRead for Stream {
-    fn poll_read(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_read(context, buffer),
             Self::Tls(stream) => Pin::new(stream).poll_read(context, buffer),
@@ -86,11 +70,7 @@ impl AsyncRead for Stream {
 }
 
 impl AsyncWrite for Stream {
-    fn poll_write(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
+    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_write(context, bytes),
             Self::Tls(stream) => Pin::new(stream).poll_write(context, bytes),

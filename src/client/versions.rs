@@ -16,18 +16,10 @@ pub struct Versions {
 
 impl Versions {
     pub(super) fn of(response: &ApiVersionsResponse) -> Self {
-        let apis = response
-            .api_keys
-            .iter()
-            .map(|api| (api.api_key, (api.min_version, api.max_version)));
-        let features = response
-            .finalized_features
-            .iter()
-            .map(|feature| (feature.name.to_string(), feature.max_version_level));
-        Self {
-            apis: apis.collect(),
-            features: features.collect(),
-        }
+        let apis = response.api_keys.iter().map(|api| (api.api_key, (api.min_version, api.max_version)));
+        let features =
+            response.finalized_features.iter().map(|feature| (feature.name.to_string(), feature.max_version_level));
+        Self { apis: apis.collect(), features: features.collect() }
     }
 
     /// Logs a summary at debug level and every version range at trace level.
@@ -39,10 +31,7 @@ impl Versions {
     /// Returns the highest version that both sides support, or `None` if there is none.
     pub fn highest<A: Api>(&self) -> Option<i16> {
         let (min, max) = self.of_api::<A>()?;
-        let VersionRange {
-            min: our_min,
-            max: our_max,
-        } = A::VERSIONS;
+        let VersionRange { min: our_min, max: our_max } = A::VERSIONS;
         let version = max.min(our_max).min(A::MOST);
         (version >= min.max(our_min)).then_some(version)
     }
@@ -71,29 +60,12 @@ mod tests {
 
     #[test]
     fn the_highest_common_version_is_taken() {
-        let api = |key, min, max| {
-            ApiVersion::default()
-                .with_api_key(key)
-                .with_min_version(min)
-                .with_max_version(max)
-        };
+        let api = |key, min, max| ApiVersion::default().with_api_key(key).with_min_version(min).with_max_version(max);
         let versions = |list| Versions::of(&ApiVersionsResponse::default().with_api_keys(list));
         // Kafka 2.8, a newer broker, and a broker that has dropped all versions that krescue supports.
-        assert_eq!(
-            versions(vec![api(2, 0, 6)]).highest::<ListOffsetsRequest>(),
-            Some(6)
-        );
-        assert_eq!(
-            versions(vec![api(2, 1, 99)]).highest::<ListOffsetsRequest>(),
-            Some(10)
-        );
-        assert_eq!(
-            versions(vec![api(2, 50, 99)]).highest::<ListOffsetsRequest>(),
-            None
-        );
-        assert_eq!(
-            versions(vec![]).highest::<DescribeTopicPartitionsRequest>(),
-            None
-        );
+        assert_eq!(versions(vec![api(2, 0, 6)]).highest::<ListOffsetsRequest>(), Some(6));
+        assert_eq!(versions(vec![api(2, 1, 99)]).highest::<ListOffsetsRequest>(), Some(10));
+        assert_eq!(versions(vec![api(2, 50, 99)]).highest::<ListOffsetsRequest>(), None);
+        assert_eq!(versions(vec![]).highest::<DescribeTopicPartitionsRequest>(), None);
     }
 }

@@ -104,16 +104,9 @@ impl Ensemble {
     }
 
     async fn session(&self, servers: &str) -> Result<Znodes, Error> {
-        let client = Client::connector()
-            .with_session_timeout(SESSION_TIMEOUT)
-            .with_fail_eagerly()
-            .connect(servers)
-            .await?;
-        let mut reader = Reader {
-            client: &client,
-            chroot: &self.chroot,
-            unusable: Vec::new(),
-        };
+        let client =
+            Client::connector().with_session_timeout(SESSION_TIMEOUT).with_fail_eagerly().connect(servers).await?;
+        let mut reader = Reader { client: &client, chroot: &self.chroot, unusable: Vec::new() };
         let znodes = tokio::time::timeout(READ_TIMEOUT, reader.cluster()).await;
         // Dropping the client closes the session, but only while the runtime runs.
         let mut state = client.state_watcher();
@@ -185,14 +178,8 @@ impl Reader<'_> {
         let mut topics = BTreeMap::new();
         for ((name, assignment), config) in assignments.into_iter().zip(configs) {
             // Without its overrides a topic would seem to have none.
-            if let (Some(assignment), false) =
-                (assignment.found(), matches!(config, Znode::Unusable))
-            {
-                let topic = Topic {
-                    assignment,
-                    config: config.found().unwrap_or_default(),
-                    states: BTreeMap::new(),
-                };
+            if let (Some(assignment), false) = (assignment.found(), matches!(config, Znode::Unusable)) {
+                let topic = Topic { assignment, config: config.found().unwrap_or_default(), states: BTreeMap::new() };
                 topics.insert(name, topic);
             }
         }
@@ -211,10 +198,7 @@ impl Reader<'_> {
     }
 
     /// Returns the name and the content of each child of `parent`.
-    async fn children<T: DeserializeOwned>(
-        &mut self,
-        parent: &str,
-    ) -> Result<Vec<(String, Znode<T>)>, Error> {
+    async fn children<T: DeserializeOwned>(&mut self, parent: &str) -> Result<Vec<(String, Znode<T>)>, Error> {
         let path = format!("{}{parent}", self.chroot);
         let names = match self.client.list_children(&path).await {
             Ok(names) => names,
@@ -235,22 +219,15 @@ impl Reader<'_> {
         let client = self.client;
         let mut znodes = Vec::with_capacity(paths.len());
         for some in paths.chunks(PIPELINE) {
-            let some: Vec<_> = some
-                .iter()
-                .map(|it| format!("{}{it}", self.chroot))
-                .collect();
+            let some: Vec<_> = some.iter().map(|it| format!("{}{it}", self.chroot)).collect();
             // A request is sent when it is made, not when it is awaited.
             let answers: Vec<_> = some.iter().map(|path| client.get_data(path)).collect();
             for (path, answer) in some.iter().zip(answers) {
                 let parsed = match answer.await {
                     // The parser's own message may quote a setting.
-                    Ok((bytes, _)) => {
-                        serde_json::from_slice(&bytes)
-                            .map(Znode::Found)
-                            .map_err(|error| {
-                                format!("unexpected content at column {}", error.column())
-                            })
-                    }
+                    Ok((bytes, _)) => serde_json::from_slice(&bytes)
+                        .map(Znode::Found)
+                        .map_err(|error| format!("unexpected content at column {}", error.column())),
                     Err(Error::NoNode) => Ok(Znode::Missing),
                     Err(error @ Error::NoAuth) => Err(error.to_string()),
                     Err(error) => return Err(error),

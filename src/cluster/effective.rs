@@ -48,20 +48,13 @@ impl SettingsTable {
         told: BTreeMap<String, BTreeMap<String, ReportedConfig>>,
     ) -> Self {
         let base = ConfigKey::ALL.iter().chain(ConfigKey::OTHERS);
-        Self {
-            base: base
-                .filter_map(|key| broker_setting(*key, levels))
-                .collect(),
-            overrides,
-            reported: told,
-        }
+        Self { base: base.filter_map(|key| broker_setting(*key, levels)).collect(), overrides, reported: told }
     }
 
     /// Checks whether the broker sets the timestamps of a topic's records.
     pub(crate) fn uses_broker_time(&self, topic: &str) -> bool {
         let mut settings = self.of(topic).into_iter();
-        settings
-            .any(|it| it.name == "message.timestamp.type" && it.in_force.value == "LogAppendTime")
+        settings.any(|it| it.name == "message.timestamp.type" && it.in_force.value == "LogAppendTime")
     }
 
     /// Returns the settings of a topic, sorted by source (topic overrides first) and then by name. Overrides of keys
@@ -69,21 +62,13 @@ impl SettingsTable {
     pub fn of(&self, topic: &str) -> Vec<EffectiveSetting> {
         let mut settings = self.base.clone();
         for (key, value) in self.overrides.get(topic).into_iter().flatten() {
-            let in_force = LeveledValue {
-                value: value.clone(),
-                source: ConfigSource::Topic,
-                key: key.clone(),
-            };
+            let in_force = LeveledValue { value: value.clone(), source: ConfigSource::Topic, key: key.clone() };
             match settings.iter_mut().find(|setting| setting.name == *key) {
                 Some(setting) => {
                     let before = std::mem::replace(&mut setting.in_force, in_force);
                     setting.behind.insert(0, before);
                 }
-                None => settings.push(EffectiveSetting {
-                    name: key.clone(),
-                    in_force,
-                    behind: Vec::new(),
-                }),
+                None => settings.push(EffectiveSetting { name: key.clone(), in_force, behind: Vec::new() }),
             }
         }
         for (key, told) in self.reported.get(topic).into_iter().flatten() {
@@ -97,17 +82,9 @@ impl SettingsTable {
 /// Makes the value that the broker reported the effective one. Values from files on the same or a higher-precedence
 /// level are outdated, so they are dropped.
 fn apply_reported(settings: &mut Vec<EffectiveSetting>, key: &str, told: &ReportedConfig) {
-    let in_force = LeveledValue {
-        value: told.value.clone(),
-        source: told.source,
-        key: key.to_owned(),
-    };
+    let in_force = LeveledValue { value: told.value.clone(), source: told.source, key: key.to_owned() };
     let Some(setting) = settings.iter_mut().find(|setting| setting.name == *key) else {
-        settings.push(EffectiveSetting {
-            name: key.to_owned(),
-            in_force,
-            behind: Vec::new(),
-        });
+        settings.push(EffectiveSetting { name: key.to_owned(), in_force, behind: Vec::new() });
         return;
     };
     let is_same = |of: &LeveledValue| (&of.value, of.source) == (&told.value, told.source);
@@ -128,25 +105,14 @@ fn broker_setting(key: ConfigKey, levels: &ConfigLevels<'_>) -> Option<Effective
     {
         let dynamic = |id: Option<i32>| levels.image?.broker_config(id, name);
         let own = levels.broker_id.and_then(|id| dynamic(Some(id)));
-        let found = [
-            (own, ConfigSource::Broker),
-            (dynamic(None), ConfigSource::AllBrokers),
-        ];
+        let found = [(own, ConfigSource::Broker), (dynamic(None), ConfigSource::AllBrokers)];
         values.extend(found.into_iter().filter_map(|(value, source)| {
-            Some(LeveledValue {
-                value: in_unit(value?, *unit),
-                source,
-                key: (*name).to_owned(),
-            })
+            Some(LeveledValue { value: in_unit(value?, *unit), source, key: (*name).to_owned() })
         }));
     }
     values.extend(key.broker.iter().filter_map(|(name, unit)| {
         let value = levels.server_properties.get(*name)?;
-        Some(LeveledValue {
-            value: in_unit(value, *unit),
-            source: ConfigSource::Static,
-            key: (*name).to_owned(),
-        })
+        Some(LeveledValue { value: in_unit(value, *unit), source: ConfigSource::Static, key: (*name).to_owned() })
     }));
     if !key.default.is_empty() {
         values.push(LeveledValue {
@@ -156,11 +122,7 @@ fn broker_setting(key: ConfigKey, levels: &ConfigLevels<'_>) -> Option<Effective
         });
     }
     let mut values = values.into_iter();
-    Some(EffectiveSetting {
-        name: key.topic.to_owned(),
-        in_force: values.next()?,
-        behind: values.collect(),
-    })
+    Some(EffectiveSetting { name: key.topic.to_owned(), in_force: values.next()?, behind: values.collect() })
 }
 
 /// Converts a value to the topic key's unit. Text that is not a number is only trimmed.
@@ -168,10 +130,7 @@ fn in_unit(text: &str, unit: ConfigUnit) -> String {
     let text = text.trim();
     let factor = unit.factor();
     let value = text.parse::<i64>().ok().filter(|_| factor != 1);
-    value.map_or_else(
-        || text.to_owned(),
-        |value| value.saturating_mul(factor).to_string(),
-    )
+    value.map_or_else(|| text.to_owned(), |value| value.saturating_mul(factor).to_string())
 }
 
 #[cfg(test)]
@@ -195,8 +154,7 @@ mod tests {
             server_properties: &properties,
             moment: ConfigPhase::Running,
         };
-        let own = [("retention.ms", "9"), ("no.such.key", "x")]
-            .map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let own = [("retention.ms", "9"), ("no.such.key", "x")].map(|(key, value)| (key.to_owned(), value.to_owned()));
         let overrides = BTreeMap::from([("t".to_owned(), own.into())]);
         let table = SettingsTable::new(&levels, overrides, BTreeMap::new());
         let settings = table.of("t");
@@ -204,8 +162,7 @@ mod tests {
             let mut found = settings.iter().filter(|setting| setting.name == name);
             found.next().unwrap()
         };
-        let words =
-            |value: &LeveledValue| format!("{} {} {}", value.value, value.source, value.key);
+        let words = |value: &LeveledValue| format!("{} {} {}", value.value, value.source, value.key);
         let retention = of("retention.ms");
         assert_eq!(words(&retention.in_force), "9 topic retention.ms");
         let behind: Vec<String> = retention.behind.iter().map(words).collect();
@@ -224,11 +181,7 @@ mod tests {
         // Topic overrides come first, including unknown keys.
         assert_eq!(settings[0].name, "no.such.key");
         assert_eq!(settings[1].name, "retention.ms");
-        assert!(
-            !settings
-                .iter()
-                .any(|of| of.name == "internal.segment.bytes")
-        );
+        assert!(!settings.iter().any(|of| of.name == "internal.segment.bytes"));
         let other = table.of("u");
         let retention = other.iter().find(|of| of.name == "retention.ms").unwrap();
         assert_eq!(retention.in_force.source, ConfigSource::Static);
@@ -266,10 +219,7 @@ mod tests {
             let words = values.map(|of| format!("{} {}", of.value, of.source));
             words.collect::<Vec<_>>().join(", ")
         };
-        assert_eq!(
-            of("retention.ms"),
-            "60000 dynamic broker, 7200000 server.properties, 604800000 default"
-        );
+        assert_eq!(of("retention.ms"), "60000 dynamic broker, 7200000 server.properties, 604800000 default");
         assert_eq!(of("retention.bytes"), "5 topic, -1 default");
         assert_eq!(of("new.key"), "1 default");
     }

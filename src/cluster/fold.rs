@@ -11,8 +11,7 @@ use crate::cluster::replay::{ReplayEvent, ReplayFault, ReplayTrace};
 use crate::format::FormatError;
 use crate::format::control_record::ControlType;
 use crate::format::metadata_record::{
-    MetadataRecord, RecordType, Voter, decode_kraft_version, decode_snapshot_header, decode_voters,
-    record_type_name,
+    MetadataRecord, RecordType, Voter, decode_kraft_version, decode_snapshot_header, decode_voters, record_type_name,
 };
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{Batch, BatchHeader};
@@ -93,10 +92,7 @@ impl fmt::Display for FoldFinding {
                     kind.key, kind.version
                 )
             }
-            Self::Gap { from, to } => write!(
-                f,
-                "the records from offset {from} to {to} and their changes are missing"
-            ),
+            Self::Gap { from, to } => write!(f, "the records from offset {from} to {to} and their changes are missing"),
             Self::Dangling { offset } => write!(
                 f,
                 "the record at offset {offset} changes something that does not exist, so an \
@@ -132,26 +128,17 @@ impl ImageFold {
 
     /// Returns a fold that leaves out records from `high_watermark` on.
     pub fn up_to(high_watermark: Offset) -> Self {
-        Self {
-            limit: Some(high_watermark),
-            ..Self::default()
-        }
+        Self { limit: Some(high_watermark), ..Self::default() }
     }
 
     /// Returns a fold that also collects [`ReplayEvent`]s.
     pub(super) fn traced() -> Self {
-        Self {
-            trace: Some(ReplayTrace::default()),
-            ..Self::default()
-        }
+        Self { trace: Some(ReplayTrace::default()), ..Self::default() }
     }
 
     /// Returns the events since the last call, each with the offset of its record.
     pub(super) fn take_events(&mut self) -> Vec<(Offset, ReplayEvent)> {
-        self.trace
-            .as_mut()
-            .map(ReplayTrace::take)
-            .unwrap_or_default()
+        self.trace.as_mut().map(ReplayTrace::take).unwrap_or_default()
     }
 
     /// Returns whether a metadata transaction is open.
@@ -161,10 +148,7 @@ impl ImageFold {
 
     /// Folds a batch of the log as if it began at `base_offset`, whatever its leader epoch is.
     pub(super) fn replay_batch(&mut self, batch: &Batch<'_>, base_offset: Offset) {
-        let header = BatchHeader {
-            base_offset,
-            ..*batch.header()
-        };
+        let header = BatchHeader { base_offset, ..*batch.header() };
         self.append(&header, batch.payload());
     }
 
@@ -190,17 +174,12 @@ impl ImageFold {
         let expected = self.image.next_offset;
         let is_older = Some(header.partition_leader_epoch) < self.snapshot_epoch;
         let is_known = header.last_offset() < expected;
-        let is_beyond = self
-            .limit
-            .is_some_and(|limit| header.last_offset() >= limit);
+        let is_beyond = self.limit.is_some_and(|limit| header.last_offset() >= limit);
         if is_older || is_known || is_beyond {
             return;
         }
         if header.base_offset > expected {
-            self.found(FoldFinding::Gap {
-                from: expected,
-                to: header.base_offset,
-            });
+            self.found(FoldFinding::Gap { from: expected, to: header.base_offset });
         }
         self.append(header, batch.payload());
     }
@@ -255,10 +234,7 @@ impl ImageFold {
     }
 
     fn undecodable(&mut self, header: &BatchHeader) {
-        self.found(FoldFinding::Undecodable {
-            offset: header.base_offset,
-            error: None,
-        });
+        self.found(FoldFinding::Undecodable { offset: header.base_offset, error: None });
     }
 
     fn control(&mut self, record: &Record<'_>, is_snapshot: bool) {
@@ -273,10 +249,7 @@ impl ImageFold {
                     self.image.voters = voters.iter().map(|voter| voter.id).collect();
                     self.voters = Some(voters);
                 }
-                Err(error) => self.found(FoldFinding::Undecodable {
-                    offset: record.offset,
-                    error: Some(error),
-                }),
+                Err(error) => self.found(FoldFinding::Undecodable { offset: record.offset, error: Some(error) }),
             },
             Some(ControlType::KRaftVersion) => {
                 self.kraft_version = decode_kraft_version(value).ok().or(self.kraft_version);

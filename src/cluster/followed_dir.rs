@@ -76,10 +76,7 @@ impl FollowedDir {
 
 fn base_offset(name: &str) -> Option<Offset> {
     match PartitionFile::parse(name) {
-        PartitionFile::Segment {
-            offset,
-            kind: FileKind::Log,
-        } => Some(offset),
+        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset),
         _ => None,
     }
 }

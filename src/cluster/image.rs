@@ -6,9 +6,8 @@ use foldhash::HashMap;
 
 use super::partitions::{PartitionImage, Partitions};
 use crate::format::metadata_record::{
-    BrokerRegistrationChange, ClientQuotaRecord, ConfigRecord, EndPoint, FencingChange,
-    MetadataRecord, PartitionChangeRecord, PartitionRecord, QuotaEntity, RegisterBroker,
-    ResourceType,
+    BrokerRegistrationChange, ClientQuotaRecord, ConfigRecord, EndPoint, FencingChange, MetadataRecord,
+    PartitionChangeRecord, PartitionRecord, QuotaEntity, RegisterBroker, ResourceType,
 };
 use crate::terms::{IsrExits, LeaderEpoch, Offset, Timestamp, TopicPartition, Uuid};
 
@@ -100,17 +99,12 @@ impl MetadataImage {
 
     /// Returns the topics by name.
     pub fn topics(&self) -> impl Iterator<Item = (&str, &TopicImage)> {
-        self.topic_ids
-            .values()
-            .filter_map(|id| self.topics.get(id))
-            .map(|(name, topic)| (name.as_str(), topic))
+        self.topic_ids.values().filter_map(|id| self.topics.get(id)).map(|(name, topic)| (name.as_str(), topic))
     }
 
     /// Returns the topic `name`.
     pub fn topic(&self, name: &str) -> Option<&TopicImage> {
-        self.topics
-            .get(self.topic_ids.get(name)?)
-            .map(|(_, topic)| topic)
+        self.topics.get(self.topic_ids.get(name)?).map(|(_, topic)| topic)
     }
 
     /// Returns the name of the topic with `id`.
@@ -120,9 +114,7 @@ impl MetadataImage {
 
     /// Returns a partition by its topic's name.
     pub fn partition(&self, partition: &TopicPartition) -> Option<&PartitionImage> {
-        self.topic(&partition.topic)?
-            .partitions
-            .get(partition.partition)
+        self.topic(&partition.topic)?.partitions.get(partition.partition)
     }
 
     /// Replaces the leader and the ISR of a partition with those that the running cluster reports.
@@ -180,16 +172,9 @@ impl MetadataImage {
         self.quotas.iter()
     }
 
-    fn configs<'a>(
-        &'a self,
-        kind: ResourceType,
-        name: &str,
-    ) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+    fn configs<'a>(&'a self, kind: ResourceType, name: &str) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
         let configs = self.configs.get(&(kind, name.to_owned()));
-        configs
-            .into_iter()
-            .flatten()
-            .map(|(key, value)| (key.as_str(), value.as_str()))
+        configs.into_iter().flatten().map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
     fn config(&self, kind: ResourceType, name: &str, key: &str) -> Option<&str> {
@@ -207,10 +192,7 @@ impl MetadataImage {
                 if let Some(older) = self.topic_ids.insert(name.clone(), topic_id) {
                     self.topics.remove(&older);
                 }
-                let topic = TopicImage {
-                    topic_id,
-                    partitions: Partitions::default(),
-                };
+                let topic = TopicImage { topic_id, partitions: Partitions::default() };
                 self.topics.insert(topic_id, (name, topic));
                 true
             }
@@ -233,16 +215,12 @@ impl MetadataImage {
                 self.register(record);
                 true
             }
-            MetadataRecord::UnregisterBroker { broker_id } => {
-                self.brokers.remove(&broker_id).is_some()
-            }
+            MetadataRecord::UnregisterBroker { broker_id } => self.brokers.remove(&broker_id).is_some(),
             MetadataRecord::FenceBroker { broker_id, fenced } => {
                 let broker = self.brokers.get_mut(&broker_id);
                 broker.map(|broker| broker.fenced = fenced).is_some()
             }
-            MetadataRecord::BrokerRegistrationChange(record) => {
-                self.apply_registration_change(record).is_some()
-            }
+            MetadataRecord::BrokerRegistrationChange(record) => self.apply_registration_change(record).is_some(),
             MetadataRecord::ClientQuota(record) => {
                 self.apply_quota(record);
                 true
@@ -325,8 +303,7 @@ impl MetadataImage {
         if let Some(isr) = record.isr {
             // The end of a reassignment removes healthy replicas.
             if record.replicas.is_none() {
-                self.isr_exits
-                    .change(name, record.partition, &partition.isr, &isr, self.timestamp);
+                self.isr_exits.change(name, record.partition, &partition.isr, &isr, self.timestamp);
             }
             partition.isr = isr;
         }
@@ -411,10 +388,7 @@ pub(crate) fn image_of(topics: &[(&str, Vec<i32>)]) -> MetadataImage {
     let mut image = MetadataImage::default();
     for ((name, isr), id) in topics.iter().zip(1_u8..) {
         let topic_id = Uuid([id; 16]);
-        image.apply(MetadataRecord::Topic {
-            name: (*name).to_owned(),
-            topic_id,
-        });
+        image.apply(MetadataRecord::Topic { name: (*name).to_owned(), topic_id });
         image.apply(MetadataRecord::Partition(PartitionRecord {
             topic_id,
             partition: 0,
@@ -436,10 +410,7 @@ mod tests {
     use super::*;
 
     fn topic(name: &str, id: u8) -> MetadataRecord {
-        MetadataRecord::Topic {
-            name: name.to_owned(),
-            topic_id: Uuid([id; 16]),
-        }
+        MetadataRecord::Topic { name: name.to_owned(), topic_id: Uuid([id; 16]) }
     }
 
     fn partition(id: u8) -> MetadataRecord {
@@ -484,15 +455,9 @@ mod tests {
         let mut image = MetadataImage::default();
         assert!(image.apply(topic("t", 1)));
         assert!(image.apply(partition(1)));
-        let shrink = PartitionChangeRecord {
-            isr: Some(vec![1].into()),
-            ..change(1)
-        };
+        let shrink = PartitionChangeRecord { isr: Some(vec![1].into()), ..change(1) };
         assert!(image.apply(MetadataRecord::PartitionChange(shrink)));
-        let elect = PartitionChangeRecord {
-            leader: Some(1),
-            ..change(1)
-        };
+        let elect = PartitionChangeRecord { leader: Some(1), ..change(1) };
         assert!(image.apply(MetadataRecord::PartitionChange(elect)));
         let partition = image.partition(&TopicPartition::new("t", 0)).unwrap();
         assert_eq!(*partition.isr, [1]);
@@ -506,9 +471,7 @@ mod tests {
         image.apply(topic("t", 1));
         image.apply(config(Some("5")));
         assert_eq!(image.topic_config("t", "retention.ms"), Some("5"));
-        assert!(image.apply(MetadataRecord::RemoveTopic {
-            topic_id: Uuid([1; 16])
-        }));
+        assert!(image.apply(MetadataRecord::RemoveTopic { topic_id: Uuid([1; 16]) }));
         image.apply(topic("t", 2));
         assert_eq!(image.topic_config("t", "retention.ms"), None);
         assert_eq!(image.topic("t").unwrap().topic_id, Uuid([2; 16]));
@@ -530,24 +493,15 @@ mod tests {
             };
             assert!(image.apply(MetadataRecord::PartitionChange(shrink)));
             // Fields that a change omits keep their values.
-            let other = PartitionChangeRecord {
-                directories: Some(vec![].into()),
-                ..change(id)
-            };
+            let other = PartitionChangeRecord { directories: Some(vec![].into()), ..change(id) };
             assert!(image.apply(MetadataRecord::PartitionChange(other)));
         }
         let of = |image: &MetadataImage, name: &str| {
             let partition = image.partition(&TopicPartition::new(name, 0)).unwrap();
-            (
-                partition.leader,
-                partition.elr.to_vec(),
-                partition.last_known_elr.to_vec(),
-            )
+            (partition.leader, partition.elr.to_vec(), partition.last_known_elr.to_vec())
         };
         assert_eq!(of(&image, "t"), (None, vec![2], vec![1]));
-        let clear = |topic: &str| MetadataRecord::ClearElr {
-            topic: topic.to_owned(),
-        };
+        let clear = |topic: &str| MetadataRecord::ClearElr { topic: topic.to_owned() };
         assert!(image.apply(clear("t")) && !image.apply(clear("unknown")));
         assert_eq!(of(&image, "t"), (None, vec![], vec![]));
         assert_eq!(of(&image, "u"), (None, vec![2], vec![1]));

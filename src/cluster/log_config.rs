@@ -222,11 +222,7 @@ impl Default for LogConfig {
 }
 
 fn built_in<T>(key: ConfigKey, value: T) -> LogConfigValue<T> {
-    LogConfigValue {
-        value,
-        source: ConfigSource::Default,
-        key: key.topic,
-    }
+    LogConfigValue { value, source: ConfigSource::Default, key: key.topic }
 }
 
 struct Lookup<'a> {
@@ -267,12 +263,7 @@ impl<'a> Lookup<'a> {
 
     fn reported(&self, key: ConfigKey) -> Option<Found<'a>> {
         let told = self.levels.told?.get(key.topic)?;
-        Some(Found {
-            text: &told.value,
-            unit: ConfigUnit::Same,
-            source: told.source,
-            key: key.topic,
-        })
+        Some(Found { text: &told.value, unit: ConfigUnit::Same, source: told.source, key: key.topic })
     }
 
     fn topic_override(&self, key: ConfigKey) -> Option<Found<'a>> {
@@ -286,22 +277,12 @@ impl<'a> Lookup<'a> {
         })
     }
 
-    fn dynamic(
-        &self,
-        key: ConfigKey,
-        broker_id: impl Into<Option<i32>>,
-        source: ConfigSource,
-    ) -> Option<Found<'a>> {
+    fn dynamic(&self, key: ConfigKey, broker_id: impl Into<Option<i32>>, source: ConfigSource) -> Option<Found<'a>> {
         if self.levels.moment == ConfigPhase::Boot {
             return None;
         }
         let (key, unit) = *key.broker.first()?;
-        Some(Found {
-            text: self.levels.image?.broker_config(broker_id.into(), key)?,
-            unit,
-            source,
-            key,
-        })
+        Some(Found { text: self.levels.image?.broker_config(broker_id.into(), key)?, unit, source, key })
     }
 
     fn in_file(&self, key: ConfigKey) -> Option<Found<'a>> {
@@ -322,16 +303,8 @@ impl Found<'_> {
         parse: impl Fn(&str, ConfigUnit, ConfigSource) -> Option<T>,
     ) -> Result<LogConfigValue<T>, InvalidConfig> {
         match parse(self.text.trim(), self.unit, self.source) {
-            Some(value) => Ok(LogConfigValue {
-                value,
-                source: self.source,
-                key: self.key,
-            }),
-            None => Err(InvalidConfig {
-                key: self.key,
-                value: self.text.to_owned(),
-                origin: self.source,
-            }),
+            Some(value) => Ok(LogConfigValue { value, source: self.source, key: self.key }),
+            None => Err(InvalidConfig { key: self.key, value: self.text.to_owned(), origin: self.source }),
         }
     }
 }
@@ -374,11 +347,8 @@ fn ratio(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<f64> {
 }
 
 fn policy(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<CleanupPolicy> {
-    let words: Vec<String> = text
-        .split(',')
-        .map(|word| word.trim().to_ascii_lowercase())
-        .filter(|word| !word.is_empty())
-        .collect();
+    let words: Vec<String> =
+        text.split(',').map(|word| word.trim().to_ascii_lowercase()).filter(|word| !word.is_empty()).collect();
     let known = |word: &String| matches!(word.as_str(), "compact" | "delete");
     if !words.iter().all(known) {
         return None;
@@ -410,11 +380,7 @@ mod tests {
         image
     }
 
-    fn resolve(
-        image: &MetadataImage,
-        file: &[(&str, &str)],
-        moment: ConfigPhase,
-    ) -> Result<LogConfig, InvalidConfig> {
+    fn resolve(image: &MetadataImage, file: &[(&str, &str)], moment: ConfigPhase) -> Result<LogConfig, InvalidConfig> {
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let server_properties = file.iter().map(owned).collect();
         LogConfig::resolve(
@@ -438,9 +404,7 @@ mod tests {
         use ConfigPhase::{Boot, Running};
         let file = [("log.retention.hours", "2"), ("log.retention.minutes", "3")];
         let of = |configs: &[_], moment| {
-            let found = resolve(&image(configs), &file, moment)
-                .unwrap()
-                .retention_ms;
+            let found = resolve(&image(configs), &file, moment).unwrap().retention_ms;
             (found.value, found.source, found.key)
         };
         let in_file = (180_000, ConfigSource::Static, "log.retention.minutes");
@@ -448,32 +412,17 @@ mod tests {
         let all = (BROKER, "", "log.retention.ms", "4");
         let own = (BROKER, "1", "log.retention.ms", "-5");
         let topic = (TOPIC, "t", "retention.ms", "6");
-        assert_eq!(
-            of(&[all], Running),
-            (4, ConfigSource::AllBrokers, "log.retention.ms")
-        );
+        assert_eq!(of(&[all], Running), (4, ConfigSource::AllBrokers, "log.retention.ms"));
         assert_eq!(of(&[all], Boot), in_file);
-        assert_eq!(
-            of(&[all, own], Running),
-            (-1, ConfigSource::Broker, "log.retention.ms")
-        );
-        assert_eq!(
-            of(&[all, own, topic], Running),
-            (6, ConfigSource::Topic, "retention.ms")
-        );
+        assert_eq!(of(&[all, own], Running), (-1, ConfigSource::Broker, "log.retention.ms"));
+        assert_eq!(of(&[all, own, topic], Running), (6, ConfigSource::Topic, "retention.ms"));
         assert_eq!(of(&[topic], Boot), (6, ConfigSource::Topic, "retention.ms"));
     }
 
     #[test]
     fn reported_values_override_all_levels() {
-        let image = image(&[
-            (TOPIC, "t", "retention.ms", "6"),
-            (TOPIC, "t", "retention.bytes", "7"),
-        ]);
-        let told = ReportedConfig {
-            value: "10800000".to_owned(),
-            source: ConfigSource::Static,
-        };
+        let image = image(&[(TOPIC, "t", "retention.ms", "6"), (TOPIC, "t", "retention.bytes", "7")]);
+        let told = ReportedConfig { value: "10800000".to_owned(), source: ConfigSource::Static };
         let told = BTreeMap::from([("retention.ms".to_owned(), told)]);
         let levels = ConfigLevels {
             told: Some(&told),
@@ -491,10 +440,7 @@ mod tests {
 
     #[test]
     fn keys_that_cannot_be_dynamic_are_stored_without_effect() {
-        let configs = [
-            (BROKER, "", "log.retention.hours", "1"),
-            (BROKER, "", "retention.ms", "2"),
-        ];
+        let configs = [(BROKER, "", "log.retention.hours", "1"), (BROKER, "", "retention.ms", "2")];
         let found = resolve(&image(&configs), &[], ConfigPhase::Running).unwrap();
         assert_eq!(found.retention_ms.source, ConfigSource::Default);
     }
@@ -507,10 +453,7 @@ mod tests {
 
     #[test]
     fn the_internal_segment_size_wins() {
-        let configs = [
-            (TOPIC, "t", "segment.bytes", "1048576"),
-            (TOPIC, "t", "internal.segment.bytes", "20000"),
-        ];
+        let configs = [(TOPIC, "t", "segment.bytes", "1048576"), (TOPIC, "t", "internal.segment.bytes", "20000")];
         let found = resolve(&image(&configs), &[], ConfigPhase::Boot).unwrap();
         assert_eq!(found.segment_bytes.value, 20_000);
         assert_eq!(found.segment_bytes.key, "internal.segment.bytes");

@@ -46,19 +46,11 @@ pub fn fold_dir<E>(
     let Some(whole) = fold_files(names, high_watermark, read)? else {
         return Ok(None);
     };
-    Ok(Some(FoldedDir::of(
-        whole.fold,
-        whole.snapshot,
-        whole.given_up,
-    )))
+    Ok(Some(FoldedDir::of(whole.fold, whole.snapshot, whole.given_up)))
 }
 
 impl FoldedDir {
-    pub(super) fn of(
-        fold: ImageFold,
-        snapshot: Option<String>,
-        given_up: Vec<(String, FoldError)>,
-    ) -> Self {
+    pub(super) fn of(fold: ImageFold, snapshot: Option<String>, given_up: Vec<(String, FoldError)>) -> Self {
         let (findings, findings_left_out) = fold.findings();
         let (voters, kraft_version) = fold.quorum();
         Self {
@@ -95,10 +87,7 @@ pub(super) fn fold_files<E>(
             PartitionFile::MetadataSnapshot { end_offset, epoch } => {
                 snapshots.push((end_offset, epoch, name));
             }
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Log,
-            } => segments.push((offset, name)),
+            PartitionFile::Segment { offset, kind: FileKind::Log } => segments.push((offset, name)),
             _ => {}
         }
     }
@@ -142,12 +131,7 @@ pub(super) fn fold_files<E>(
             }
         }
     }
-    Ok(Some(FoldedFiles {
-        fold,
-        snapshot,
-        given_up,
-        end,
-    }))
+    Ok(Some(FoldedFiles { fold, snapshot, given_up, end }))
 }
 
 /// Calls `f` for each batch from position `start` and returns the end of the last one. A torn tail is not an error.
@@ -164,16 +148,10 @@ pub(crate) fn for_each_batch<E>(
         match walk(&bytes, position, &mut f) {
             Err(error) => return Ok(Err(error)),
             Ok(walked) if is_last => return Ok(Ok(position + walked.consumed as u64)),
-            Ok(Walked {
-                consumed: 0,
-                needed,
-            }) if needed > limits::METADATA_BATCH.len() => {
+            Ok(Walked { consumed: 0, needed }) if needed > limits::METADATA_BATCH.len() => {
                 return Ok(Err(FoldError::Corrupt { position }));
             }
-            Ok(Walked {
-                consumed: 0,
-                needed,
-            }) => window = needed.max(WINDOW),
+            Ok(Walked { consumed: 0, needed }) => window = needed.max(WINDOW),
             Ok(Walked { consumed, .. }) => {
                 position += consumed as u64;
                 window = WINDOW;

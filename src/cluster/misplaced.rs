@@ -29,35 +29,21 @@ const OTHER_TOPIC_KEYS: [&str; 17] = [
     "unclean.leader.election.enable",
 ];
 /// Topic keys that Kafka 4.0 removed.
-const KEYS_REMOVED_IN_4: [&str; 3] = [
-    "message.downconversion.enable",
-    "message.format.version",
-    "message.timestamp.difference.max.ms",
-];
+const KEYS_REMOVED_IN_4: [&str; 3] =
+    ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
 /// The minimum `segment.bytes` since Kafka 4.0 (KIP-1030).
 const MIN_SEGMENT_BYTES_SINCE_4: i64 = 1 << 20;
 
 /// Returns one message fragment for each ineffective or invalid override of a topic.
-pub fn misplaced_keys(
-    topic: &str,
-    levels: &ConfigLevels<'_>,
-    version: KafkaVersion,
-) -> Vec<String> {
+pub fn misplaced_keys(topic: &str, levels: &ConfigLevels<'_>, version: KafkaVersion) -> Vec<String> {
     let mut overrides: BTreeMap<&str, &str> = BTreeMap::new();
     if let Some(image) = levels.image {
         overrides.extend(image.topic_configs(topic));
     }
     if let Some(named) = levels.named {
-        overrides.extend(
-            named
-                .iter()
-                .map(|(key, value)| (key.as_str(), value.as_str())),
-        );
+        overrides.extend(named.iter().map(|(key, value)| (key.as_str(), value.as_str())));
     }
-    overrides
-        .into_iter()
-        .filter_map(|(key, value)| topic_key_problem(key, value, version))
-        .collect()
+    overrides.into_iter().filter_map(|(key, value)| topic_key_problem(key, value, version)).collect()
 }
 
 fn topic_key_problem(key: &str, value: &str, version: KafkaVersion) -> Option<String> {
@@ -70,12 +56,8 @@ fn topic_key_problem(key: &str, value: &str, version: KafkaVersion) -> Option<St
         return (!known).then(|| format!("{key} has no effect before 4.1"));
     }
     if key == ConfigKey::SEGMENT_BYTES.topic && is_4 {
-        let small = value
-            .trim()
-            .parse()
-            .is_ok_and(|bytes: i64| bytes < MIN_SEGMENT_BYTES_SINCE_4);
-        return small
-            .then(|| format!("{key}={value} is below the minimum of 1048576 in Kafka 4.0"));
+        let small = value.trim().parse().is_ok_and(|bytes: i64| bytes < MIN_SEGMENT_BYTES_SINCE_4);
+        return small.then(|| format!("{key}={value} is below the minimum of 1048576 in Kafka 4.0"));
     }
     if key == ConfigKey::CLEANUP_POLICY.topic && value.trim().is_empty() {
         let known = version >= KafkaVersion::new(4, 2, 0);
@@ -94,18 +76,10 @@ impl ConfigKey {
         if known {
             return None;
         }
-        let meant = Self::ALL
-            .iter()
-            .find(|of| of.broker.iter().any(|(broker, _)| *broker == key));
+        let meant = Self::ALL.iter().find(|of| of.broker.iter().any(|(broker, _)| *broker == key));
         Some(match meant {
-            Some(of) => format!(
-                "{key} is a broker setting and has no effect on a topic: {}",
-                of.topic
-            ),
-            None => format!(
-                "{} is not a topic setting and has no effect",
-                key.escape_debug()
-            ),
+            Some(of) => format!("{key} is a broker setting and has no effect on a topic: {}", of.topic),
+            None => format!("{} is not a topic setting and has no effect", key.escape_debug()),
         })
     }
 }
@@ -120,29 +94,20 @@ pub fn misplaced_broker_keys(
     let in_file = server_properties.keys().map(String::as_str);
     for key in in_file {
         if let Some(of) = broker_synonym(key) {
-            wrong.push(format!(
-                "server.properties: {key} is a topic setting and has no effect there: {of}"
-            ));
+            wrong.push(format!("server.properties: {key} is a topic setting and has no effect there: {of}"));
         }
     }
     let own = broker_id.map(Some);
-    for (image, id) in std::iter::once(None)
-        .chain(own)
-        .filter_map(|id| Some((image?, id)))
-    {
+    for (image, id) in std::iter::once(None).chain(own).filter_map(|id| Some((image?, id))) {
         for (key, _) in image.broker_configs(id) {
             let whose = id.map_or_else(
                 || "dynamic default of all brokers".to_owned(),
                 |id| format!("dynamic config of broker {id}"),
             );
             if let Some(of) = broker_synonym(key) {
-                wrong.push(format!(
-                    "{whose}: {key} is a topic setting and has no effect there: {of}"
-                ));
+                wrong.push(format!("{whose}: {key} is a topic setting and has no effect there: {of}"));
             } else if let Some(first) = dynamic_synonym(key) {
-                wrong.push(format!(
-                    "{whose}: {key} cannot be set dynamically and has no effect: {first}"
-                ));
+                wrong.push(format!("{whose}: {key} cannot be set dynamically and has no effect: {first}"));
             }
         }
     }
@@ -160,9 +125,7 @@ fn broker_synonym(key: &str) -> Option<&'static str> {
 fn dynamic_synonym(key: &str) -> Option<&'static str> {
     ConfigKey::ALL.iter().find_map(|of| {
         let (first, rest) = of.broker.split_first()?;
-        rest.iter()
-            .any(|(other, _)| *other == key)
-            .then_some(first.0)
+        rest.iter().any(|(other, _)| *other == key).then_some(first.0)
     })
 }
 
@@ -188,10 +151,7 @@ mod tests {
     fn a_broker_key_on_a_topic_suggests_the_topic_key() {
         let newest = KafkaVersion::NEWEST_KNOWN;
         let found = of("log.retention.ms", "5", newest);
-        assert_eq!(
-            found,
-            ["log.retention.ms is a broker setting and has no effect on a topic: retention.ms"]
-        );
+        assert_eq!(found, ["log.retention.ms is a broker setting and has no effect on a topic: retention.ms"]);
         let found = of("log.retention.hours", "5", newest);
         assert!(found[0].ends_with(": retention.ms"), "{found:?}");
         assert_eq!(of("retention.ms", "5", newest), [""; 0]);
@@ -224,10 +184,8 @@ mod tests {
         let found = misplaced_broker_keys(None, None, &file);
         assert_eq!(
             found,
-            [
-                "server.properties: retention.ms is a topic setting and has no effect there: \
-                 log.retention.ms"
-            ]
+            ["server.properties: retention.ms is a topic setting and has no effect there: \
+                 log.retention.ms"]
         );
     }
 }

@@ -33,8 +33,7 @@ pub use followed_dir::FollowedDir;
 pub(crate) use image::image_of;
 pub use image::{BrokerImage, MetadataImage, TopicImage};
 pub use log_config::{
-    CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, InvalidConfig, LogConfig,
-    LogConfigValue, ReportedConfig,
+    CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, InvalidConfig, LogConfig, LogConfigValue, ReportedConfig,
 };
 pub(crate) use metadata_dir::for_each_batch;
 pub use metadata_dir::{FoldedDir, fold_dir};

@@ -61,9 +61,7 @@ impl Bootstrap {
     pub fn parse(file: &str, bytes: &[u8]) -> Self {
         let mut fold = ImageFold::new();
         let read = |position: u64, count: usize| -> Result<Vec<u8>, Infallible> {
-            let from = usize::try_from(position)
-                .unwrap_or(usize::MAX)
-                .min(bytes.len());
+            let from = usize::try_from(position).unwrap_or(usize::MAX).min(bytes.len());
             let rest = bytes.get(from..).unwrap_or_default();
             Ok(rest.get(..count).unwrap_or(rest).to_vec())
         };
@@ -74,19 +72,14 @@ impl Bootstrap {
             Ok(_) if !whole => Err(FoldError::NoFooter),
             Ok(_) => Ok(features(fold.image())),
         };
-        Self {
-            file: file.to_owned(),
-            features,
-        }
+        Self { file: file.to_owned(), features }
     }
 }
 
 /// Returns the features of an image.
 pub fn features(image: &MetadataImage) -> BTreeMap<String, i16> {
     let features = image.features();
-    features
-        .map(|(name, level)| (name.to_owned(), level))
-        .collect()
+    features.map(|(name, level)| (name.to_owned(), level)).collect()
 }
 
 #[cfg(test)]

@@ -79,9 +79,7 @@ pub(crate) fn default_features(version: KafkaVersion) -> impl Iterator<Item = (&
         "share.version" => series(version) < (4, 2),
         _ => false,
     };
-    let levels = HIGHEST_LEVELS
-        .iter()
-        .map(move |(name, _)| (*name, *supported_levels(version, name).end()));
+    let levels = HIGHEST_LEVELS.iter().map(move |(name, _)| (*name, *supported_levels(version, name).end()));
     levels.filter(move |(name, level)| *level > 0 && !is_off(name))
 }
 
@@ -94,9 +92,7 @@ pub(crate) fn first_release_with(feature: &str, level: i16) -> Option<Series> {
 
 /// Returns the newest release whose every level of `metadata.version` is at most `level`.
 pub(crate) fn release_of_level(level: i16) -> KafkaVersion {
-    let reached = highest_levels(METADATA_VERSION)
-        .iter()
-        .rfind(|(_, highest)| *highest <= level);
+    let reached = highest_levels(METADATA_VERSION).iter().rfind(|(_, highest)| *highest <= level);
     let (major, minor) = reached.map_or((3, 0), |(series, _)| *series);
     KafkaVersion::new(major, minor, 0)
 }
@@ -106,24 +102,13 @@ pub(crate) fn parse_level(feature: &str, text: &str) -> Option<i16> {
     if let Ok(level) = text.parse() {
         return Some(level);
     }
-    let (release, step) = text
-        .split_once("-IV")
-        .map_or((text, None), |(release, step)| (release, Some(step)));
-    let wanted = series(
-        release
-            .parse()
-            .ok()
-            .filter(|_| feature == METADATA_VERSION)?,
-    );
+    let (release, step) = text.split_once("-IV").map_or((text, None), |(release, step)| (release, Some(step)));
+    let wanted = series(release.parse().ok().filter(|_| feature == METADATA_VERSION)?);
     let mut pairs = highest_levels(feature).windows(2);
-    let [(_, before), (_, highest)] =
-        *pairs.find(|pair| pair.last().is_some_and(|(it, _)| *it == wanted))?
-    else {
+    let [(_, before), (_, highest)] = *pairs.find(|pair| pair.last().is_some_and(|(it, _)| *it == wanted))? else {
         return None;
     };
-    let level = step.map_or(Some(highest), |step| {
-        Some(before + 1 + i16::from(step.parse::<u8>().ok()?))
-    })?;
+    let level = step.map_or(Some(highest), |step| Some(before + 1 + i16::from(step.parse::<u8>().ok()?)))?;
     (level <= highest).then_some(level)
 }
 
@@ -150,14 +135,10 @@ mod tests {
 
     /// Returns the lines of one kind that the jars printed, by release and then by name.
     fn printed(kind: &str) -> BTreeMap<KafkaVersion, BTreeMap<String, (i16, i16)>> {
-        let path = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/tests/golden/metadata-support/releases.txt"
-        );
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/metadata-support/releases.txt");
         let mut releases = BTreeMap::<_, BTreeMap<_, _>>::new();
         for line in std::fs::read_to_string(path).unwrap().lines() {
-            let [release, of_kind, name, low, high] = line.split(' ').collect::<Vec<_>>()[..]
-            else {
+            let [release, of_kind, name, low, high] = line.split(' ').collect::<Vec<_>>()[..] else {
                 panic!("malformed line: {line}");
             };
             if of_kind == kind {
@@ -176,11 +157,7 @@ mod tests {
         for (release, features) in &releases {
             for name in releases[&KafkaVersion::NEWEST_KNOWN].keys() {
                 let (low, high) = features.get(name).copied().unwrap_or((0, 0));
-                assert_eq!(
-                    supported_levels(*release, name),
-                    low..=high,
-                    "{release} {name}"
-                );
+                assert_eq!(supported_levels(*release, name), low..=high, "{release} {name}");
             }
         }
     }
@@ -188,14 +165,9 @@ mod tests {
     /// The numbers are those of Kafka's `MetadataVersion`.
     #[test]
     fn a_level_is_a_number_a_release_or_a_name() {
-        for (text, level) in [
-            ("21", 21),
-            ("3.9", 21),
-            ("3.3-IV3", 7),
-            ("3.5-IV2", 11),
-            ("3.7-IV2", 17),
-            ("4.0-IV0", 22),
-        ] {
+        for (text, level) in
+            [("21", 21), ("3.9", 21), ("3.3-IV3", 7), ("3.5-IV2", 11), ("3.7-IV2", 17), ("4.0-IV0", 22)]
+        {
             assert_eq!(parse_level(METADATA_VERSION, text), Some(level), "{text}");
         }
         for text in ["3.9-IV1", "9.9", "new", ""] {

@@ -75,8 +75,7 @@ impl ReplayTrace {
         match (kind, decode_kraft_version(value)) {
             (Some(ControlType::KRaftVersion), Ok(level)) => {
                 let name = KRAFT_VERSION.to_owned();
-                self.events
-                    .push((offset, ReplayEvent::Feature { name, level }));
+                self.events.push((offset, ReplayEvent::Feature { name, level }));
             }
             (
                 Some(
@@ -99,10 +98,8 @@ impl ReplayTrace {
     ) -> Result<MetadataRecord, FormatError> {
         let value = record.value.unwrap_or_default();
         let kind = MetadataRecord::decode_type(value)?;
-        if self.last_type.replace(kind) != Some(kind) && self.types.insert((kind.key, kind.version))
-        {
-            self.events
-                .push((record.offset, ReplayEvent::FirstOfType(kind)));
+        if self.last_type.replace(kind) != Some(kind) && self.types.insert((kind.key, kind.version)) {
+            self.events.push((record.offset, ReplayEvent::FirstOfType(kind)));
         }
         if record.key.is_some() {
             self.fault(record.offset, ReplayFault::Malformed);
@@ -123,21 +120,14 @@ impl ReplayTrace {
     }
 
     /// Checks a record against the image that it is about to change.
-    pub(super) fn before_apply(
-        &mut self,
-        offset: Offset,
-        record: &MetadataRecord,
-        image: &MetadataImage,
-    ) {
+    pub(super) fn before_apply(&mut self, offset: Offset, record: &MetadataRecord, image: &MetadataImage) {
         match record {
             MetadataRecord::FeatureLevel { name, level } => {
                 let (name, level) = (name.clone(), *level);
-                self.events
-                    .push((offset, ReplayEvent::Feature { name, level }));
+                self.events.push((offset, ReplayEvent::Feature { name, level }));
             }
             MetadataRecord::Topic { name, .. } if image.topic(name).is_some() => {
-                self.events
-                    .push((offset, ReplayEvent::Duplicate(name.clone())));
+                self.events.push((offset, ReplayEvent::Duplicate(name.clone())));
                 self.fault(offset, ReplayFault::DuplicateTopic);
             }
             MetadataRecord::Config(it)
@@ -145,25 +135,13 @@ impl ReplayTrace {
                     && matches!(it.key.as_str(), "retention.ms" | "retention.bytes") =>
             {
                 let (topic, key) = (it.resource_name.clone(), it.key.clone());
-                let before = image
-                    .topic_config(&topic, &key)
-                    .and_then(|it| it.parse::<i64>().ok());
+                let before = image.topic_config(&topic, &key).and_then(|it| it.parse::<i64>().ok());
                 // A new topic gets its overrides before its partitions.
-                if image
-                    .topic(&topic)
-                    .is_some_and(|it| !it.partitions.numbered().is_empty())
+                if image.topic(&topic).is_some_and(|it| !it.partitions.numbered().is_empty())
                     && let Some(value) = it.value.as_ref().and_then(|it| it.parse::<u64>().ok())
                     && before.is_none_or(|it| it < 0 || it.unsigned_abs() > value)
                 {
-                    self.events.push((
-                        offset,
-                        ReplayEvent::Limit(NewLimit {
-                            topic,
-                            key,
-                            value,
-                            before,
-                        }),
-                    ));
+                    self.events.push((offset, ReplayEvent::Limit(NewLimit { topic, key, value, before })));
                 }
             }
             MetadataRecord::BrokerRegistrationChange(change) => {

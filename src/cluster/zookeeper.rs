@@ -2,8 +2,7 @@
 
 use super::image::{MetadataImage, TopicImage};
 use crate::format::metadata_record::{
-    BrokerIds, ConfigRecord, DirectoryIds, EndPoint, MetadataRecord, PartitionRecord,
-    RegisterBroker, ResourceType,
+    BrokerIds, ConfigRecord, DirectoryIds, EndPoint, MetadataRecord, PartitionRecord, RegisterBroker, ResourceType,
 };
 use crate::format::znode::{Config, Registration, Znodes};
 use crate::terms::{LeaderEpoch, Timestamp, Uuid};
@@ -26,10 +25,7 @@ impl MetadataImage {
             let stand_in = (u128::from(u64::from_be_bytes(STAND_IN)) << 64) | number;
             let id = topic.assignment.topic_id;
             let topic_id = id.unwrap_or(Uuid(stand_in.to_be_bytes()));
-            image.apply(MetadataRecord::Topic {
-                name: name.clone(),
-                topic_id,
-            });
+            image.apply(MetadataRecord::Topic { name: name.clone(), topic_id });
             image.apply_znode(ResourceType::Topic, name, &topic.config);
             for (partition, replicas) in &topic.assignment.partitions {
                 let state = topic.states.get(partition);

@@ -24,9 +24,7 @@ pub(super) struct Offered {
 impl Offered {
     pub(super) fn of(shown: &NextStep, step: Option<Step>) -> Option<Box<Self>> {
         let step = step?;
-        let arguments = shown
-            .arguments()
-            .map_or_else(|| step.request.arguments(&step.context), <[String]>::to_vec);
+        let arguments = shown.arguments().map_or_else(|| step.request.arguments(&step.context), <[String]>::to_vec);
         Some(Box::new(Self { arguments, step }))
     }
 }
@@ -41,19 +39,14 @@ pub(super) fn advice(inspection: &Inspection, checked: &Checked) -> Option<Advic
         offer: match (offer(next), step) {
             (Some(Offer::Plan { action, .. }), None) => match checked.admin.clone() {
                 Some(request) => Some(Offer::Admin { action, request }),
-                None => {
-                    election_for(&report.problems).map(|request| Offer::Cluster { action, request })
-                }
+                None => election_for(&report.problems).map(|request| Offer::Cluster { action, request }),
             },
             (None, Some(step)) => topic_question(step),
             (offer, _) => offer,
         },
         repairs: checked.repairs.clone(),
         is_recovery: step.is_some_and(|it| matches!(it.request, Request::Recover(_))),
-        full_dir: report.full_dir().map(|path| FullDir {
-            is_served: is_locked(path),
-            path: path.to_owned(),
-        }),
+        full_dir: report.full_dir().map(|path| FullDir { is_served: is_locked(path), path: path.to_owned() }),
         asks_about_files: next.code.as_deref() == Some(NextStep::OTHER_FILES),
         at: now(),
     })
@@ -65,22 +58,17 @@ fn topic_question(step: &Step) -> Option<Offer> {
         return None;
     };
     Some(Offer::Plan {
-        action: format!(
-            "delete the oldest records of {}, if that topic is not compacted",
-            choices.topic.as_ref()?
-        ),
+        action: format!("delete the oldest records of {}, if that topic is not compacted", choices.topic.as_ref()?),
         arguments: step.request.arguments(&step.context),
     })
 }
 
 fn offer(step: &NextStep) -> Option<Offer> {
     match &step.kind {
-        StepKind::Plan { action, arguments } => Some(Offer::Plan {
-            action: action.clone(),
-            arguments: arguments.clone(),
-        }),
-        _ => (step.code.as_deref() == Some(ErrorCode::VersionUnknown.name()))
-            .then_some(Offer::Version),
+        StepKind::Plan { action, arguments } => {
+            Some(Offer::Plan { action: action.clone(), arguments: arguments.clone() })
+        }
+        _ => (step.code.as_deref() == Some(ErrorCode::VersionUnknown.name())).then_some(Offer::Version),
     }
 }
 
@@ -99,8 +87,5 @@ pub(super) fn refused(refusal: &Refusal, next: &NextStep) -> Refused {
 /// Returns an error with its hints, in full sentences.
 pub(super) fn error_text(error: &OpError) -> String {
     let cause = std::iter::once(sentence(&error.to_string()));
-    cause
-        .chain(error.hints.iter().cloned())
-        .collect::<Vec<_>>()
-        .join(" ")
+    cause.chain(error.hints.iter().cloned()).collect::<Vec<_>>().join(" ")
 }

@@ -40,22 +40,10 @@ impl BootObserver {
     ) -> Option<Self> {
         let process = broker_process(inspection.presence.pid())?;
         let stop = Arc::new(AtomicBool::new(false));
-        let observer = Self {
-            process,
-            stop: Arc::clone(&stop),
-        };
-        let (context, inspection, messages) = (
-            Arc::clone(context),
-            Arc::clone(inspection),
-            messages.clone(),
-        );
+        let observer = Self { process, stop: Arc::clone(&stop) };
+        let (context, inspection, messages) = (Arc::clone(context), Arc::clone(inspection), messages.clone());
         let has_ended = Arc::new(AtomicBool::new(false));
-        watch_lifecycle(
-            process,
-            Arc::clone(&inspection),
-            [&has_ended, &stop].map(Arc::clone),
-            messages.clone(),
-        );
+        watch_lifecycle(process, Arc::clone(&inspection), [&has_ended, &stop].map(Arc::clone), messages.clone());
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
             let send = |event: Event| drop(messages.send(Message::of(event)));
@@ -111,10 +99,7 @@ fn watch_lifecycle(
                 (false, ..) => Phase::Running,
             };
             if last.replace(phase) != Some(phase) {
-                let event = AppEvent::Lifecycle(Lifecycle {
-                    pid: Some(process.pid),
-                    phase,
-                });
+                let event = AppEvent::Lifecycle(Lifecycle { pid: Some(process.pid), phase });
                 drop(messages.send(Message::of(event)));
             }
             std::thread::sleep(SHUTDOWN_INTERVAL);

@@ -18,11 +18,7 @@ const UNCHECKED: usize = 21;
 
 /// Reads the bytes around `position`; an error is returned in the view.
 pub(super) fn read_bytes(path: PathBuf, position: Position) -> BytesView {
-    let mut view = BytesView {
-        file: path,
-        position,
-        ..BytesView::default()
-    };
+    let mut view = BytesView { file: path, position, ..BytesView::default() };
     if let Err(error) = fill(&mut view) {
         view.error = Some(error.message());
     }
@@ -43,9 +39,7 @@ fn fill(view: &mut BytesView) -> Result<(), DiskError> {
     let end = view.position.0.saturating_add(AFTER).min(view.file_len);
     let len = usize::try_from(end.saturating_sub(view.from.0)).unwrap_or(0);
     view.bytes = vec![0; len];
-    let read = file
-        .read_at(&mut view.bytes, view.from.0)
-        .map_err(DiskError::of(DiskAction::Read, &view.file))?;
+    let read = file.read_at(&mut view.bytes, view.from.0).map_err(DiskError::of(DiskAction::Read, &view.file))?;
     view.bytes.truncate(read);
     let skip = usize::try_from(view.position.0 - view.from.0).unwrap_or(0);
     let here = view.bytes.get(skip..).unwrap_or_default().to_vec();
@@ -59,24 +53,15 @@ fn fill(view: &mut BytesView) -> Result<(), DiskError> {
 }
 
 fn suffix(path: &Path) -> &str {
-    path.extension()
-        .and_then(|suffix| suffix.to_str())
-        .unwrap_or_default()
+    path.extension().and_then(|suffix| suffix.to_str()).unwrap_or_default()
 }
 
 fn field(name: &'static str, value: impl std::fmt::Display) -> Field {
-    Field {
-        name,
-        value: value.to_string(),
-        wrong: None,
-    }
+    Field { name, value: value.to_string(), wrong: None }
 }
 
 fn wrong(name: &'static str, value: impl std::fmt::Display, wrong: impl Into<String>) -> Field {
-    Field {
-        wrong: Some(wrong.into()),
-        ..field(name, value)
-    }
+    Field { wrong: Some(wrong.into()), ..field(name, value) }
 }
 
 fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Field> {
@@ -85,10 +70,7 @@ fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Field> 
         return vec![field("end of file", view.file_len)];
     }
     if here.iter().all(|byte| *byte == 0) {
-        return vec![field(
-            "zeros",
-            format!("{} bytes here, {left} to the end of the file", here.len()),
-        )];
+        return vec![field("zeros", format!("{} bytes here, {left} to the end of the file", here.len()))];
     }
     let Some(header) = BatchHeader::decode(here) else {
         return vec![wrong("bytes left", left, "(too few for a batch header)")];
@@ -124,11 +106,7 @@ fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Field> 
 fn crc_field(file: &dyn ReadAt, view: &BytesView, header: &BatchHeader, left: u64) -> Field {
     let stored = format!("{:08x}", header.crc);
     let size = header.size();
-    if header.magic < 2
-        || size < HEADER_LEN as u64
-        || size > left
-        || size > limits::WHOLE_BATCH.bytes()
-    {
+    if header.magic < 2 || size < HEADER_LEN as u64 || size > left || size > limits::WHOLE_BATCH.bytes() {
         return field("crc", stored);
     }
     let mut batch = vec![0; usize::try_from(size).unwrap_or(0)];
@@ -143,10 +121,9 @@ fn crc_field(file: &dyn ReadAt, view: &BytesView, header: &BatchHeader, left: u6
 
 fn attributes(header: &BatchHeader) -> String {
     let attributes = header.attributes;
-    let codec = attributes.compression().map_or_else(
-        |codec| format!("unknown codec {codec}"),
-        |codec| format!("{codec:?}").to_lowercase(),
-    );
+    let codec = attributes
+        .compression()
+        .map_or_else(|codec| format!("unknown codec {codec}"), |codec| format!("{codec:?}").to_lowercase());
     let mut flags = vec![codec];
     for (is_set, name) in [
         (attributes.is_transactional(), "transactional"),
@@ -164,18 +141,12 @@ fn offset_index_fields(here: &[u8]) -> Vec<Field> {
     let Some(entry) = offset_index::decode(here).next() else {
         return Vec::new();
     };
-    vec![
-        field("relativeOffset", entry.relative_offset),
-        field("position", entry.position),
-    ]
+    vec![field("relativeOffset", entry.relative_offset), field("position", entry.position)]
 }
 
 fn time_index_fields(here: &[u8]) -> Vec<Field> {
     let Some(entry) = time_index::decode(here).next() else {
         return Vec::new();
     };
-    vec![
-        field("timestamp", entry.timestamp.rfc3339()),
-        field("relativeOffset", entry.relative_offset),
-    ]
+    vec![field("timestamp", entry.timestamp.rfc3339()), field("relativeOffset", entry.relative_offset)]
 }

@@ -116,10 +116,7 @@ impl CheckWorker {
         if opened.presence.is_down() && !opened.has_cluster_answer() {
             let partitions = facts.startup.dirs.iter().flat_map(|it| &it.partitions);
             let files = partitions.map(|it| it.entries.len()).sum();
-            self.send(CheckMessage::Digest(
-                Box::new(RuleDigest::of(&facts)),
-                files,
-            ));
+            self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&facts)), files));
         }
         if let Ok(asked) = answer.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
             self.inspection = asked;
@@ -129,11 +126,7 @@ impl CheckWorker {
         let ports = self.ports.if_stopped(&inspection.presence);
         let mut startup = startup_facts_of_dirs(&context, &inspection, ports, facts.startup.dirs);
         startup.config.controllers = facts.startup.config.controllers;
-        let facts = HostFacts {
-            context: &context,
-            inspection: &inspection,
-            startup,
-        };
+        let facts = HostFacts { context: &context, inspection: &inspection, startup };
         let checked = check(&facts, Depth::Batches, self)?;
         self.on_partial(&checked)
     }
@@ -204,12 +197,7 @@ impl CheckObserver for CheckWorker {
             self.send(CheckMessage::PresenceChanged);
             return Err(EngineError::Cancelled.into());
         }
-        for log in made
-            .plan
-            .log_dirs
-            .iter_mut()
-            .flat_map(|it| &mut it.partitions)
-        {
+        for log in made.plan.log_dirs.iter_mut().flat_map(|it| &mut it.partitions) {
             let mut known = self.unrecorded.remove(&log.dir_name).unwrap_or_default();
             known.retain(|old| log.findings.iter().all(|new| new.damage != old.damage));
             log.findings.extend(known);

@@ -48,11 +48,8 @@ fn send_offer(
     amount: Amount,
     messages: &UnboundedSender<Message>,
 ) -> Result<(), OpError> {
-    let request = CleanupRequest {
-        ask: CleanupAsk::Free(amount.bytes),
-        on: Some(dir.to_owned()),
-        copies: Copies::Kept,
-    };
+    let request =
+        CleanupRequest { ask: CleanupAsk::Free(amount.bytes), on: Some(dir.to_owned()), copies: Copies::Kept };
     // The list must be that of the command line, which reads the metadata log and asks the cluster.
     let mut inspection = opened.for_plan(context)?;
     inspection.take_snapshot();
@@ -66,12 +63,7 @@ fn send_offer(
     inspection.ask_cluster(context);
     let inspection = &inspection;
     let beside_broker = is_beside_broker(inspection, &request);
-    let mut cleanup = CleanupInspection::read(
-        context,
-        inspection,
-        (&request, &Choices::default()),
-        beside_broker,
-    )?;
+    let mut cleanup = CleanupInspection::read(context, inspection, (&request, &Choices::default()), beside_broker)?;
     cleanup.read_groups_for_proposal(context, inspection);
     let made = cleanup.preview()?;
     let mut offer = cleanup.offer(context, inspection, &made, dir);
@@ -84,12 +76,7 @@ fn send_offer(
     Ok(())
 }
 
-fn facts(
-    context: &Context,
-    inspection: &Inspection,
-    dir: &Path,
-    amount: Amount,
-) -> Result<FreeFacts, OpError> {
+fn facts(context: &Context, inspection: &Inspection, dir: &Path, amount: Amount) -> Result<FreeFacts, OpError> {
     let dirs = dirs_of_volume(inspection, Some(dir))?;
     let real = |it: &PathBuf| Some((it.clone(), it.canonicalize().ok()?));
     let amount = amount.is_given.then_some(amount.bytes);

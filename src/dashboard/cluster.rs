@@ -66,9 +66,7 @@ impl ClusterWatch {
 
     /// Starts or pauses the sampling.
     pub(super) fn set(&self, is_watching: bool) {
-        self.demand.send_if_modified(|demand| {
-            std::mem::replace(&mut demand.is_watching, is_watching) != is_watching
-        });
+        self.demand.send_if_modified(|demand| std::mem::replace(&mut demand.is_watching, is_watching) != is_watching);
     }
 
     /// Requests a sample now, with a new truncation forecast.
@@ -84,11 +82,7 @@ impl Drop for ClusterWatch {
     }
 }
 
-fn run(
-    mut sampler: Sampler,
-    messages: &UnboundedSender<Message>,
-    mut demands: watch::Receiver<Demand>,
-) {
+fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: watch::Receiver<Demand>) {
     let send = |event: Event| messages.send(Message::of(event)).is_ok();
     let lost = |cause: String| Event::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
@@ -152,11 +146,7 @@ fn spawn_stored(sampler: &Sampler, candidate: Candidate, messages: &UnboundedSen
 }
 
 fn pause_after(rows: &[ReplicaRow]) -> Duration {
-    let base = if rows.iter().any(ReplicaRow::catches_up) {
-        CATCH_UP_PAUSE
-    } else {
-        PAUSE
-    };
+    let base = if rows.iter().any(ReplicaRow::catches_up) { CATCH_UP_PAUSE } else { PAUSE };
     let factor = u32::try_from(1 + rows.len() / REPLICAS_PER_PAUSE).unwrap_or(u32::MAX);
     base.saturating_mul(factor).min(MAX_PAUSE)
 }
@@ -184,10 +174,7 @@ impl Sampler {
             )?;
             &*self.live.insert(live)
         };
-        let report = self
-            .cluster
-            .sample(&live.client, live.host.as_ref())
-            .await?;
+        let report = self.cluster.sample(&live.client, live.host.as_ref()).await?;
         let features = finalized_features(&live.client, &report.sample).await;
         let found_by = match self.context.whose {
             DataOrigin::Demo => ClusterFacts::FROM_DEMO.to_owned(),

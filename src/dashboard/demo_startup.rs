@@ -33,12 +33,13 @@ impl Dashboard {
     pub(super) fn replay_startup(&mut self, folder: &Path) -> Result<(), OpError> {
         let is_ready = self.gate.is_none() && self.job.is_none() && is_recorded(folder);
         let inspection = self.inspection.clone().filter(|_| is_ready).ok_or_else(|| {
-            OpError::refused("a demo has no broker to start, only a recording of the startup after the recommended recovery")
-                .hint("Undo any other change with U, then recover with R.")
+            OpError::refused(
+                "a demo has no broker to start, only a recording of the startup after the recommended recovery",
+            )
+            .hint("Undo any other change with U, then recover with R.")
         })?;
-        let startup = RecordedStartup::unpack(folder, now()).map_err(|error| {
-            OpError::failed("cannot unpack the recorded startup").because(&error)
-        })?;
+        let startup = RecordedStartup::unpack(folder, now())
+            .map_err(|error| OpError::failed("cannot unpack the recorded startup").because(&error))?;
         let recording = Recording::read(startup.recording.as_bytes(), "the demo")?;
         self.abandon_inspection();
         self.stop_check();
@@ -82,12 +83,7 @@ fn read_files(context: &Context, inspection: &Inspection) -> [Event; 2] {
         .map_err(|error| error.to_string());
     let mut walk = Walk::new(context, volume_facts(&inspection.log_dirs));
     walk.run(inspection.disk(), |_| ControlFlow::Continue(()));
-    let volumes = VolumesFacts {
-        report: walk.report(100),
-        dirs_done: walk.done,
-        dirs_total: walk.total,
-        at: now(),
-    };
+    let volumes = VolumesFacts { report: walk.report(100), dirs_done: walk.done, dirs_total: walk.total, at: now() };
     [Event::Retention(segments), without_forecast(volumes)]
 }
 

@@ -67,11 +67,7 @@ impl Dashboard {
             }
             Effect::List => {
                 let has_ended = self.job.take_if(|job| !job.runs()).is_some();
-                self.start_inspection(if has_ended {
-                    Purpose::AfterJob
-                } else {
-                    Purpose::Again
-                });
+                self.start_inspection(if has_ended { Purpose::AfterJob } else { Purpose::Again });
             }
             Effect::ReadRetention => self.read_retention(),
             Effect::ReadVolumes => self.read_volumes(),
@@ -89,11 +85,7 @@ impl Dashboard {
                     self.tell(Level::Error, error.sentence());
                 }
             }
-            Effect::ReadBytes {
-                log,
-                file,
-                position,
-            } => {
+            Effect::ReadBytes { log, file, position } => {
                 spawn_event(&self.messages, move || {
                     let view = read_bytes(file, position);
                     Event::Bytes { log, view }
@@ -119,11 +111,7 @@ impl Dashboard {
             Effect::SaveScreen => self.save_screen(),
             Effect::Record { file, known } => self.record(file, known),
             Effect::DrainInput => self.flags.drain = true,
-            Effect::Log {
-                target,
-                level,
-                text,
-            } => log_view::log(target, level, &text),
+            Effect::Log { target, level, text } => log_view::log(target, level, &text),
             Effect::Quit => self.flags.quit = true,
         }
     }
@@ -131,23 +119,13 @@ impl Dashboard {
     /// Starts or pauses the polling of the cluster.
     fn watch_cluster(&mut self, looks: bool) {
         let candidate = self.candidates.get(self.chosen).cloned();
-        let start = || {
-            ClusterWatch::start(
-                &self.context,
-                candidate,
-                self.inspection.as_deref(),
-                &self.messages,
-            )
-        };
+        let start = || ClusterWatch::start(&self.context, candidate, self.inspection.as_deref(), &self.messages);
         self.cluster.get_or_insert_with(start).set(looks);
     }
 
     /// Reads the MirrorMaker 2 sources that were named, or else this broker's log dirs, in a thread.
     fn read_mirror(&self) {
-        let dirs = self
-            .inspection
-            .as_ref()
-            .map(|inspection| inspection.log_dirs.clone());
+        let dirs = self.inspection.as_ref().map(|inspection| inspection.log_dirs.clone());
         let context = with_current_time(&self.context);
         spawn_event(&self.messages, move || {
             let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
@@ -163,10 +141,7 @@ impl Dashboard {
 
     /// Returns the open broker for a pane or a form.
     pub(super) fn opened(&self, shares_snapshot: bool) -> Option<Opened> {
-        Some(Opened {
-            inspection: self.inspection.clone()?,
-            shares_snapshot,
-        })
+        Some(Opened { inspection: self.inspection.clone()?, shares_snapshot })
     }
 
     /// Reads what retention depends on, in a thread.
@@ -203,17 +178,10 @@ impl Dashboard {
     /// Asks the gate and starts the job, in a thread: the gate reads the disk and waits for other brokers.
     fn apply(&mut self, hash: String) {
         let shown = self.state.world.plan.as_ref().filter(|it| it.hash == hash);
-        let (Some(shown), Some(inspection), None) = (shown, self.inspection.clone(), &self.gate)
-        else {
-            return self.update(Event::ApplyFailed(
-                "A newer plan replaced this one.".to_owned(),
-            ));
+        let (Some(shown), Some(inspection), None) = (shown, self.inspection.clone(), &self.gate) else {
+            return self.update(Event::ApplyFailed("A newer plan replaced this one.".to_owned()));
         };
-        let (context, plan, name) = (
-            Arc::clone(&self.context),
-            Arc::clone(&shown.plan),
-            hash.clone(),
-        );
+        let (context, plan, name) = (Arc::clone(&self.context), Arc::clone(&shown.plan), hash.clone());
         self.abandon_inspection();
         self.stop_check();
         let thread = std::thread::spawn(move || {
@@ -229,10 +197,7 @@ impl Dashboard {
         let Some(RunningGate { hash, thread }) = self.gate.take() else {
             return;
         };
-        match thread
-            .join()
-            .unwrap_or_else(|it| std::panic::resume_unwind(it))
-        {
+        match thread.join().unwrap_or_else(|it| std::panic::resume_unwind(it)) {
             Ok(job) => {
                 let kind = kind(job.id(), &hash);
                 self.job = Some(WatchedJob::new(job));
@@ -260,10 +225,7 @@ impl Dashboard {
         let log_dirs = log_dirs.map_or(Vec::new(), |broker| broker.broker.log_dirs.value.clone());
         match Recorder::create(&file, &self.context.host, now(), &log_dirs) {
             Ok(recorder) => {
-                let text = format!(
-                    "Recording to {}. Type :record to stop.",
-                    recorder.path().display()
-                );
+                let text = format!("Recording to {}. Type :record to stop.", recorder.path().display());
                 self.recorder = Some(recorder);
                 for fact in known {
                     self.record_fact(fact);
@@ -285,10 +247,7 @@ impl Dashboard {
     }
 
     fn record_fact(&mut self, fact: Fact) {
-        let written = self
-            .recorder
-            .as_mut()
-            .map(|recorder| recorder.take(now(), fact));
+        let written = self.recorder.as_mut().map(|recorder| recorder.take(now(), fact));
         if let Some(Err(error)) = written {
             self.recorder = None;
             self.tell(Level::Error, format!("The recording stopped: {error}"));
@@ -301,21 +260,12 @@ impl Dashboard {
         let written = place.as_ref().map(|path| files::write(path, text));
         match (place, written) {
             (Some(path), Some(Ok(()))) => {
-                self.tell(
-                    Level::Note,
-                    format!("Saved the screen as {}.", path.display()),
-                );
+                self.tell(Level::Note, format!("Saved the screen as {}.", path.display()));
             }
             (Some(path), Some(Err(error))) => {
-                self.tell(
-                    Level::Warn,
-                    format!("Cannot save the screen as {}: {error}", path.display()),
-                );
+                self.tell(Level::Warn, format!("Cannot save the screen as {}: {error}", path.display()));
             }
-            _ => self.tell(
-                Level::Warn,
-                "Cannot save the screen: no state dir is writable.".to_owned(),
-            ),
+            _ => self.tell(Level::Warn, "Cannot save the screen: no state dir is writable.".to_owned()),
         }
     }
 
@@ -324,11 +274,7 @@ impl Dashboard {
         let dir = &self.context.settings.state_dir.as_ref()?.value;
         let dir = dir.join(folder);
         files::create_dir_all(&dir, 0o777).ok()?;
-        let time: String = now()
-            .rfc3339()
-            .chars()
-            .filter(char::is_ascii_alphanumeric)
-            .collect();
+        let time: String = now().rfc3339().chars().filter(char::is_ascii_alphanumeric).collect();
         Some(dir.join(format!("{time}.{ending}")))
     }
 }
@@ -338,8 +284,6 @@ fn affects_only_screen(effect: &AppEffect) -> bool {
     matches!(
         effect,
         AppEffect::Ask(Question::Copy(_))
-            | AppEffect::Released(
-                Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit
-            )
+            | AppEffect::Released(Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit)
     )
 }

@@ -21,20 +21,14 @@ pub(super) fn make_checklist(
 ) {
     let log_dirs: Vec<PathBuf> = broker.map(|it| it.log_dirs.clone()).unwrap_or_default();
     let (context, listener) = (with_current_time(context), messages.clone());
-    spawn_event(messages, move || {
-        match failover_checklist(&context, &log_dirs, &request.flow, request.files) {
-            Ok(checklist) => {
-                if let Some(text) = checklist.written {
-                    let level = Level::Note;
-                    let _ = listener.send(Message::of(Event::Notice { level, text }));
-                }
-                AppEvent::Checklist(request, checklist.lines)
+    spawn_event(messages, move || match failover_checklist(&context, &log_dirs, &request.flow, request.files) {
+        Ok(checklist) => {
+            if let Some(text) = checklist.written {
+                let level = Level::Note;
+                let _ = listener.send(Message::of(Event::Notice { level, text }));
             }
-            Err(error) => Event::Notice {
-                level: Level::Error,
-                text: error_text(&error),
-            }
-            .into(),
+            AppEvent::Checklist(request, checklist.lines)
         }
+        Err(error) => Event::Notice { level: Level::Error, text: error_text(&error) }.into(),
     });
 }

@@ -49,15 +49,7 @@ fn layout(dir: &Path) -> Option<u64> {
     names.sort_unstable();
     let is_read_only = Volume::of(dir).ok().map(|it| it.read_only);
     let mut hasher = DefaultHasher::new();
-    (
-        meta.dev(),
-        meta.ino(),
-        meta.uid(),
-        meta.mode(),
-        is_read_only,
-        names,
-    )
-        .hash(&mut hasher);
+    (meta.dev(), meta.ino(), meta.uid(), meta.mode(), is_read_only, names).hash(&mut hasher);
     Some(hasher.finish())
 }
 
@@ -71,35 +63,22 @@ pub(super) struct RuleDigest {
 impl RuleDigest {
     pub(super) fn of(facts: &HostFacts<'_>) -> Self {
         let run = check_rules(facts);
-        let serious = run
-            .problems
-            .iter()
-            .filter(|it| it.finding.severity > Severity::Routine);
+        let serious = run.problems.iter().filter(|it| it.finding.severity > Severity::Routine);
         let key = |it: &Problem| {
             (
                 it.finding.code,
                 it.finding.severity,
                 it.dir.clone(),
                 // The problems of a unit share their code.
-                if it.rule == UNIT_RULE {
-                    Some(it.finding.text.clone())
-                } else {
-                    it.partition.clone()
-                },
+                if it.rule == UNIT_RULE { Some(it.finding.text.clone()) } else { it.partition.clone() },
             )
         };
-        Self {
-            problems: serious.map(key).collect(),
-            last_stop: run.last_stop,
-        }
+        Self { problems: serious.map(key).collect(), last_stop: run.last_stop }
     }
 }
 
 /// Reads the facts of `preflight` without binding a port, because a broker that starts at that moment would fail on it.
-pub(super) fn unrequested_facts<'a>(
-    context: &'a Context,
-    inspection: &'a Inspection,
-) -> HostFacts<'a> {
+pub(super) fn unrequested_facts<'a>(context: &'a Context, inspection: &'a Inspection) -> HostFacts<'a> {
     let mut facts = HostFacts::read(context, inspection, Ports::Look);
     if inspection.presence.is_down() && !inspection.launch.is_in_container() {
         facts.startup.config.controllers = controllers(&inspection.candidate.broker, Ports::Try);
@@ -115,8 +94,6 @@ pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
         let is_found_alike = (it.pid, &it.unit) == (candidate.pid, &candidate.unit);
         it.broker.path == candidate.broker.path && (has_started || is_found_alike)
     };
-    let mut found = find_candidates(context)
-        .into_iter()
-        .flat_map(|it| it.candidates);
+    let mut found = find_candidates(context).into_iter().flat_map(|it| it.candidates);
     found.find(is_same).unwrap_or(candidate)
 }

@@ -30,12 +30,8 @@ pub(super) enum Input {
 pub(super) fn spawn_input() -> io::Result<UnboundedReceiver<Input>> {
     let (sender, receiver) = unbounded_channel();
     let keys = sender.clone();
-    std::thread::Builder::new()
-        .name("krescue-keys".to_owned())
-        .spawn(move || read_keys(&keys))?;
-    std::thread::Builder::new()
-        .name("krescue-hang-up".to_owned())
-        .spawn(move || wait_for_hang_up(&sender))?;
+    std::thread::Builder::new().name("krescue-keys".to_owned()).spawn(move || read_keys(&keys))?;
+    std::thread::Builder::new().name("krescue-hang-up".to_owned()).spawn(move || wait_for_hang_up(&sender))?;
     Ok(receiver)
 }
 

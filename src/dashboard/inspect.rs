@@ -86,26 +86,17 @@ pub(super) struct Opened {
 impl Opened {
     /// Returns the inspection through which a pane reads the log dirs.
     pub(super) fn for_pane(&self) -> Inspection {
-        if self.shares_snapshot {
-            self.inspection.sharing()
-        } else {
-            self.inspection.unshared()
-        }
+        if self.shares_snapshot { self.inspection.sharing() } else { self.inspection.unshared() }
     }
 
     /// Returns the inspection for a plan. A job compares its plan with the disk, so the files of a broker that is still
     /// stopped need not be listed again.
     pub(super) fn for_plan(&self, context: &Context) -> Result<Inspection, OpError> {
         let opened = &self.inspection;
-        if self.shares_snapshot && broker::presence_of(&opened.candidate, &opened.guarded).is_down()
-        {
+        if self.shares_snapshot && broker::presence_of(&opened.candidate, &opened.guarded).is_down() {
             return Ok(opened.sharing());
         }
-        Inspection::of(
-            context,
-            opened.candidate.clone(),
-            ReadWhileRunning::StructureOnly,
-        )
+        Inspection::of(context, opened.candidate.clone(), ReadWhileRunning::StructureOnly)
     }
 }
 
@@ -128,12 +119,7 @@ pub(super) fn inspect(
     id: u64,
     messages: &UnboundedSender<Message>,
 ) {
-    let worker = InspectionThread {
-        context: Arc::clone(context),
-        purpose,
-        id,
-        messages: messages.clone(),
-    };
+    let worker = InspectionThread { context: Arc::clone(context), purpose, id, messages: messages.clone() };
     std::thread::spawn(move || {
         worker.run(candidate);
         worker.send(Message::InspectionEnded);
@@ -161,22 +147,16 @@ impl InspectionThread {
             Purpose::Again => reread(context, candidate),
             Purpose::First | Purpose::AfterJob => candidate,
         };
-        self.send(Message::Began(
-            Box::new(candidate.clone()),
-            Modified::read(&candidate),
-        ));
-        let inspection =
-            match Inspection::of(context, candidate.clone(), ReadWhileRunning::StructureOnly) {
-                Ok(inspection) => Arc::new(inspection),
-                Err(error) => return self.without_log_dirs(candidate, error.to_string()),
-            };
+        self.send(Message::Began(Box::new(candidate.clone()), Modified::read(&candidate)));
+        let inspection = match Inspection::of(context, candidate.clone(), ReadWhileRunning::StructureOnly) {
+            Ok(inspection) => Arc::new(inspection),
+            Err(error) => return self.without_log_dirs(candidate, error.to_string()),
+        };
         inspection.take_snapshot();
         // The locks of a job show no process id.
         let may_be_job = inspection.presence.is_running() && inspection.presence.pid().is_none();
         let is_first = self.purpose == Purpose::First;
-        let job = (is_first || may_be_job)
-            .then(|| inspection.last_job(context))
-            .flatten();
+        let job = (is_first || may_be_job).then(|| inspection.last_job(context)).flatten();
         let job = job.filter(|job| is_first || job.state == JobState::Running);
         if may_be_job {
             let other = locking_krescue(&inspection.presence);
@@ -194,8 +174,7 @@ impl InspectionThread {
         }
         self.send(Message::Inspected(Arc::clone(&inspection)));
         self.emit(Event::Opened(Box::new(facts)));
-        let is_available =
-            control::is_available(context, &inspection) || super::demo_startup::is_available();
+        let is_available = control::is_available(context, &inspection) || super::demo_startup::is_available();
         self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
         let checks = inspection.presence.is_down() && !is_job_running;
         if checks {
@@ -219,9 +198,7 @@ impl InspectionThread {
         {
             self.send(Message::Listed(Arc::clone(&inspection), listed));
         }
-        if let (Some(unit), broker::Presence::Down) =
-            (&inspection.candidate.unit, &inspection.presence)
-        {
+        if let (Some(unit), broker::Presence::Down) = (&inspection.candidate.unit, &inspection.presence) {
             let history = History::of_unit(Path::new("/"), unit);
             self.emit(Event::PastBoots(Box::new(history)));
         }
@@ -229,12 +206,8 @@ impl InspectionThread {
 
     /// Reports a broker without a usable log dir. The rules can still say whether it would start.
     fn without_log_dirs(&self, candidate: Candidate, cause: String) {
-        let inspection =
-            Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly);
-        if let Some(inspection) = inspection
-            .ok()
-            .filter(|inspection| inspection.presence.is_down())
-        {
+        let inspection = Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly);
+        if let Some(inspection) = inspection.ok().filter(|inspection| inspection.presence.is_down()) {
             self.send(Message::Listed(Arc::new(inspection), Vec::new()));
         }
         self.emit(Event::ListFailed(cause));
@@ -246,36 +219,26 @@ impl InspectionThread {
 
     fn send(&self, item: Message) {
         // Sending fails only after the dashboard has closed.
-        let _ = self
-            .messages
-            .send(Message::Inspection(self.id, Box::new(item)));
+        let _ = self.messages.send(Message::Inspection(self.id, Box::new(item)));
     }
 }
 
 /// Inspects the broker for a requested scan, in a thread. Who uses the log dirs decides how fast batches may be read.
-pub(super) fn inspect_for_scan(
-    context: &Arc<Context>,
-    candidate: Candidate,
-    messages: &UnboundedSender<Message>,
-) {
+pub(super) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, messages: &UnboundedSender<Message>) {
     let (context, messages) = (Arc::clone(context), messages.clone());
     std::thread::spawn(move || {
-        let inspection = Inspection::of(&context, candidate, ReadWhileRunning::ReadBatches).map(
-            |mut inspection| {
-                if let Some(finding) = inspection.ask_cluster(&context) {
-                    let level = match finding.severity {
-                        Severity::Routine => Level::Note,
-                        _ => Level::Warn,
-                    };
-                    let text = finding.text.clone();
-                    let _ = messages.send(Message::of(Event::Notice { level, text }));
-                }
-                Arc::new(inspection)
-            },
-        );
-        let _ = messages.send(Message::ReadyToScan(
-            inspection.map_err(|error| error.to_string()),
-        ));
+        let inspection = Inspection::of(&context, candidate, ReadWhileRunning::ReadBatches).map(|mut inspection| {
+            if let Some(finding) = inspection.ask_cluster(&context) {
+                let level = match finding.severity {
+                    Severity::Routine => Level::Note,
+                    _ => Level::Warn,
+                };
+                let text = finding.text.clone();
+                let _ = messages.send(Message::of(Event::Notice { level, text }));
+            }
+            Arc::new(inspection)
+        });
+        let _ = messages.send(Message::ReadyToScan(inspection.map_err(|error| error.to_string())));
     });
 }
 
@@ -285,8 +248,7 @@ pub(super) fn poll_presence(
     inspection: Option<&Arc<Inspection>>,
     messages: &UnboundedSender<Message>,
 ) {
-    let (candidate, inspection, messages) =
-        (candidate.clone(), inspection.cloned(), messages.clone());
+    let (candidate, inspection, messages) = (candidate.clone(), inspection.cloned(), messages.clone());
     std::thread::spawn(move || {
         let presence = inspection.map(|it| broker::presence_of(&it.candidate, &it.guarded));
         let _ = messages.send(Message::Presence(presence, Modified::read(&candidate)));
@@ -299,9 +261,7 @@ fn job_message(context: &Context, last: JobSummary) -> Option<Message> {
         JobState::Running => Some(Message::JobRuns(last.id)),
         JobState::Killed => Some(Message::of(Event::JobKilled(KilledJob {
             job: last.id.to_string(),
-            act: find_plan(context, &last.spec.plan)
-                .ok()
-                .map(|stored| stored.plan.act),
+            act: find_plan(context, &last.spec.plan).ok().map(|stored| stored.plan.act),
             plan: last.spec.plan,
             undoes: last.spec.undoes,
             at: now(),

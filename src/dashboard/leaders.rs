@@ -20,11 +20,7 @@ use crate::present::leaders;
 use crate::terms::shell;
 
 fn route<'a>(context: &'a Context, live: &'a LiveClient) -> Route<'a> {
-    Route {
-        context,
-        client: &live.client,
-        host: live.host.as_ref(),
-    }
+    Route { context, client: &live.client, host: live.host.as_ref() }
 }
 
 /// Makes and stores the plan of a request, and reports it with the gate's answer.
@@ -50,8 +46,7 @@ pub(super) fn plan_cluster(
                 plan: made.plan,
                 loss: made.loss,
                 command: krescue_command(&context, &shell::join(request.arguments())),
-                refusal: (refusal.err())
-                    .map(|it| format!("This plan cannot be applied: {}", one_line(&it))),
+                refusal: (refusal.err()).map(|it| format!("This plan cannot be applied: {}", one_line(&it))),
             };
             Ok(AppEvent::ElectionPlanned(Arc::new(review)))
         });
@@ -73,19 +68,12 @@ pub(super) fn apply_cluster(
             let applying = route(&context, live).apply(&made, (Confirmed::Typed, None));
             let (done, loss) = applying.await?;
             if !done.left.is_empty() {
-                return Err(OpError::failed(format!(
-                    "Not finished: {}",
-                    done.left.join("; ")
-                )));
+                return Err(OpError::failed(format!("Not finished: {}", done.left.join("; "))));
             }
-            let next = reports_after(&loss)
-                .into_iter()
-                .map(|it| format!("check :{}", it.command()));
+            let next = reports_after(&loss).into_iter().map(|it| format!("check :{}", it.command()));
             Ok(done.lines.into_iter().chain(next).collect())
         });
-        let _ = listener.send(Message::of(Event::InForce(kept_changes(
-            &context, &listener,
-        ))));
+        let _ = listener.send(Message::of(Event::InForce(kept_changes(&context, &listener))));
         let result = result.map_err(|error| one_line(&error));
         Event::LiveEnded { hash, result }
     });

@@ -61,10 +61,7 @@ pub(super) fn plan_balance(
     let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let made = with_cluster(&context, candidate, async |live| {
-            let pace = Pace {
-                throttle,
-                ..Pace::default()
-            };
+            let pace = Pace { throttle, ..Pace::default() };
             let plan = balance::plan(&live.client, broker, DEFAULT_TOLERANCE, pace).await?;
             planned(&context, live, plan.into(), &listener).await
         });
@@ -73,11 +70,7 @@ pub(super) fn plan_balance(
 }
 
 /// Makes and stores the plan for the groups on a flow's target, in a thread.
-pub(super) fn plan_failover(
-    context: &Context,
-    request: FailoverRequest,
-    messages: &UnboundedSender<Message>,
-) {
+pub(super) fn plan_failover(context: &Context, request: FailoverRequest, messages: &UnboundedSender<Message>) {
     let (context, listener) = (with_current_time(context), messages.clone());
     spawn_event(messages, move || {
         make_failover_plan(&context, &request)
@@ -99,12 +92,7 @@ async fn planned(
 ) -> Result<Event, OpError> {
     let hash = store_live_plan(context, &made)?;
     let AdminPlan { plan, loss } = made;
-    let gate = Gate {
-        context,
-        client: &live.client,
-        plan: &plan,
-        words: None,
-    };
+    let gate = Gate { context, client: &live.client, plan: &plan, words: None };
     let refusal = gate.check(Confirmed::Typed).await.err();
     let check = AppEvent::AdminChecked(AdminCheck {
         hash: hash.clone(),
@@ -112,11 +100,7 @@ async fn planned(
         refusal: refusal.map(|it| format!("This plan cannot be applied: {}", one_line(&it))),
     });
     let _ = messages.send(Message::of(check));
-    Ok(Event::LivePlanned {
-        line: kafka_equivalent(context, &live.client, &plan),
-        plan: Arc::new(plan),
-        hash,
-    })
+    Ok(Event::LivePlanned { line: kafka_equivalent(context, &live.client, &plan), plan: Arc::new(plan), hash })
 }
 
 /// Applies the plan with this hash in a thread, then reports the temporary changes in effect.
@@ -142,10 +126,7 @@ pub(super) fn apply_live(
                 line: &kafka_equivalent(&context, &live.client, &plan),
             };
             // A balance can take hours, and must not hold up other changes meanwhile.
-            let mut started = Some(Event::LiveEnded {
-                hash: hash.clone(),
-                result: Ok(vec![BALANCING.to_owned()]),
-            });
+            let mut started = Some(Event::LiveEnded { hash: hash.clone(), result: Ok(vec![BALANCING.to_owned()]) });
             let mut on_progress = |_: i64, _: Option<u64>| {
                 if let Some(event) = started.take() {
                     let _ = listener.send(Message::of(event));
@@ -158,18 +139,11 @@ pub(super) fn apply_live(
             let mut done = block_on(apply.run(end))??;
             let store = LiveStore::new(&context.state_dir()?.value);
             if is_lasting && let Err(error) = store.mark_lasting(&hash) {
-                done.left.push(format!(
-                    "the change counts as temporary: {}",
-                    error.sentence()
-                ));
+                done.left.push(format!("the change counts as temporary: {}", error.sentence()));
             }
             let left = done.left.iter().map(|left| format!("not finished: {left}"));
             let lines: Vec<String> = done.lines.iter().cloned().chain(left).collect();
-            Ok(Change {
-                hash,
-                applied: AppliedChange::of(&plan, &done),
-                done: lines,
-            })
+            Ok(Change { hash, applied: AppliedChange::of(&plan, &done), done: lines })
         });
         let kept = Message::of(Event::InForce(kept_changes(&context, &listener)));
         let _ = listener.send(kept);
@@ -178,10 +152,7 @@ pub(super) fn apply_live(
             follow_freed(&context, candidate, change, &listener);
             lines
         });
-        Event::LiveEnded {
-            hash,
-            result: result.map_err(|error| one_line(&error)),
-        }
+        Event::LiveEnded { hash, result: result.map_err(|error| one_line(&error)) }
     });
 }
 
@@ -218,10 +189,8 @@ fn follow_freed(
                     None
                 };
                 let is_over = stays.is_some();
-                let results = AppEvent::BrokersFreed(BrokerResults {
-                    hash: change.hash.clone(),
-                    brokers: sample.brokers,
-                });
+                let results =
+                    AppEvent::BrokersFreed(BrokerResults { hash: change.hash.clone(), brokers: sample.brokers });
                 let _ = messages.send(Message::of(results));
                 let reported = Event::Freed(Box::new(Freeing {
                     hash: change.hash.clone(),
@@ -253,11 +222,8 @@ async fn why_segments_remain(
     own: Option<Candidate>,
 ) -> Vec<String> {
     let context = with_current_time(context);
-    let local =
-        own.and_then(|own| Inspection::of(&context, own, ReadWhileRunning::StructureOnly).ok());
-    let stays = watch
-        .why_segments_remain(&context, &live.client, live.host.as_ref(), local.as_ref())
-        .await;
+    let local = own.and_then(|own| Inspection::of(&context, own, ReadWhileRunning::StructureOnly).ok());
+    let stays = watch.why_segments_remain(&context, &live.client, live.host.as_ref(), local.as_ref()).await;
     stays.unwrap_or_else(|error| vec![error.to_string()])
 }
 
@@ -276,10 +242,7 @@ pub(super) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<M
 }
 
 /// Returns the changes in effect, after it has reported which of them are meant to stay.
-pub(super) fn kept_changes(
-    context: &Context,
-    messages: &UnboundedSender<Message>,
-) -> Vec<TemporaryChange> {
+pub(super) fn kept_changes(context: &Context, messages: &UnboundedSender<Message>) -> Vec<TemporaryChange> {
     let Some(dir) = &context.settings.state_dir else {
         return Vec::new();
     };
@@ -288,12 +251,7 @@ pub(super) fn kept_changes(
     let lasting = kept.iter().filter(|it| store.is_lasting(&it.hash));
     let lasting = AppEvent::Lasting(lasting.map(|it| it.plan.clone()).collect());
     let _ = messages.send(Message::of(lasting));
-    kept.into_iter()
-        .map(|kept| TemporaryChange {
-            plan: kept.plan,
-            since: Timestamp(kept.since),
-        })
-        .collect()
+    kept.into_iter().map(|kept| TemporaryChange { plan: kept.plan, since: Timestamp(kept.since) }).collect()
 }
 
 /// Runs `ask` with a client of the cluster, of the broker that is open.
@@ -311,11 +269,7 @@ fn own_client(context: &Context, candidate: Option<Candidate>) -> Result<LiveCli
 }
 
 /// Returns a client of the cluster that a plan changes.
-fn client_for(
-    context: &Context,
-    candidate: Option<Candidate>,
-    plan: &LivePlan,
-) -> Result<LiveClient, OpError> {
+fn client_for(context: &Context, candidate: Option<Candidate>, plan: &LivePlan) -> Result<LiveClient, OpError> {
     match &plan.act {
         LiveAction::GroupPositions(positions) => failover_client(context, positions),
         _ => own_client(context, candidate),
@@ -329,8 +283,5 @@ fn block_on<T>(future: impl Future<Output = T>) -> Result<T, OpError> {
 /// Returns an error with its causes and hints in one line.
 pub(super) fn one_line(error: &OpError) -> String {
     let text = error.in_one_line();
-    error
-        .hints
-        .iter()
-        .fold(text, |text, hint| format!("{text} ({hint})"))
+    error.hints.iter().fold(text, |text, hint| format!("{text} ({hint})"))
 }

@@ -39,8 +39,7 @@ pub(super) fn list(dir: &Path, log_dirs: &[PathBuf]) -> std::io::Result<Vec<File
         };
         if metadata.is_dir() {
             found.push(file(outside_name(&path), usage));
-        } else if OtherFileKind::of(&entry.file_name().to_string_lossy()) == OtherFileKind::OldLogs
-        {
+        } else if OtherFileKind::of(&entry.file_name().to_string_lossy()) == OtherFileKind::OldLogs {
             let mut all = file(dir.join(ROTATED_LOGS).display().to_string(), usage);
             if let Some(before) = rotated {
                 all.usage.add(before.usage);
@@ -65,9 +64,5 @@ fn usage_of(path: &Path, log_dirs: &[PathBuf]) -> Option<Usage> {
         });
     }
     let tree = TreeUsage::with_shares(path);
-    Some(Usage {
-        files: tree.files,
-        len: tree.len,
-        allocated: tree.allocated,
-    })
+    Some(Usage { files: tree.files, len: tree.len, allocated: tree.allocated })
 }

@@ -69,9 +69,7 @@ pub(super) struct Worker {
 impl Worker {
     pub(super) fn run(&self) {
         let done = match &self.asked {
-            Asked::Form(FormRequest::Truncation { partition, target }) => {
-                self.preview(partition, *target)
-            }
+            Asked::Form(FormRequest::Truncation { partition, target }) => self.preview(partition, *target),
             Asked::Form(FormRequest::Repairs { partitions, .. }) => self.compare(partitions),
             _ => self.plan(),
         };
@@ -84,13 +82,11 @@ impl Worker {
         match (&self.asked, &self.step) {
             (Asked::Plan(wanted), _) => request_of(&self.context, inspection, wanted),
             (Asked::Form(FormRequest::AcceptLoss), _) => Ok(Request::AcceptLoss),
-            (Asked::Form(FormRequest::Evacuate(dir)), _) => Ok(Request::Evacuate(
-                EvacuationRequest::new(dir.clone(), Vec::new()),
-            )),
-            (Asked::Form(FormRequest::Rescue(rescue)), _) => rescue_request(rescue),
-            (Asked::Form(FormRequest::Cleanup(it)), _) => {
-                Ok(cleanup_request(inspection, &it.request, &it.rows))
+            (Asked::Form(FormRequest::Evacuate(dir)), _) => {
+                Ok(Request::Evacuate(EvacuationRequest::new(dir.clone(), Vec::new())))
             }
+            (Asked::Form(FormRequest::Rescue(rescue)), _) => rescue_request(rescue),
+            (Asked::Form(FormRequest::Cleanup(it)), _) => Ok(cleanup_request(inspection, &it.request, &it.rows)),
             (Asked::Form(FormRequest::Step(_)), Some(step)) => Ok(step.clone()),
             (Asked::Form(FormRequest::Recovery { .. } | FormRequest::Repairs { .. }), _) => {
                 Ok(Request::Recover(self.recovery()))
@@ -105,11 +101,7 @@ impl Worker {
             Some(Request::Recover(recovery)) => recovery.clone(),
             _ => Recovery::default(),
         };
-        if let Asked::Form(FormRequest::Recovery {
-            decisions,
-            hand_over,
-        }) = &self.asked
-        {
+        if let Asked::Form(FormRequest::Recovery { decisions, hand_over }) = &self.asked {
             let decisions = decisions.iter();
             let decisions = decisions.filter_map(|(dir, it)| Some((partition_of(dir)?, *it)));
             recovery.decisions = decisions.collect();
@@ -128,10 +120,7 @@ impl Worker {
                 context,
                 inspection: &inspection,
                 purpose: Purpose::Review,
-                earlier: self.scan.clone().map(|plan| EarlierScan {
-                    plan,
-                    is_for_gate: false,
-                }),
+                earlier: self.scan.clone().map(|plan| EarlierScan { plan, is_for_gate: false }),
                 observer: &mut Progress(self),
             };
             planner.prepare(&request)
@@ -164,18 +153,10 @@ impl Worker {
         })));
         let plan = Arc::new(plan);
         match &self.asked {
-            Asked::Plan(request) => self.emit(Event::Planned {
-                plan,
-                hash,
-                request: request.clone(),
-                unstored,
-                at: now(),
-            }),
-            Asked::Form(_) => self.answer(FormAnswer::Recovery {
-                plan,
-                hash,
-                unstored,
-            }),
+            Asked::Plan(request) => {
+                self.emit(Event::Planned { plan, hash, request: request.clone(), unstored, at: now() })
+            }
+            Asked::Form(_) => self.answer(FormAnswer::Recovery { plan, hash, unstored }),
         }
         Ok(())
     }
@@ -207,20 +188,14 @@ impl Worker {
             None => Arc::new(planner.recovery(&base)?.plan),
         };
         let is_wanted = |log: &PartitionPlan| partitions.iter().any(|it| it.name == log.dir_name);
-        let repairs = repair_options(
-            (context, &inspection),
-            (&scan, &base),
-            is_wanted,
-            planner.observer,
-        )?;
+        let repairs = repair_options((context, &inspection), (&scan, &base), is_wanted, planner.observer)?;
         self.answer(FormAnswer::Choices(RepairChoices(repairs)));
         Ok(())
     }
 
     /// Plans a truncation while it is typed, so it does not wait for the other brokers.
     fn preview(&self, partition: &PartitionDir, target: TruncationTarget) -> Result<(), OpError> {
-        let partition = partition_of(partition)
-            .ok_or_else(|| OpError::usage("this directory is not a partition"))?;
+        let partition = partition_of(partition).ok_or_else(|| OpError::usage("this directory is not a partition"))?;
         // Without a state dir nothing is written. A trial would be refused for a guessed version.
         let mut context = self.context.clone();
         context.settings.state_dir = None;
@@ -232,18 +207,11 @@ impl Worker {
             earlier: None,
             observer: &mut Progress(self),
         };
-        let request = Request::Truncate {
-            partition,
-            target,
-            hand_over: None,
-        };
+        let request = Request::Truncate { partition, target, hand_over: None };
         if let Some(draft) = planner.plan(&request)? {
             let plan = draft.made.plan;
             let loss = LossAccount::of_plan(&plan, Outlook::AfterPlan, &inspection.holders());
-            self.answer(FormAnswer::Preview(
-                Box::new(plan),
-                Arc::new(PlanFacts::of_loss("", loss)),
-            ));
+            self.answer(FormAnswer::Preview(Box::new(plan), Arc::new(PlanFacts::of_loss("", loss))));
         }
         Ok(())
     }

@@ -24,12 +24,7 @@ const MAX_REPORT_LINES: usize = 5000;
 impl Dashboard {
     pub(super) fn answer_query(&mut self, question: Question) {
         match question {
-            Question::Records {
-                id,
-                partition,
-                anchor,
-                grain,
-            } => {
+            Question::Records { id, partition, anchor, grain } => {
                 let (open, task) = (self.opener(partition), Task::default());
                 let stop = Arc::clone(&task.0);
                 self.reading = Some(task);
@@ -45,11 +40,10 @@ impl Dashboard {
                 let log_dirs: Vec<_> = dirs.map(|it| it.path.clone()).collect();
                 let open = self.opener(partition);
                 spawn_event(&self.messages, move || {
-                    let (level, text) =
-                        match open().and_then(|it| it.export(from, &file, &log_dirs)) {
-                            Ok(text) => (Level::Note, text),
-                            Err(error) => (Level::Error, error_text(&error)),
-                        };
+                    let (level, text) = match open().and_then(|it| it.export(from, &file, &log_dirs)) {
+                        Ok(text) => (Level::Note, text),
+                        Err(error) => (Level::Error, error_text(&error)),
+                    };
                     Event::Notice { level, text }
                 });
             }
@@ -60,33 +54,20 @@ impl Dashboard {
         }
     }
 
-    fn opener(
-        &self,
-        dir: PartitionDir,
-    ) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
+    fn opener(&self, dir: PartitionDir) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
         let context = Arc::clone(&self.context);
-        let is_stopped = self
-            .inspection
-            .as_ref()
-            .is_some_and(|it| it.presence.is_down());
+        let is_stopped = self.inspection.as_ref().is_some_and(|it| it.presence.is_down());
         move || PartitionRecords::open(&context, (&dir.log_dir, &dir.name), is_stopped)
     }
 
     fn read_commits(&self, dir: PartitionDir) {
-        let Some((opened, partition)) = self
-            .opened(self.is_snapshot_current())
-            .zip(partition_of(&dir))
-        else {
+        let Some((opened, partition)) = self.opened(self.is_snapshot_current()).zip(partition_of(&dir)) else {
             return;
         };
         let context = with_current_time(&self.context);
         spawn_event(&self.messages, move || {
-            let (mut commits, _) = commits_within(
-                &context,
-                &opened.for_pane(),
-                std::slice::from_ref(&partition),
-                CommitReach::All,
-            );
+            let (mut commits, _) =
+                commits_within(&context, &opened.for_pane(), std::slice::from_ref(&partition), CommitReach::All);
             let groups = commits.committed.remove(&partition).unwrap_or_default();
             AppEvent::Answered(Answer::Commits(dir, groups))
         });
@@ -100,22 +81,15 @@ impl Dashboard {
         };
         spawn_event(&self.messages, move || {
             let mut command = Command::new("/proc/self/exe");
-            command
-                .args(options)
-                .args(["--color", "never"])
-                .args(&report.arguments);
+            command.args(options).args(["--color", "never"]).args(&report.arguments);
             let text = match command.stdin(Stdio::null()).output() {
-                Ok(output) => {
-                    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
-                }
+                Ok(output) => String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
                 Err(error) => format!("Cannot run the command: {error}"),
             };
             let mut lines: Vec<_> = text.lines().map(|it| printable(it).into_owned()).collect();
             if let Some(hidden @ 1..) = lines.len().checked_sub(MAX_REPORT_LINES) {
                 let command = report.arguments.join(" ");
-                let note = format!(
-                    "The first {hidden} lines are hidden. To see all, run: krescue {command}"
-                );
+                let note = format!("The first {hidden} lines are hidden. To see all, run: krescue {command}");
                 lines.splice(..hidden, [note]);
             }
             AppEvent::Answered(Answer::Report(report, lines))

@@ -28,21 +28,12 @@ pub(super) struct ReplayClock {
 impl ReplayClock {
     /// Returns a clock that starts at `first` and runs at `speed` times real time.
     pub(super) fn new(first: Timestamp, speed: u32) -> Self {
-        Self {
-            first,
-            began: Instant::now(),
-            speed: speed.max(1),
-            skipped: Arc::default(),
-        }
+        Self { first, began: Instant::now(), speed: speed.max(1), skipped: Arc::default() }
     }
 
     /// Returns the recording's time.
     pub(super) fn now(&self) -> Timestamp {
-        let ms = self
-            .began
-            .elapsed()
-            .as_millis()
-            .saturating_mul(u128::from(self.speed));
+        let ms = self.began.elapsed().as_millis().saturating_mul(u128::from(self.speed));
         let ms = i64::try_from(ms).unwrap_or(i64::MAX);
         let ms = ms.saturating_add(self.skipped.load(Ordering::Relaxed));
         Timestamp(self.first.0.saturating_add(ms))
@@ -65,11 +56,7 @@ impl ReplayClock {
 }
 
 /// Sends each fact at its time, from a thread that ends with the dashboard.
-pub(super) fn spawn_replay(
-    facts: Vec<Recorded>,
-    clock: ReplayClock,
-    messages: &UnboundedSender<Message>,
-) {
+pub(super) fn spawn_replay(facts: Vec<Recorded>, clock: ReplayClock, messages: &UnboundedSender<Message>) {
     let messages = messages.clone();
     std::thread::spawn(move || {
         for recorded in facts {

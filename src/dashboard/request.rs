@@ -18,20 +18,14 @@ use crate::present::cleanup::request::CleanupRequest;
 use crate::settings::{Source, Sourced};
 use crate::terms::TopicPartition;
 
-pub(super) fn request_of(
-    context: &Context,
-    inspection: &Inspection,
-    wanted: &PlanRequest,
-) -> Result<Request, OpError> {
+pub(super) fn request_of(context: &Context, inspection: &Inspection, wanted: &PlanRequest) -> Result<Request, OpError> {
     if let Some(hash) = &wanted.undoes {
         return Ok(Request::Undo(hash.clone()));
     }
     let partitions = match &wanted.scope {
         Scope::Mends => return Ok(Request::Fix),
         Scope::Balance => {
-            return Ok(Request::Balance {
-                tolerance: DEFAULT_TOLERANCE,
-            });
+            return Ok(Request::Balance { tolerance: DEFAULT_TOLERANCE });
         }
         Scope::Metadata => return recommended_request(context, inspection),
         Scope::Cleanup(request) => {
@@ -51,11 +45,7 @@ pub(super) fn request_of(
         }
     };
     if let (Some(target), [partition]) = (wanted.truncation, partitions.as_slice()) {
-        return Ok(Request::Truncate {
-            partition: partition.clone(),
-            target,
-            hand_over: Some(wanted.hand_over),
-        });
+        return Ok(Request::Truncate { partition: partition.clone(), target, hand_over: Some(wanted.hand_over) });
     }
     let decided = partitions.iter().filter(|_| wanted.on_loss != OnLoss::Ask);
     Ok(Request::Recover(
@@ -72,8 +62,7 @@ pub(super) fn rescue_request(rescue: &Rescue) -> Result<Request, OpError> {
     let choices = rescue.choices.clone();
     Ok(match &rescue.subject {
         RescueSubject::Partition(dir) => {
-            let partition = partition_of(dir)
-                .ok_or_else(|| OpError::usage("this directory is not a partition"))?;
+            let partition = partition_of(dir).ok_or_else(|| OpError::usage("this directory is not a partition"))?;
             Request::Salvage(partition, choices)
         }
         RescueSubject::LogDir(dir, targets) => Request::Evacuate(EvacuationRequest {
@@ -85,20 +74,12 @@ pub(super) fn rescue_request(rescue: &Rescue) -> Result<Request, OpError> {
 }
 
 /// Returns the request for a cleanup with the `rows` that were selected in the form. A move needs a stopped broker.
-pub(super) fn cleanup_request(
-    inspection: &Inspection,
-    request: &CleanupRequest,
-    rows: &[RowName],
-) -> Request {
+pub(super) fn cleanup_request(inspection: &Inspection, request: &CleanupRequest, rows: &[RowName]) -> Request {
     let has_move = rows.iter().any(|row| matches!(row, RowName::Move(_)));
     Request::Cleanup {
-        beside_broker: spares_broker(inspection, request, rows)
-            || !has_move && is_beside_broker(inspection, request),
+        beside_broker: spares_broker(inspection, request, rows) || !has_move && is_beside_broker(inspection, request),
         request: request.clone(),
-        choices: Choices {
-            rows: rows.to_vec(),
-            ..Choices::default()
-        },
+        choices: Choices { rows: rows.to_vec(), ..Choices::default() },
     }
 }
 
@@ -114,11 +95,7 @@ pub(super) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {
 }
 
 /// Returns the arguments of the command that makes the plan of `request`. They select the open broker, even on a host with several.
-pub(super) fn arguments(
-    context: &Context,
-    inspection: &Inspection,
-    request: &Request,
-) -> Vec<String> {
+pub(super) fn arguments(context: &Context, inspection: &Inspection, request: &Request) -> Vec<String> {
     request.arguments(&naming_the_broker(context, inspection))
 }
 

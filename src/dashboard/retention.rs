@@ -16,11 +16,7 @@ use crate::ops::retention::{HostLogs, read_logs_with_answers};
 use crate::ops::{Context, OpError};
 
 /// Reads all partitions of a broker in a thread of its own.
-pub(super) fn read_retention(
-    context: &Arc<Context>,
-    opened: Opened,
-    messages: &UnboundedSender<Message>,
-) {
+pub(super) fn read_retention(context: &Arc<Context>, opened: Opened, messages: &UnboundedSender<Message>) {
     let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let inspection = opened.for_pane();
@@ -28,16 +24,13 @@ pub(super) fn read_retention(
         let _ = listener.send(Message::of(AppEvent::BackupSpace(space)));
         let is_wanted = || !listener.is_closed();
         let (answer, failure) = match &inspection.presence {
-            Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => {
-                (None, None)
-            }
+            Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => (None, None),
             _ => match ask(&context, &inspection) {
                 Ok(answer) => (Some(answer), None),
                 Err(error) => (None, Some(error.in_one_line())),
             },
         };
-        let read =
-            read_logs_with_answers(&context, &inspection, (None, answer.as_ref()), &is_wanted);
+        let read = read_logs_with_answers(&context, &inspection, (None, answer.as_ref()), &is_wanted);
         Event::Retention(
             read.map(|mut read| {
                 read.sources.silence = failure;
@@ -63,9 +56,7 @@ pub(super) fn facts(context: &Context, read: HostLogs) -> RetentionFacts {
         host.now = at;
     }
     let of_logs = host.logs.iter().flat_map(|log| {
-        let named = move |finding: &crate::log::Finding| {
-            format!("{}: {}", log.facts.dir_name, finding.text)
-        };
+        let named = move |finding: &crate::log::Finding| format!("{}: {}", log.facts.dir_name, finding.text);
         log.facts.findings.iter().map(named)
     });
     let notes = read.findings.iter().map(|(dir, finding)| match dir {

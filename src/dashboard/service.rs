@@ -18,10 +18,7 @@ impl Dashboard {
     pub(super) fn offer_service(&mut self, id: u64, action: ServiceAction) {
         if let (Some(folder), ServiceAction::Start) = (story::folder(), action) {
             if let Err(error) = self.replay_startup(folder) {
-                let offer = ServiceOffer {
-                    command: None,
-                    refusal: Some(error_text(&error)),
-                };
+                let offer = ServiceOffer { command: None, refusal: Some(error_text(&error)) };
                 self.update(AppEvent::Service(ServiceEvent::Offered(id, offer)));
             }
             return;
@@ -70,8 +67,7 @@ impl Dashboard {
 fn inspect(context: &Context, candidate: Option<Candidate>) -> Result<Arc<Inspection>, OpError> {
     let candidate = candidate.ok_or_else(|| OpError::refused("no broker is open"))?;
     // The check of a stop needs the metadata log of the running broker.
-    let mut inspection =
-        Inspection::of_any_state(context, candidate, ReadWhileRunning::ReadBatches)?;
+    let mut inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::ReadBatches)?;
     inspection.take_snapshot();
     inspection.read_zookeeper(context);
     Ok(Arc::new(inspection))

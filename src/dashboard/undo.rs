@@ -30,10 +30,7 @@ pub(super) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
         });
         match kept {
             Ok(kept) => Event::Kept(kept.into_iter().rev().map(facts).collect()),
-            Err(text) => Event::Notice {
-                level: Level::Error,
-                text,
-            },
+            Err(text) => Event::Notice { level: Level::Error, text },
         }
     });
 }

@@ -60,11 +60,7 @@ pub(super) fn read_volumes(
             if Instant::now() >= next_report {
                 next_report = send_progress(walk, &messages);
             }
-            if messages.is_closed() {
-                ControlFlow::Break(())
-            } else {
-                ControlFlow::Continue(())
-            }
+            if messages.is_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         // A log dir that could not be listed is finished too.
         for facts in &mut walk.facts {
@@ -88,10 +84,7 @@ impl Dashboard {
         let dirs: Vec<PathBuf> = rows.map(|row| row.facts.dir.clone()).collect();
         spawn_event(&self.messages, move || {
             let files = if is_outside_dir(name.as_ref()) {
-                let real: Vec<_> = dirs
-                    .iter()
-                    .filter_map(|it| it.canonicalize().ok())
-                    .collect();
+                let real: Vec<_> = dirs.iter().filter_map(|it| it.canonicalize().ok()).collect();
                 super::outside::list(name.as_ref(), &real).map_err(|error| error.to_string())
             } else {
                 log_files(&RealStorage, &dir, &name)
@@ -106,28 +99,19 @@ impl Dashboard {
         let rows = walked.flat_map(|facts| &facts.report.rows);
         let dirs: Vec<PathBuf> = rows.map(|row| row.facts.dir.clone()).collect();
         let at = with_current_time(&self.context).now;
-        spawn_event(&self.messages, move || {
-            Event::VolumeUpdate(Box::new(measure(dirs.into_iter(), at)))
-        });
+        spawn_event(&self.messages, move || Event::VolumeUpdate(Box::new(measure(dirs.into_iter(), at))));
     }
 }
 
 fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> VolumeUpdate {
-    let dirs: BTreeMap<PathBuf, SpaceFacts> = dirs
-        .filter_map(|dir| space_of(&dir).map(|it| (dir, it)))
-        .collect();
+    let dirs: BTreeMap<PathBuf, SpaceFacts> = dirs.filter_map(|dir| space_of(&dir).map(|it| (dir, it))).collect();
     VolumeUpdate::Space { at, dirs }
 }
 
 /// Sends what the walk has counted so far. Returns when the next report is due.
 fn send_progress(walk: &Walk, messages: &UnboundedSender<Message>) -> Instant {
     let begun = Instant::now();
-    let facts = VolumesFacts {
-        report: walk.report(100),
-        dirs_done: walk.done,
-        dirs_total: walk.total,
-        at: now(),
-    };
+    let facts = VolumesFacts { report: walk.report(100), dirs_done: walk.done, dirs_total: walk.total, at: now() };
     let _ = messages.send(Message::of(Event::Volumes(Ok(Arc::new(facts)))));
     // A report that takes long to build is sent less often.
     Instant::now() + REPORT_INTERVAL + begun.elapsed() * 4

@@ -10,8 +10,7 @@ use crate::app::state::WorkKind;
 use crate::app::state::advice::PlanFacts;
 use crate::app::{AppEvent, Event, Level};
 use crate::engine::{
-    EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore,
-    Reading, start_plan,
+    EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore, Reading, start_plan,
 };
 use crate::format::file_name::DirName;
 use crate::log::{Finding, Severity};
@@ -32,11 +31,7 @@ pub(super) struct RunningScan {
 
 impl RunningScan {
     /// Starts to read batches.
-    pub(super) fn start(
-        context: &Context,
-        inspection: &Inspection,
-        request: PlanRequest,
-    ) -> Result<Self, String> {
+    pub(super) fn start(context: &Context, inspection: &Inspection, request: PlanRequest) -> Result<Self, String> {
         let mut spec = scan_spec(&with_current_time(context), inspection);
         if let Scope::Logs(logs) = &request.scope {
             let names = logs.iter().map(|(_, name)| DirName::parse(name));
@@ -51,21 +46,14 @@ impl RunningScan {
 
     /// Returns the kind of work.
     pub(super) fn kind(&self) -> WorkKind {
-        if self.request.verifies {
-            WorkKind::Verify
-        } else {
-            WorkKind::Scan
-        }
+        if self.request.verifies { WorkKind::Verify } else { WorkKind::Scan }
     }
 
     /// Returns the new events and the progress.
     pub(super) fn poll(&self) -> Vec<Event> {
         let reported = self.handle.events().try_iter().map(Event::Work);
         let mut events: Vec<Event> = reported.collect();
-        events.push(Event::Progress {
-            progress: self.handle.progress(),
-            at: now(),
-        });
+        events.push(Event::Progress { progress: self.handle.progress(), at: now() });
         events
     }
 
@@ -119,11 +107,7 @@ fn verified(plan: &RecoveryPlan) -> Verified {
             continue;
         }
         sum.logs += 1;
-        sum.bytes += log
-            .segments
-            .iter()
-            .map(|segment| segment.bytes)
-            .sum::<u64>();
+        sum.bytes += log.segments.iter().map(|segment| segment.bytes).sum::<u64>();
         let is_bad = |finding: &Finding| finding.severity > Severity::Routine;
         sum.bad += u64::from(log.findings.iter().any(is_bad));
     }
@@ -145,10 +129,7 @@ pub(super) struct WatchedJob {
 impl WatchedJob {
     /// Watches a job from its first event on.
     pub(super) fn new(handle: JobHandle) -> Self {
-        Self {
-            handle,
-            ended: false,
-        }
+        Self { handle, ended: false }
     }
 
     /// Opens a running job and the plan that it applies.
@@ -157,20 +138,13 @@ impl WatchedJob {
         let handle = JobHandle::open(state_dir, id)?;
         let summary = jobs.into_iter().find(|job| &job.id == id);
         let spec = summary.map(|summary| summary.spec);
-        let (hash, at) = spec.map_or_else(
-            || (String::new(), now()),
-            |spec| (spec.plan, spec.started_at),
-        );
+        let (hash, at) = spec.map_or_else(|| (String::new(), now()), |spec| (spec.plan, spec.started_at));
         let store = PlanStore::new(state_dir);
         let stored = store.find(&hash)?;
         let facts = PlanFacts::of_loss(&stored.hash, store.loss_of(&stored));
         let facts = AppEvent::PlanFacts(Arc::new(facts));
-        let event = Event::JobFound {
-            kind: kind(id, &stored.hash),
-            plan: Arc::new(stored.plan),
-            hash: stored.hash,
-            at,
-        };
+        let event =
+            Event::JobFound { kind: kind(id, &stored.hash), plan: Arc::new(stored.plan), hash: stored.hash, at };
         Ok((Self::new(handle), [facts, event.into()]))
     }
 
@@ -196,11 +170,7 @@ impl WatchedJob {
         }
         let events = self.new_events().into_iter().map(AppEvent::from);
         let freed = self.ended.then(|| self.handle.freed()).flatten();
-        freed
-            .map(AppEvent::SpaceFreed)
-            .into_iter()
-            .chain(events)
-            .collect()
+        freed.map(AppEvent::SpaceFreed).into_iter().chain(events).collect()
     }
 
     fn new_events(&mut self) -> Vec<Event> {
@@ -214,10 +184,7 @@ impl WatchedJob {
         };
         let mut events: Vec<Event> = Vec::new();
         if let Some(progress) = tail.progress {
-            events.push(Event::Progress {
-                progress,
-                at: now(),
-            });
+            events.push(Event::Progress { progress, at: now() });
         }
         for event in tail.events {
             self.ended |= matches!(event, JobEvent::Ended { .. });
@@ -226,9 +193,7 @@ impl WatchedJob {
         let outcome = match tail.state {
             JobState::Running => None,
             JobState::Ended(outcome) => Some(outcome),
-            JobState::Killed => Some(JobOutcome::Failed {
-                cause: offline::killed_cause(&self.handle.stderr_path()),
-            }),
+            JobState::Killed => Some(JobOutcome::Failed { cause: offline::killed_cause(&self.handle.stderr_path()) }),
         };
         if let Some(outcome) = outcome.filter(|_| !self.ended) {
             self.ended = true;
@@ -240,8 +205,5 @@ impl WatchedJob {
 
 /// Returns the kind of work for a job.
 pub(super) fn kind(id: &JobId, plan: &str) -> WorkKind {
-    WorkKind::Apply {
-        job: id.to_string(),
-        plan: plan.to_owned(),
-    }
+    WorkKind::Apply { job: id.to_string(), plan: plan.to_owned() }
 }

@@ -70,11 +70,7 @@ fn write_with_answers(archive: &[u8], folder: &Path) -> Result<DemoTree, DemoErr
     let about = read_properties(&folder.join("about.properties"))?;
     let recorded_at = about.get("recorded.at").and_then(|it| it.parse().ok());
     tree.now = Timestamp(recorded_at.ok_or(DemoError::Missing("recorded.at"))?);
-    let marker = Marker {
-        clock_start: Some(tree.now),
-        host: Some(HOST.to_owned()),
-        ..Marker::default()
-    };
+    let marker = Marker { clock_start: Some(tree.now), host: Some(HOST.to_owned()), ..Marker::default() };
     marker.write(folder)?;
     Ok(tree)
 }

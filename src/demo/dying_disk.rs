@@ -15,9 +15,7 @@ const DYING: &str = "data2";
 const CAPACITY: u64 = 64 << 20;
 
 /// Unpacks the broker into the empty `folder`. The inner error says why no volume could be mounted.
-pub(crate) fn write_dying_disk(
-    folder: &Path,
-) -> Result<Result<(DemoTree, FullVolume), std::io::Error>, DemoError> {
+pub(crate) fn write_dying_disk(folder: &Path) -> Result<Result<(DemoTree, FullVolume), std::io::Error>, DemoError> {
     let dir = folder.join(DYING);
     files::create_dir(&dir, 0o777).map_err(DemoError::at(&dir))?;
     let mount = || mount_private_tmpfs(&dir, CAPACITY);

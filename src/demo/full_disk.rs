@@ -6,9 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::metadata_batch::append_batch;
 use super::tree::{DemoError, DemoTree, write_crashed};
-use crate::disk::{
-    VolumeSpace, files, mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs,
-};
+use crate::disk::{VolumeSpace, files, mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 use crate::format::file_name::PARTITION_METADATA;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::terms::Uuid;
@@ -19,11 +17,8 @@ const CAPACITY: u64 = 64 << 20;
 /// The size of the demo's heap dump, in bytes.
 const DUMP: usize = 2 << 20;
 /// The unique ids that Kafka puts between a partition's name and `-delete` or `-stray`.
-const IDS: [&str; 3] = [
-    "1f1a8f0c2c9f4f0f9b1f6a1f3b0a5d21",
-    "2b9d4c61f7e84a3f8a5e0c6d71b2e943",
-    "3c7e5d82a6f94b1c9d4f2e8a60c1b357",
-];
+const IDS: [&str; 3] =
+    ["1f1a8f0c2c9f4f0f9b1f6a1f3b0a5d21", "2b9d4c61f7e84a3f8a5e0c6d71b2e943", "3c7e5d82a6f94b1c9d4f2e8a60c1b357"];
 
 /// The demo and its volume.
 #[derive(Debug)]
@@ -82,10 +77,7 @@ pub fn write_full_disk(folder: &Path) -> Result<FullDisk, DemoError> {
 }
 
 /// Does the same as [`write_full_disk`] with the broker that `write` unpacks.
-pub(crate) fn fill_disk(
-    folder: &Path,
-    write: fn(&Path) -> Result<DemoTree, DemoError>,
-) -> Result<FullDisk, DemoError> {
+pub(crate) fn fill_disk(folder: &Path, write: fn(&Path) -> Result<DemoTree, DemoError>) -> Result<FullDisk, DemoError> {
     let dir = folder.join("data1");
     files::create_dir(&dir, 0o777).map_err(DemoError::at(&dir))?;
     let volume = match mount_private_tmpfs(&dir, CAPACITY) {
@@ -105,20 +97,14 @@ pub(crate) fn fill_disk(
 fn add_stale_files(tree: &DemoTree, dir: &Path) -> Result<(), DemoError> {
     let clicks = find(tree, "clicks-0")?;
     for (partition, id) in (0..).zip(IDS) {
-        copy_log(
-            &clicks,
-            &dir.join(format!("old-clicks-{partition}.{id}-delete")),
-        )?;
+        copy_log(&clicks, &dir.join(format!("old-clicks-{partition}.{id}-delete")))?;
     }
     let metrics = find(tree, "metrics-0")?;
     let [id, ..] = IDS;
     let stray = dir.join(format!("returns-0.{id}-stray"));
     copy_log(&metrics, &stray)?;
     // A topic that was deleted while the broker was down.
-    let metadata = PartitionMetadata {
-        version: 0,
-        topic_id: Uuid(*b"returns of 2025!"),
-    };
+    let metadata = PartitionMetadata { version: 0, topic_id: Uuid(*b"returns of 2025!") };
     let topic_record = [&[1, 2, 0][..], b"\x08returns", &metadata.topic_id.0, &[0]].concat();
     let remove_topic_record = [&[1, 9, 0][..], &metadata.topic_id.0, &[0]].concat();
     append_batch(tree, &[topic_record, remove_topic_record])?;
@@ -140,8 +126,7 @@ fn add_stale_files(tree: &DemoTree, dir: &Path) -> Result<(), DemoError> {
 /// Finds a partition dir, in whichever log dir it is.
 fn find(tree: &DemoTree, name: &str) -> Result<PathBuf, DemoError> {
     let mut dirs = tree.log_dirs.iter().map(|dir| dir.join(name));
-    dirs.find(|dir| dir.is_dir())
-        .ok_or(DemoError::Missing("topic to copy as a stale partition"))
+    dirs.find(|dir| dir.is_dir()).ok_or(DemoError::Missing("topic to copy as a stale partition"))
 }
 
 pub(super) fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
@@ -156,9 +141,7 @@ pub(super) fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
 fn first_log(dir: &Path) -> Result<PathBuf, DemoError> {
     let is_log = |path: &PathBuf| path.extension().is_some_and(|suffix| suffix == "log");
     let mut files = entries(dir)?.into_iter();
-    files
-        .find(is_log)
-        .ok_or(DemoError::Missing("segment to copy as a stale file"))
+    files.find(is_log).ok_or(DemoError::Missing("segment to copy as a stale file"))
 }
 
 /// Returns the first partition dir of a topic.
@@ -176,9 +159,7 @@ fn first_partition(dir: &Path) -> Result<PathBuf, DemoError> {
 fn copy_log(from: &Path, to: &Path) -> Result<(), DemoError> {
     files::create_dir(to, 0o777).map_err(DemoError::at(to))?;
     for path in entries(from)? {
-        let is_index = path
-            .extension()
-            .is_some_and(|suffix| suffix.to_string_lossy().ends_with("index"));
+        let is_index = path.extension().is_some_and(|suffix| suffix.to_string_lossy().ends_with("index"));
         if !is_index && let Some(name) = path.file_name() {
             copy_file(&path, &to.join(name))?;
         }
@@ -187,9 +168,7 @@ fn copy_log(from: &Path, to: &Path) -> Result<(), DemoError> {
 }
 
 fn copy_file(from: &Path, to: &Path) -> Result<(), DemoError> {
-    fs::read(from)
-        .and_then(|bytes| files::write(to, bytes))
-        .map_err(DemoError::at(to))?;
+    fs::read(from).and_then(|bytes| files::write(to, bytes)).map_err(DemoError::at(to))?;
     let times = FileTimes::new().set_modified(modified(from)?);
     let file = files::edit(to).map_err(DemoError::at(to))?;
     file.set_times(times).map_err(DemoError::at(to))

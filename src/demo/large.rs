@@ -10,8 +10,7 @@ use super::template::Template;
 use super::tree::{DemoError, DemoTree, write_crashed};
 use crate::disk::{VolumeSpace, files};
 use crate::format::file_name::{
-    FileKind, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA,
-    segment_file_name,
+    FileKind, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, segment_file_name,
 };
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
@@ -20,14 +19,7 @@ use crate::log::SegmentLimits;
 use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
 /// The topics whose batches are repeated. They cover every codec and both timestamp types.
-pub(super) const TOPICS: [&str; 6] = [
-    "clicks",
-    "metrics",
-    "audit",
-    "invoices",
-    "telemetry",
-    "notifications",
-];
+pub(super) const TOPICS: [&str; 6] = ["clicks", "metrics", "audit", "invoices", "telemetry", "notifications"];
 /// The number of partitions added to each topic.
 pub(super) const PARTITIONS: u64 = 8;
 /// The number of the first new partition.
@@ -37,10 +29,7 @@ const SEGMENTS: u64 = 4;
 const MIN_SEGMENT: u64 = 64 << 10;
 const MAX_SEGMENT: u64 = 64 << 20;
 /// The size of the preallocated indexes of an active segment.
-const LIMITS: SegmentLimits = SegmentLimits {
-    index_interval_bytes: 4096,
-    segment_index_bytes: 10 << 20,
-};
+const LIMITS: SegmentLimits = SegmentLimits { index_interval_bytes: 4096, segment_index_bytes: 10 << 20 };
 
 /// The parameters of the large demo.
 #[derive(Debug, Clone, Copy)]
@@ -85,34 +74,23 @@ pub fn write_large(
     spec: LargeSpec<'_>,
     on_progress: &mut dyn FnMut(u64, u64),
 ) -> Result<DemoTree, DemoError> {
-    let free = VolumeSpace::of(folder)
-        .map_err(crate::disk::UnpackError::from)?
-        .free;
+    let free = VolumeSpace::of(folder).map_err(crate::disk::UnpackError::from)?.free;
     // Leave space for the indexes of the new segments and for the files that a recovery writes.
     let needed = spec.size + spec.size / 20 + (64 << 20);
     if free < needed {
-        return Err(DemoError::NoSpace {
-            path: folder.to_owned(),
-            needed,
-            free,
-        });
+        return Err(DemoError::NoSpace { path: folder.to_owned(), needed, free });
     }
     let tree = write_crashed(folder)?;
     let all = TOPICS.len() as u64 * PARTITIONS;
     let each = spec.size / all;
     let segment = (each / SEGMENTS).clamp(MIN_SEGMENT, MAX_SEGMENT);
-    let mut writer = Writer {
-        spec,
-        on_progress,
-        written: 0,
-        ends: vec![Vec::new(); tree.log_dirs.len()],
-    };
+    let mut writer = Writer { spec, on_progress, written: 0, ends: vec![Vec::new(); tree.log_dirs.len()] };
     let mut number = 0;
     for topic in TOPICS {
         let source = read_topic(&tree, topic)?;
         let len = usize::try_from(segment).unwrap_or(usize::MAX);
-        let mut template = Template::new(&source.records, len, LIMITS)
-            .ok_or(DemoError::Missing("batch that can be repeated"))?;
+        let mut template =
+            Template::new(&source.records, len, LIMITS).ok_or(DemoError::Missing("batch that can be repeated"))?;
         for partition in (FIRST..).take(usize::try_from(PARTITIONS).unwrap_or(0)) {
             let at = usize::try_from(number).unwrap_or(0) % tree.log_dirs.len().max(1);
             let Some(dir) = tree.log_dirs.get(at) else {
@@ -184,10 +162,7 @@ impl Writer<'_> {
     ) -> Result<Offset, DemoError> {
         files::create_dir(dir, 0o777).map_err(DemoError::at(dir))?;
         write(&dir.join(PARTITION_METADATA), &source.metadata)?;
-        let epochs = leader_epoch_checkpoint::encode(&[EpochEntry {
-            epoch: LeaderEpoch(0),
-            start_offset: Offset(0),
-        }]);
+        let epochs = leader_epoch_checkpoint::encode(&[EpochEntry { epoch: LeaderEpoch(0), start_offset: Offset(0) }]);
         write(&dir.join(LEADER_EPOCH_CHECKPOINT), &epochs)?;
         let mut base = Offset(0);
         let mut left = usize::try_from(size).unwrap_or(usize::MAX);
@@ -269,9 +244,7 @@ fn write_segment(
     }
     let size = u64::from(LIMITS.segment_index_bytes.unsigned_abs());
     write_sparse(&index, &offsets, size)?;
-    let newest = offset_index::decode(&offsets)
-        .last()
-        .map_or(0, |entry| entry.relative_offset);
+    let newest = offset_index::decode(&offsets).last().map_or(0, |entry| entry.relative_offset);
     let entries: Vec<u8> = time_index::decode(&template.time_index)
         .filter(|entry| entry.relative_offset <= newest)
         .fold(Vec::new(), |mut out, entry| {
@@ -287,17 +260,12 @@ fn write(path: &Path, bytes: &[u8]) -> Result<(), DemoError> {
 
 fn write_sparse(path: &Path, bytes: &[u8], len: u64) -> Result<(), DemoError> {
     write(path, bytes)?;
-    files::edit(path)
-        .and_then(|file| file.set_len(len))
-        .map_err(DemoError::at(path))
+    files::edit(path).and_then(|file| file.set_len(len)).map_err(DemoError::at(path))
 }
 
 /// Adds the new partitions to the high watermark checkpoints. They get no recovery point, so recovery reads them in
 /// full.
-fn add_high_watermarks(
-    tree: &DemoTree,
-    ends: &[Vec<(TopicPartition, Offset)>],
-) -> Result<(), DemoError> {
+fn add_high_watermarks(tree: &DemoTree, ends: &[Vec<(TopicPartition, Offset)>]) -> Result<(), DemoError> {
     for (dir, ends) in tree.log_dirs.iter().zip(ends) {
         let path = dir.join(HIGH_WATERMARK_CHECKPOINT);
         let bytes = fs::read(&path).unwrap_or_default();
@@ -321,10 +289,7 @@ mod tests {
     #[test]
     fn cancellation_stops_the_writing() {
         let folder = tempfile::tempdir().unwrap();
-        let spec = LargeSpec {
-            size: 4 << 20,
-            cancel: &AtomicBool::new(true),
-        };
+        let spec = LargeSpec { size: 4 << 20, cancel: &AtomicBool::new(true) };
         let error = write_large(folder.path(), spec, &mut |_, _| {}).unwrap_err();
         assert!(matches!(error, DemoError::Cancelled), "{error}");
     }

@@ -31,9 +31,7 @@ pub(crate) struct Marker {
 impl Marker {
     /// Writes the marker into `folder`, which starts the demo's clock.
     pub(crate) fn write(&self, folder: &Path) -> Result<(), DemoError> {
-        let mut text =
-            "# krescue opens no network connection while it works on files in this folder.\n"
-                .to_owned();
+        let mut text = "# krescue opens no network connection while it works on files in this folder.\n".to_owned();
         if let Some(version) = self.kafka_version {
             let _ = writeln!(text, "{VERSION_KEY}={version}");
         }
@@ -66,10 +64,7 @@ impl Marker {
         };
         let written = fs::metadata(&path).ok()?.modified().ok()?;
         let written = i64::try_from(written.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()?;
-        Some((
-            marker,
-            start.map(|start: i64| start.saturating_sub(written)),
-        ))
+        Some((marker, start.map(|start: i64| start.saturating_sub(written))))
     }
 }
 

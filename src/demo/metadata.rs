@@ -17,10 +17,5 @@ pub(crate) fn write_lost_metadata(folder: &Path) -> Result<DemoTree, DemoError> 
     let log_dirs = vec![folder.join("data1"), folder.join("data2")];
     let config = folder.join("server.properties");
     point_to(&config, &log_dirs)?;
-    Ok(DemoTree {
-        config,
-        log_dirs,
-        kafka_version: KafkaVersion::new(4, 4, 0),
-        now: NOW,
-    })
+    Ok(DemoTree { config, log_dirs, kafka_version: KafkaVersion::new(4, 4, 0), now: NOW })
 }

@@ -15,18 +15,14 @@ use crate::terms::Offset;
 pub(super) fn append_batch(tree: &DemoTree, values: &[Vec<u8>]) -> Result<(), DemoError> {
     let (mut records, mut count) = (Vec::new(), 0);
     for value in values {
-        let record = NewRecord {
-            offset_delta: count,
-            value: Some(value.as_slice()),
-            ..NewRecord::default()
-        };
+        let record = NewRecord { offset_delta: count, value: Some(value.as_slice()), ..NewRecord::default() };
         record.encode_into(&mut records);
         count += 1;
     }
     let dir = find_partition(tree, "__cluster_metadata")?;
     let path = dir.join(segment_file_name(Offset(0), FileKind::Log));
-    let last = last_header(&fs::read(&path).map_err(DemoError::at(&path))?)
-        .ok_or(DemoError::Missing("metadata record"))?;
+    let last =
+        last_header(&fs::read(&path).map_err(DemoError::at(&path))?).ok_or(DemoError::Missing("metadata record"))?;
     let header = BatchHeader {
         base_offset: (last.base_offset).plus(i64::from(last.last_offset_delta) + 1),
         attributes: Attributes::default(),

@@ -31,24 +31,13 @@ pub struct DemoMirror {
 pub fn write_mirror(folder: &Path) -> Result<DemoMirror, DemoError> {
     unpack(MIRROR, folder)?;
     let (kafka_version, now) = about(folder)?;
-    let dirs = |name: &str| {
-        ["data1", "data2"]
-            .map(|dir| folder.join(name).join(dir))
-            .to_vec()
-    };
+    let dirs = |name: &str| ["data1", "data2"].map(|dir| folder.join(name).join(dir)).to_vec();
     let config = folder.join("primary").join("server.properties");
     point_to(&config, &dirs("primary"))?;
     Ok(DemoMirror {
-        tree: DemoTree {
-            config,
-            log_dirs: dirs("primary"),
-            kafka_version,
-            now: Timestamp(now.0 + NOTICED_AFTER_MS),
-        },
+        tree: DemoTree { config, log_dirs: dirs("primary"), kafka_version, now: Timestamp(now.0 + NOTICED_AFTER_MS) },
         mm2: folder.join("mm2.properties"),
-        clusters: ["primary", "secondary"]
-            .map(|name| (name.to_owned(), dirs(name)))
-            .to_vec(),
+        clusters: ["primary", "secondary"].map(|name| (name.to_owned(), dirs(name))).to_vec(),
     })
 }
 

@@ -35,13 +35,7 @@ pub fn write_retention(folder: &Path) -> Result<DemoTree, DemoError> {
     let middle = times.get(times.len() / 2).copied();
     let middle = middle.ok_or(DemoError::Missing("time index with an entry"))?;
     let retention_ms = (tree.now.0 - middle.0).to_string();
-    set_properties(
-        &tree.config,
-        &[
-            ("log.retention.ms", &retention_ms),
-            ("log.retention.bytes", RETENTION_BYTES),
-        ],
-    )?;
+    set_properties(&tree.config, &[("log.retention.ms", &retention_ms), ("log.retention.bytes", RETENTION_BYTES)])?;
     Ok(tree)
 }
 
@@ -60,11 +54,7 @@ fn collect_times(dir: &Path, times: &mut Vec<Timestamp>) -> Result<(), DemoError
     for entry in fs::read_dir(dir).map_err(DemoError::at(dir))? {
         let path = entry.map_err(DemoError::at(dir))?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let PartitionFile::Segment {
-            kind: FileKind::TimeIndex,
-            ..
-        } = PartitionFile::parse(&name)
-        else {
+        let PartitionFile::Segment { kind: FileKind::TimeIndex, .. } = PartitionFile::parse(&name) else {
             continue;
         };
         let bytes = fs::read(&path).map_err(DemoError::at(&path))?;

@@ -40,9 +40,7 @@ pub(crate) struct FileChange {
 /// Checks whether the broker in `folder` is recovered exactly like the one that was recorded.
 pub(crate) fn is_recorded(folder: &Path) -> bool {
     let log_dirs = LOG_DIRS.map(|(name, _)| folder.join(name));
-    let is_clean = log_dirs
-        .iter()
-        .all(|it| it.join(CLEAN_SHUTDOWN_MARKER).exists());
+    let is_clean = log_dirs.iter().all(|it| it.join(CLEAN_SHUTDOWN_MARKER).exists());
     let children = |dir: PathBuf| entries(&dir).unwrap_or_default();
     let all = log_dirs.into_iter().flat_map(children).flat_map(children);
     let segments = all.filter(|it| it.extension().is_some_and(|suffix| suffix == "log"));
@@ -81,11 +79,7 @@ impl RecordedStartup {
                 delay: Duration::from_millis(delay.unsigned_abs()),
             });
         }
-        Some(Self {
-            begins: Timestamp(first + delay),
-            recording,
-            changes,
-        })
+        Some(Self { begins: Timestamp(first + delay), recording, changes })
     }
 }
 

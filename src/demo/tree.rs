@@ -50,10 +50,7 @@ pub enum DemoError {
 impl DemoError {
     /// Returns a closure for `map_err` that adds `path` to an I/O error.
     pub(super) fn at(path: &Path) -> impl FnOnce(io::Error) -> Self + '_ {
-        |source| Self::Io {
-            path: path.to_owned(),
-            source,
-        }
+        |source| Self::Io { path: path.to_owned(), source }
     }
 }
 
@@ -86,12 +83,7 @@ pub(super) fn unpack_broker(archive: &[u8], folder: &Path) -> Result<DemoTree, D
     let log_dirs = vec![folder.join("data1"), folder.join("data2")];
     let config = folder.join("server.properties");
     point_to(&config, &log_dirs)?;
-    Ok(DemoTree {
-        config,
-        log_dirs,
-        kafka_version,
-        now,
-    })
+    Ok(DemoTree { config, log_dirs, kafka_version, now })
 }
 
 /// Reads the Kafka version and the demo time that an archive records.
@@ -101,27 +93,19 @@ pub(super) fn about(folder: &Path) -> Result<(KafkaVersion, Timestamp), DemoErro
         .get("kafka.version")
         .and_then(|version| version.parse().ok())
         .ok_or(DemoError::Missing("kafka.version"))?;
-    let killed: i64 = about
-        .get("killed.at")
-        .and_then(|time| time.parse().ok())
-        .ok_or(DemoError::Missing("killed.at"))?;
+    let killed: i64 =
+        about.get("killed.at").and_then(|time| time.parse().ok()).ok_or(DemoError::Missing("killed.at"))?;
     Ok((kafka_version, Timestamp(killed + AFTER_KILL_MS)))
 }
 
 pub(super) fn read_properties(path: &Path) -> Result<Properties, DemoError> {
     let bytes = fs::read(path).map_err(DemoError::at(path))?;
-    Properties::parse(&bytes).map_err(|error| DemoError::Io {
-        path: path.to_owned(),
-        source: io::Error::other(error),
-    })
+    Properties::parse(&bytes).map_err(|error| DemoError::Io { path: path.to_owned(), source: io::Error::other(error) })
 }
 
 /// Sets `log.dirs` in a configuration file.
 pub(super) fn point_to(config: &Path, log_dirs: &[PathBuf]) -> Result<(), DemoError> {
-    let paths: Vec<String> = log_dirs
-        .iter()
-        .map(|dir| dir.display().to_string())
-        .collect();
+    let paths: Vec<String> = log_dirs.iter().map(|dir| dir.display().to_string()).collect();
     set_properties(config, &[("log.dirs", &paths.join(","))])
 }
 
@@ -130,11 +114,7 @@ pub(super) fn set_properties(config: &Path, values: &[(&str, &str)]) -> Result<(
     let mut properties = read_properties(config)?;
     for (key, value) in values {
         properties.entries.retain(|entry| entry.key != *key);
-        properties.entries.push(Property {
-            key: (*key).to_owned(),
-            value: (*value).to_owned(),
-            line: 0,
-        });
+        properties.entries.push(Property { key: (*key).to_owned(), value: (*value).to_owned(), line: 0 });
     }
     let text = properties.encode("the demo's log dirs");
     // A dashboard may be reading the file.
@@ -156,10 +136,6 @@ mod tests {
         assert_eq!(properties.get("log.dirs"), Some(want.as_str()));
         assert_eq!(properties.get("node.id"), Some("1"));
         assert_eq!(tree.kafka_version, KafkaVersion::new(4, 4, 0));
-        assert!(
-            tree.log_dirs
-                .iter()
-                .all(|dir| dir.join("meta.properties").exists())
-        );
+        assert!(tree.log_dirs.iter().all(|dir| dir.join("meta.properties").exists()));
     }
 }

@@ -1,9 +1,8 @@
 //! The released paths of items that have moved or were renamed.
 
 pub use crate::disk::{
-    DeletedOpenFile as HeldFile, ReadOptions as ReadManner, ReadRateLimiter as Pace,
-    deleted_open_files as held_files, lock_state as look_at_lock,
-    reclaimable_files as needless_files,
+    DeletedOpenFile as HeldFile, ReadOptions as ReadManner, ReadRateLimiter as Pace, deleted_open_files as held_files,
+    lock_state as look_at_lock, reclaimable_files as needless_files,
 };
 
 mod methods {

@@ -17,8 +17,7 @@ use super::open_files::deleted;
 use super::storage::{EntryKind, FileStat, Listed, ReadAt, RealStorage, Storage};
 use super::{DiskView, files};
 use crate::format::file_name::{
-    DELETED_SUFFIX, DirName, FileKind, PartitionFile, SWAP_SUFFIX, leading_offset,
-    segment_file_name,
+    DELETED_SUFFIX, DirName, FileKind, PartitionFile, SWAP_SUFFIX, leading_offset, segment_file_name,
 };
 use crate::terms::Offset;
 
@@ -41,8 +40,7 @@ pub(crate) struct DeletedSegment {
 impl DeletedSegment {
     fn parse(dir: &Path, name: &str, stat: FileStat) -> Option<Self> {
         let renamed = name.strip_suffix(DELETED_SUFFIX);
-        let is_segment =
-            stat.kind == EntryKind::File && PartitionFile::parse(renamed.unwrap_or(name)).is_log();
+        let is_segment = stat.kind == EntryKind::File && PartitionFile::parse(renamed.unwrap_or(name)).is_log();
         Some(Self {
             base_offset: is_segment.then(|| leading_offset(name))??,
             dir: dir.to_owned(),
@@ -62,36 +60,18 @@ impl DeletedSegment {
             let (dir, name) = (path.parent()?, path.file_name()?.to_str()?);
             leading_offset(name)?;
             // In a container, the log dir has another path.
-            let theirs = process
-                .join("root")
-                .join(dir.parent()?.strip_prefix("/").ok()?);
+            let theirs = process.join("root").join(dir.parent()?.strip_prefix("/").ok()?);
             let theirs = identity(&theirs).or_else(|| identity(dir.parent()?))?;
             let log_dir = log_dirs.iter().find(|it| identity(it) == Some(theirs))?;
-            let found = Self::parse(
-                &log_dir.join(dir.file_name()?),
-                name,
-                RealStorage.stat(&descriptor).ok()?,
-            )?;
-            let is_restored = RealStorage
-                .stat(&found.path())
-                .is_ok_and(|it| it.len >= found.stat.len);
+            let found = Self::parse(&log_dir.join(dir.file_name()?), name, RealStorage.stat(&descriptor).ok()?)?;
+            let is_restored = RealStorage.stat(&found.path()).is_ok_and(|it| it.len >= found.stat.len);
             // The process may have given the number to another file meanwhile.
             (!is_restored && is_for_reading(&descriptor) && descriptor.read_link().ok()? == link)
-                .then_some(Self {
-                    descriptor: Some(descriptor),
-                    ..found
-                })
+                .then_some(Self { descriptor: Some(descriptor), ..found })
         };
-        let descriptors = process
-            .join("fd")
-            .read_dir()
-            .into_iter()
-            .flatten()
-            .flatten();
-        let by_path: BTreeMap<_, _> = descriptors
-            .filter_map(|it| segment(it.path()))
-            .map(|it| (it.last_path(), it))
-            .collect();
+        let descriptors = process.join("fd").read_dir().into_iter().flatten().flatten();
+        let by_path: BTreeMap<_, _> =
+            descriptors.filter_map(|it| segment(it.path())).map(|it| (it.last_path(), it)).collect();
         by_path.into_values().collect()
     }
 
@@ -99,21 +79,10 @@ impl DeletedSegment {
     ///
     /// Only retention deletes from the start of a log. A later `.deleted` file was replaced by compaction or truncation.
     pub(crate) fn of_dir(dir: &Path, entries: &[Listed], open: &[Self]) -> Vec<Self> {
-        let listed = entries
-            .iter()
-            .filter_map(|it| Self::parse(dir, &it.name, it.stat));
-        let mut all: Vec<_> = listed
-            .chain(open.iter().filter(|it| it.dir == dir).cloned())
-            .collect();
-        let swaps = entries
-            .iter()
-            .filter_map(|it| leading_offset(it.name.strip_suffix(SWAP_SUFFIX)?));
-        let first = all
-            .iter()
-            .filter(|it| !it.is_renamed)
-            .map(|it| it.base_offset)
-            .chain(swaps)
-            .min();
+        let listed = entries.iter().filter_map(|it| Self::parse(dir, &it.name, it.stat));
+        let mut all: Vec<_> = listed.chain(open.iter().filter(|it| it.dir == dir).cloned()).collect();
+        let swaps = entries.iter().filter_map(|it| leading_offset(it.name.strip_suffix(SWAP_SUFFIX)?));
+        let first = all.iter().filter(|it| !it.is_renamed).map(|it| it.base_offset).chain(swaps).min();
         all.retain(|it| {
             if it.is_renamed {
                 return first.is_none_or(|first| it.base_offset < first);
@@ -142,36 +111,28 @@ impl DeletedSegment {
     }
 
     pub(crate) fn last_path(&self) -> PathBuf {
-        self.dir
-            .join(self.name() + if self.is_renamed { DELETED_SUFFIX } else { "" })
+        self.dir.join(self.name() + if self.is_renamed { DELETED_SUFFIX } else { "" })
     }
 
     /// Opens the file, and no other that has taken its name or its descriptor.
     fn open(&self) -> io::Result<File> {
         let checked = |file: File| {
             let stat = file_stat(&rustix::fs::fstat(&file)?);
-            let is_same = (stat.kind, stat.device, stat.inode)
-                == (EntryKind::File, self.stat.device, self.stat.inode);
-            is_same
-                .then_some(file)
-                .ok_or_else(|| io::Error::from(io::ErrorKind::NotFound))
+            let is_same = (stat.kind, stat.device, stat.inode) == (EntryKind::File, self.stat.device, self.stat.inode);
+            is_same.then_some(file).ok_or_else(|| io::Error::from(io::ErrorKind::NotFound))
         };
         let Some(descriptor) = &self.descriptor else {
             return checked(files::open(&self.last_path())?);
         };
         // A descriptor can lead to a device, on which an open alone has effects.
-        let pinned = checked(
-            rustix::fs::open(descriptor, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?.into(),
-        )?;
+        let pinned = checked(rustix::fs::open(descriptor, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?.into())?;
         File::open(path_of(pinned.as_fd()))
     }
 }
 
 /// Checks whether a descriptor in `/proc` was opened for reading. One with `O_PATH` proves no right to its file.
 fn is_for_reading(descriptor: &Path) -> bool {
-    descriptor
-        .symlink_metadata()
-        .is_ok_and(|it| it.mode() & 0o400 != 0)
+    descriptor.symlink_metadata().is_ok_and(|it| it.mode() & 0o400 != 0)
 }
 
 /// A deleted segment that this process has open, unless that has failed or it has too many files open.
@@ -183,16 +144,9 @@ pub(crate) struct HeldSegment {
 
 impl HeldSegment {
     /// Calls `read` with a path that leads to the file.
-    pub(crate) fn read<T>(
-        &self,
-        read: impl FnOnce(&Path) -> Result<T, DiskError>,
-    ) -> Result<T, DiskError> {
-        let file = self
-            .file
-            .as_ref()
-            .map_or_else(|| self.segment.open(), File::try_clone);
-        let file = file
-            .map_err(|error| DiskError::new(DiskAction::Open, &self.segment.last_path(), error))?;
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&Path) -> Result<T, DiskError>) -> Result<T, DiskError> {
+        let file = self.file.as_ref().map_or_else(|| self.segment.open(), File::try_clone);
+        let file = file.map_err(|error| DiskError::new(DiskAction::Open, &self.segment.last_path(), error))?;
         read(&path_of(file.as_fd()))
     }
 }
@@ -209,13 +163,7 @@ impl HeldSegments {
         }
         let maximum = getrlimit(Resource::Nofile).maximum;
         // If this fails, the old limit applies.
-        let _ = setrlimit(
-            Resource::Nofile,
-            Rlimit {
-                current: maximum,
-                maximum,
-            },
-        );
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
         let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
         for segment in segments {
             let fits = self.0.len() as u64 + SPARE_DESCRIPTORS < limit;
@@ -243,22 +191,14 @@ impl DiskView for HeldSegments {
 
     fn entries(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
         let held = self.0.range(dir.to_owned()..).map(|(_, it)| &it.segment);
-        let entry = |it: &DeletedSegment| Listed {
-            name: it.name(),
-            is_utf8: true,
-            stat: it.stat,
-        };
+        let entry = |it: &DeletedSegment| Listed { name: it.name(), is_utf8: true, stat: it.stat };
         let held: Vec<_> = held.take_while(|it| it.dir == dir).map(entry).collect();
         let listed = match RealStorage.list(dir) {
             listed if held.is_empty() => return listed,
             Err(error) if error.is_not_found() => Vec::new(),
             listed => listed?,
         };
-        let by_name: BTreeMap<_, _> = listed
-            .into_iter()
-            .chain(held)
-            .map(|it| (it.name.clone(), it))
-            .collect();
+        let by_name: BTreeMap<_, _> = listed.into_iter().chain(held).map(|it| (it.name.clone(), it)).collect();
         Ok(by_name.into_values().collect())
     }
 }

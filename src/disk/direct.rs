@@ -17,10 +17,7 @@ struct Page([u8; PAGE]);
 
 /// Opens a file for direct reads. Some file systems refuse that.
 pub(super) fn open(path: &Path) -> io::Result<File> {
-    OpenOptions::new()
-        .read(true)
-        .custom_flags(nix::libc::O_DIRECT | nix::libc::O_NONBLOCK)
-        .open(path)
+    OpenOptions::new().read(true).custom_flags(nix::libc::O_DIRECT | nix::libc::O_NONBLOCK).open(path)
 }
 
 /// Reads page by page until `buffer` is full, the file ends, or a page fails. It fails only if the first page does.

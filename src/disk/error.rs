@@ -81,12 +81,7 @@ pub struct DiskError {
 impl DiskError {
     /// Returns the error of `action` on `path`.
     pub fn new(action: DiskAction, path: &Path, source: io::Error) -> Self {
-        Self {
-            action,
-            path: path.to_owned(),
-            position: None,
-            source,
-        }
+        Self { action, path: path.to_owned(), position: None, source }
     }
 
     /// Returns a closure for `map_err`.
@@ -128,10 +123,7 @@ impl DiskError {
 
     /// Checks whether the volume or the quota has no block or no inode left.
     pub(crate) fn is_out_of_space(&self) -> bool {
-        matches!(
-            self.source.kind(),
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
-        )
+        matches!(self.source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
     }
 }
 
@@ -152,15 +144,8 @@ mod tests {
 
     #[test]
     fn the_message_names_path_position_and_cause() {
-        let error = DiskError::new(
-            DiskAction::Read,
-            Path::new("/d/t-0/0.log"),
-            io::Error::from_raw_os_error(5),
-        )
-        .at(4096);
-        assert_eq!(
-            error.message(),
-            "cannot read /d/t-0/0.log at byte 4096: Input/output error (os error 5)"
-        );
+        let error =
+            DiskError::new(DiskAction::Read, Path::new("/d/t-0/0.log"), io::Error::from_raw_os_error(5)).at(4096);
+        assert_eq!(error.message(), "cannot read /d/t-0/0.log at byte 4096: Input/output error (os error 5)");
     }
 }

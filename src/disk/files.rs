@@ -58,10 +58,7 @@ fn create_at(place: &mut Place, mode: u32) -> io::Result<File> {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
         created => return created,
     }
-    if place
-        .stat()
-        .is_ok_and(|it| is_symlink(&it) || it.st_nlink > 1)
-    {
+    if place.stat().is_ok_and(|it| is_symlink(&it) || it.st_nlink > 1) {
         place.call(|dir, name| unlinkat(dir, name, UnlinkatFlags::NoRemoveDir))?;
     }
     let file = place.open(flags, mode)?;
@@ -106,22 +103,13 @@ pub(crate) fn check_attributes(path: &Path) -> io::Result<()> {
 /// Checks, without a change, that `path` can be used as `wanted`. Only a directory can be searched.
 pub(crate) fn check_access(path: &Path, wanted: Access) -> io::Result<()> {
     let mut place = Place::of(path)?;
-    let entry = place
-        .follow(!wanted.contains(Access::EXEC_OK))?
-        .ok_or(Errno::ENOENT)?;
+    let entry = place.follow(!wanted.contains(Access::EXEC_OK))?.ok_or(Errno::ENOENT)?;
     if wanted.contains(Access::WRITE_OK) {
         place.find_hard_link(&fstat(entry)?)?;
     }
     let mut flags = rustix::fs::AtFlags::empty();
     flags.set(rustix::fs::AtFlags::EACCESS, place.link.is_some());
-    place.run(|| {
-        Ok(rustix::fs::accessat(
-            place.dir(),
-            &place.name,
-            wanted,
-            flags,
-        )?)
-    })
+    place.run(|| Ok(rustix::fs::accessat(place.dir(), &place.name, wanted, flags)?))
 }
 
 /// Creates or overwrites a file.
@@ -133,8 +121,7 @@ pub(crate) fn write(path: &Path, bytes: impl AsRef<[u8]>) -> io::Result<()> {
 pub(crate) fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     let mut temp = TempFile::beside(path)?;
     if mode != PRIVATE {
-        temp.file
-            .set_permissions(std::fs::Permissions::from_mode(mode))?;
+        temp.file.set_permissions(std::fs::Permissions::from_mode(mode))?;
     }
     temp.file.write_all(bytes)?;
     temp.file.sync_all()?;
@@ -179,25 +166,18 @@ impl Drop for TempFile {
 
 /// Renames within a file system, replacing an existing `to`.
 pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {
-    between(from, to, |from, to| {
-        renameat(from.dir(), &from.name, to.dir(), &to.name)
-    })
+    between(from, to, |from, to| renameat(from.dir(), &from.name, to.dir(), &to.name))
 }
 
 pub(super) fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
-    between(from, to, |from, to| {
-        linkat(from.dir(), &from.name, to.dir(), &to.name, AtFlags::empty())
-    })
+    between(from, to, |from, to| linkat(from.dir(), &from.name, to.dir(), &to.name, AtFlags::empty()))
 }
 
 /// Makes a call that changes names in two directories.
 fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) -> io::Result<()> {
     let (mut from, mut to) = (Place::of(from)?, Place::of(to)?);
     // A user may change every name in their own directory, so root can link a file from there into its quarantine.
-    for place in [&mut from, &mut to]
-        .into_iter()
-        .filter(|it| it.link.is_some())
-    {
+    for place in [&mut from, &mut to].into_iter().filter(|it| it.link.is_some()) {
         let owner = place.dir_stat()?.st_uid;
         place.link.take_if(|it| it.user.uid == owner);
     }
@@ -234,11 +214,7 @@ pub(crate) fn remove_file(path: &Path) -> io::Result<()> {
 /// Deletes an empty directory, or only the link of that name.
 pub(crate) fn remove_dir(path: &Path) -> io::Result<()> {
     let place = Place::of(path)?;
-    let flag = if is_symlink(&place.stat()?) {
-        UnlinkatFlags::NoRemoveDir
-    } else {
-        UnlinkatFlags::RemoveDir
-    };
+    let flag = if is_symlink(&place.stat()?) { UnlinkatFlags::NoRemoveDir } else { UnlinkatFlags::RemoveDir };
     place.call(|dir, name| unlinkat(dir, name, flag))
 }
 
@@ -264,9 +240,7 @@ pub(crate) fn create_dir_all(path: &Path, mode: u32) -> io::Result<()> {
     for dir in missing.into_iter().rev() {
         match create_dir(dir, mode) {
             // If a parent is not a directory, the next call reports that.
-            Err(error)
-                if error.kind() == io::ErrorKind::AlreadyExists
-                    && (dir != path || dir.is_dir()) => {}
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists && (dir != path || dir.is_dir()) => {}
             created => created?,
         }
     }

@@ -177,18 +177,11 @@ pub(super) fn guarded<T: Send + 'static>(
     (action, path): (DiskAction, &Path),
     call: impl FnOnce(&Path) -> T + Send + 'static,
 ) -> io::Result<T> {
-    if care_of(path) >= Some(care) {
-        on_helper(action, path, call)
-    } else {
-        Ok(call(path))
-    }
+    if care_of(path) >= Some(care) { on_helper(action, path, call) } else { Ok(call(path)) }
 }
 
 /// Runs `call`, which inspects `path`. The result is `None` if its disk hangs.
-pub(crate) fn unless_hung<T: Send + 'static>(
-    path: &Path,
-    call: impl FnOnce(&Path) -> T + Send + 'static,
-) -> Option<T> {
+pub(crate) fn unless_hung<T: Send + 'static>(path: &Path, call: impl FnOnce(&Path) -> T + Send + 'static) -> Option<T> {
     guarded(Care::Remote, (DiskAction::Stat, path), call).ok()
 }
 
@@ -253,11 +246,7 @@ pub(super) fn on_helper<T: Send + 'static>(
     let log_dir = log_dir_of(path).unwrap_or_else(|| path.to_owned());
     let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
     let is_first = stuck.iter().all(|it| it.log_dir != log_dir);
-    stuck.push(Stuck {
-        path: path.to_owned(),
-        log_dir: log_dir.clone(),
-        running: handle,
-    });
+    stuck.push(Stuck { path: path.to_owned(), log_dir: log_dir.clone(), running: handle });
     HAS_STUCK.store(true, Ordering::Relaxed);
     drop(stuck);
     if is_first {
@@ -278,10 +267,7 @@ fn start_helper() -> io::Result<Sender<Call>> {
 }
 
 /// Starts a thread that receives no signal, because other threads wait for those.
-pub(crate) fn spawn_without_signals(
-    name: &str,
-    run: impl FnOnce() + Send + 'static,
-) -> io::Result<()> {
+pub(crate) fn spawn_without_signals(name: &str, run: impl FnOnce() + Send + 'static) -> io::Result<()> {
     let mask = SigSet::all().thread_swap_mask(SigmaskHow::SIG_BLOCK)?;
     let spawned = std::thread::Builder::new().name(name.to_owned()).spawn(run);
     mask.thread_set_mask()?;
@@ -320,8 +306,7 @@ mod tests {
         watch_failing_dir(dir);
         let list = |name: &str| {
             let path = dir.join(name);
-            guarded(Care::Failing, (DiskAction::List, &path), |_| ())
-                .map_err(DiskError::of(DiskAction::List, &path))
+            guarded(Care::Failing, (DiskAction::List, &path), |_| ()).map_err(DiskError::of(DiskAction::List, &path))
         };
         let (release, released) = mpsc::channel::<()>();
         let path = dir.join("t-0");

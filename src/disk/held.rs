@@ -39,18 +39,12 @@ impl HolderSearch {
     /// The broker that has locked one of the log dirs `served` does not count: it closes a file before it deletes it.
     pub(crate) fn with_open_files(served: &[PathBuf], is_wanted: impl Fn(&str) -> bool) -> Self {
         let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
-        let locks: Vec<_> = served
-            .iter()
-            .filter_map(|it| identity(it.join(LOCK)))
-            .collect();
+        let locks: Vec<_> = served.iter().filter_map(|it| identity(it.join(LOCK))).collect();
         let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten();
         let program = |process: &Path| std::fs::read_link(process.join("exe")).ok();
         let (own, mut open) = (program(Path::new("/proc/self")), HashMap::new());
         for process in entries(Path::new("/proc")) {
-            let pid = process
-                .file_name()
-                .to_str()
-                .and_then(|it| it.parse::<u32>().ok());
+            let pid = process.file_name().to_str().and_then(|it| it.parse::<u32>().ok());
             // Another krescue has a file open only while it reads it.
             let Some(pid) = pid.filter(|_| program(&process.path()) != own) else {
                 continue;
@@ -74,20 +68,12 @@ impl HolderSearch {
 
     /// Checks whether files on the volume of `dir` can be seen to share extents.
     pub(crate) fn reports_extents(dir: &Path) -> bool {
-        rustix::fs::statfs(dir)
-            .is_ok_and(|it| u32::try_from(it.f_type).is_ok_and(|it| SHARING.contains(&it)))
+        rustix::fs::statfs(dir).is_ok_and(|it| u32::try_from(it.f_type).is_ok_and(|it| SHARING.contains(&it)))
     }
 
     /// Returns what keeps some of a file's `allocated` bytes in use, and how many. Only `asks_extents` opens the file.
-    pub(crate) fn find(
-        &self,
-        path: &Path,
-        allocated: u64,
-        asks_extents: bool,
-    ) -> Option<(SpaceHolder, u64)> {
-        let file = std::fs::symlink_metadata(path)
-            .ok()
-            .filter(|it| !it.is_dir())?;
+    pub(crate) fn find(&self, path: &Path, allocated: u64, asks_extents: bool) -> Option<(SpaceHolder, u64)> {
+        let file = std::fs::symlink_metadata(path).ok().filter(|it| !it.is_dir())?;
         let holder = match self.open.get(&(file.dev(), file.ino())) {
             _ if file.is_symlink() => SpaceHolder::SymbolicLink,
             _ if file.nlink() > 1 => SpaceHolder::HardLink,
@@ -142,14 +128,7 @@ fn shared_bytes(file: &File) -> u64 {
         };
         // SAFETY: `map` has the kernel's layout with room for `capacity` extents, and outlives the call. The descriptor is
         // open as long as `file` is borrowed.
-        let answer = unsafe {
-            nix::libc::syscall(
-                nix::libc::SYS_ioctl,
-                file.as_raw_fd(),
-                FS_IOC_FIEMAP,
-                &raw mut map,
-            )
-        };
+        let answer = unsafe { nix::libc::syscall(nix::libc::SYS_ioctl, file.as_raw_fd(), FS_IOC_FIEMAP, &raw mut map) };
         let extents = map.extents.get(..map.count as usize).unwrap_or_default();
         let Some(last) = extents.last().filter(|_| answer == 0) else {
             return shared;

@@ -9,14 +9,7 @@ pub fn become_idle_reader() {
     const CLASS_IDLE: nix::libc::c_int = 3 << 13;
     super::hang::expect_slow_answers();
     // SAFETY: the call takes three numbers and touches no memory of ours.
-    let _ = unsafe {
-        nix::libc::syscall(
-            nix::libc::SYS_ioprio_set,
-            WHO_PROCESS,
-            THIS_THREAD,
-            CLASS_IDLE,
-        )
-    };
+    let _ = unsafe { nix::libc::syscall(nix::libc::SYS_ioprio_set, WHO_PROCESS, THIS_THREAD, CLASS_IDLE) };
 }
 
 #[cfg(test)]

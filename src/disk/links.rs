@@ -88,10 +88,7 @@ impl Place {
     }
 
     /// Makes a system call on the name with the rights that apply here.
-    pub(super) fn call<T>(
-        &self,
-        call: impl Fn(BorrowedFd<'_>, &Path) -> nix::Result<T>,
-    ) -> io::Result<T> {
+    pub(super) fn call<T>(&self, call: impl Fn(BorrowedFd<'_>, &Path) -> nix::Result<T>) -> io::Result<T> {
         self.run(|| {
             loop {
                 match call(self.dir(), &self.name) {
@@ -109,9 +106,7 @@ impl Place {
     }
 
     pub(super) fn dir_stat(&self) -> io::Result<Stat> {
-        Ok(retry_on_intr(|| {
-            statat(self.dir(), "", AtFlags::EMPTY_PATH)
-        })?)
+        Ok(retry_on_intr(|| statat(self.dir(), "", AtFlags::EMPTY_PATH))?)
     }
 
     /// Opens the file. `flags` must not truncate it, because a hard link shows only on the open file.
@@ -133,10 +128,7 @@ impl Place {
                 Ok(file) => {
                     let writes = flags.intersects(OFlag::O_WRONLY | OFlag::O_RDWR);
                     let is_new = flags.contains(OFlag::O_EXCL);
-                    if is_new
-                        || !writes && *KERNEL_GUARDS_HARD_LINKS
-                        || !self.find_hard_link(&fstat(&file)?)?
-                    {
+                    if is_new || !writes && *KERNEL_GUARDS_HARD_LINKS || !self.find_hard_link(&fstat(&file)?)? {
                         return Ok(file.into());
                     }
                 }
@@ -147,15 +139,10 @@ impl Place {
 
     /// Opens a file of the link's user whose mode denied that, such as a read-only snapshot. Its owner may change the mode.
     fn open_users_own(&self, error: &io::Error, flags: OFlag) -> Option<File> {
-        let link = self
-            .link
-            .as_ref()
-            .filter(|_| error.kind() == io::ErrorKind::PermissionDenied)?;
+        let link = self.link.as_ref().filter(|_| error.kind() == io::ErrorKind::PermissionDenied)?;
         let mode = nix::sys::stat::Mode::empty();
         let pin = flags & OFlag::O_NOFOLLOW | OFlag::O_PATH | OFlag::O_CLOEXEC;
-        let pinned = self
-            .call(|dir, name| nix::fcntl::openat(dir, name, pin, mode))
-            .ok()?;
+        let pinned = self.call(|dir, name| nix::fcntl::openat(dir, name, pin, mode)).ok()?;
         let is_in_proc = rustix::fs::fstatfs(&pinned).ok()?.f_type == rustix::fs::PROC_SUPER_MAGIC;
         if is_in_proc || fstat(&pinned).ok()?.st_uid != link.user.uid {
             return None;
@@ -169,9 +156,7 @@ impl Place {
         loop {
             let mut flags = OFlags::PATH | OFlags::CLOEXEC;
             flags.set(OFlags::NOFOLLOW, !self.may_follow);
-            let open = |flags| {
-                retry_on_intr(|| rustix::fs::openat(self.dir(), &self.name, flags, Mode::empty()))
-            };
+            let open = |flags| retry_on_intr(|| rustix::fs::openat(self.dir(), &self.name, flags, Mode::empty()));
             // Only an open as a directory triggers an automount.
             let entry = self.run(|| match open(flags | OFlags::DIRECTORY) {
                 Err(rustix::io::Errno::NOTDIR) => Ok(open(flags)?),
@@ -194,8 +179,7 @@ impl Place {
                 self.may_follow = true;
                 continue;
             }
-            let is_kafkas =
-                is_last || DirName::parse(&self.name.to_string_lossy()) != DirName::Invalid;
+            let is_kafkas = is_last || DirName::parse(&self.name.to_string_lossy()) != DirName::Invalid;
             if let Some(owner) = controller(stat, self.dir_stat()?, is_kafkas) {
                 self.limit_to(&owner);
             }
@@ -214,9 +198,7 @@ impl Place {
             return Ok(false);
         }
         // The link may have been removed since the file was opened.
-        let is_only_name = self
-            .stat()
-            .is_ok_and(|it| it.st_ino == file.st_ino && it.st_nlink == 1);
+        let is_only_name = self.stat().is_ok_and(|it| it.st_ino == file.st_ino && it.st_nlink == 1);
         if !is_only_name {
             self.limit_to(&dir);
         }
@@ -225,10 +207,8 @@ impl Place {
 
     fn limit_to(&mut self, owner: &Stat) {
         self.may_follow = true;
-        self.link = Some(UserLink {
-            user: User::owner(owner.st_uid, owner.st_gid),
-            path: self.dir_path.join(&self.name),
-        });
+        self.link =
+            Some(UserLink { user: User::owner(owner.st_uid, owner.st_gid), path: self.dir_path.join(&self.name) });
     }
 
     /// Moves to the last name of `path`, which starts at the current directory.
@@ -253,15 +233,7 @@ impl Place {
     /// Enters `dir` with one call. This needs Linux 5.6, and a path without links.
     fn enter_without_links(&mut self, dir: &Path) -> bool {
         let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
-        let open = || {
-            Ok(rustix::fs::openat2(
-                self.dir(),
-                dir,
-                flags,
-                Mode::empty(),
-                ResolveFlags::NO_SYMLINKS,
-            )?)
-        };
+        let open = || Ok(rustix::fs::openat2(self.dir(), dir, flags, Mode::empty(), ResolveFlags::NO_SYMLINKS)?);
         let Ok(opened) = self.run(open) else {
             return false;
         };
@@ -286,9 +258,8 @@ pub(super) fn open_without_links(path: &Path) -> Option<io::Result<File>> {
 }
 
 /// Whether the kernel lets a user link only the files that the user can read and write anyway.
-static KERNEL_GUARDS_HARD_LINKS: LazyLock<bool> = LazyLock::new(|| {
-    std::fs::read("/proc/sys/fs/protected_hardlinks").is_ok_and(|it| it.starts_with(b"1"))
-});
+static KERNEL_GUARDS_HARD_LINKS: LazyLock<bool> =
+    LazyLock::new(|| std::fs::read("/proc/sys/fs/protected_hardlinks").is_ok_and(|it| it.starts_with(b"1")));
 
 /// Returns a path that leads to an open file, whatever happens to its name.
 pub(super) fn path_of(file: BorrowedFd<'_>) -> PathBuf {

@@ -34,10 +34,7 @@ struct Listing {
 ///
 /// A file that Kafka renames meanwhile can be absent under both names, which looks like damage. So a directory that
 /// changes is read again.
-pub(super) fn list(
-    dir: &Path,
-    spares: fn(&str) -> bool,
-) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+pub(super) fn list(dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
     let mut listing = read_once(dir, spares)?;
     for _ in 1..MAX_READS {
         if !listing.has_changed {
@@ -94,11 +91,7 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
             }
         }
     }
-    Ok(Listing {
-        entries,
-        skipped,
-        has_changed: has_lost_entry || modified() != before,
-    })
+    Ok(Listing { entries, skipped, has_changed: has_lost_entry || modified() != before })
 }
 
 /// Returns a file's metadata, following symlinks.
@@ -190,10 +183,7 @@ mod tests {
                 std::fs::write(&path, "").unwrap();
                 PENDING.lock().unwrap().push(path);
             }
-            std::fs::File::open(dir.path())
-                .unwrap()
-                .set_modified(std::time::UNIX_EPOCH)
-                .unwrap();
+            std::fs::File::open(dir.path()).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
             let (listed, _) = list(dir.path(), rename_all).unwrap();
             let expected = (0..count).map(|number| format!("{number:020}.deleted"));
             assert!(listed.into_iter().map(|it| it.name).eq(expected), "{count}");

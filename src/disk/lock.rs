@@ -47,10 +47,7 @@ pub enum LockError {
 }
 
 fn holder(pid: Option<u32>) -> String {
-    pid.map_or_else(
-        || "a process that is not visible from here".to_owned(),
-        |pid| format!("process {pid}"),
-    )
+    pid.map_or_else(|| "a process that is not visible from here".to_owned(), |pid| format!("process {pid}"))
 }
 
 /// A held lock. Dropping it releases the lock and leaves the file in place.
@@ -63,10 +60,7 @@ impl Drop for LogDirLock {
     /// Unlocks explicitly. Closing the file is not enough, because a forked child shares the lock until it calls
     /// `exec`.
     fn drop(&mut self) {
-        let unlock = libc::flock {
-            l_type: lock_type(libc::F_UNLCK),
-            ..whole_file_write_lock()
-        };
+        let unlock = libc::flock { l_type: lock_type(libc::F_UNLCK), ..whole_file_write_lock() };
         let _ = fcntl(self.file.as_fd(), FcntlArg::F_OFD_SETLK(&unlock));
     }
 }
@@ -82,15 +76,11 @@ impl LogDirLock {
         }
         let file = files::edit(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         // An open-file-description lock: it conflicts with Java's, and is not lost when another descriptor closes.
-        match fcntl(
-            file.as_fd(),
-            FcntlArg::F_OFD_SETLK(&whole_file_write_lock()),
-        ) {
+        match fcntl(file.as_fd(), FcntlArg::F_OFD_SETLK(&whole_file_write_lock())) {
             Ok(_) => Self::verify_path(file, &path),
-            Err(nix::Error::EAGAIN | nix::Error::EACCES) => Err(LockError::Held {
-                dir: dir.to_owned(),
-                pid: holder_of(&file),
-            }),
+            Err(nix::Error::EAGAIN | nix::Error::EACCES) => {
+                Err(LockError::Held { dir: dir.to_owned(), pid: holder_of(&file) })
+            }
             Err(error) => Err(DiskError::new(DiskAction::Lock, &path, error.into()).into()),
         }
     }
@@ -103,10 +93,7 @@ impl LogDirLock {
         let named = std::fs::metadata(path).map(inode);
         match (ours, named) {
             (Ok(ours), Ok(named)) if ours == named => Ok(Self { file }),
-            _ => Err(LockError::Held {
-                dir: path.parent().unwrap_or(path).to_owned(),
-                pid: None,
-            }),
+            _ => Err(LockError::Held { dir: path.parent().unwrap_or(path).to_owned(), pid: None }),
         }
     }
 }
@@ -152,10 +139,7 @@ fn lock_owner(dir: &Path) -> Result<Ownership, DiskError> {
         .map_err(DiskError::of(DiskAction::Stat, dir))
 }
 
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "the constants are at most 2"
-)]
+#[expect(clippy::cast_possible_truncation, reason = "the constants are at most 2")]
 fn lock_type(constant: libc::c_int) -> libc::c_short {
     constant as libc::c_short
 }
@@ -181,10 +165,7 @@ mod tests {
         assert_eq!(lock_state(dir.path()).unwrap(), LockState::Free);
         assert!(!dir.path().join(LOCK_FILE).exists());
         let lock = LogDirLock::acquire(&RealStorage, dir.path()).unwrap();
-        assert!(matches!(
-            lock_state(dir.path()).unwrap(),
-            LockState::Held { .. }
-        ));
+        assert!(matches!(lock_state(dir.path()).unwrap(), LockState::Held { .. }));
         let second = LogDirLock::acquire(&RealStorage, dir.path());
         assert!(matches!(second, Err(LockError::Held { .. })));
         drop(lock);
@@ -213,16 +194,10 @@ mod tests {
         let mut line = String::new();
         let mut out = std::io::BufReader::new(child.stdout.take().unwrap());
         std::io::BufRead::read_line(&mut out, &mut line).unwrap();
-        let held = LockState::Held {
-            pid: Some(child.id()),
-        };
+        let held = LockState::Held { pid: Some(child.id()) };
         assert_eq!(lock_state(dir.path()).unwrap(), held);
         let error = LogDirLock::acquire(&RealStorage, dir.path()).unwrap_err();
-        assert!(
-            error
-                .to_string()
-                .contains(&format!("process {}", child.id()))
-        );
+        assert!(error.to_string().contains(&format!("process {}", child.id())));
         drop(child.stdin.take());
         child.wait().unwrap();
     }

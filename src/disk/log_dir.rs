@@ -34,36 +34,22 @@ impl LogDirListing {
     pub fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
         let is_numbered = |name: &str| name.ends_with(|last: char| last.is_ascii_digit());
         let (entries, spared) = storage.list_sparing(path, is_numbered)?;
-        let dirs = entries
-            .iter()
-            .filter(|entry| entry.stat.kind == EntryKind::Dir);
+        let dirs = entries.iter().filter(|entry| entry.stat.kind == EntryKind::Dir);
         let mut names: Vec<_> = dirs.map(|dir| (dir.name.clone(), dir.is_utf8)).collect();
         names.extend(spared.into_iter().map(|name| (name, true)));
         names.sort_unstable();
         // Java treats a dangling symlink as missing.
-        let marker = entries
-            .iter()
-            .find(|entry| entry.name == CLEAN_SHUTDOWN_MARKER);
+        let marker = entries.iter().find(|entry| entry.name == CLEAN_SHUTDOWN_MARKER);
         let has_marker = marker.is_some_and(|marker| match marker.stat.kind {
             EntryKind::File | EntryKind::Dir => true,
             EntryKind::Other => storage.stat(&path.join(&marker.name)).is_ok(),
         });
-        Ok(Self {
-            path: path.to_owned(),
-            entries,
-            sub_dirs: names,
-            has_marker,
-        })
+        Ok(Self { path: path.to_owned(), entries, sub_dirs: names, has_marker })
     }
 
     /// Returns the listing of a log dir that is not created yet.
     pub(crate) fn empty(path: &Path) -> Self {
-        Self {
-            path: path.to_owned(),
-            entries: Vec::new(),
-            sub_dirs: Vec::new(),
-            has_marker: false,
-        }
+        Self { path: path.to_owned(), entries: Vec::new(), sub_dirs: Vec::new(), has_marker: false }
     }
 
     /// Returns whether the clean shutdown marker exists. As in Kafka, any file type counts except a dangling symlink.
@@ -83,14 +69,9 @@ impl LogDirListing {
 
     /// Returns the metadata of the entry `name`, which must not be a partition directory.
     pub fn entry(&self, name: &str) -> Option<&FileStat> {
-        let first = self
-            .entries
-            .partition_point(|entry| entry.name.as_str() < name);
+        let first = self.entries.partition_point(|entry| entry.name.as_str() < name);
         let named = self.entries.iter().skip(first);
-        named
-            .take_while(|entry| entry.name == name)
-            .find(|entry| entry.is_utf8)
-            .map(|entry| &entry.stat)
+        named.take_while(|entry| entry.name == name).find(|entry| entry.is_utf8).map(|entry| &entry.stat)
     }
 
     /// Returns the metadata of `name` if it is a regular file.
@@ -128,10 +109,8 @@ mod tests {
         std::os::unix::fs::symlink("nowhere", dir.path().join("t-4")).unwrap();
         std::fs::write(dir.path().join(CLEAN_SHUTDOWN_MARKER), b"").unwrap();
         let listing = LogDirListing::read(&RealStorage, dir.path()).unwrap();
-        let names: Vec<(String, bool, bool)> = listing
-            .sub_dirs()
-            .map(|sub| (sub.name, sub.is_utf8, sub.parsed == DirName::Invalid))
-            .collect();
+        let names: Vec<(String, bool, bool)> =
+            listing.sub_dirs().map(|sub| (sub.name, sub.is_utf8, sub.parsed == DirName::Invalid)).collect();
         let want = |name: &str, utf8, invalid| (name.to_owned(), utf8, invalid);
         assert_eq!(
             names,

@@ -49,8 +49,8 @@ pub(crate) use deleted::{DeletedSegment, HeldSegment, HeldSegments};
 pub(crate) use direct::PAGE_BYTES;
 pub use error::{DiskAction, DiskError};
 pub(crate) use hang::{
-    first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals,
-    unless_hung, watch_failing_dir, watch_log_dirs,
+    first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals, unless_hung,
+    watch_failing_dir, watch_log_dirs,
 };
 pub(crate) use held::{HolderSearch, SpaceHolder};
 pub use io_priority::become_idle_reader;

@@ -29,9 +29,7 @@ pub struct Mount {
 /// Reads the mounts that this process sees; empty where there is no `/proc`.
 pub fn read_mounts() -> Vec<Mount> {
     let text = std::fs::read("/proc/self/mountinfo").unwrap_or_default();
-    text.split(|byte| *byte == b'\n')
-        .filter_map(parse_mount)
-        .collect()
+    text.split(|byte| *byte == b'\n').filter_map(parse_mount).collect()
 }
 
 /// Returns the mount that holds `path`, an absolute path without links.
@@ -55,21 +53,15 @@ pub(crate) fn mounts_seen_from_here(dir: &Path) -> Vec<(PathBuf, PathBuf)> {
             let root = unescape(line.split(|byte| *byte == b' ').nth(3)?);
             Some((parse_mount(line)?, OsString::from_vec(root).into()))
         };
-        text.split(|byte| *byte == b'\n')
-            .filter_map(with_root)
-            .collect()
+        text.split(|byte| *byte == b'\n').filter_map(with_root).collect()
     };
     let identity = |path: &Path| std::fs::metadata(path).map(|it| (it.dev(), it.ino())).ok();
     let ours = table(Path::new("/proc/self"));
     let theirs = table(dir).into_iter().map(|(mount, root)| {
         let point = mount.mount_point;
-        let through_proc = dir
-            .join("root")
-            .join(point.strip_prefix("/").unwrap_or(&point));
+        let through_proc = dir.join("root").join(point.strip_prefix("/").unwrap_or(&point));
         let here = (ours.iter().filter(|(ours, _)| ours.device == mount.device))
-            .filter_map(|(ours, our_root)| {
-                Some(ours.mount_point.join(root.strip_prefix(our_root).ok()?))
-            })
+            .filter_map(|(ours, our_root)| Some(ours.mount_point.join(root.strip_prefix(our_root).ok()?)))
             .find(|path| identity(path).is_some() && identity(path) == identity(&through_proc));
         (point, here.unwrap_or(through_proc))
     });
@@ -90,9 +82,7 @@ fn missing_of(fstab: &str, mounts: &[Mount], path: &Path) -> Option<PathBuf> {
         (source != "none" && point.starts_with('/')).then_some(point)
     });
     let points = points.map(|point| PathBuf::from(OsString::from_vec(unescape(point.as_bytes()))));
-    let deepest = points
-        .filter(|point| path.starts_with(point))
-        .max_by_key(|point| point.components().count())?;
+    let deepest = points.filter(|point| path.starts_with(point)).max_by_key(|point| point.components().count())?;
     let is_mounted = mounts.iter().any(|mount| mount.mount_point == deepest);
     (!is_mounted).then_some(deepest)
 }
@@ -125,11 +115,7 @@ fn unescape(field: &[u8]) -> Vec<u8> {
             .and_then(|digits| std::str::from_utf8(digits).ok())
             .and_then(|digits| u8::from_str_radix(digits, 8).ok());
         plain.push(octal.unwrap_or(*first));
-        rest = if octal.is_some() {
-            tail.get(3..).unwrap_or_default()
-        } else {
-            tail
-        };
+        rest = if octal.is_some() { tail.get(3..).unwrap_or_default() } else { tail };
     }
     plain
 }

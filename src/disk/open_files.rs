@@ -23,10 +23,8 @@ pub struct Writer {
 ///
 /// Without privileges, only processes of the same user are visible.
 pub fn writers_in(dirs: &[PathBuf]) -> Vec<Writer> {
-    let real: Vec<PathBuf> = dirs
-        .iter()
-        .map(|dir| std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone()))
-        .collect();
+    let real: Vec<PathBuf> =
+        dirs.iter().map(|dir| std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone())).collect();
     std::fs::read_dir("/proc")
         .into_iter()
         .flatten()
@@ -40,10 +38,8 @@ pub fn writers_in(dirs: &[PathBuf]) -> Vec<Writer> {
 ///
 /// Without privileges, only processes of the same user are visible.
 pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
-    let real: Vec<PathBuf> = dirs
-        .iter()
-        .map(|dir| std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone()))
-        .collect();
+    let real: Vec<PathBuf> =
+        dirs.iter().map(|dir| std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone())).collect();
     let inside = |path: &Path| real.iter().any(|dir| path.starts_with(dir));
     let user = |pid: u32| {
         let process = PathBuf::from(format!("/proc/{pid}"));
@@ -59,11 +55,7 @@ pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
         };
         let file = open.or_else(mapped)?;
         let command = std::fs::read_to_string(process.join("comm")).unwrap_or_default();
-        (!is_about_to_exec(&process)).then(|| Writer {
-            pid,
-            command: command.trim_end().to_owned(),
-            file,
-        })
+        (!is_about_to_exec(&process)).then(|| Writer { pid, command: command.trim_end().to_owned(), file })
     };
     std::fs::read_dir("/proc")
         .into_iter()
@@ -96,30 +88,20 @@ pub fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
     let mut seen = std::collections::BTreeSet::new();
     let mut held = Vec::new();
     for entry in std::fs::read_dir("/proc").into_iter().flatten().flatten() {
-        let Some(pid) = entry
-            .file_name()
-            .to_str()
-            .and_then(|name| name.parse::<u32>().ok())
-        else {
+        let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse::<u32>().ok()) else {
             continue;
         };
         let process = PathBuf::from(format!("/proc/{pid}"));
         let fds = std::fs::read_dir(process.join("fd")).into_iter().flatten();
         for fd in fds.flatten() {
-            let Some(file) = std::fs::read_link(fd.path())
-                .ok()
-                .and_then(|link| deleted(&link))
-            else {
+            let Some(file) = std::fs::read_link(fd.path()).ok().and_then(|link| deleted(&link)) else {
                 continue;
             };
             let Ok(metadata) = std::fs::metadata(fd.path()) else {
                 continue;
             };
             let is_held = metadata.is_file() && metadata.nlink() == 0;
-            if is_held
-                && devices.contains(&metadata.dev())
-                && seen.insert((metadata.dev(), metadata.ino()))
-            {
+            if is_held && devices.contains(&metadata.dev()) && seen.insert((metadata.dev(), metadata.ino())) {
                 let command = std::fs::read_to_string(process.join("comm")).unwrap_or_default();
                 held.push(DeletedOpenFile {
                     pid,
@@ -131,11 +113,7 @@ pub fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
             }
         }
     }
-    held.order_by(|a, b| {
-        b.allocated
-            .cmp(&a.allocated)
-            .then_with(|| a.file.cmp(&b.file))
-    });
+    held.order_by(|a, b| b.allocated.cmp(&a.allocated).then_with(|| a.file.cmp(&b.file)));
     held
 }
 
@@ -168,8 +146,7 @@ fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
     let held = || {
         let mut fds = std::fs::read_dir(process.join("fd")).ok()?.flatten();
         fds.find_map(|entry| {
-            file_below(&entry.path(), dirs)
-                .filter(|_| is_writable(&process, Path::new(&entry.file_name())))
+            file_below(&entry.path(), dirs).filter(|_| is_writable(&process, Path::new(&entry.file_name())))
         })
     };
     held()?;
@@ -182,11 +159,7 @@ fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
     }
     let file = held()?;
     let command = std::fs::read_to_string(process.join("comm")).unwrap_or_default();
-    Some(Writer {
-        pid,
-        command: command.trim_end().to_owned(),
-        file,
-    })
+    Some(Writer { pid, command: command.trim_end().to_owned(), file })
 }
 
 /// Returns whether `process` is a child of this one that has not called `exec` yet, and so only inherited the files.
@@ -234,11 +207,7 @@ mod tests {
             .spawn()
             .unwrap();
         std::io::Read::read_exact(child.stdout.as_mut().unwrap(), &mut [0]).unwrap();
-        let find = || {
-            deleted_open_files(&[device])
-                .into_iter()
-                .find(|held| held.file == path)
-        };
+        let find = || deleted_open_files(&[device]).into_iter().find(|held| held.file == path);
         let held = find().unwrap();
         assert_eq!((held.pid, held.allocated), (child.id(), 8192));
         drop(child.stdin.take());
@@ -254,16 +223,8 @@ mod tests {
         let dirs = [dir.path().to_owned()];
         assert_eq!(writers_in(&dirs), []);
         let open = |writing: bool| {
-            let file = std::fs::File::options()
-                .read(!writing)
-                .append(writing)
-                .open(&path)
-                .unwrap();
-            std::process::Command::new("sleep")
-                .arg("30")
-                .stdout(file)
-                .spawn()
-                .unwrap()
+            let file = std::fs::File::options().read(!writing).append(writing).open(&path).unwrap();
+            std::process::Command::new("sleep").arg("30").stdout(file).spawn().unwrap()
         };
         for (writing, count) in [(false, 0), (true, 1)] {
             let mut child = open(writing);

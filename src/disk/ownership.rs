@@ -43,23 +43,14 @@ impl Ownership {
 
     /// Reads what a copy of the directory `dir` must receive, with its ACLs.
     pub(crate) fn of_dir(dir: &Path) -> Result<Self, DiskError> {
-        let read = guarded(Care::Remote, (DiskAction::Stat, dir), |it| {
-            Self::read(it, false)
-        });
-        Ok(read
-            .flatten()
-            .map_err(DiskError::of(DiskAction::Stat, dir))?
-            .0)
+        let read = guarded(Care::Remote, (DiskAction::Stat, dir), |it| Self::read(it, false));
+        Ok(read.flatten().map_err(DiskError::of(DiskAction::Stat, dir))?.0)
     }
 
     /// Makes a file lose the ACL that it inherits from its directory, so that a copy grants no more than its source.
     pub(crate) fn for_copy(mut self) -> Self {
         let acl = c"system.posix_acl_access";
-        if self
-            .attributes
-            .iter()
-            .all(|(name, _)| name.as_c_str() != acl)
-        {
+        if self.attributes.iter().all(|(name, _)| name.as_c_str() != acl) {
             // Setting an empty ACL removes it.
             self.attributes.push((acl.to_owned(), Vec::new()));
         }
@@ -70,12 +61,8 @@ impl Ownership {
         let mut place = Place::of(path)?;
         let entry = File::from(place.follow(is_file)?.ok_or(Errno::NOENT)?);
         let metadata = entry.metadata()?;
-        let mut owner = Self {
-            uid: metadata.uid(),
-            gid: metadata.gid(),
-            mode: metadata.mode() & 0o7777,
-            attributes: Vec::new(),
-        };
+        let mut owner =
+            Self { uid: metadata.uid(), gid: metadata.gid(), mode: metadata.mode() & 0o7777, attributes: Vec::new() };
         match place.link.filter(|it| it.user.uid != owner.uid) {
             // A link must not make root create a file in the name of another user.
             Some(link) => (owner.uid, owner.gid) = (link.user.uid, link.user.gid),
@@ -151,11 +138,8 @@ const MAX_ATTRIBUTE: usize = 64 << 10;
 
 /// Reads the attributes that a rewritten file keeps.
 fn attributes(path: &Path) -> Vec<(CString, Vec<u8>)> {
-    let kept = attribute_names(path)
-        .into_iter()
-        .filter(|name| is_kept(name));
-    kept.filter_map(|name| attribute(path, &name).map(|value| (name, value)))
-        .collect()
+    let kept = attribute_names(path).into_iter().filter(|name| is_kept(name));
+    kept.filter_map(|name| attribute(path, &name).map(|value| (name, value))).collect()
 }
 
 /// Returns the attribute names, or none if the file system does not support attributes.

@@ -15,12 +15,7 @@ pub(super) struct PackedListing {
 impl PackedListing {
     pub(super) fn of(listed: &[Listed]) -> Self {
         let (mut bytes, mut numbers_before, mut name_before) = (Vec::new(), [0; 13], "");
-        for Listed {
-            name,
-            is_utf8,
-            stat,
-        } in listed
-        {
+        for Listed { name, is_utf8, stat } in listed {
             let pairs = name.bytes().zip(name_before.bytes());
             let shared = pairs.take_while(|(a, b)| a == b).count();
             let numbers = [
@@ -49,10 +44,7 @@ impl PackedListing {
             bytes.extend(name.bytes().skip(shared));
             (numbers_before, name_before) = (numbers, name.as_str());
         }
-        Self {
-            entries: listed.len(),
-            bytes: bytes.into(),
-        }
+        Self { entries: listed.len(), bytes: bytes.into() }
     }
 
     pub(super) fn bytes(&self) -> usize {

@@ -30,15 +30,7 @@ pub(super) fn is_cached(file: &File, position: u64, len: u64) -> Option<bool> {
     let mut stat = Stat::default();
     // SAFETY: both structs have the kernel's layout and outlive the call, which writes to `stat` only; the descriptor is
     // open as long as `file` is borrowed.
-    let answer = unsafe {
-        nix::libc::syscall(
-            CACHESTAT,
-            file.as_raw_fd(),
-            &raw const range,
-            &raw mut stat,
-            0_u32,
-        )
-    };
+    let answer = unsafe { nix::libc::syscall(CACHESTAT, file.as_raw_fd(), &raw const range, &raw mut stat, 0_u32) };
     (answer == 0).then_some(stat.cached > 0)
 }
 

@@ -34,35 +34,24 @@ impl PlainFile {
     /// Opens a regular file for reading. It does not block if the path is a FIFO.
     pub(super) fn open(path: &Path) -> io::Result<Self> {
         let file = guarded(Care::Remote, (DiskAction::Open, path), Self::open_here)??;
-        Ok(Self {
-            watched: care_of(path).map(|care| (path.to_owned(), care)),
-            ..file
-        })
+        Ok(Self { watched: care_of(path).map(|care| (path.to_owned(), care)), ..file })
     }
 
     fn open_here(path: &Path) -> io::Result<Self> {
-        let file =
-            super::links::open_without_links(path).unwrap_or_else(|| super::files::open(path))?;
+        let file = super::links::open_without_links(path).unwrap_or_else(|| super::files::open(path))?;
         super::activity::FILES_OPENED.add(1);
         let stat = file_stat(&retry_on_intr(|| rustix::fs::fstat(&file))?);
         if stat.kind == EntryKind::Dir {
             return Err(io::Error::from(io::ErrorKind::IsADirectory));
         }
         if stat.kind != EntryKind::File {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidInput,
-                "not a regular file",
-            ));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file"));
         }
         Ok(Self {
             file: Arc::new(file),
             watched: None,
             opened_len: stat.len,
-            read: if stat.len.saturating_sub(stat.allocated) >= MIN_HOLE {
-                read_sparse
-            } else {
-                read_full
-            },
+            read: if stat.len.saturating_sub(stat.allocated) >= MIN_HOLE { read_sparse } else { read_full },
         })
     }
 
@@ -71,9 +60,7 @@ impl PlainFile {
         let end = position.saturating_add(len as u64).min(self.opened_len);
         let mut byte = [0];
         let last = &mut [io::IoSliceMut::new(&mut byte)];
-        end > position
-            && rustix::io::preadv2(&*self.file, last, end - 1, ReadWriteFlags::NOWAIT)
-                == Err(Errno::AGAIN)
+        end > position && rustix::io::preadv2(&*self.file, last, end - 1, ReadWriteFlags::NOWAIT) == Err(Errno::AGAIN)
     }
 
     /// Returns the path if the read of this range has to run on a helper thread.
@@ -85,11 +72,7 @@ impl PlainFile {
     /// Returns a call that fills `bytes` and shortens it to what was read.
     ///
     /// A read that is abandoned can still write to its buffer, so it has to own it.
-    fn reader(
-        &self,
-        mut bytes: Vec<u8>,
-        position: u64,
-    ) -> impl FnOnce() -> io::Result<Vec<u8>> + Send + use<> {
+    fn reader(&self, mut bytes: Vec<u8>, position: u64) -> impl FnOnce() -> io::Result<Vec<u8>> + Send + use<> {
         let (file, read) = (Arc::clone(&self.file), self.read);
         move || {
             let read = read(&file, &mut bytes, position)?;
@@ -155,12 +138,7 @@ impl ReadAt for PlainFile {
 
     fn drop_cached(&self, position: u64, len: u64) {
         let len = std::num::NonZeroU64::new(len);
-        let _ = rustix::fs::fadvise(
-            self.file.as_fd(),
-            position,
-            len,
-            rustix::fs::Advice::DontNeed,
-        );
+        let _ = rustix::fs::fadvise(self.file.as_fd(), position, len, rustix::fs::Advice::DontNeed);
     }
 }
 
@@ -209,8 +187,7 @@ fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize>
             Err(_) if done > 0 => break,
             Err(error) if error.raw_os_error() == Some(nix::libc::EIO) => {
                 let path = format!("/proc/self/fd/{}", file.as_raw_fd());
-                let read = direct::open(Path::new(&path))
-                    .and_then(|it| direct::read_pages(&it, rest, position));
+                let read = direct::open(Path::new(&path)).and_then(|it| direct::read_pages(&it, rest, position));
                 return read.map_err(|_| error);
             }
             Err(error) => return Err(error),

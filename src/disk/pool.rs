@@ -20,8 +20,7 @@ pub(crate) fn pool_of(path: &Path) -> Option<u64> {
     let device = std::fs::metadata(path).ok()?.dev();
     // Subvolumes and datasets have anonymous devices. Reading the mount table for others would be wasted.
     let is_pooled = rustix::fs::major(device) == 0
-        && rustix::fs::statfs(path)
-            .is_ok_and(|it| matches!(u32::try_from(it.f_type), Ok(BTRFS_MAGIC | ZFS_MAGIC)));
+        && rustix::fs::statfs(path).is_ok_and(|it| matches!(u32::try_from(it.f_type), Ok(BTRFS_MAGIC | ZFS_MAGIC)));
     let pool = is_pooled.then(|| pool_device(&path.canonicalize().ok()?));
     Some(pool.flatten().unwrap_or(device))
 }
@@ -45,18 +44,11 @@ fn pool_device(real: &Path) -> Option<u64> {
         mount = first_dataset(&mounts, mount, free)?;
     }
     let (major, minor) = mount.device.split_once(':')?;
-    Some(rustix::fs::makedev(
-        major.parse().ok()?,
-        minor.parse().ok()?,
-    ))
+    Some(rustix::fs::makedev(major.parse().ok()?, minor.parse().ok()?))
 }
 
 /// Returns the first dataset of the same pool that has the same free space. A quota gives a dataset a space of its own.
-fn first_dataset<'a>(
-    mounts: &'a [Mount],
-    own: &Mount,
-    free: impl Fn(&Mount) -> Option<u64>,
-) -> Option<&'a Mount> {
+fn first_dataset<'a>(mounts: &'a [Mount], own: &Mount, free: impl Fn(&Mount) -> Option<u64>) -> Option<&'a Mount> {
     let ours = free(own)?;
     mounts.iter().find(|it| {
         it.fs_type == own.fs_type
@@ -79,16 +71,8 @@ mod tests {
             "93 22 0:53 / /d rw - zfs tanker/d rw",
         ]
         .map(|it| parse_mount(it.as_bytes()).unwrap());
-        let free = |it: &Mount| {
-            Some(if it.source == "tank/quota" {
-                0
-            } else {
-                1 << 30
-            })
-        };
-        let firsts = mounts
-            .each_ref()
-            .map(|it| first_dataset(&mounts, it, free).unwrap().device.as_str());
+        let free = |it: &Mount| Some(if it.source == "tank/quota" { 0 } else { 1 << 30 });
+        let firsts = mounts.each_ref().map(|it| first_dataset(&mounts, it, free).unwrap().device.as_str());
         assert_eq!(firsts, ["0:50", "0:50", "0:52", "0:53"]);
     }
 }

@@ -55,26 +55,17 @@ impl PrivateDir {
 
     /// Checks that the owner and the mode still keep other users from writing.
     pub(crate) fn is_private(&self) -> bool {
-        self.dir
-            .metadata()
-            .is_ok_and(|it| is_private(&it, self.owner))
+        self.dir.metadata().is_ok_and(|it| is_private(&it, self.owner))
     }
 
     /// Creates a file that must not exist yet.
     pub(crate) fn create(&self, name: &str) -> io::Result<File> {
-        self.open_file(
-            name,
-            OFlag::O_RDWR | OFlag::O_CREAT | OFlag::O_EXCL,
-            geteuid().as_raw(),
-        )
+        self.open_file(name, OFlag::O_RDWR | OFlag::O_CREAT | OFlag::O_EXCL, geteuid().as_raw())
     }
 
     fn open_file(&self, name: &str, flags: OFlag, owner: u32) -> io::Result<File> {
         let flags = flags | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
-        private(
-            openat(&self.dir, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?.into(),
-            owner,
-        )
+        private(openat(&self.dir, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?.into(), owner)
     }
 
     pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {

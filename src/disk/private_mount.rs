@@ -31,13 +31,7 @@ pub fn mount_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
 pub fn resize_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
     let nothing: Option<&str> = None;
     let size = format!("size={bytes}");
-    mount(
-        nothing,
-        dir,
-        nothing,
-        MsFlags::MS_REMOUNT,
-        Some(size.as_str()),
-    )?;
+    mount(nothing, dir, nothing, MsFlags::MS_REMOUNT, Some(size.as_str()))?;
     Ok(())
 }
 

@@ -53,19 +53,14 @@ impl ReadRateLimiter {
 
     /// Checks whether the flag of [`Self::until`] is set.
     pub(crate) fn is_stopped(&self) -> bool {
-        self.stop
-            .as_ref()
-            .is_some_and(|it| it.load(Ordering::Relaxed))
+        self.stop.as_ref().is_some_and(|it| it.load(Ordering::Relaxed))
     }
 
     /// Accounts for `bytes`, and sleeps until the rate allows them.
     pub fn acquire(&self, bytes: u64) {
         if self.bytes_per_second.is_some() {
             let never = AtomicBool::new(false);
-            sleep_unless_stopped(
-                self.delay(bytes, Instant::now()),
-                self.stop.as_deref().unwrap_or(&never),
-            );
+            sleep_unless_stopped(self.delay(bytes, Instant::now()), self.stop.as_deref().unwrap_or(&never));
         }
     }
 
@@ -74,15 +69,9 @@ impl ReadRateLimiter {
         let Some(rate) = self.bytes_per_second else {
             return Duration::ZERO;
         };
-        #[expect(
-            clippy::cast_precision_loss,
-            reason = "a rate needs no more than 52 bits"
-        )]
+        #[expect(clippy::cast_precision_loss, reason = "a rate needs no more than 52 bits")]
         let cost = Duration::from_secs_f64(bytes as f64 / rate as f64);
-        let mut paid = self
-            .next_free
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut paid = self.next_free.lock().unwrap_or_else(PoisonError::into_inner);
         let earliest = now.checked_sub(BURST).unwrap_or(*paid);
         *paid = (*paid).max(earliest) + cost;
         paid.saturating_duration_since(now)

@@ -43,11 +43,7 @@ pub fn reclaimable_files(mount: &Path, log_dir: &Path) -> Vec<(PathBuf, u64)> {
 /// Returns the files on the volume mounted at `mount`, largest first. Only rotated logs are returned at any size.
 ///
 /// The search does not go below `log_dirs` or the log dir of any other broker, and does not enter `excluded`.
-pub(crate) fn other_files(
-    mount: &Path,
-    log_dirs: &[PathBuf],
-    excluded: &[PathBuf],
-) -> Vec<OtherFile> {
+pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], excluded: &[PathBuf]) -> Vec<OtherFile> {
     let Ok(device) = std::fs::metadata(mount).map(|metadata| metadata.dev()) else {
         return Vec::new();
     };
@@ -63,26 +59,19 @@ pub(crate) fn other_files(
                 continue;
             }
             names += 1;
-            let (Ok(metadata), Ok(name)) = (entry.metadata(), entry.file_name().into_string())
-            else {
+            let (Ok(metadata), Ok(name)) = (entry.metadata(), entry.file_name().into_string()) else {
                 continue;
             };
-            if metadata.dev() != device
-                && (rustix::fs::major(device) != 0 || pool_of(&entry.path()) != pool)
-            {
+            if metadata.dev() != device && (rustix::fs::major(device) != 0 || pool_of(&entry.path()) != pool) {
                 continue;
             }
             if metadata.is_dir() {
-                if depth < MAX_DEPTH && name != ZOOKEEPER_DATA && !excluded.contains(&entry.path())
-                {
+                if depth < MAX_DEPTH && name != ZOOKEEPER_DATA && !excluded.contains(&entry.path()) {
                     dirs.push_back((entry.path(), depth + 1));
                 }
                 continue;
             }
-            let (kind, allocated) = (
-                OtherFileKind::of(&name),
-                metadata.blocks().saturating_mul(512),
-            );
+            let (kind, allocated) = (OtherFileKind::of(&name), metadata.blocks().saturating_mul(512));
             let counts = allocated >= MIN_RECLAIMABLE_BYTES || kind == OtherFileKind::OldLogs;
             if counts && metadata.is_file() {
                 found.push(OtherFile {

@@ -97,11 +97,7 @@ impl<'a> SegmentBytes<'a> {
         if len > WINDOW as u64 {
             file.advise_sequential();
         }
-        let was_cached = if manner.keeps_cache {
-            steps_cached(file.as_ref(), len)
-        } else {
-            Vec::new()
-        };
+        let was_cached = if manner.keeps_cache { steps_cached(file.as_ref(), len) } else { Vec::new() };
         Self {
             file,
             path,
@@ -137,11 +133,7 @@ impl<'a> SegmentBytes<'a> {
             self.window = WINDOW.min(self.window * 2);
         }
         let place = self.buffer_start();
-        Ok(self
-            .buffer
-            .bytes()
-            .get(place..place + self.filled)
-            .unwrap_or_default())
+        Ok(self.buffer.bytes().get(place..place + self.filled).unwrap_or_default())
     }
 
     /// Returns the end of the hole at `position`, or `position` if no hole is known there.
@@ -195,9 +187,7 @@ impl<'a> SegmentBytes<'a> {
             let valid = self.buffer_start()..self.buffer_start() + self.filled;
             let spare = SPARE.take().filter(|map| map.len() == needed);
             let mut map = spare.map_or_else(|| MmapMut::map_anon(needed), Ok)?;
-            if let (Some(new), Some(old)) =
-                (map.get_mut(valid.clone()), self.buffer.bytes().get(valid))
-            {
+            if let (Some(new), Some(old)) = (map.get_mut(valid.clone()), self.buffer.bytes().get(valid)) {
                 new.copy_from_slice(old);
             }
             self.buffer.0 = Some(map);
@@ -206,16 +196,11 @@ impl<'a> SegmentBytes<'a> {
     }
 
     fn fill(&mut self, size: usize, wanted: usize) -> Result<(), DiskError> {
-        self.reserve(size)
-            .map_err(|error| DiskError::new(DiskAction::Read, self.path, error))?;
+        self.reserve(size).map_err(|error| DiskError::new(DiskAction::Read, self.path, error))?;
         let place = self.buffer_start();
         while self.filled < size {
             let at = self.start + self.filled as u64;
-            let space = self
-                .buffer
-                .bytes_mut()
-                .get_mut(place + self.filled..place + size)
-                .unwrap_or_default();
+            let space = self.buffer.bytes_mut().get_mut(place + self.filled..place + size).unwrap_or_default();
             self.options.pace.acquire(space.len() as u64);
             match self.file.read_at(space, at) {
                 Ok(0) => {
@@ -224,9 +209,7 @@ impl<'a> SegmentBytes<'a> {
                 }
                 Ok(read) => {
                     self.filled += read;
-                    self.options
-                        .counter
-                        .fetch_add(read as u64, Ordering::Relaxed);
+                    self.options.counter.fetch_add(read as u64, Ordering::Relaxed);
                 }
                 // The needed bytes were read, and the caller may never reach the unreadable ones.
                 Err(_) if self.filled >= wanted && self.filled > 0 => break,
@@ -289,14 +272,8 @@ mod tests {
             if self.bad == Some(position) {
                 return Err(io::Error::from_raw_os_error(5));
             }
-            let end = self
-                .bad
-                .filter(|bad| *bad > position)
-                .unwrap_or(self.len)
-                .min(self.len);
-            let count = buffer
-                .len()
-                .min(usize::try_from(end.saturating_sub(position)).unwrap());
+            let end = self.bad.filter(|bad| *bad > position).unwrap_or(self.len).min(self.len);
+            let count = buffer.len().min(usize::try_from(end.saturating_sub(position)).unwrap());
             for (place, byte) in buffer[..count].iter_mut().enumerate() {
                 *byte = byte_at(position + place as u64);
             }
@@ -317,21 +294,13 @@ mod tests {
     }
 
     fn fake(len: u64, bad: Option<u64>) -> Fake {
-        Fake {
-            len,
-            bad,
-            dropped: Box::leak(Box::default()),
-        }
+        Fake { len, bad, dropped: Box::leak(Box::default()) }
     }
 
     fn with<R>(file: Fake, len: u64, run: impl FnOnce(&mut SegmentBytes<'_>) -> R) -> R {
         let counter = AtomicU64::new(0);
         let pace = ReadRateLimiter::unlimited();
-        let manner = ReadOptions {
-            pace: &pace,
-            keeps_cache: true,
-            counter: &counter,
-        };
+        let manner = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
         let mut buffer = WindowBuffer::default();
         let mut bytes = SegmentBytes::new(Box::new(file), Path::new("f"), len, &mut buffer, manner);
         run(&mut bytes)
@@ -341,22 +310,13 @@ mod tests {
     fn growing_windows_begin_with_a_page_and_keep_what_was_not_used() {
         let len = 4 * WINDOW as u64;
         let (counter, pace) = (AtomicU64::new(0), ReadRateLimiter::unlimited());
-        let manner = ReadOptions {
-            pace: &pace,
-            keeps_cache: false,
-            counter: &counter,
-        };
+        let manner = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
         let (file, mut buffer) = (Box::new(fake(len, None)), WindowBuffer::default());
         let mut bytes = SegmentBytes::new(file, Path::new("f"), len, &mut buffer, manner).growing();
         let mut position = 7;
         for kib in [4, 8, 16, 32, 64, 128, 256, 256] {
             let window = bytes.window(position, 61).unwrap();
-            assert!(
-                window
-                    .iter()
-                    .copied()
-                    .eq((position..position + kib * 1024).map(byte_at))
-            );
+            assert!(window.iter().copied().eq((position..position + kib * 1024).map(byte_at)));
             position += kib * 1024 - 30;
         }
     }
@@ -369,12 +329,7 @@ mod tests {
             let position = WINDOW as u64 - 10;
             let window = bytes.window(position, 2 * WINDOW).unwrap();
             assert_eq!(window.len(), 2 * WINDOW);
-            assert!(
-                window
-                    .iter()
-                    .enumerate()
-                    .all(|(place, byte)| *byte == byte_at(position + place as u64))
-            );
+            assert!(window.iter().enumerate().all(|(place, byte)| *byte == byte_at(position + place as u64)));
             let last = bytes.window(len - 5, 100).unwrap();
             assert_eq!(last.len(), 5);
             assert!(bytes.window(len, 0).unwrap().is_empty());

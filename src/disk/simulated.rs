@@ -21,14 +21,11 @@ pub(super) struct SimulatedVolume {
 /// Makes this process treat each directory as a volume of that many bytes. The first one that contains a path holds it.
 /// A directory with 0 bytes keeps its real volume.
 pub(crate) fn simulate_volumes(real_dirs: Vec<(PathBuf, u64)>) {
-    let volumes = real_dirs
-        .into_iter()
-        .zip(0..)
-        .map(|((dir, capacity), index)| SimulatedVolume {
-            dir,
-            capacity,
-            device: u64::MAX / 2 - index,
-        });
+    let volumes = real_dirs.into_iter().zip(0..).map(|((dir, capacity), index)| SimulatedVolume {
+        dir,
+        capacity,
+        device: u64::MAX / 2 - index,
+    });
     VOLUMES.get_or_init(|| volumes.collect());
 }
 
@@ -36,10 +33,7 @@ impl SimulatedVolume {
     pub(super) fn of(path: &Path) -> Option<&'static Self> {
         let volumes = VOLUMES.get()?;
         let real = path.canonicalize().ok()?;
-        volumes
-            .iter()
-            .find(|it| real.starts_with(&it.dir))
-            .filter(|it| it.capacity > 0)
+        volumes.iter().find(|it| real.starts_with(&it.dir)).filter(|it| it.capacity > 0)
     }
 
     pub(super) fn volume(&self) -> Volume {
@@ -56,9 +50,7 @@ impl SimulatedVolume {
     }
 
     pub(super) fn space(&self) -> VolumeSpace {
-        let free = self
-            .capacity
-            .saturating_sub(tree_usage(&self.dir).allocated);
+        let free = self.capacity.saturating_sub(tree_usage(&self.dir).allocated);
         VolumeSpace {
             total: self.capacity,
             free,

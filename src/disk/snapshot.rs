@@ -66,10 +66,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Adds an entry of `bytes` to `used`, and returns the sum before it.
 fn charge(used: &AtomicUsize, path: &Path, bytes: usize) -> usize {
-    used.fetch_add(
-        bytes + path.as_os_str().len() + OVERHEAD_BYTES,
-        Ordering::Relaxed,
-    )
+    used.fetch_add(bytes + path.as_os_str().len() + OVERHEAD_BYTES, Ordering::Relaxed)
 }
 
 impl DiskView for Snapshot {
@@ -94,11 +91,7 @@ impl DiskView for Snapshot {
         Ok(listed)
     }
 
-    fn entries_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn entries_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
         match self.memory().map(|_| self.list(dir)) {
             Some(Ok(listed)) => Ok((listed, Vec::new())),
             Some(Err(error)) if error.action == DiskAction::List => Err(error),
@@ -124,12 +117,7 @@ impl DiskView for Snapshot {
             (Some((file, memory)), len, OnceLock::new())
         };
         let path = path.to_owned();
-        Ok(Box::new(SmallFile {
-            path,
-            len,
-            file,
-            bytes,
-        }))
+        Ok(Box::new(SmallFile { path, len, file, bytes }))
     }
 }
 
@@ -158,10 +146,7 @@ impl SmallFile {
 
     /// Checks whether the page may be a hole, which only the file system knows.
     fn may_be_hole(&self, position: u64) -> bool {
-        position >= self.len
-            || !self
-                .bytes()
-                .is_ok_and(|it| it.iter().any(|byte| *byte != 0))
+        position >= self.len || !self.bytes().is_ok_and(|it| it.iter().any(|byte| *byte != 0))
     }
 }
 
@@ -205,10 +190,7 @@ mod tests {
                 assert_eq!(file.fill(&mut bytes, position).unwrap(), 1);
                 bytes[0]
             };
-            (
-                files.each_ref().map(last),
-                disk.list(dir.path()).unwrap().len(),
-            )
+            (files.each_ref().map(last), disk.list(dir.path()).unwrap().len())
         };
         assert_eq!(write_and_read(1), ([1, 1], 3));
         disk.begin();

@@ -131,11 +131,7 @@ pub trait Storage: Send + Sync {
         Ok(self.list_sparing(dir, |_| false)?.0)
     }
     /// Like [`Self::list`], but may return the subdirectories that match `spares` as unsorted names without metadata.
-    fn list_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError>;
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError>;
     /// Returns a file's metadata, following symlinks.
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError>;
     /// Opens a file for reading.
@@ -175,20 +171,14 @@ pub trait Storage: Send + Sync {
 pub struct RealStorage;
 
 impl Storage for RealStorage {
-    fn list_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
         let list = move |dir: &Path| listing::list(dir, spares);
-        guarded(Care::Failing, (DiskAction::List, dir), list)
-            .map_err(DiskError::of(DiskAction::List, dir))?
+        guarded(Care::Failing, (DiskAction::List, dir), list).map_err(DiskError::of(DiskAction::List, dir))?
     }
 
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
         let stat = guarded(Care::Remote, (DiskAction::Stat, path), listing::stat);
-        stat.flatten()
-            .map_err(DiskError::of(DiskAction::Stat, path))
+        stat.flatten().map_err(DiskError::of(DiskAction::Stat, path))
     }
 
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
@@ -198,21 +188,14 @@ impl Storage for RealStorage {
 
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, path)?;
-        let mut file =
-            files::create_for(path, owner).map_err(DiskError::of(DiskAction::Create, path))?;
-        file.write_all(bytes)
-            .map_err(DiskError::of(DiskAction::Write, path))
+        let mut file = files::create_for(path, owner).map_err(DiskError::of(DiskAction::Create, path))?;
+        file.write_all(bytes).map_err(DiskError::of(DiskAction::Write, path))
     }
 
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, to)?;
-        let target =
-            files::create(to, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, to))?;
-        let piece = Piece {
-            from: position,
-            len,
-            to: 0,
-        };
+        let target = files::create(to, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, to))?;
+        let piece = Piece { from: position, len, to: 0 };
         copy_piece(from, piece, &target, to)
     }
 
@@ -236,10 +219,7 @@ impl Storage for RealStorage {
             tv_nsec: mtime_ns.rem_euclid(1_000_000_000),
         };
         let times = rustix::fs::Timestamps {
-            last_access: rustix::fs::Timespec {
-                tv_sec: 0,
-                tv_nsec: rustix::fs::UTIME_OMIT,
-            },
+            last_access: rustix::fs::Timespec { tv_sec: 0, tv_nsec: rustix::fs::UTIME_OMIT },
             last_modification: time,
         };
         files::open_attributes(path, OFlag::empty())
@@ -249,9 +229,7 @@ impl Storage for RealStorage {
 
     fn set_len(&self, path: &Path, len: u64) -> Result<(), DiskError> {
         check_writable(DiskAction::SetLen, path)?;
-        files::edit(path)
-            .and_then(|file| file.set_len(len))
-            .map_err(DiskError::of(DiskAction::SetLen, path))
+        files::edit(path).and_then(|file| file.set_len(len)).map_err(DiskError::of(DiskAction::SetLen, path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
@@ -280,9 +258,7 @@ impl Storage for RealStorage {
     }
 
     fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
-        files::open(path)
-            .and_then(|file| file.sync_all())
-            .map_err(DiskError::of(DiskAction::Sync, path))
+        files::open(path).and_then(|file| file.sync_all()).map_err(DiskError::of(DiskAction::Sync, path))
     }
 
     fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {
@@ -324,9 +300,7 @@ fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(),
                 let data = source.next_data(at).map_err(failed)?.unwrap_or(end);
                 if data > at {
                     done = piece.len.min(done + (data - at));
-                    target
-                        .set_len(piece.to.saturating_add(done))
-                        .map_err(unwritable)?;
+                    target.set_len(piece.to.saturating_add(done)).map_err(unwritable)?;
                     continue;
                 }
                 data_end = source.data_end(at).map_err(failed)?;
@@ -339,9 +313,7 @@ fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(),
             return Err(failed(io::ErrorKind::UnexpectedEof.into()));
         }
         let at = piece.to.saturating_add(done);
-        target
-            .write_all_at(&bytes, at)
-            .map_err(|error| unwritable(error).at(at))?;
+        target.write_all_at(&bytes, at).map_err(|error| unwritable(error).at(at))?;
         done += bytes.len() as u64;
         if done.is_multiple_of(WRITEBACK_STEP) || done == piece.len && done >= WRITEBACK_STEP / 8 {
             super::page_cache::start_writeback(target, piece.to, done);
@@ -361,28 +333,17 @@ mod tests {
         let (from, to) = (dir.path().join("from"), dir.path().join("to"));
         std::fs::write(&from, b"0123456789").unwrap();
         std::fs::write(&to, b"abc").unwrap();
-        let piece = Piece {
-            from: 4,
-            len: 3,
-            to: 2,
-        };
+        let piece = Piece { from: 4, len: 3, to: 2 };
         RealStorage.copy_into(&from, piece, &to).unwrap();
         assert_eq!(std::fs::read(&to).unwrap(), b"ab456");
         let beyond = Piece { from: 8, ..piece };
         assert!(RealStorage.copy_into(&from, beyond, &to).is_err());
-        assert!(
-            RealStorage
-                .copy_into(&from, piece, &dir.path().join("no"))
-                .is_err()
-        );
+        assert!(RealStorage.copy_into(&from, piece, &dir.path().join("no")).is_err());
         for mtime_ns in [1_796_033_700_123_456_789, -1] {
             RealStorage.set_mtime(&to, mtime_ns).unwrap();
             assert_eq!(RealStorage.stat(&to).unwrap().mtime_ns, mtime_ns);
         }
-        let owner = Ownership {
-            mode: 0o640,
-            ..Ownership::of(&from).unwrap()
-        };
+        let owner = Ownership { mode: 0o640, ..Ownership::of(&from).unwrap() };
         RealStorage.set_owner(&to, &owner).unwrap();
         assert_eq!(RealStorage.stat(&to).unwrap().mode, 0o640);
     }
@@ -397,9 +358,6 @@ mod tests {
         assert_eq!(file.next_data(0).unwrap(), Some(0));
         assert!((100..=10 << 20).contains(&file.data_end(0).unwrap()));
         // A file system without holes may report data here, which is also correct.
-        assert!(matches!(
-            file.next_data(1 << 20).unwrap(),
-            None | Some(1_048_576)
-        ));
+        assert!(matches!(file.next_data(1 << 20).unwrap(), None | Some(1_048_576)));
     }
 }

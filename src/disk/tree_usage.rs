@@ -47,16 +47,10 @@ impl TreeUsage {
                 return;
             }
             let is_linked = metadata.nlink() > 1 && !metadata.is_dir();
-            let Some(parts) = (if is_linked {
-                divisor(metadata)
-            } else {
-                Some(1)
-            }) else {
+            let Some(parts) = (if is_linked { divisor(metadata) } else { Some(1) }) else {
                 return;
             };
-            usage.allocated = usage
-                .allocated
-                .saturating_add(metadata.blocks().saturating_mul(512) / parts);
+            usage.allocated = usage.allocated.saturating_add(metadata.blocks().saturating_mul(512) / parts);
             if metadata.is_dir() {
                 dirs.push(path);
             } else {
@@ -104,10 +98,7 @@ mod tests {
         let usage = tree_usage(&root);
         assert_eq!(usage.files, 2);
         #[cfg(feature = "tui")]
-        assert_eq!(
-            ["below", "two"].map(|it| TreeUsage::with_shares(&root.join(it)).len),
-            [2500; 2]
-        );
+        assert_eq!(["below", "two"].map(|it| TreeUsage::with_shares(&root.join(it)).len), [2500; 2]);
         assert!((8192..40960).contains(&usage.allocated));
         assert!(!usage.is_partial);
         assert!(tree_usage(&dir.path().join("none")).is_partial);

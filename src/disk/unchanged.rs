@@ -51,15 +51,10 @@ impl FileVersion {
     }
 
     /// Waits until any further write would get another change time. Returns `None` if that time is in the future.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the kernel stamps files with the real clock"
-    )]
+    #[expect(clippy::disallowed_methods, reason = "the kernel stamps files with the real clock")]
     pub(crate) fn settled(self) -> Option<Self> {
         let changed = Duration::from_nanos(u64::try_from(self.changed_ns).ok()?);
-        let age = SystemTime::now()
-            .duration_since(UNIX_EPOCH + changed)
-            .ok()?;
+        let age = SystemTime::now().duration_since(UNIX_EPOCH + changed).ok()?;
         // ext4 with small inodes keeps only whole seconds.
         let step = CLOCK_TICK + Duration::from_secs(u64::from(changed.subsec_nanos() == 0));
         std::thread::sleep(step.saturating_sub(age));
@@ -98,13 +93,7 @@ impl IdentifiedFile {
 fn generation(file: &File) -> Option<nix::libc::c_long> {
     let mut generation: nix::libc::c_long = 0;
     // SAFETY: the call writes at most one `long` to `generation`, which outlives it, and `file` keeps the descriptor open.
-    let answer = unsafe {
-        nix::libc::ioctl(
-            file.as_raw_fd(),
-            nix::libc::FS_IOC_GETVERSION,
-            &raw mut generation,
-        )
-    };
+    let answer = unsafe { nix::libc::ioctl(file.as_raw_fd(), nix::libc::FS_IOC_GETVERSION, &raw mut generation) };
     (answer == 0).then_some(generation)
 }
 
@@ -128,9 +117,7 @@ pub(crate) fn mount_identity(dir: &Path) -> Option<String> {
 /// Returns words that change only if the volume of `dir` has lost its page cache: the boot id, and the mount if it is known.
 pub(crate) fn cache_identity(dir: &Path) -> String {
     let boot = read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-    let mount = Volume::of(dir)
-        .ok()
-        .and_then(|it| sysfs_id(&it.fs_type, &it));
+    let mount = Volume::of(dir).ok().and_then(|it| sysfs_id(&it.fs_type, &it));
     format!("{} {}", boot.trim(), mount.unwrap_or_default())
 }
 
@@ -139,9 +126,7 @@ pub(crate) fn cache_identity(dir: &Path) -> String {
 fn sysfs_id(driver: &str, volume: &Volume) -> Option<String> {
     let release = read_to_string("/proc/sys/kernel/osrelease").ok()?;
     let numbers = release.split('.').map_while(|it| it.parse::<u32>().ok());
-    let path = Path::new("/sys/fs")
-        .join(driver)
-        .join(volume.device_name()?);
+    let path = Path::new("/sys/fs").join(driver).join(volume.device_name()?);
     let inode = path.metadata().ok()?.ino();
     numbers.ge([4, 14]).then(|| format!("sysfs {inode}"))
 }

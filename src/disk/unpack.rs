@@ -37,8 +37,7 @@ pub fn unpack(packed: &[u8], folder: &Path) -> Result<(), UnpackError> {
         let path = folder.join(&*entry.path);
         match &entry.node {
             Node::Directory => {
-                files::create_dir_all(&path, 0o777)
-                    .map_err(DiskError::of(DiskAction::Create, &path))?;
+                files::create_dir_all(&path, 0o777).map_err(DiskError::of(DiskAction::Create, &path))?;
                 dirs.push((path, entry));
             }
             Node::File { length, parts } => {
@@ -65,8 +64,7 @@ fn decompress(packed: &[u8]) -> Result<Vec<u8>, UnpackError> {
 }
 
 fn write_file(path: &Path, length: u64, parts: &[(u64, &[u8])]) -> Result<(), DiskError> {
-    let file =
-        files::create(path, files::SHARED).map_err(DiskError::of(DiskAction::Create, path))?;
+    let file = files::create(path, files::SHARED).map_err(DiskError::of(DiskAction::Create, path))?;
     let write = || -> io::Result<()> {
         file.set_len(length)?;
         for (position, bytes) in parts {
@@ -95,11 +93,7 @@ mod tests {
     #[test]
     fn the_demo_unpacks_with_holes_and_times() {
         let folder = tempfile::tempdir().unwrap();
-        unpack(
-            include_bytes!("../../demo-data/crashed.tar.zst"),
-            folder.path(),
-        )
-        .unwrap();
+        unpack(include_bytes!("../../demo-data/crashed.tar.zst"), folder.path()).unwrap();
         let indexes: Vec<_> = fs::read_dir(folder.path().join("data1"))
             .unwrap()
             .filter_map(|dir| fs::read_dir(dir.unwrap().path()).ok())
@@ -113,12 +107,7 @@ mod tests {
         let allocated: u64 = indexes.iter().map(|file| file.blocks() * 512).sum();
         assert!(allocated < 1 << 20, "{allocated} bytes allocated");
         let about = fs::read_to_string(folder.path().join("about.properties")).unwrap();
-        let killed: i64 = about
-            .lines()
-            .find_map(|line| line.strip_prefix("killed.at="))
-            .unwrap()
-            .parse()
-            .unwrap();
+        let killed: i64 = about.lines().find_map(|line| line.strip_prefix("killed.at=")).unwrap().parse().unwrap();
         let before = |file: &fs::Metadata| killed / 1000 - file.mtime();
         assert!(indexes.iter().all(|file| (0..600).contains(&before(file))));
     }

@@ -38,11 +38,7 @@ impl User {
     fn account(uid: u32) -> Option<Self> {
         let account = nix::unistd::User::from_uid(Uid::from_raw(uid)).ok()??;
         let groups = getgrouplist(&CString::new(account.name).ok()?, account.gid).ok()?;
-        Some(Self {
-            uid,
-            gid: account.gid.as_raw(),
-            groups: groups.into_iter().map(Gid::as_raw).collect(),
-        })
+        Some(Self { uid, gid: account.gid.as_raw(), groups: groups.into_iter().map(Gid::as_raw).collect() })
     }
 
     /// Runs `call` with this user's rights. It fails if the process cannot give up its own.
@@ -50,11 +46,7 @@ impl User {
         let (uid, gid) = (Uid::from_raw(self.uid), Gid::from_raw(self.gid));
         let groups = getgroups()?.into_iter().map(Gid::as_raw).collect();
         set_thread_groups(&self.groups)?;
-        let _restore = Restore(Self {
-            gid: setfsgid(gid).as_raw(),
-            uid: setfsuid(uid).as_raw(),
-            groups,
-        });
+        let _restore = Restore(Self { gid: setfsgid(gid).as_raw(), uid: setfsuid(uid).as_raw(), groups });
         // These calls report no error. Each returns the previous id.
         if setfsuid(uid) != uid || setfsgid(gid) != gid {
             return Err(Errno::EPERM.into());
@@ -78,14 +70,12 @@ impl Drop for Restore {
 #[expect(unsafe_code, reason = "libc's wrapper changes every thread")]
 fn set_thread_groups(groups: &[u32]) -> nix::Result<()> {
     // SAFETY: the kernel reads as many group ids as the slice has.
-    Errno::result(unsafe { libc::syscall(libc::SYS_setgroups, groups.len(), groups.as_ptr()) })
-        .map(drop)
+    Errno::result(unsafe { libc::syscall(libc::SYS_setgroups, groups.len(), groups.as_ptr()) }).map(drop)
 }
 
 /// Checks whether `uid` is a user other than root. In a user namespace, the host's root shows as an id without a user.
 pub(super) fn is_unprivileged(uid: u32) -> bool {
-    static MAP: LazyLock<Option<String>> =
-        LazyLock::new(|| std::fs::read_to_string("/proc/self/uid_map").ok());
+    static MAP: LazyLock<Option<String>> = LazyLock::new(|| std::fs::read_to_string("/proc/self/uid_map").ok());
     let maps = |line: &str| {
         let numbers: Vec<u64> = line.split_whitespace().flat_map(str::parse).collect();
         matches!(numbers[..], [first, _, count] if (first..first + count).contains(&uid.into()))

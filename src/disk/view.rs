@@ -21,11 +21,7 @@ pub(crate) trait DiskView: Send + Sync {
     }
 
     /// Implements [`Storage::list_sparing`].
-    fn entries_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn entries_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
         self.base().list_sparing(dir, spares)
     }
 }
@@ -40,11 +36,7 @@ impl<V: DiskView> Storage for V {
         self.entries(dir)
     }
 
-    fn list_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
         self.entries_sparing(dir, spares)
     }
 

@@ -61,9 +61,7 @@ impl Volume {
         }
         let stat = DiskError::of(DiskAction::Stat, dir);
         let real = std::fs::canonicalize(dir).map_err(stat)?;
-        let device = std::fs::metadata(&real)
-            .map_err(DiskError::of(DiskAction::Stat, dir))?
-            .dev();
+        let device = std::fs::metadata(&real).map_err(DiskError::of(DiskAction::Stat, dir))?.dev();
         let mounts = read_mounts();
         let mount = mount_of(&mounts, &real);
         let numbers = mount.map_or_else(|| device_numbers(device), |mount| mount.device.clone());
@@ -88,11 +86,7 @@ impl Volume {
 
     /// Returns a key that is equal for volumes that share free space, such as subvolumes of one device.
     pub fn identity(&self) -> String {
-        if self.source.starts_with("/dev/") {
-            self.source.clone()
-        } else {
-            device_numbers(self.pool())
-        }
+        if self.source.starts_with("/dev/") { self.source.clone() } else { device_numbers(self.pool()) }
     }
 
     /// Returns the error count that ext4 keeps for this device, or `None` for other file systems.
@@ -111,18 +105,8 @@ impl Volume {
 
     /// Returns whether this is a network file system, where locks and syncs give weaker guarantees.
     pub fn is_network(&self) -> bool {
-        const NETWORK: [&str; 10] = [
-            "nfs",
-            "nfs4",
-            "cifs",
-            "smb3",
-            "smbfs",
-            "ceph",
-            "glusterfs",
-            "lustre",
-            "9p",
-            "afs",
-        ];
+        const NETWORK: [&str; 10] =
+            ["nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "9p", "afs"];
         NETWORK.contains(&self.fs_type.as_str())
             || self
                 .fs_type
@@ -147,8 +131,7 @@ impl VolumeSpace {
         if let Some(simulated) = SimulatedVolume::of(path) {
             return Ok(simulated.space());
         }
-        let stat = rustix::fs::statvfs(path)
-            .map_err(|error| DiskError::new(DiskAction::Stat, path, error.into()))?;
+        let stat = rustix::fs::statvfs(path).map_err(|error| DiskError::new(DiskAction::Stat, path, error.into()))?;
         let block = stat.f_frsize.max(1);
         let free_blocks = if rustix::process::geteuid().is_root() {
             free_for_root(path, stat.f_bfree, stat.f_bavail)
@@ -225,9 +208,7 @@ fn is_rotational(device: &Path) -> Option<bool> {
         return None;
     }
     let below = std::fs::read_dir(real.join("slaves")).into_iter().flatten();
-    let below: Vec<Option<bool>> = below
-        .filter_map(|entry| Some(is_rotational(&entry.ok()?.path())))
-        .collect();
+    let below: Vec<Option<bool>> = below.filter_map(|entry| Some(is_rotational(&entry.ok()?.path()))).collect();
     if !below.is_empty() {
         return below.into_iter().flatten().reduce(|one, other| one | other);
     }
@@ -240,10 +221,7 @@ fn is_rotational(device: &Path) -> Option<bool> {
 /// Returns whether the disk is virtual. Virtual disks claim to be rotational regardless of the hardware.
 fn is_virtual(device: &Path) -> bool {
     const BUSES: [&str; 3] = ["virtio", "vbd-", "VMBUS"];
-    device
-        .iter()
-        .filter_map(|part| part.to_str())
-        .any(|part| BUSES.iter().any(|bus| part.starts_with(bus)))
+    device.iter().filter_map(|part| part.to_str()).any(|part| BUSES.iter().any(|bus| part.starts_with(bus)))
 }
 
 fn device_numbers(device: u64) -> String {

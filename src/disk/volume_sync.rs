@@ -24,14 +24,9 @@ impl VolumeSync {
     pub(crate) fn open(path: &Path, device: u64) -> Result<Self, DiskError> {
         let dir = files::open(path).and_then(|dir| {
             let is_same = dir.metadata()?.dev() == device;
-            is_same
-                .then_some(dir)
-                .ok_or_else(|| io::Error::other("its volume has changed"))
+            is_same.then_some(dir).ok_or_else(|| io::Error::other("its volume has changed"))
         });
-        Ok(Self {
-            dir: dir.map_err(DiskError::of(DiskAction::Open, path))?,
-            path: path.to_owned(),
-        })
+        Ok(Self { dir: dir.map_err(DiskError::of(DiskAction::Open, path))?, path: path.to_owned() })
     }
 
     /// Writes the volume's dirty pages to its disk.
@@ -49,9 +44,7 @@ impl VolumeSync {
     pub(crate) fn outdated_kernel() -> Option<String> {
         let release = read_to_string("/proc/sys/kernel/osrelease");
         let release = release.as_deref().map_or("an unknown release", str::trim);
-        let numbers = release
-            .split(['.', '-'])
-            .map_while(|it| it.parse::<u32>().ok());
+        let numbers = release.split(['.', '-']).map_while(|it| it.parse::<u32>().ok());
         numbers.lt([5, 8]).then(|| release.to_owned())
     }
 }

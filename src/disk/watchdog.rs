@@ -77,7 +77,8 @@ fn watch() {
         if let Some((wait, _)) = ticks.iter().find(|(_, count)| **count == TIMEOUT_TICKS)
             && let Some(log_dir) = log_dir_of(&wait.path)
         {
-            let effect = "krescue cannot cancel this call. To work without this disk, name the other log dirs with --log-dirs.";
+            let effect =
+                "krescue cannot cancel this call. To work without this disk, name the other log dirs with --log-dirs.";
             report(&log_dir, wait.action, &wait.path, TIMEOUT_TICKS, effect);
         }
     }
@@ -94,19 +95,12 @@ fn wait_of(task: &Path) -> Option<Wait> {
     let path = match named {
         Named::Descriptor => opened(argument()?)?,
         Named::Path => path_at(argument()?)?,
-        Named::At => opened(argument()?)
-            .unwrap_or_default()
-            .join(path_at(argument()?)?),
+        Named::At => opened(argument()?).unwrap_or_default().join(path_at(argument()?)?),
     };
     let name = fs::read_to_string(task.join("comm")).ok()?;
     let status = fs::read_to_string(task.join("status")).ok()?;
     let switches = status.lines().filter(|it| it.contains("ctxt_switches"));
-    (name.trim_end() != HELPER_NAME).then(|| Wait {
-        action,
-        path,
-        task: task.to_owned(),
-        switches: switches.collect(),
-    })
+    (name.trim_end() != HELPER_NAME).then(|| Wait { action, path, task: task.to_owned(), switches: switches.collect() })
 }
 
 /// Reads a string of this process through the kernel, which is safe even if the call has returned and freed it.

@@ -1,10 +1,9 @@
 //! The released paths of items that have moved or were renamed.
 
 pub use crate::engine::{
-    ActiveChange as InForce, AuditAction as AuditAct, AuditContents as AuditText,
-    BriefEvent as ToldEvent, BrokerActivity as Beside, CleanupDraft as MadeCleanup,
-    DraftPlan as MadePlan, GroupsLookup as AskGroups, PartitionPredicate as AskPartition,
-    PlanBackup as KeptPlan, ProofLookup as AskProof, ReplicaOnDisk as HeldLog,
+    ActiveChange as InForce, AuditAction as AuditAct, AuditContents as AuditText, BriefEvent as ToldEvent,
+    BrokerActivity as Beside, CleanupDraft as MadeCleanup, DraftPlan as MadePlan, GroupsLookup as AskGroups,
+    PartitionPredicate as AskPartition, PlanBackup as KeptPlan, ProofLookup as AskProof, ReplicaOnDisk as HeldLog,
     StartupReadProgress as BootDirsRead, list_backups as kept_plans, purge_backup as purge_kept,
     read_startup_facts as read_boot_dirs,
 };

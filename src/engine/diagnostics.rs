@@ -31,11 +31,7 @@ pub(super) fn log_partition_plan(plan: &PartitionPlan) {
         recovery_point = plan.recovery_point.map(|it| it.0), log_end_offset = plan.log_end_offset.map(|it| it.0),
         "Planned a partition"
     );
-    for finding in plan
-        .findings
-        .iter()
-        .filter(|it| it.severity > Severity::Routine)
-    {
+    for finding in plan.findings.iter().filter(|it| it.severity > Severity::Routine) {
         tracing::trace!(
             target: "engine",
             code = ?finding.code, severity = ?finding.severity, file = finding.file.as_deref(),
@@ -45,12 +41,7 @@ pub(super) fn log_partition_plan(plan: &PartitionPlan) {
     }
 }
 
-pub(super) fn log_planning_end(
-    spec: &PlanSpec,
-    plan: &RecoveryPlan,
-    bytes_read: u64,
-    elapsed: Duration,
-) {
+pub(super) fn log_planning_end(spec: &PlanSpec, plan: &RecoveryPlan, bytes_read: u64, elapsed: Duration) {
     tracing::trace!(target: "engine", bytes_read, ?elapsed, "Planning ended");
     if spec.reading == Reading::Structure {
         return;

@@ -99,9 +99,6 @@ impl EngineError {
 
     /// Returns [`Self::StateDamaged`] for `path`.
     pub(super) fn damaged(path: impl Into<PathBuf>, cause: &(impl ToString + ?Sized)) -> Self {
-        Self::StateDamaged {
-            path: path.into(),
-            cause: cause.to_string(),
-        }
+        Self::StateDamaged { path: path.into(), cause: cause.to_string() }
     }
 }

@@ -166,15 +166,11 @@ pub struct Progress {
 impl Progress {
     /// Returns the finished and the total bytes over all log dirs.
     pub fn bytes(&self) -> (u64, u64) {
-        self.dirs.iter().fold((0, 0), |(done, total), dir| {
-            (done + dir.bytes_done, total + dir.bytes_total)
-        })
+        self.dirs.iter().fold((0, 0), |(done, total), dir| (done + dir.bytes_done, total + dir.bytes_total))
     }
 
     /// Returns the finished and the total partitions over all log dirs.
     pub fn logs(&self) -> (u64, u64) {
-        self.dirs.iter().fold((0, 0), |(done, total), dir| {
-            (done + dir.logs_done, total + dir.logs_total)
-        })
+        self.dirs.iter().fold((0, 0), |(done, total), dir| (done + dir.logs_done, total + dir.logs_total))
     }
 }

@@ -29,9 +29,7 @@ mod survey;
 
 pub(crate) use apply::obstacles::{Obstacle, Shortage, check_obstacles};
 pub use apply::run::apply_here;
-pub use audit::audit_file::{
-    AUDIT_FILE, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, read_audit,
-};
+pub use audit::audit_file::{AUDIT_FILE, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, read_audit};
 pub(crate) use audit::audit_file::{AuditRecord, read_audit_records, read_standing_records};
 pub use audit::job_audit::audit_refusal;
 pub use backup::kept_plans::{PlanBackup, list_backups, purge_backup};
@@ -39,32 +37,28 @@ pub(crate) use backup::saves::Save;
 pub use error::EngineError;
 pub use event::{DirProgress, JobEvent, JobOutcome, LogState, Phase, Progress};
 pub(crate) use export::{
-    ExportCheckpoints, ExportCounts, ExportFilter, ExportSink, ExportSource, ExportedRecord,
-    Isolation, Part as ExportPart, RecordLines, SkipReason, Skipped,
+    ExportCheckpoints, ExportCounts, ExportFilter, ExportSink, ExportSource, ExportedRecord, Isolation,
+    Part as ExportPart, RecordLines, SkipReason, Skipped,
 };
 pub(crate) use job::handle::set_job_log_file;
 pub use job::handle::{
-    BriefEvent, JOB_SUBCOMMAND, JobHandle, JobState, JobSummary, Tail, interrupted_clock,
-    list_jobs, request_stop, start_job,
+    BriefEvent, JOB_SUBCOMMAND, JobHandle, JobState, JobSummary, Tail, interrupted_clock, list_jobs, request_stop,
+    start_job,
 };
 pub(crate) use job::job_dir::jobs_dir;
 pub use job::job_run::run_job;
 pub use job::job_spec::{Confirmed, JobId, JobSpec, ParseJobIdError, Who};
 pub(crate) use mirror_facts::{CommitReach, read_commits};
 pub use mirror_facts::{
-    FactsRequest, read_cluster_facts, read_copied_facts, read_copies, read_group_commits,
-    read_uncopied,
+    FactsRequest, read_cluster_facts, read_copied_facts, read_copies, read_group_commits, read_uncopied,
 };
 pub(crate) use planning::bad_sectors::is_unreadable_index;
-pub use planning::cleanup_job::{
-    CleanupDraft, CleanupSpec, GroupsLookup, ProofLookup, make_cleanup,
-};
+pub use planning::cleanup_job::{CleanupDraft, CleanupSpec, GroupsLookup, ProofLookup, make_cleanup};
 pub(crate) use planning::evacuation::{EvacuationSpec, plan_evacuation};
 pub use planning::index_repair::{WrongIndex, is_wrong_index, plan_indexes};
 pub use planning::plan_job::{PlanHandle, plan_here, start_plan};
 pub use planning::plan_spec::{
-    BrokerActivity, Decisions, PlanSpec, Reading, Replicas, TieredTopics, TopicConfigs,
-    TruncationSpec,
+    BrokerActivity, Decisions, PlanSpec, Reading, Replicas, TieredTopics, TopicConfigs, TruncationSpec,
 };
 pub use planning::relocation_job::{RelocationSpec, make_relocation};
 pub use planning::salvage::spec::SalvageSpec;
@@ -97,9 +91,7 @@ pub(crate) use read::replica_ends::read_replica_ends;
 pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
 pub use read::startup_facts::{StartupReadProgress, read_startup_facts};
-pub(crate) use segments::{
-    Frontier, last_timed_offset, read_retention_with_times, read_segment_time,
-};
+pub(crate) use segments::{Frontier, last_timed_offset, read_retention_with_times, read_segment_time};
 pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
@@ -108,9 +100,7 @@ pub use store::live_store::{ActiveChange, LiveStore, audit_live};
 pub(crate) use store::live_store::{audit_admin, audit_change, audit_confirmed};
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 pub(crate) use store::prune::prune_history;
-pub(crate) use store::scans::{
-    SavedFolders, SavedScans, ScanStore, StoredScan, release_scan_space,
-};
+pub(crate) use store::scans::{SavedFolders, SavedScans, ScanStore, StoredScan, release_scan_space};
 pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttles};
 pub use store::verify_store::{VerifiedLog, VerifyStore, verify_stamp};
 pub use survey::volume_facts::volume_facts;

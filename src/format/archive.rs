@@ -82,11 +82,7 @@ pub enum Node<'a> {
 
 /// Returns the entries of `archive` in order; an error is the last item.
 pub fn entries(archive: &[u8]) -> Entries<'_> {
-    Entries {
-        archive,
-        position: 0,
-        long_name: None,
-    }
+    Entries { archive, position: 0, long_name: None }
 }
 
 /// Iterator over an archive's entries.
@@ -134,8 +130,7 @@ impl<'a> Entries<'a> {
     fn entry(&mut self, header: Header<'a>) -> Result<Option<Entry<'a>>, ArchiveError> {
         let position = header.position;
         header.check_sum()?;
-        let stored = usize::try_from(header.number(124, 12)?)
-            .map_err(|_| ArchiveError::Number { position })?;
+        let stored = usize::try_from(header.number(124, 12)?).map_err(|_| ArchiveError::Number { position })?;
         let begin = position + BLOCK;
         let content = begin
             .checked_add(stored)
@@ -153,18 +148,14 @@ impl<'a> Entries<'a> {
         };
         let node = match kind {
             b'5' => Node::Directory,
-            b'0' | 0 => Node::File {
-                length: stored as u64,
-                parts: vec![(0, content)],
-            },
+            b'0' | 0 => Node::File { length: stored as u64, parts: vec![(0, content)] },
             b'S' => header.sparse(content)?,
             kind => return Err(ArchiveError::Kind { position, kind }),
         };
         Ok(Some(Entry {
             path: relative(name).ok_or(ArchiveError::Name { position })?,
             node,
-            mode: u32::try_from(header.number(100, 8)?)
-                .map_err(|_| ArchiveError::Number { position })?,
+            mode: u32::try_from(header.number(100, 8)?).map_err(|_| ArchiveError::Number { position })?,
             modified: header.number(136, 12)?,
         }))
     }
@@ -187,9 +178,7 @@ impl<'a> Header<'a> {
 
     /// Reads octal text; an empty field is 0.
     fn number(self, at: usize, length: usize) -> Result<u64, ArchiveError> {
-        let bad = ArchiveError::Number {
-            position: self.position,
-        };
+        let bad = ArchiveError::Number { position: self.position };
         let text = std::str::from_utf8(text(self.field(at, length))).map_err(|_| bad.clone())?;
         match text.trim() {
             "" => Ok(0),
@@ -204,13 +193,7 @@ impl<'a> Header<'a> {
             .enumerate()
             .map(|(at, &byte)| u64::from(if (148..156).contains(&at) { b' ' } else { byte }))
             .sum();
-        if self.number(148, 8)? == sum {
-            Ok(())
-        } else {
-            Err(ArchiveError::Checksum {
-                position: self.position,
-            })
-        }
+        if self.number(148, 8)? == sum { Ok(()) } else { Err(ArchiveError::Checksum { position: self.position }) }
     }
 
     fn name(self) -> Cow<'a, [u8]> {
@@ -226,10 +209,7 @@ impl<'a> Header<'a> {
     fn sparse(self, mut content: &'a [u8]) -> Result<Node<'a>, ArchiveError> {
         let position = self.position;
         if self.byte(482) != 0 {
-            return Err(ArchiveError::Kind {
-                position,
-                kind: b'S',
-            });
+            return Err(ArchiveError::Kind { position, kind: b'S' });
         }
         let length = self.number(483, 12)?;
         let mut parts = Vec::new();
@@ -264,12 +244,7 @@ fn text(field: &[u8]) -> &[u8] {
 fn relative(name: Cow<'_, [u8]>) -> Option<Cow<'_, str>> {
     let name = match name {
         Cow::Borrowed(name) => Cow::Borrowed(std::str::from_utf8(name).ok()?.trim_end_matches('/')),
-        Cow::Owned(name) => Cow::Owned(
-            String::from_utf8(name)
-                .ok()?
-                .trim_end_matches('/')
-                .to_owned(),
-        ),
+        Cow::Owned(name) => Cow::Owned(String::from_utf8(name).ok()?.trim_end_matches('/').to_owned()),
     };
     let safe = name.split('/').all(|part| !matches!(part, "" | "." | ".."));
     safe.then_some(name)
@@ -300,10 +275,7 @@ mod tests {
 
     fn unpacked(packed: &[u8]) -> Vec<u8> {
         let mut bytes = Vec::new();
-        ruzstd::decoding::StreamingDecoder::new(packed)
-            .unwrap()
-            .read_to_end(&mut bytes)
-            .unwrap();
+        ruzstd::decoding::StreamingDecoder::new(packed).unwrap().read_to_end(&mut bytes).unwrap();
         bytes
     }
 
@@ -333,15 +305,9 @@ mod tests {
         assert_eq!((&*found[0].path, &found[0].node), ("dir", &Node::Directory));
         assert_eq!(found[1].path, long);
         assert_eq!((found[1].mode, found[1].modified), (0o644, 15));
-        let abc = Node::File {
-            length: 3,
-            parts: vec![(0, b"abc")],
-        };
+        let abc = Node::File { length: 3, parts: vec![(0, b"abc")] };
         assert_eq!(found[1].node, abc);
-        let holes = Node::File {
-            length: 1024,
-            parts: vec![(512, b"wxyz")],
-        };
+        let holes = Node::File { length: 1024, parts: vec![(512, b"wxyz")] };
         assert_eq!(found[2].node, holes);
     }
 
@@ -357,16 +323,10 @@ mod tests {
     #[test]
     fn refuses_a_torn_or_changed_archive() {
         let archive = header("a", b'0', 600);
-        assert_eq!(
-            entries(&archive).next().unwrap().unwrap_err(),
-            ArchiveError::Torn { position: 0 }
-        );
+        assert_eq!(entries(&archive).next().unwrap().unwrap_err(), ArchiveError::Torn { position: 0 });
         let mut archive = header("a", b'0', 0);
         archive[0] = b'b';
-        assert_eq!(
-            entries(&archive).next().unwrap().unwrap_err(),
-            ArchiveError::Checksum { position: 0 }
-        );
+        assert_eq!(entries(&archive).next().unwrap().unwrap_err(), ArchiveError::Checksum { position: 0 });
         assert_eq!(entries(&archive).count(), 1);
     }
 
@@ -384,13 +344,7 @@ mod tests {
         assert_eq!(length("data1/payments-1"), None);
         assert!(length("server.properties").is_some());
         let full_size = demo.iter().filter(|entry| {
-            matches!(
-                entry.node,
-                Node::File {
-                    length: 10_485_760,
-                    ..
-                }
-            ) && entry.path.ends_with(".index")
+            matches!(entry.node, Node::File { length: 10_485_760, .. }) && entry.path.ends_with(".index")
         });
         assert!(full_size.count() > 10);
 

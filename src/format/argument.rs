@@ -48,9 +48,7 @@ pub fn parse_duration_ms(text: &str) -> Result<i64, String> {
         let mut units = TIME_UNITS.iter().filter(|_| !unit.is_empty());
         let known = units.find(|(name, _)| name.starts_with(&unit));
         let part = known.and_then(|(_, factor)| scaled(number, *factor));
-        sum = part
-            .and_then(|part| sum.checked_add(part))
-            .ok_or_else(invalid)?;
+        sum = part.and_then(|part| sum.checked_add(part)).ok_or_else(invalid)?;
         if after.is_empty() {
             return Ok(sum);
         }
@@ -81,8 +79,10 @@ pub fn parse_time(text: &str) -> Result<Timestamp, String> {
         Ok(time) => Ok(Timestamp(time.as_millisecond())),
         Err(_) => Err(match text.parse::<jiff::civil::DateTime>() {
             Ok(civil) => format!("the time has no zone; write {civil}Z for UTC, or add an offset such as +01:00"),
-            Err(_) => "expected a time with its zone, such as 2026-11-30T14:02:31Z, or seconds or milliseconds since 1970"
-                .to_owned(),
+            Err(_) => {
+                "expected a time with its zone, such as 2026-11-30T14:02:31Z, or seconds or milliseconds since 1970"
+                    .to_owned()
+            }
         }),
     }
 }
@@ -94,10 +94,7 @@ fn compact_date(digits: &str) -> Option<jiff::civil::DateTime> {
     }
     let whole = format!("{digits:0<14}");
     let (date, time) = whole.split_at_checked(8)?;
-    format!("{date}T{time}")
-        .parse()
-        .ok()
-        .filter(|_| !digits.contains('.'))
+    format!("{date}T{time}").parse().ok().filter(|_| !digits.contains('.'))
 }
 
 /// The number of digits gives the unit, because in any other unit the time would be before 1974 or after 5000.
@@ -191,16 +188,7 @@ mod tests {
         ] {
             assert_eq!(parse_duration_ms(text), Ok(ms), "{text}");
         }
-        for text in [
-            "",
-            "30",
-            "d",
-            "-1h",
-            "-PT1H",
-            "1h30",
-            "1,5h",
-            "99999999999999w",
-        ] {
+        for text in ["", "30", "d", "-1h", "-PT1H", "1h30", "1,5h", "99999999999999w"] {
             assert!(parse_duration_ms(text).is_err(), "{text}");
         }
     }
@@ -242,12 +230,7 @@ mod tests {
 
     #[test]
     fn a_percent_sign_is_optional() {
-        for (text, hundredths) in [
-            ("90", 9000),
-            ("90%", 9000),
-            ("2.5 %", 250),
-            ("100%", 10_000),
-        ] {
+        for (text, hundredths) in [("90", 9000), ("90%", 9000), ("2.5 %", 250), ("100%", 10_000)] {
             assert_eq!(parse_percent(text), Ok(hundredths), "{text}");
         }
         for text in ["", "%", "0%", "101%", "-5%", "90%%"] {
@@ -257,17 +240,7 @@ mod tests {
 
     #[test]
     fn what_is_not_a_partition_is_refused() {
-        for text in [
-            "",
-            "/",
-            "orders",
-            "orders-",
-            "-7",
-            ":7",
-            "a:-1",
-            "a-1/0.log",
-            "a-1.ff-delete",
-        ] {
+        for text in ["", "/", "orders", "orders-", "-7", ":7", "a:-1", "a-1/0.log", "a-1.ff-delete"] {
             assert!(parse_partition(text).is_err(), "{text}");
         }
     }
@@ -275,10 +248,7 @@ mod tests {
     #[test]
     fn digits_that_spell_a_date_are_not_taken_for_a_unix_time() {
         for digits in ["20261130", "2026113014", "202611301400", "20261130140000"] {
-            assert!(
-                parse_time(digits).unwrap_err().contains("2026-11-30T"),
-                "{digits}"
-            );
+            assert!(parse_time(digits).unwrap_err().contains("2026-11-30T"), "{digits}");
         }
         assert_eq!(parse_time("@2026113014"), Ok(Timestamp(2_026_113_014_000)));
         assert_eq!(parse_time("2000000000"), Ok(Timestamp(2_000_000_000_000)));

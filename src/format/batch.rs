@@ -74,11 +74,7 @@ pub fn frame(bytes: &[u8], remaining: u64) -> Result<Frame, FrameEnd> {
     if size > remaining {
         return Err(FrameEnd::EndOfLog);
     }
-    Ok(Frame {
-        offset,
-        size,
-        magic,
-    })
+    Ok(Frame { offset, size, magic })
 }
 
 #[inline]
@@ -87,11 +83,7 @@ fn fields(bytes: &[u8]) -> Option<(Offset, i32, i8)> {
     let (offset, rest) = header.split_first_chunk()?;
     let (length, _) = rest.split_first_chunk()?;
     let [.., magic] = *header;
-    Some((
-        Offset(i64::from_be_bytes(*offset)),
-        i32::from_be_bytes(*length),
-        magic.cast_signed(),
-    ))
+    Some((Offset(i64::from_be_bytes(*offset)), i32::from_be_bytes(*length), magic.cast_signed()))
 }
 
 #[cfg(test)]
@@ -118,39 +110,22 @@ mod tests {
     #[test]
     fn zeros_and_negative_lengths_are_too_small() {
         for size in [0, -5, 13, i32::MIN] {
-            assert_eq!(
-                frame(&header(0, size, 2), 4096),
-                Err(FrameEnd::TooSmall { size })
-            );
+            assert_eq!(frame(&header(0, size, 2), 4096), Err(FrameEnd::TooSmall { size }));
         }
     }
 
     #[test]
     fn a_batch_may_end_with_its_file_but_not_after_it() {
         let bytes = header(7, 1139, 2);
-        let whole = Frame {
-            offset: Offset(7),
-            size: 1151,
-            magic: 2,
-        };
+        let whole = Frame { offset: Offset(7), size: 1151, magic: 2 };
         assert_eq!(frame(&bytes, 1151), Ok(whole));
         assert_eq!(frame(&bytes, 1150), Err(FrameEnd::EndOfLog));
-        assert_eq!(
-            frame(&header(7, i32::MAX, 2), 1 << 31),
-            Err(FrameEnd::EndOfLog)
-        );
+        assert_eq!(frame(&header(7, i32::MAX, 2), 1 << 31), Err(FrameEnd::EndOfLog));
     }
 
     #[test]
     fn the_sign_of_the_magic_decides_the_format() {
-        for (magic, legacy) in [
-            (0, true),
-            (1, true),
-            (-128, true),
-            (2, false),
-            (9, false),
-            (127, false),
-        ] {
+        for (magic, legacy) in [(0, true), (1, true), (-128, true), (2, false), (9, false), (127, false)] {
             let frame = frame(&header(0, 100, magic), 112).unwrap();
             assert_eq!(frame.is_legacy(), legacy);
         }

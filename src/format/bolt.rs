@@ -37,11 +37,7 @@ impl<'a> BoltFile<'a> {
             (number(meta, 0, 4)? == MAGIC && number(meta, 56, 8)? == hash).then_some(meta)
         });
         let root = metas.max_by_key(|it| number(it, 48, 8))?.get(16..32)?;
-        Some(Self {
-            bytes,
-            page_size,
-            root,
-        })
+        Some(Self { bytes, page_size, root })
     }
 
     /// Returns the keys and values of `bucket`, or `None` if it is damaged. A value can be a bucket.

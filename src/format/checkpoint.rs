@@ -27,10 +27,7 @@ pub enum CheckpointError {
         version: i32,
     },
     /// The version or the count is not a number, or an entry has the wrong number of fields.
-    #[error(
-        "line {number} of checkpoint is malformed: {:?}",
-        excerpt(line, MAX_QUOTED)
-    )]
+    #[error("line {number} of checkpoint is malformed: {:?}", excerpt(line, MAX_QUOTED))]
     MalformedLine {
         /// The line number, counted from 1.
         number: usize,
@@ -52,10 +49,7 @@ pub enum CheckpointError {
         count: i32,
     },
     /// A field of an entry is not a number.
-    #[error(
-        "{:?} in line {number} of checkpoint is not a number",
-        excerpt(text, MAX_QUOTED)
-    )]
+    #[error("{:?} in line {number} of checkpoint is not a number", excerpt(text, MAX_QUOTED))]
     NotANumber {
         /// The line number, counted from 1.
         number: usize,
@@ -63,9 +57,7 @@ pub enum CheckpointError {
         text: String,
     },
     /// A leader epoch or its start offset is negative.
-    #[error(
-        "line {number} of checkpoint has the negative leader epoch {epoch} or start offset {start_offset}"
-    )]
+    #[error("line {number} of checkpoint has the negative leader epoch {epoch} or start offset {start_offset}")]
     NegativeEpoch {
         /// The line number, counted from 1.
         number: usize,
@@ -90,10 +82,9 @@ impl CheckpointError {
     /// Returns how Kafka fails.
     pub fn failure(&self) -> CheckpointFailure {
         match self {
-            Self::NotUtf8
-            | Self::Version { .. }
-            | Self::MalformedLine { .. }
-            | Self::Count { .. } => CheckpointFailure::Io,
+            Self::NotUtf8 | Self::Version { .. } | Self::MalformedLine { .. } | Self::Count { .. } => {
+                CheckpointFailure::Io
+            }
             Self::NegativeCount { .. } | Self::NotANumber { .. } | Self::NegativeEpoch { .. } => {
                 CheckpointFailure::IllegalArgument
             }
@@ -104,25 +95,21 @@ impl CheckpointError {
     pub fn kafka_text(&self, location: &str) -> String {
         match self {
             Self::NotUtf8 => "Input length = 1".to_owned(),
-            Self::Version { version } => format!(
-                "Unrecognised version:{version}, expected version: 0 in checkpoint file at: {location}"
-            ),
+            Self::Version { version } => {
+                format!("Unrecognised version:{version}, expected version: 0 in checkpoint file at: {location}")
+            }
             Self::MalformedLine { line, .. } => {
                 let line = excerpt(line, MAX_QUOTED);
                 format!("Malformed line in checkpoint file [{location}]: {line}")
             }
-            Self::Count { expected, found } => format!(
-                "Expected [{expected}] entries in checkpoint file [{location}], but found only [{found}]"
-            ),
+            Self::Count { expected, found } => {
+                format!("Expected [{expected}] entries in checkpoint file [{location}], but found only [{found}]")
+            }
             Self::NegativeCount { count } => format!("Illegal Capacity: {count}"),
             Self::NotANumber { text, .. } => {
                 format!("For input string: \"{}\"", excerpt(text, MAX_QUOTED))
             }
-            Self::NegativeEpoch {
-                epoch,
-                start_offset,
-                ..
-            } => format!(
+            Self::NegativeEpoch { epoch, start_offset, .. } => format!(
                 "Received invalid partition leader epoch entry EpochEntry(epoch={epoch}, startOffset={start_offset})"
             ),
         }
@@ -142,10 +129,7 @@ impl Line<'_> {
     }
 
     pub(super) fn malformed(&self) -> CheckpointError {
-        CheckpointError::MalformedLine {
-            number: self.number,
-            line: self.text.to_owned(),
-        }
+        CheckpointError::MalformedLine { number: self.number, line: self.text.to_owned() }
     }
 
     pub(super) fn i32(&self, field: &str) -> Result<i32, CheckpointError> {
@@ -157,10 +141,7 @@ impl Line<'_> {
     }
 
     fn not_a_number(&self, field: &str) -> CheckpointError {
-        CheckpointError::NotANumber {
-            number: self.number,
-            text: field.to_owned(),
-        }
+        CheckpointError::NotANumber { number: self.number, text: field.to_owned() }
     }
 }
 
@@ -173,10 +154,7 @@ pub(super) fn parse<T>(
     let mut lines = java::lines(text).zip(1..);
     let mut header = || {
         lines.next().map(|(text, number)| {
-            java::parse_i32(text).ok_or_else(|| CheckpointError::MalformedLine {
-                number,
-                line: text.to_owned(),
-            })
+            java::parse_i32(text).ok_or_else(|| CheckpointError::MalformedLine { number, line: text.to_owned() })
         })
     };
     match header().transpose()? {
@@ -191,19 +169,10 @@ pub(super) fn parse<T>(
         return Err(CheckpointError::NegativeCount { count: expected });
     }
     let entries: Vec<T> = lines
-        .map(|(text, number)| {
-            parse_entry(&Line {
-                number,
-                text,
-                fields: java::split_whitespace(text),
-            })
-        })
+        .map(|(text, number)| parse_entry(&Line { number, text, fields: java::split_whitespace(text) }))
         .collect::<Result<_, _>>()?;
     if usize::try_from(expected) != Ok(entries.len()) {
-        return Err(CheckpointError::Count {
-            expected,
-            found: entries.len(),
-        });
+        return Err(CheckpointError::Count { expected, found: entries.len() });
     }
     Ok(entries)
 }

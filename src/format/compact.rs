@@ -14,8 +14,7 @@ impl<'a> Cursor<'a> {
     /// Reads a string that may not be null.
     pub fn compact_string(&mut self) -> Result<&'a str, FormatError> {
         let position = self.position();
-        self.compact_nullable_string()?
-            .ok_or(FormatError::UnexpectedNull { position })
+        self.compact_nullable_string()?.ok_or(FormatError::UnexpectedNull { position })
     }
 
     /// Reads a string that may be null.
@@ -24,24 +23,19 @@ impl<'a> Cursor<'a> {
             return Ok(None);
         };
         let position = self.position();
-        std::str::from_utf8(self.bytes(length)?)
-            .map(Some)
-            .map_err(|_| FormatError::InvalidUtf8 { position })
+        std::str::from_utf8(self.bytes(length)?).map(Some).map_err(|_| FormatError::InvalidUtf8 { position })
     }
 
     /// Reads an array that may not be null, of items of `N` bytes each.
     #[inline]
     pub fn compact_chunks<const N: usize>(&mut self) -> Result<&'a [[u8; N]], FormatError> {
         let position = self.position();
-        self.compact_nullable_chunks()?
-            .ok_or(FormatError::UnexpectedNull { position })
+        self.compact_nullable_chunks()?.ok_or(FormatError::UnexpectedNull { position })
     }
 
     /// Reads an array that may be null, of items of `N` bytes each.
     #[inline]
-    pub fn compact_nullable_chunks<const N: usize>(
-        &mut self,
-    ) -> Result<Option<&'a [[u8; N]]>, FormatError> {
+    pub fn compact_nullable_chunks<const N: usize>(&mut self) -> Result<Option<&'a [[u8; N]]>, FormatError> {
         let Some(count) = self.compact_length()? else {
             return Ok(None);
         };
@@ -54,15 +48,9 @@ impl<'a> Cursor<'a> {
         mut item: impl FnMut(&mut Self) -> Result<T, FormatError>,
     ) -> Result<Vec<T>, FormatError> {
         let position = self.position();
-        let count = self
-            .compact_length()?
-            .ok_or(FormatError::UnexpectedNull { position })?;
+        let count = self.compact_length()?.ok_or(FormatError::UnexpectedNull { position })?;
         if count > self.remaining() {
-            return Err(FormatError::Torn {
-                needed: count,
-                available: self.remaining(),
-                position,
-            });
+            return Err(FormatError::Torn { needed: count, available: self.remaining(), position });
         }
         (0..count).map(|_| item(self)).collect()
     }
@@ -86,10 +74,8 @@ impl<'a> Cursor<'a> {
             let tag = self.unsigned_varint()?;
             let position = self.position();
             let size = self.unsigned_varint()?;
-            let size = usize::try_from(size).map_err(|_| FormatError::InvalidLength {
-                length: i64::from(size),
-                position,
-            })?;
+            let size =
+                usize::try_from(size).map_err(|_| FormatError::InvalidLength { length: i64::from(size), position })?;
             field(tag, &mut Cursor::new(self.bytes(size)?))?;
         }
         Ok(())
@@ -105,10 +91,7 @@ impl<'a> Cursor<'a> {
         if self.is_empty() {
             return Ok(());
         }
-        Err(FormatError::TrailingBytes {
-            count: self.remaining(),
-            position: self.position(),
-        })
+        Err(FormatError::TrailingBytes { count: self.remaining(), position: self.position() })
     }
 
     #[inline]
@@ -118,10 +101,7 @@ impl<'a> Cursor<'a> {
         length
             .checked_sub(1)
             .map(|length| {
-                usize::try_from(length).map_err(|_| FormatError::InvalidLength {
-                    length: i64::from(length),
-                    position,
-                })
+                usize::try_from(length).map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })
             })
             .transpose()
     }
@@ -140,26 +120,14 @@ mod tests {
         assert_eq!(cursor.compact_nullable_string(), Ok(None));
         assert_eq!(cursor.compact_string(), Ok(""));
         assert_eq!(cursor.compact_array(Cursor::i8), Ok(vec![7, 8]));
-        assert_eq!(
-            cursor.expect_end(),
-            Err(FormatError::TrailingBytes {
-                count: 1,
-                position: 8
-            })
-        );
-        assert_eq!(
-            cursor.compact_array(Cursor::i8),
-            Err(FormatError::UnexpectedNull { position: 8 })
-        );
+        assert_eq!(cursor.expect_end(), Err(FormatError::TrailingBytes { count: 1, position: 8 }));
+        assert_eq!(cursor.compact_array(Cursor::i8), Err(FormatError::UnexpectedNull { position: 8 }));
     }
 
     #[test]
     fn a_count_above_the_bytes_left_is_torn_at_once() {
         let mut cursor = Cursor::new(&[0xff, 0xff, 0xff, 0xff, 0x0f, 1]);
-        assert!(matches!(
-            cursor.compact_array(Cursor::i8),
-            Err(FormatError::Torn { available: 1, .. })
-        ));
+        assert!(matches!(cursor.compact_array(Cursor::i8), Err(FormatError::Torn { available: 1, .. })));
     }
 
     #[test]

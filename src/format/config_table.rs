@@ -10,13 +10,7 @@ macro_rules! release {
     ($major:literal, $minor:literal) => {
         Release {
             version: KafkaVersion::new($major, $minor, 0),
-            text: include_str!(concat!(
-                "../../assets/broker-config/",
-                $major,
-                ".",
-                $minor,
-                ".tsv"
-            )),
+            text: include_str!(concat!("../../assets/broker-config/", $major, ".", $minor, ".tsv")),
             keys: OnceLock::new(),
         }
     };
@@ -105,8 +99,7 @@ impl Release {
 
     /// Returns the settings by name.
     pub(crate) fn keys(&self) -> &BTreeMap<&'static str, Key> {
-        self.keys
-            .get_or_init(|| self.text.lines().filter_map(parse_key).collect())
+        self.keys.get_or_init(|| self.text.lines().filter_map(parse_key).collect())
     }
 
     /// Returns whether the release ships a plug-in class of this name.
@@ -137,11 +130,7 @@ fn parse_key(line: &'static str) -> Option<(&'static str, Key)> {
         "class" => Type::Class,
         _ => return None,
     };
-    let key = Key {
-        kind,
-        default: Some(columns.next()?).filter(|default| *default != "-"),
-        rules: columns.next()?,
-    };
+    let key = Key { kind, default: Some(columns.next()?).filter(|default| *default != "-"), rules: columns.next()? };
     Some((name, key))
 }
 
@@ -151,8 +140,7 @@ mod tests {
 
     #[test]
     fn every_line_of_every_table_is_understood() {
-        let known =
-            "- required range in in-any-case not-empty no-empty-entry version voters addresses";
+        let known = "- required range in in-any-case not-empty no-empty-entry version voters addresses";
         for release in &RELEASES {
             let lines = release.text.lines();
             let settings = lines.filter(|line| !line.ends_with("\tplugin"));

@@ -56,10 +56,7 @@ impl SourcePosition {
 }
 
 /// Parses a record of the configs topic: a connector's name and its properties, `None` where it was removed.
-pub fn connector_config(
-    key: &[u8],
-    value: Option<&[u8]>,
-) -> Option<(String, Option<BTreeMap<String, String>>)> {
+pub fn connector_config(key: &[u8], value: Option<&[u8]>) -> Option<(String, Option<BTreeMap<String, String>>)> {
     let name = std::str::from_utf8(key).ok()?.strip_prefix("connector-")?;
     let Some(value) = value else {
         return Some((name.to_owned(), None));
@@ -67,9 +64,7 @@ pub fn connector_config(
     let value: Value = serde_json::from_slice(value).ok()?;
     let properties = value.get("properties")?.as_object()?;
     let texts = properties.iter().map(|(key, value)| {
-        let text = value
-            .as_str()
-            .map_or_else(|| value.to_string(), str::to_owned);
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         (key.clone(), text)
     });
     Some((name.to_owned(), Some(texts.collect())))
@@ -90,10 +85,7 @@ pub struct ConnectStatus {
 
 /// Parses a record of the status topic: connector, task (`None` for the connector itself), and its state, `None` where it
 /// was removed.
-pub fn connect_status(
-    key: &[u8],
-    value: Option<&[u8]>,
-) -> Option<(String, Option<i32>, Option<ConnectStatus>)> {
+pub fn connect_status(key: &[u8], value: Option<&[u8]>) -> Option<(String, Option<i32>, Option<ConnectStatus>)> {
     let key = std::str::from_utf8(key).ok()?;
     let (name, task) = if let Some(name) = key.strip_prefix("status-connector-") {
         (name, None)

@@ -201,13 +201,8 @@ pub enum FatalControl {
 /// Decodes the marker in a whole control batch of magic 2; `None` if compaction left the batch without records.
 ///
 /// The caller has checked framing and checksum, and that the batch is a control batch with a producer.
-pub fn decode_end_txn_marker(
-    batch_bytes: &[u8],
-) -> Result<Option<EndTransactionMarker>, ControlError> {
-    let (Some(header), Some(payload)) = (
-        BatchHeader::decode(batch_bytes),
-        batch_bytes.get(HEADER_LEN..),
-    ) else {
+pub fn decode_end_txn_marker(batch_bytes: &[u8]) -> Result<Option<EndTransactionMarker>, ControlError> {
+    let (Some(header), Some(payload)) = (BatchHeader::decode(batch_bytes), batch_bytes.get(HEADER_LEN..)) else {
         return Err(ControlError::Fatal(FatalControl::ShortBatch));
     };
     if header.records_count == 0 {
@@ -222,9 +217,7 @@ pub fn decode_end_txn_marker(
     let is_plain = header.attributes.compression() == Ok(Compression::None);
     let mut records = Records::new(&header, &plain);
     let first = records.next().transpose().map_err(|error| match error {
-        RecordError::EndlessLength { .. } if is_plain => {
-            ControlError::Fatal(FatalControl::EndlessLength)
-        }
+        RecordError::EndlessLength { .. } if is_plain => ControlError::Fatal(FatalControl::EndlessLength),
         error => ControlError::Invalid(InvalidControl::Record(error)),
     })?;
     if !is_plain {
@@ -237,31 +230,21 @@ pub fn decode_end_txn_marker(
 }
 
 fn decode_marker(record: &Record<'_>) -> Result<EndTransactionMarker, ControlError> {
-    let key = record
-        .key
-        .ok_or(ControlError::Fatal(FatalControl::NullKey))?;
+    let key = record.key.ok_or(ControlError::Fatal(FatalControl::NullKey))?;
     let control_type = ControlType::decode_key(key).map_err(ControlError::Invalid)?;
     if !matches!(control_type, ControlType::Abort | ControlType::Commit) {
         return Err(ControlError::Fatal(FatalControl::NotAMarker(control_type)));
     }
-    let value = record
-        .value
-        .ok_or(ControlError::Fatal(FatalControl::NullValue))?;
+    let value = record.value.ok_or(ControlError::Fatal(FatalControl::NullValue))?;
     let mut cursor = Cursor::new(value);
     let (Ok(version), Ok(coordinator_epoch)) = (cursor.i16(), cursor.i32()) else {
         let length = value.len();
         return Err(ControlError::Invalid(InvalidControl::ShortValue { length }));
     };
     if version < 0 {
-        return Err(ControlError::Invalid(InvalidControl::ValueVersion {
-            version,
-        }));
+        return Err(ControlError::Invalid(InvalidControl::ValueVersion { version }));
     }
-    Ok(EndTransactionMarker {
-        control_type,
-        coordinator_epoch,
-        timestamp: record.timestamp,
-    })
+    Ok(EndTransactionMarker { control_type, coordinator_epoch, timestamp: record.timestamp })
 }
 
 #[cfg(test)]
@@ -281,10 +264,7 @@ mod tests {
             partition_leader_epoch: LeaderEpoch(3),
             magic: MAGIC,
             crc: 0,
-            attributes: Attributes::default()
-                .transactional()
-                .control()
-                .with_compression(codec),
+            attributes: Attributes::default().transactional().control().with_compression(codec),
             last_offset_delta: 0,
             base_timestamp: Timestamp(1000),
             max_timestamp: Timestamp(1000),
@@ -298,12 +278,7 @@ mod tests {
 
     fn record(key: Option<&[u8]>, value: Option<&[u8]>) -> Vec<u8> {
         let mut out = Vec::new();
-        let record = NewRecord {
-            key,
-            value,
-            timestamp_delta: 7,
-            ..NewRecord::default()
-        };
+        let record = NewRecord { key, value, timestamp_delta: 7, ..NewRecord::default() };
         record.encode_into(&mut out);
         out
     }
@@ -330,25 +305,13 @@ mod tests {
 
     #[test]
     fn newer_versions_are_read_as_the_first() {
-        assert_eq!(
-            decode(
-                Some(&[0, 5, 0, 0, 1, 1]),
-                Some(&[0, 5, 0, 0, 0, 1, 2, 3, 4])
-            ),
-            Ok(ControlType::Abort)
-        );
+        assert_eq!(decode(Some(&[0, 5, 0, 0, 1, 1]), Some(&[0, 5, 0, 0, 0, 1, 2, 3, 4])), Ok(ControlType::Abort));
     }
 
     #[test]
     fn a_batch_that_compaction_emptied_has_no_marker() {
-        assert_eq!(
-            decode_end_txn_marker(&batch(Compression::None, 0, &[])),
-            Ok(None)
-        );
-        assert_eq!(
-            decode_end_txn_marker(&batch(Compression::None, 0, &[1, 2])),
-            Ok(None)
-        );
+        assert_eq!(decode_end_txn_marker(&batch(Compression::None, 0, &[])), Ok(None));
+        assert_eq!(decode_end_txn_marker(&batch(Compression::None, 0, &[1, 2])), Ok(None));
     }
 
     #[test]
@@ -360,21 +323,10 @@ mod tests {
             (&[0, 0, 0, 1], &[0, 0, 0]),
             (&[0, 0, 0, 1], &[0x80, 0, 0, 0, 0, 1]),
         ] {
-            assert!(
-                matches!(
-                    decode(Some(key), Some(value)),
-                    Err(ControlError::Invalid(_))
-                ),
-                "{key:?} {value:?}"
-            );
+            assert!(matches!(decode(Some(key), Some(value)), Err(ControlError::Invalid(_))), "{key:?} {value:?}");
         }
         let good = record(Some(&[0, 0, 0, 1]), Some(value));
-        for (count, records) in [
-            (-1, &good[..]),
-            (1, &good[..5]),
-            (1, &[&good[..], &[0]].concat()),
-            (1, &[]),
-        ] {
+        for (count, records) in [(-1, &good[..]), (1, &good[..5]), (1, &[&good[..], &[0]].concat()), (1, &[])] {
             assert!(
                 matches!(
                     decode_end_txn_marker(&batch(Compression::None, count, records)),
@@ -394,26 +346,14 @@ mod tests {
             (None, Some(value)),
             (Some(&[0, 0, 0, 1]), None),
         ] {
-            assert!(
-                matches!(decode(key, value), Err(ControlError::Fatal(_))),
-                "{key:?} {value:?}"
-            );
+            assert!(matches!(decode(key, value), Err(ControlError::Fatal(_))), "{key:?} {value:?}");
         }
         let mut bytes = batch(Compression::None, 1, &[0xff; 9]);
-        assert_eq!(
-            decode_end_txn_marker(&bytes),
-            Err(ControlError::Fatal(FatalControl::EndlessLength))
-        );
+        assert_eq!(decode_end_txn_marker(&bytes), Err(ControlError::Fatal(FatalControl::EndlessLength)));
         bytes[22] |= 7;
-        assert_eq!(
-            decode_end_txn_marker(&bytes),
-            Err(ControlError::Fatal(FatalControl::UnknownCodec(7)))
-        );
+        assert_eq!(decode_end_txn_marker(&bytes), Err(ControlError::Fatal(FatalControl::UnknownCodec(7))));
         bytes[22] &= !6;
-        assert!(matches!(
-            decode_end_txn_marker(&bytes),
-            Err(ControlError::Fatal(FatalControl::Decompress(_)))
-        ));
+        assert!(matches!(decode_end_txn_marker(&bytes), Err(ControlError::Fatal(FatalControl::Decompress(_)))));
     }
 
     #[test]
@@ -421,10 +361,7 @@ mod tests {
         let mut records = record(Some(&[0, 0, 0, 1]), Some(&[0, 0, 0, 0, 0, 1]));
         records.extend([3, 9]);
         assert!(decode_end_txn_marker(&batch(Compression::None, 2, &records)).is_ok());
-        assert!(matches!(
-            decode_end_txn_marker(&batch(Compression::Gzip, 2, &records)),
-            Err(ControlError::Invalid(_))
-        ));
+        assert!(matches!(decode_end_txn_marker(&batch(Compression::Gzip, 2, &records)), Err(ControlError::Invalid(_))));
         // An unterminated length is invalid rather than fatal when it is read from a compressed stream.
         assert!(matches!(
             decode_end_txn_marker(&batch(Compression::Gzip, 1, &[0xff; 9])),

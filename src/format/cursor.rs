@@ -97,10 +97,7 @@ impl<'a> Cursor<'a> {
 
     /// Reads `count` bytes. Fails with `FormatError::Torn` if fewer are left.
     pub fn bytes(&mut self, count: usize) -> Result<&'a [u8], FormatError> {
-        let (head, tail) = self
-            .bytes
-            .split_at_checked(count)
-            .ok_or_else(|| self.torn(count))?;
+        let (head, tail) = self.bytes.split_at_checked(count).ok_or_else(|| self.torn(count))?;
         self.bytes = tail;
         self.position += count;
         Ok(head)
@@ -108,10 +105,7 @@ impl<'a> Cursor<'a> {
 
     /// Reads `N` bytes. Fails with `FormatError::Torn` if fewer are left.
     pub fn array<const N: usize>(&mut self) -> Result<[u8; N], FormatError> {
-        let (head, tail) = self
-            .bytes
-            .split_first_chunk::<N>()
-            .ok_or_else(|| self.torn(N))?;
+        let (head, tail) = self.bytes.split_first_chunk::<N>().ok_or_else(|| self.torn(N))?;
         self.bytes = tail;
         self.position += N;
         Ok(*head)
@@ -203,11 +197,7 @@ impl<'a> Cursor<'a> {
     }
 
     fn torn(&self, needed: usize) -> FormatError {
-        FormatError::Torn {
-            needed,
-            available: self.bytes.len(),
-            position: self.position,
-        }
+        FormatError::Torn { needed, available: self.bytes.len(), position: self.position }
     }
 }
 
@@ -267,22 +257,9 @@ mod tests {
 
     #[test]
     fn an_overlong_varint_differs_from_an_incomplete_one() {
-        assert_eq!(
-            Cursor::new(&[0x80; 5]).varint(),
-            Err(FormatError::InvalidVarint { position: 0 })
-        );
-        assert_eq!(
-            Cursor::new(&[0x80; 4]).varint(),
-            Err(FormatError::Torn {
-                needed: 1,
-                available: 0,
-                position: 4
-            })
-        );
-        assert_eq!(
-            Cursor::new(&[0xff; 10]).varlong(),
-            Err(FormatError::InvalidVarint { position: 0 })
-        );
+        assert_eq!(Cursor::new(&[0x80; 5]).varint(), Err(FormatError::InvalidVarint { position: 0 }));
+        assert_eq!(Cursor::new(&[0x80; 4]).varint(), Err(FormatError::Torn { needed: 1, available: 0, position: 4 }));
+        assert_eq!(Cursor::new(&[0xff; 10]).varlong(), Err(FormatError::InvalidVarint { position: 0 }));
     }
 
     #[test]
@@ -295,14 +272,7 @@ mod tests {
     fn a_failed_read_says_how_much_is_missing() {
         let mut cursor = Cursor::new(&[0, 1, 2, 3, 4]);
         assert_eq!(cursor.i32(), Ok(0x0001_0203));
-        assert_eq!(
-            cursor.i16(),
-            Err(FormatError::Torn {
-                needed: 2,
-                available: 1,
-                position: 4
-            })
-        );
+        assert_eq!(cursor.i16(), Err(FormatError::Torn { needed: 2, available: 1, position: 4 }));
         assert_eq!((cursor.position(), cursor.remaining()), (4, 1));
     }
 

@@ -66,21 +66,10 @@ impl<'a> GroupRecordKey<'a> {
     pub fn decode(key: &'a [u8]) -> Result<Self, FormatError> {
         let mut cursor = Cursor::new(key);
         Ok(match cursor.i16()? {
-            0 | 1 => Self::Commit {
-                group: cursor.string()?,
-                topic: cursor.string()?,
-                partition: cursor.i32()?,
-            },
-            2 => Self::Classic {
-                group: cursor.string()?,
-            },
-            3 => Self::Consumer {
-                group: cursor.string()?,
-            },
-            5 => Self::Member {
-                group: cursor.string()?,
-                member: cursor.string()?,
-            },
+            0 | 1 => Self::Commit { group: cursor.string()?, topic: cursor.string()?, partition: cursor.i32()? },
+            2 => Self::Classic { group: cursor.string()? },
+            3 => Self::Consumer { group: cursor.string()? },
+            5 => Self::Member { group: cursor.string()?, member: cursor.string()? },
             version => Self::Other { version },
         })
     }
@@ -123,22 +112,10 @@ impl<'a> OffsetCommitValue<'a> {
         let version = known_version(&mut cursor)?;
         let flexible = version >= FLEXIBLE;
         let offset = Offset(cursor.i64()?);
-        let leader_epoch = if version >= 3 {
-            Some(cursor.i32()?).filter(|epoch| *epoch >= 0)
-        } else {
-            None
-        };
-        let metadata = if flexible {
-            cursor.compact_string()?
-        } else {
-            cursor.string()?
-        };
+        let leader_epoch = if version >= 3 { Some(cursor.i32()?).filter(|epoch| *epoch >= 0) } else { None };
+        let metadata = if flexible { cursor.compact_string()? } else { cursor.string()? };
         let commit_timestamp = Timestamp(cursor.i64()?);
-        let expire_timestamp = if version == 1 {
-            Some(cursor.i64()?).filter(|at| *at >= 0)
-        } else {
-            None
-        };
+        let expire_timestamp = if version == 1 { Some(cursor.i64()?).filter(|at| *at >= 0) } else { None };
         let mut topic_id = None;
         if flexible {
             cursor.tagged_fields(|tag, field| {
@@ -175,10 +152,7 @@ pub struct ClassicGroupValue<'a> {
 impl<'a> ClassicGroupValue<'a> {
     /// Decodes a value.
     pub fn decode(value: &'a [u8]) -> Result<Self, FormatError> {
-        let mut reader = Reader {
-            cursor: Cursor::new(value),
-            flexible: false,
-        };
+        let mut reader = Reader { cursor: Cursor::new(value), flexible: false };
         let version = known_version(&mut reader.cursor)?;
         reader.flexible = version >= FLEXIBLE;
         let protocol_type = reader.string()?.unwrap_or_default();
@@ -186,21 +160,13 @@ impl<'a> ClassicGroupValue<'a> {
         // Protocol and leader.
         reader.string()?;
         reader.string()?;
-        let current_state_timestamp = if version >= 2 {
-            Some(reader.cursor.i64()?).filter(|at| *at >= 0)
-        } else {
-            None
-        };
+        let current_state_timestamp =
+            if version >= 2 { Some(reader.cursor.i64()?).filter(|at| *at >= 0) } else { None };
         let mut members = vec![];
         for _ in 0..reader.count()? {
             members.push(member(&mut reader, version)?);
         }
-        Ok(Self {
-            protocol_type,
-            generation,
-            current_state_timestamp: current_state_timestamp.map(Timestamp),
-            members,
-        })
+        Ok(Self { protocol_type, generation, current_state_timestamp: current_state_timestamp.map(Timestamp), members })
     }
 }
 
@@ -232,29 +198,19 @@ pub(super) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(super) fn string(&mut self) -> Result<Option<&'a str>, FormatError> {
-        if self.flexible {
-            self.cursor.compact_nullable_string()
-        } else {
-            self.cursor.nullable_string()
-        }
+        if self.flexible { self.cursor.compact_nullable_string() } else { self.cursor.nullable_string() }
     }
 
     /// Reads how many items follow; an item takes at least one byte.
     pub(super) fn count(&mut self) -> Result<usize, FormatError> {
         let position = self.cursor.position();
         let count = if self.flexible {
-            usize::try_from(self.cursor.unsigned_varint()?)
-                .unwrap_or(usize::MAX)
-                .saturating_sub(1)
+            usize::try_from(self.cursor.unsigned_varint()?).unwrap_or(usize::MAX).saturating_sub(1)
         } else {
             self.cursor.plain_length()?.unwrap_or(0)
         };
         if count > self.cursor.remaining() {
-            return Err(FormatError::Torn {
-                needed: count,
-                available: self.cursor.remaining(),
-                position,
-            });
+            return Err(FormatError::Torn { needed: count, available: self.cursor.remaining(), position });
         }
         Ok(count)
     }
@@ -274,10 +230,7 @@ fn known_version(cursor: &mut Cursor<'_>) -> Result<i16, FormatError> {
     let position = cursor.position();
     match cursor.i16()? {
         version @ 0..=NEWEST => Ok(version),
-        version => Err(FormatError::UnknownVersion {
-            version: i32::from(version),
-            position,
-        }),
+        version => Err(FormatError::UnknownVersion { version: i32::from(version), position }),
     }
 }
 
@@ -285,13 +238,9 @@ fn known_version(cursor: &mut Cursor<'_>) -> Result<i16, FormatError> {
 ///
 /// Returns `None` if `partitions` is not positive.
 pub fn partition_of_group(group: &str, partitions: i32) -> Option<i32> {
-    let hash = group.encode_utf16().fold(0_i32, |hash, unit| {
-        hash.wrapping_mul(31).wrapping_add(i32::from(unit))
-    });
+    let hash = group.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
     // `Utils.abs` maps `Integer.MIN_VALUE` to 0.
-    hash.checked_abs()
-        .unwrap_or(0)
-        .checked_rem(partitions.max(0))
+    hash.checked_abs().unwrap_or(0).checked_rem(partitions.max(0))
 }
 
 #[cfg(test)]
@@ -304,11 +253,7 @@ mod tests {
         let key = hex("0001000d677275702d616e616c6974696b000b73656e736f722d7375687500000000");
         assert_eq!(
             GroupRecordKey::decode(&key),
-            Ok(GroupRecordKey::Commit {
-                group: "grup-analitik",
-                topic: "sensor-suhu",
-                partition: 0
-            })
+            Ok(GroupRecordKey::Commit { group: "grup-analitik", topic: "sensor-suhu", partition: 0 })
         );
         let commit = |text: &str| {
             OffsetCommitValue::decode(&hex(text)).map(|it| {
@@ -331,18 +276,13 @@ mod tests {
         assert_eq!(commit(v4), Ok((None, at, None)));
         assert_eq!(
             OffsetCommitValue::decode(&hex("0005")),
-            Err(FormatError::UnknownVersion {
-                version: 5,
-                position: 0
-            })
+            Err(FormatError::UnknownVersion { version: 5, position: 0 })
         );
     }
 
     #[test]
     fn a_commit_of_4_3_has_the_topics_id() {
-        let value = hex(
-            "0004000000000000000affffffff01000001a22b7e7e790100109253daa486684525a224c1ce218cc793",
-        );
+        let value = hex("0004000000000000000affffffff01000001a22b7e7e790100109253daa486684525a224c1ce218cc793");
         let commit = OffsetCommitValue::decode(&value).unwrap();
         assert_eq!(commit.offset, Offset(10));
         assert_eq!(commit.commit_timestamp, Timestamp(1_796_026_039_929));
@@ -355,18 +295,11 @@ mod tests {
         for (text, at) in [
             ("0000000000000000ffffffff00000000", None),
             ("0001000000000000ffffffff00000000", None),
-            (
-                "0003000000000000ffffffff000001a22b7f179700000000",
-                Some(Timestamp(1_796_026_079_127)),
-            ),
-            (
-                "000401000000000000000001a22b7f17970100",
-                Some(Timestamp(1_796_026_079_127)),
-            ),
+            ("0003000000000000ffffffff000001a22b7f179700000000", Some(Timestamp(1_796_026_079_127))),
+            ("000401000000000000000001a22b7f17970100", Some(Timestamp(1_796_026_079_127))),
         ] {
             let bytes = hex(text);
-            let group =
-                ClassicGroupValue::decode(&bytes).unwrap_or_else(|error| panic!("{text}: {error}"));
+            let group = ClassicGroupValue::decode(&bytes).unwrap_or_else(|error| panic!("{text}: {error}"));
             assert_eq!(group.current_state_timestamp, at, "{text}");
             assert!(group.members.is_empty());
         }
@@ -375,10 +308,7 @@ mod tests {
     #[test]
     fn the_member_count_is_validated() {
         let value = hex("0003000000000000ffffffff000001a22b7f17977fffffff");
-        assert!(matches!(
-            ClassicGroupValue::decode(&value),
-            Err(FormatError::Torn { .. })
-        ));
+        assert!(matches!(ClassicGroupValue::decode(&value), Err(FormatError::Torn { .. })));
     }
 
     /// The expected values are `Utils.abs(group.hashCode()) % count`, computed by Kafka 3.9.1's classes.

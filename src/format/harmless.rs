@@ -74,19 +74,12 @@ fn type_of(key: &str) -> Option<Type> {
         let (prefix, name) = key.split_at(start);
         let of_broker = Release::all().find_map(|release| Some(release.keys().get(name)?.kind));
         let kind = of_broker.or_else(|| OTHER_KEYS.contains(&name).then_some(Type::String))?;
-        Some(if may_hold_secret(prefix) {
-            Type::Password
-        } else {
-            kind
-        })
+        Some(if may_hold_secret(prefix) { Type::Password } else { kind })
     })
 }
 
 /// Checks that `text` has no other setting and no comment in it, and no login before an `@`. A voter has its node id there.
 fn is_plain_text(text: &str) -> bool {
-    let has_login = |item: &str| {
-        item.rsplit_once('@')
-            .is_some_and(|(before, _)| before.trim().parse::<i32>().is_err())
-    };
+    let has_login = |item: &str| item.rsplit_once('@').is_some_and(|(before, _)| before.trim().parse::<i32>().is_err());
     !may_hold_secret(text) && !text.contains(['"', '#']) && !text.split(',').any(has_login)
 }

@@ -8,10 +8,9 @@ use crate::terms::Uuid;
 
 /// The zero of every block of ten decimal digits that one UTF-16 unit can hold (Unicode's category Nd).
 const ZEROS: [u32; 37] = [
-    0x0030, 0x0660, 0x06f0, 0x07c0, 0x0966, 0x09e6, 0x0a66, 0x0ae6, 0x0b66, 0x0be6, 0x0c66, 0x0ce6,
-    0x0d66, 0x0de6, 0x0e50, 0x0ed0, 0x0f20, 0x1040, 0x1090, 0x17e0, 0x1810, 0x1946, 0x19d0, 0x1a80,
-    0x1a90, 0x1b50, 0x1bb0, 0x1c40, 0x1c50, 0xa620, 0xa8d0, 0xa900, 0xa9d0, 0xa9f0, 0xaa50, 0xabf0,
-    0xff10,
+    0x0030, 0x0660, 0x06f0, 0x07c0, 0x0966, 0x09e6, 0x0a66, 0x0ae6, 0x0b66, 0x0be6, 0x0c66, 0x0ce6, 0x0d66, 0x0de6,
+    0x0e50, 0x0ed0, 0x0f20, 0x1040, 0x1090, 0x17e0, 0x1810, 0x1946, 0x19d0, 0x1a80, 0x1a90, 0x1b50, 0x1bb0, 0x1c40,
+    0x1c50, 0xa620, 0xa8d0, 0xa900, 0xa9d0, 0xa9f0, 0xaa50, 0xabf0, 0xff10,
 ];
 
 /// Parses `text` as `Long.parseLong` does: a sign, then decimal digits of any script, and nothing else.
@@ -25,18 +24,11 @@ pub fn parse_i64(text: &str) -> Option<i64> {
     }
     // Most of a segment's name is zeros.
     let zeros = digits.bytes().take_while(|byte| *byte == b'0').count();
-    digits
-        .get(zeros..)?
-        .chars()
-        .try_fold(0_i64, |value, character| {
-            let digit = i64::from(digit(character)?);
-            let value = value.checked_mul(10)?;
-            if negative {
-                value.checked_sub(digit)
-            } else {
-                value.checked_add(digit)
-            }
-        })
+    digits.get(zeros..)?.chars().try_fold(0_i64, |value, character| {
+        let digit = i64::from(digit(character)?);
+        let value = value.checked_mul(10)?;
+        if negative { value.checked_sub(digit) } else { value.checked_add(digit) }
+    })
 }
 
 /// Parses `text` as `Integer.parseInt` does.
@@ -46,10 +38,7 @@ pub fn parse_i32(text: &str) -> Option<i32> {
 
 fn digit(character: char) -> Option<u32> {
     let code = u32::from(character);
-    ZEROS
-        .iter()
-        .map(|zero| code.wrapping_sub(*zero))
-        .find(|value| *value < 10)
+    ZEROS.iter().map(|zero| code.wrapping_sub(*zero)).find(|value| *value < 10)
 }
 
 /// Returns whether `character` is what the regular expression `\s` matches.
@@ -88,10 +77,7 @@ pub fn lines(text: &str) -> impl Iterator<Item = &str> {
             return Some(std::mem::take(&mut rest));
         };
         let (line, tail) = rest.split_at(end);
-        rest = tail
-            .strip_prefix("\r\n")
-            .or_else(|| tail.strip_prefix(['\n', '\r']))
-            .unwrap_or_default();
+        rest = tail.strip_prefix("\r\n").or_else(|| tail.strip_prefix(['\n', '\r'])).unwrap_or_default();
         Some(line)
     })
 }
@@ -170,12 +156,7 @@ mod tests {
         assert_eq!(Uuid::parse("WJP-YmuvQ7ieid7KZyv-lA"), Some(id));
         assert_eq!(parse_uuid("WJP-YmuvQ7ieid7KZyv-lA=="), Some(id));
         assert_eq!(parse_uuid("WJP-YmuvQ7ieid7KZyv-lB"), Some(id));
-        for text in [
-            "WJP-YmuvQ7ieid7KZyv-lA=",
-            "WJP+YmuvQ7ieid7KZyv+lA",
-            "WJP",
-            "",
-        ] {
+        for text in ["WJP-YmuvQ7ieid7KZyv-lA=", "WJP+YmuvQ7ieid7KZyv+lA", "WJP", ""] {
             assert_eq!(parse_uuid(text), None, "{text}");
         }
     }

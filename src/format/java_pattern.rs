@@ -17,10 +17,7 @@ pub(crate) fn whole_match(pattern: &str) -> Result<Regex, String> {
     if tree.expr.has_descendant_or_self(is_foreign) {
         return Err("Java has no subroutine calls and no conditional groups".to_owned());
     }
-    RegexBuilder::new(&format!("\\A(?:{pattern})\\z"))
-        .backtrack_limit(BACKTRACKS)
-        .build()
-        .map_err(detail)
+    RegexBuilder::new(&format!("\\A(?:{pattern})\\z")).backtrack_limit(BACKTRACKS).build().map_err(detail)
 }
 
 /// Checks for a construct that Java rejects. Compiling one allocates a bit for every number up to the group that it names.
@@ -55,24 +52,10 @@ mod tests {
 
     #[test]
     fn a_huge_group_number_is_an_error_in_every_construct() {
-        for form in [
-            "\\gN",
-            "\\g<N>",
-            "(?N)",
-            "(?(N)a|b)",
-            "(?(<N>))",
-            "\\k<N>",
-            "\\k<N+0>",
-            "\\N",
-        ] {
+        for form in ["\\gN", "\\g<N>", "(?N)", "(?(N)a|b)", "(?(<N>))", "\\k<N>", "\\k<N+0>", "\\N"] {
             let pattern = format!("(a){}", form.replace('N', "8888888888888888"));
             assert!(whole_match(&pattern).is_err(), "{pattern}");
         }
-        assert!(
-            whole_match("(a)\\1|\\Q\\g8\\E")
-                .unwrap()
-                .is_match("\\g8")
-                .unwrap()
-        );
+        assert!(whole_match("(a)\\1|\\Q\\g8\\E").unwrap().is_match("\\g8").unwrap());
     }
 }

@@ -22,9 +22,7 @@ pub struct EpochEntry {
 ///
 /// The entries are in file order. Kafka's cache assigns them one by one and may drop some.
 pub fn parse(bytes: &[u8]) -> Result<Vec<EpochEntry>, CheckpointError> {
-    let entries = checkpoint::parse(bytes, |line| {
-        parse_entry(line).map(|entry| (line.number(), entry))
-    })?;
+    let entries = checkpoint::parse(bytes, |line| parse_entry(line).map(|entry| (line.number(), entry)))?;
     // Kafka parses the whole file before it validates the numbers.
     for (number, entry) in &entries {
         if entry.epoch.0 < 0 || entry.start_offset.0 < 0 {
@@ -40,21 +38,14 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<EpochEntry>, CheckpointError> {
 
 /// Encodes a checkpoint of `entries` in their order.
 pub fn encode(entries: &[EpochEntry]) -> Vec<u8> {
-    checkpoint::encode(
-        entries
-            .iter()
-            .map(|entry| format!("{} {}", entry.epoch, entry.start_offset)),
-    )
+    checkpoint::encode(entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start_offset)))
 }
 
 fn parse_entry(line: &Line<'_>) -> Result<EpochEntry, CheckpointError> {
     let [epoch, start_offset] = line.fields.as_slice() else {
         return Err(line.malformed());
     };
-    Ok(EpochEntry {
-        epoch: LeaderEpoch(line.i32(epoch)?),
-        start_offset: Offset(line.i64(start_offset)?),
-    })
+    Ok(EpochEntry { epoch: LeaderEpoch(line.i32(epoch)?), start_offset: Offset(line.i64(start_offset)?) })
 }
 
 #[cfg(test)]
@@ -65,23 +56,14 @@ mod tests {
     use crate::format::checkpoint::CheckpointFailure;
 
     fn entry(epoch: i32, start_offset: i64) -> EpochEntry {
-        EpochEntry {
-            epoch: LeaderEpoch(epoch),
-            start_offset: Offset(start_offset),
-        }
+        EpochEntry { epoch: LeaderEpoch(epoch), start_offset: Offset(start_offset) }
     }
 
     #[test]
     fn an_emptied_file_is_that_of_kafka() {
         assert_eq!(encode(&[]), b"0\n0\n");
-        assert_eq!(
-            encode(&[entry(0, 0), entry(3, 2000)]),
-            b"0\n2\n0 0\n3 2000\n"
-        );
-        assert_eq!(
-            parse(b"0\n2\n0 0\n3 2000\n"),
-            Ok(vec![entry(0, 0), entry(3, 2000)])
-        );
+        assert_eq!(encode(&[entry(0, 0), entry(3, 2000)]), b"0\n2\n0 0\n3 2000\n");
+        assert_eq!(parse(b"0\n2\n0 0\n3 2000\n"), Ok(vec![entry(0, 0), entry(3, 2000)]));
         assert_eq!(parse(b""), Ok(vec![]));
     }
 

@@ -209,11 +209,7 @@ impl<'a> MessageSet<'a> {
                 (Cow::Owned(plain), Some(base))
             }
         };
-        let set = Self {
-            header,
-            plain,
-            base,
-        };
+        let set = Self { header, plain, base };
         let error = set.decoded().find_map(Result::err);
         error.map_or(Ok(set), Err)
     }
@@ -264,12 +260,7 @@ fn decode_header(bytes: &[u8]) -> Result<LegacyHeader, LegacyError> {
 }
 
 /// Returns the decompressed value of a wrapper.
-fn unwrap(
-    header: &LegacyHeader,
-    codec: Compression,
-    bytes: &[u8],
-    cap: usize,
-) -> Result<Vec<u8>, LegacyError> {
+fn unwrap(header: &LegacyHeader, codec: Compression, bytes: &[u8], cap: usize) -> Result<Vec<u8>, LegacyError> {
     let magic = header.magic;
     if !matches!(magic, 0 | 1) || codec == Compression::Zstd {
         return Err(LegacyError::Wrapper { magic, codec });
@@ -308,10 +299,7 @@ fn base_of(wrapper: &LegacyHeader, plain: &[u8]) -> Result<i64, LegacyError> {
         return Ok(0);
     }
     if wrapper.offset < last.offset {
-        return Err(LegacyError::WrapperOffset {
-            wrapper: wrapper.offset,
-            inner: last.offset,
-        });
+        return Err(LegacyError::WrapperOffset { wrapper: wrapper.offset, inner: last.offset });
     }
     Ok(wrapper.offset.0.wrapping_sub(last.offset.0))
 }
@@ -323,9 +311,8 @@ fn message<'a>(
     wrapper: Option<&LegacyHeader>,
 ) -> Result<MessageRef<'a>, LegacyError> {
     let (key, value) = key_and_value(header.magic, bytes)?;
-    let appended = wrapper.filter(|wrapper| {
-        header.magic == 1 && wrapper.timestamp_type() == Some(TimestampType::LogAppendTime)
-    });
+    let appended =
+        wrapper.filter(|wrapper| header.magic == 1 && wrapper.timestamp_type() == Some(TimestampType::LogAppendTime));
     Ok(MessageRef {
         offset,
         magic: header.magic,
@@ -410,12 +397,8 @@ mod tests {
     }
 
     fn wrap(offset: i64, magic: i8, codec: Compression, plain: &[u8]) -> Vec<u8> {
-        NewMessage {
-            attributes: codec.id().cast_signed(),
-            value: Some(&compress(codec, plain)),
-            ..new(offset, magic)
-        }
-        .encode()
+        NewMessage { attributes: codec.id().cast_signed(), value: Some(&compress(codec, plain)), ..new(offset, magic) }
+            .encode()
     }
 
     fn offsets(bytes: &[u8]) -> Vec<i64> {
@@ -427,21 +410,10 @@ mod tests {
     fn messages_are_those_of_an_independent_writer() {
         // kafka-python 3.0.12: LegacyRecordBatchBuilder, append(0, 1000, b"k", b"v").
         for (magic, text) in [
-            (
-                0,
-                "0000000000000000000000101fecd70a0000000000016b0000000176",
-            ),
-            (
-                1,
-                "000000000000000000000018e4e321bc010000000000000003e8000000016b0000000176",
-            ),
+            (0, "0000000000000000000000101fecd70a0000000000016b0000000176"),
+            (1, "000000000000000000000018e4e321bc010000000000000003e8000000016b0000000176"),
         ] {
-            let encoded = NewMessage {
-                timestamp: Timestamp(1000),
-                key: Some(b"k"),
-                ..new(0, magic)
-            }
-            .encode();
+            let encoded = NewMessage { timestamp: Timestamp(1000), key: Some(b"k"), ..new(0, magic) }.encode();
             assert_eq!(encoded, hex(text), "magic {magic}");
         }
     }
@@ -462,10 +434,7 @@ mod tests {
             assert_eq!(messages.len(), 2);
             assert_eq!(messages[1].offset, Offset(1));
             assert_eq!(messages[0].key.as_deref(), Some(&b"k"[..]));
-            assert_eq!(
-                (messages[1].key.as_deref(), messages[1].value.as_deref()),
-                (None, Some(&b"w"[..]))
-            );
+            assert_eq!((messages[1].key.as_deref(), messages[1].value.as_deref()), (None, Some(&b"w"[..])));
         }
     }
 
@@ -484,10 +453,7 @@ mod tests {
     #[test]
     fn the_checksum_covers_magic_to_end() {
         let bytes = new(5, 1).encode();
-        assert_eq!(
-            frame(&bytes, bytes.len() as u64).unwrap().size,
-            bytes.len() as u64
-        );
+        assert_eq!(frame(&bytes, bytes.len() as u64).unwrap().size, bytes.len() as u64);
         for at in 0..bytes.len() {
             let mut damaged = bytes.clone();
             damaged[at] ^= 0x10;
@@ -503,10 +469,7 @@ mod tests {
             let plain = [new(0, 1).encode(), new(2, 1).encode()].concat();
             assert_eq!(offsets(&wrap(42, 1, codec, &plain)), [40, 42]);
             assert_eq!(offsets(&wrap(0, 1, codec, &plain)), [0, 2]);
-            assert_eq!(
-                base_offset(&wrap(42, 1, codec, &plain), 1 << 20),
-                Ok(Offset(40))
-            );
+            assert_eq!(base_offset(&wrap(42, 1, codec, &plain), 1 << 20), Ok(Offset(40)));
         }
         assert_eq!(base_offset(&new(9, 1).encode(), 0), Ok(Offset(9)));
     }
@@ -515,11 +478,7 @@ mod tests {
     fn log_append_time_of_a_wrapper_overrides_inner_timestamps() {
         let plain = [new(0, 1).encode(), new(1, 1).encode()].concat();
         let value = compress(Compression::Gzip, &plain);
-        let wrapper = |attributes| NewMessage {
-            attributes,
-            value: Some(&value),
-            ..new(1, 1)
-        };
+        let wrapper = |attributes| NewMessage { attributes, value: Some(&value), ..new(1, 1) };
         let timestamps = |attributes| -> Vec<i64> {
             let messages = messages(&wrapper(attributes).encode(), 1 << 20).unwrap();
             messages.iter().map(|message| message.timestamp.0).collect()
@@ -541,46 +500,18 @@ mod tests {
         let base = |bytes: &[u8]| base_offset(bytes, 1 << 20);
         assert_eq!(
             base(&wrap(3, 1, Compression::Gzip, &plain)),
-            Err(LegacyError::WrapperOffset {
-                wrapper: Offset(3),
-                inner: Offset(5)
-            })
+            Err(LegacyError::WrapperOffset { wrapper: Offset(3), inner: Offset(5) })
         );
-        assert!(matches!(
-            base(&wrap(9, 1, Compression::Zstd, &plain)),
-            Err(LegacyError::Wrapper { .. })
-        ));
-        assert!(matches!(
-            base(&wrap(9, -1, Compression::Gzip, &plain)),
-            Err(LegacyError::Wrapper { .. })
-        ));
-        assert_eq!(
-            base(&wrap(9, 1, Compression::Gzip, &[])),
-            Err(LegacyError::NoInner)
-        );
-        assert_eq!(
-            base(&wrap(9, 1, Compression::Gzip, &[0; 40])),
-            Err(LegacyError::InnerSize { size: 0 })
-        );
+        assert!(matches!(base(&wrap(9, 1, Compression::Zstd, &plain)), Err(LegacyError::Wrapper { .. })));
+        assert!(matches!(base(&wrap(9, -1, Compression::Gzip, &plain)), Err(LegacyError::Wrapper { .. })));
+        assert_eq!(base(&wrap(9, 1, Compression::Gzip, &[])), Err(LegacyError::NoInner));
+        assert_eq!(base(&wrap(9, 1, Compression::Gzip, &[0; 40])), Err(LegacyError::InnerSize { size: 0 }));
         let nested = wrap(0, 1, Compression::Gzip, &plain);
-        assert_eq!(
-            base(&wrap(9, 1, Compression::Gzip, &nested)),
-            Err(LegacyError::InnerCompressed)
-        );
-        let null = NewMessage {
-            attributes: 1,
-            value: None,
-            ..new(9, 1)
-        };
+        assert_eq!(base(&wrap(9, 1, Compression::Gzip, &nested)), Err(LegacyError::InnerCompressed));
+        let null = NewMessage { attributes: 1, value: None, ..new(9, 1) };
         assert_eq!(base(&null.encode()), Err(LegacyError::NullValue));
-        let junk = NewMessage {
-            attributes: 1,
-            ..new(9, 1)
-        };
-        assert!(matches!(
-            base(&junk.encode()),
-            Err(LegacyError::Decompress(_))
-        ));
+        let junk = NewMessage { attributes: 1, ..new(9, 1) };
+        assert!(matches!(base(&junk.encode()), Err(LegacyError::Decompress(_))));
     }
 
     proptest! {

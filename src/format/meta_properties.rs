@@ -93,22 +93,16 @@ impl MetaProperties {
             None => return Err(MetaPropertiesError::Missing(key)),
         };
         let directory_id = match properties.get(DIRECTORY_ID) {
-            Some(text) => Some(
-                java::parse_uuid(text)
-                    .ok_or_else(|| MetaPropertiesError::DirectoryId(text.to_owned()))?,
-            ),
+            Some(text) => {
+                Some(java::parse_uuid(text).ok_or_else(|| MetaPropertiesError::DirectoryId(text.to_owned()))?)
+            }
             None => None,
         };
         let cluster_id = properties.get(CLUSTER_ID).map(str::to_owned);
         if version == MetaPropertiesVersion::V1 && cluster_id.is_none() {
             return Err(MetaPropertiesError::Missing(CLUSTER_ID));
         }
-        Ok(Self {
-            version,
-            cluster_id,
-            node_id,
-            directory_id,
-        })
+        Ok(Self { version, cluster_id, node_id, directory_id })
     }
 
     /// Encodes the file as Kafka does, with `date` in its second line.
@@ -123,17 +117,10 @@ impl MetaProperties {
             (VERSION, Some(version.to_owned())),
             (CLUSTER_ID, self.cluster_id.clone()),
         ];
-        let entries = entries.into_iter().filter_map(|(key, value)| {
-            Some(Property {
-                key: key.to_owned(),
-                value: value?,
-                line: 0,
-            })
-        });
-        Properties {
-            entries: entries.collect(),
-        }
-        .encode(date)
+        let entries = entries
+            .into_iter()
+            .filter_map(|(key, value)| Some(Property { key: key.to_owned(), value: value?, line: 0 }));
+        Properties { entries: entries.collect() }.encode(date)
     }
 }
 
@@ -160,10 +147,7 @@ mod tests {
                 directory_id: Uuid::parse("WJP-YmuvQ7ieid7KZyv-lA"),
             }
         );
-        assert_eq!(
-            parsed.encode("Tue Nov 28 08:15:00 UTC 2026"),
-            KRAFT.as_bytes()
-        );
+        assert_eq!(parsed.encode("Tue Nov 28 08:15:00 UTC 2026"), KRAFT.as_bytes());
     }
 
     #[test]
@@ -171,10 +155,7 @@ mod tests {
         let node = |text| parse(text).map(|it| it.node_id);
         assert_eq!(node("broker.id=3\nnode.id=4\n"), Ok(Some(3)));
         assert_eq!(node("version=0\nnode.id=4\n"), Ok(None));
-        assert_eq!(
-            node("version= 1 \nbroker.id=3\nnode.id=4\ncluster.id=c"),
-            Ok(Some(4))
-        );
+        assert_eq!(node("version= 1 \nbroker.id=3\nnode.id=4\ncluster.id=c"), Ok(Some(4)));
         assert_eq!(node(""), Ok(None));
     }
 
@@ -186,13 +167,7 @@ mod tests {
             ("version=one", Error::Version("one".to_owned())),
             ("version=1\ncluster.id=c", Error::Missing("node.id")),
             ("version=1\nnode.id=1", Error::Missing("cluster.id")),
-            (
-                "broker.id=1 ",
-                Error::NodeId {
-                    key: "broker.id",
-                    value: "1 ".to_owned(),
-                },
-            ),
+            ("broker.id=1 ", Error::NodeId { key: "broker.id", value: "1 ".to_owned() }),
             ("directory.id=abc", Error::DirectoryId("abc".to_owned())),
             ("a=\\u1", Error::Escape(MalformedEscape { line: 1 })),
         ] {

@@ -36,10 +36,7 @@ pub struct OffsetSync<'a> {
 
 impl<'a> OffsetSync<'a> {
     /// Decodes a record. For a tombstone, only the key is returned.
-    pub fn decode(
-        key: &'a [u8],
-        value: Option<&[u8]>,
-    ) -> Result<(&'a str, i32, Option<Self>), FormatError> {
+    pub fn decode(key: &'a [u8], value: Option<&[u8]>) -> Result<(&'a str, i32, Option<Self>), FormatError> {
         let mut cursor = Cursor::new(key);
         let topic = cursor.string()?;
         let partition = cursor.i32()?;
@@ -47,12 +44,7 @@ impl<'a> OffsetSync<'a> {
             return Ok((topic, partition, None));
         };
         let mut cursor = Cursor::new(value);
-        let sync = Self {
-            topic,
-            partition,
-            upstream: Offset(cursor.i64()?),
-            downstream: Offset(cursor.i64()?),
-        };
+        let sync = Self { topic, partition, upstream: Offset(cursor.i64()?), downstream: Offset(cursor.i64()?) };
         Ok((topic, partition, Some(sync)))
     }
 
@@ -147,11 +139,7 @@ impl<'a> Heartbeat<'a> {
         };
         let mut cursor = Cursor::new(value);
         version(&mut cursor)?;
-        Ok(Some(Self {
-            source,
-            target,
-            timestamp: Timestamp(cursor.i64()?),
-        }))
+        Ok(Some(Self { source, target, timestamp: Timestamp(cursor.i64()?) }))
     }
 
     /// Encodes key and value.
@@ -169,10 +157,7 @@ fn version(cursor: &mut Cursor<'_>) -> Result<(), FormatError> {
     let position = cursor.position();
     match cursor.i16()? {
         VERSION => Ok(()),
-        other => Err(FormatError::UnknownVersion {
-            version: i32::from(other),
-            position,
-        }),
+        other => Err(FormatError::UnknownVersion { version: i32::from(other), position }),
     }
 }
 
@@ -183,12 +168,7 @@ mod tests {
 
     #[test]
     fn a_sync_has_the_bytes_of_kafka() {
-        let sync = OffsetSync {
-            topic: "sensor-suhu",
-            partition: 0,
-            upstream: Offset(3),
-            downstream: Offset(3),
-        };
+        let sync = OffsetSync { topic: "sensor-suhu", partition: 0, upstream: Offset(3), downstream: Offset(3) };
         let key = hex("000b73656e736f722d7375687500000000");
         let value = hex("00000000000000030000000000000003");
         assert_eq!(sync.encode(), (key.clone(), value.clone()));
@@ -208,25 +188,17 @@ mod tests {
             downstream: Offset(4),
             metadata: "",
         };
-        let key =
-            hex("000d677275702d616e616c6974696b00137072696d6172792e73656e736f722d7375687500000000");
+        let key = hex("000d677275702d616e616c6974696b00137072696d6172792e73656e736f722d7375687500000000");
         let value = hex("0000000000000000000600000000000000040000");
         assert_eq!(checkpoint.encode(), (key.clone(), value.clone()));
         let decoded = MirrorCheckpoint::decode(&key, Some(&value)).unwrap();
         assert_eq!(decoded.1, Some(checkpoint));
-        assert_eq!(
-            MirrorCheckpoint::decode(&key, None).unwrap(),
-            (("grup-analitik", "primary.sensor-suhu", 0), None)
-        );
+        assert_eq!(MirrorCheckpoint::decode(&key, None).unwrap(), (("grup-analitik", "primary.sensor-suhu", 0), None));
     }
 
     #[test]
     fn a_heartbeat_has_the_bytes_of_kafka() {
-        let heartbeat = Heartbeat {
-            source: "secondary",
-            target: "primary",
-            timestamp: Timestamp(1_700_000_000_000),
-        };
+        let heartbeat = Heartbeat { source: "secondary", target: "primary", timestamp: Timestamp(1_700_000_000_000) };
         let key = hex("00097365636f6e6461727900077072696d617279");
         let value = hex("00000000018bcfe56800");
         assert_eq!(heartbeat.encode(), (key.clone(), value.clone()));
@@ -236,10 +208,7 @@ mod tests {
     #[test]
     fn an_unknown_version_is_an_error() {
         let key = hex("00016100016200000000");
-        let unknown = FormatError::UnknownVersion {
-            version: 1,
-            position: 0,
-        };
+        let unknown = FormatError::UnknownVersion { version: 1, position: 0 };
         let value = hex("0001000000000000000600000000000000040000");
         assert_eq!(MirrorCheckpoint::decode(&key, Some(&value)), Err(unknown));
         let value = hex("00010000018bcfe56800");

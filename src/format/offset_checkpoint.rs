@@ -45,9 +45,11 @@ impl OffsetCheckpoint {
 
     /// Encodes the checkpoint in the order of its entries.
     pub fn encode(&self) -> Vec<u8> {
-        checkpoint::encode(self.entries.iter().map(|(partition, offset)| {
-            format!("{} {} {offset}", partition.topic, partition.partition)
-        }))
+        checkpoint::encode(
+            self.entries
+                .iter()
+                .map(|(partition, offset)| format!("{} {} {offset}", partition.topic, partition.partition)),
+        )
     }
 
     /// Returns the offset of `partition`.
@@ -111,37 +113,18 @@ mod tests {
                 "Expected [7] entries in checkpoint file \
                  [/d1/recovery-point-offset-checkpoint], but found only [1]",
             ),
-            (
-                "\n",
-                Io,
-                "Malformed line in checkpoint file [/d1/recovery-point-offset-checkpoint]: ",
-            ),
-            (
-                "0\n1 \n",
-                Io,
-                "Malformed line in checkpoint file [/d1/recovery-point-offset-checkpoint]: 1 ",
-            ),
-            (
-                "0\n1\n t 0 1\n",
-                Io,
-                "Malformed line in checkpoint file [/d1/recovery-point-offset-checkpoint]:  t 0 1",
-            ),
+            ("\n", Io, "Malformed line in checkpoint file [/d1/recovery-point-offset-checkpoint]: "),
+            ("0\n1 \n", Io, "Malformed line in checkpoint file [/d1/recovery-point-offset-checkpoint]: 1 "),
+            ("0\n1\n t 0 1\n", Io, "Malformed line in checkpoint file [/d1/recovery-point-offset-checkpoint]:  t 0 1"),
             ("0\n1\nt 0 x\n", IllegalArgument, "For input string: \"x\""),
-            (
-                "0\n1\nt 2147483648 1\n",
-                IllegalArgument,
-                "For input string: \"2147483648\"",
-            ),
+            ("0\n1\nt 2147483648 1\n", IllegalArgument, "For input string: \"2147483648\""),
             ("0\n-1\n", IllegalArgument, "Illegal Capacity: -1"),
         ] {
             let error = parse(text).unwrap_err();
             assert_eq!(error.failure(), failure, "{text:?}");
             assert_eq!(error.kafka_text(AT), message, "{text:?}");
         }
-        assert_eq!(
-            OffsetCheckpoint::parse(&[b'0', 0xff]),
-            Err(CheckpointError::NotUtf8)
-        );
+        assert_eq!(OffsetCheckpoint::parse(&[b'0', 0xff]), Err(CheckpointError::NotUtf8));
     }
 
     proptest! {

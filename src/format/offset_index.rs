@@ -61,22 +61,11 @@ mod tests {
     #[test]
     fn entries_are_big_endian_pairs() {
         // Relative offsets 4 and 8 at positions 4288 and 8576.
-        let bytes = [
-            0, 0, 0, 4, 0, 0, 0x10, 0xc0, 0, 0, 0, 8, 0, 0, 0x21, 0x80, 0xff,
-        ];
+        let bytes = [0, 0, 0, 4, 0, 0, 0x10, 0xc0, 0, 0, 0, 8, 0, 0, 0x21, 0x80, 0xff];
         let entries: Vec<_> = decode(&bytes).collect();
         assert_eq!(
             entries,
-            [
-                OffsetEntry {
-                    relative_offset: 4,
-                    position: 4288
-                },
-                OffsetEntry {
-                    relative_offset: 8,
-                    position: 8576
-                },
-            ]
+            [OffsetEntry { relative_offset: 4, position: 4288 }, OffsetEntry { relative_offset: 8, position: 8576 },]
         );
         assert_eq!(encode(&entries), bytes[..16]);
     }

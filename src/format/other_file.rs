@@ -13,14 +13,11 @@ pub(crate) enum OtherFileKind {
 
 impl OtherFileKind {
     pub(crate) fn of(name: &str) -> Self {
-        let is_number = |text: &str| {
-            !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit() || it == b'-')
-        };
+        let is_number = |text: &str| !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit() || it == b'-');
         let plain = name.strip_suffix(".gz");
         let rotation = plain.unwrap_or(name).rsplit_once(".log");
         let is_rotated = rotation.is_some_and(|(_, rest)| {
-            plain.is_some() && rest.is_empty()
-                || rest.strip_prefix(['.', '-']).is_some_and(is_number)
+            plain.is_some() && rest.is_empty() || rest.strip_prefix(['.', '-']).is_some_and(is_number)
         });
         let pid = name.strip_prefix("core.");
         if plain.unwrap_or(name).strip_suffix(".hprof").is_some() {

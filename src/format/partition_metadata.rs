@@ -37,10 +37,7 @@ pub enum PartitionMetadataError {
     #[error("partition.metadata is not UTF-8")]
     NotUtf8,
     /// `IOException`: a line is not a name, `: ` and a value. The log dir goes offline.
-    #[error(
-        "line {number} of partition.metadata is malformed: {:?}",
-        excerpt(line, MAX_QUOTED)
-    )]
+    #[error("line {number} of partition.metadata is malformed: {:?}", excerpt(line, MAX_QUOTED))]
     MalformedLine {
         /// The line number, counted from 1.
         number: usize,
@@ -67,14 +64,9 @@ impl PartitionMetadata {
     pub fn parse(bytes: &[u8]) -> Result<Self, PartitionMetadataError> {
         let text = std::str::from_utf8(bytes).map_err(|_| PartitionMetadataError::NotUtf8)?;
         let mut lines = java::lines(text);
-        let malformed = |number, line: &str| PartitionMetadataError::MalformedLine {
-            number,
-            line: line.to_owned(),
-        };
+        let malformed = |number, line: &str| PartitionMetadataError::MalformedLine { number, line: line.to_owned() };
         let mut value = |number| {
-            let line = lines
-                .next()
-                .ok_or(PartitionMetadataError::MissingLine { number })?;
+            let line = lines.next().ok_or(PartitionMetadataError::MissingLine { number })?;
             let value = value_of(line).ok_or_else(|| malformed(number, line))?;
             Ok((line, value))
         };
@@ -84,8 +76,8 @@ impl PartitionMetadata {
             return Err(PartitionMetadataError::Version(version));
         }
         let (_, topic_id) = value(2)?;
-        let topic_id = java::parse_uuid(topic_id)
-            .ok_or_else(|| PartitionMetadataError::TopicId(topic_id.to_owned()))?;
+        let topic_id =
+            java::parse_uuid(topic_id).ok_or_else(|| PartitionMetadataError::TopicId(topic_id.to_owned()))?;
         if topic_id == Uuid::ZERO {
             return Err(PartitionMetadataError::ZeroTopicId);
         }
@@ -142,10 +134,7 @@ mod tests {
         ] {
             assert_eq!(parse(text), Ok(want), "{text:?}");
         }
-        assert_eq!(
-            want.encode(),
-            b"version: 0\ntopic_id: WJP-YmuvQ7ieid7KZyv-lA"
-        );
+        assert_eq!(want.encode(), b"version: 0\ntopic_id: WJP-YmuvQ7ieid7KZyv-lA");
     }
 
     #[test]

@@ -12,8 +12,7 @@ impl<'a> Cursor<'a> {
     /// Reads a string that may not be null.
     pub fn string(&mut self) -> Result<&'a str, FormatError> {
         let position = self.position();
-        self.nullable_string()?
-            .ok_or(FormatError::UnexpectedNull { position })
+        self.nullable_string()?.ok_or(FormatError::UnexpectedNull { position })
     }
 
     /// Reads a string that may be null.
@@ -23,14 +22,10 @@ impl<'a> Cursor<'a> {
         if length == -1 {
             return Ok(None);
         }
-        let length = usize::try_from(length).map_err(|_| FormatError::InvalidLength {
-            length: i64::from(length),
-            position,
-        })?;
+        let length =
+            usize::try_from(length).map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })?;
         let position = self.position();
-        std::str::from_utf8(self.bytes(length)?)
-            .map(Some)
-            .map_err(|_| FormatError::InvalidUtf8 { position })
+        std::str::from_utf8(self.bytes(length)?).map(Some).map_err(|_| FormatError::InvalidUtf8 { position })
     }
 
     /// Reads a length-prefixed byte array. Null yields an empty slice.
@@ -50,10 +45,7 @@ impl<'a> Cursor<'a> {
         }
         usize::try_from(length)
             .map(Some)
-            .map_err(|_| FormatError::InvalidLength {
-                length: i64::from(length),
-                position,
-            })
+            .map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })
     }
 }
 
@@ -76,17 +68,8 @@ mod tests {
         let mut cursor = Cursor::new(&bytes);
         assert_eq!(cursor.string(), Ok("söt"));
         assert_eq!(cursor.nullable_string(), Ok(None));
-        assert_eq!(
-            cursor.nullable_string(),
-            Err(FormatError::InvalidLength {
-                length: -2,
-                position: 8
-            })
-        );
-        assert_eq!(
-            Cursor::new(&[0xff, 0xff]).string(),
-            Err(FormatError::UnexpectedNull { position: 0 })
-        );
+        assert_eq!(cursor.nullable_string(), Err(FormatError::InvalidLength { length: -2, position: 8 }));
+        assert_eq!(Cursor::new(&[0xff, 0xff]).string(), Err(FormatError::UnexpectedNull { position: 0 }));
         assert!(Cursor::new(&[0, 0, 0, 9, 1]).sized_bytes().is_err());
     }
 }

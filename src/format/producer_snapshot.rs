@@ -98,9 +98,9 @@ impl SnapshotError {
             Self::Count { count, available } => format!(
                 "{SCHEMA}Tried to allocate a collection of size {count}, but there are only {available} bytes remaining."
             ),
-            Self::Crc { stored, computed } => format!(
-                "Snapshot is corrupt (CRC is no longer valid). Stored crc: {stored}. Computed crc: {computed}"
-            ),
+            Self::Crc { stored, computed } => {
+                format!("Snapshot is corrupt (CRC is no longer valid). Stored crc: {stored}. Computed crc: {computed}")
+            }
         }
     }
 }
@@ -173,10 +173,8 @@ mod tests {
     use crate::format::testing::hex;
 
     fn case_18() -> Vec<u8> {
-        hex(
-            "0001 1adfad55 00000001 0000000000000fa0 0000 00000063 00000000000003e7 00000009 \
-             0000018bcfe6eac1 ffffffff ffffffffffffffff",
-        )
+        hex("0001 1adfad55 00000001 0000000000000fa0 0000 00000063 00000000000003e7 00000009 \
+             0000018bcfe6eac1 ffffffff ffffffffffffffff")
     }
 
     #[test]
@@ -209,31 +207,15 @@ mod tests {
         let mut bytes = case_18();
         bytes[55] = 0xfe;
         let text = decode(&bytes).unwrap_err().kafka_text();
-        assert!(
-            text.starts_with(
-                "Snapshot is corrupt (CRC is no longer valid). Stored crc: 450866517. "
-            )
-        );
+        assert!(text.starts_with("Snapshot is corrupt (CRC is no longer valid). Stored crc: 450866517. "));
         bytes[1] = 2;
-        assert_eq!(
-            decode(&bytes),
-            Err(SnapshotError::UnknownVersion { version: 2 })
-        );
+        assert_eq!(decode(&bytes), Err(SnapshotError::UnknownVersion { version: 2 }));
         assert!(matches!(decode(&[]), Err(SnapshotError::Schema(_))));
-        assert!(matches!(
-            decode(&case_18()[..55]),
-            Err(SnapshotError::Schema(_))
-        ));
+        assert!(matches!(decode(&case_18()[..55]), Err(SnapshotError::Schema(_))));
         for count in [-1, 47, i32::MAX] {
             let mut bytes = case_18();
             bytes[6..10].copy_from_slice(&count.to_be_bytes());
-            assert_eq!(
-                decode(&bytes),
-                Err(SnapshotError::Count {
-                    count,
-                    available: 46
-                })
-            );
+            assert_eq!(decode(&bytes), Err(SnapshotError::Count { count, available: 46 }));
         }
     }
 

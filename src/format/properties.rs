@@ -46,11 +46,7 @@ impl Properties {
         while let Some((line, text)) = reader.next_line() {
             let (key, value) = split(&text);
             let convert = |part| unescape(part).ok_or(MalformedEscape { line });
-            entries.push(Property {
-                key: convert(key)?,
-                value: convert(value)?,
-                line,
-            });
+            entries.push(Property { key: convert(key)?, value: convert(value)?, line });
         }
         Ok(Self { entries })
     }
@@ -96,11 +92,7 @@ struct LineReader<'a> {
 
 impl<'a> LineReader<'a> {
     fn new(bytes: &'a [u8]) -> Self {
-        Self {
-            bytes: bytes.iter().copied().peekable(),
-            line: 1,
-            was_pair: false,
-        }
+        Self { bytes: bytes.iter().copied().peekable(), line: 1, was_pair: false }
     }
 
     /// Reads a byte; `\r\n` is read as `\n`.
@@ -184,9 +176,7 @@ fn split(line: &[u8]) -> (&[u8], &[u8]) {
 
 fn trim_start(bytes: &[u8]) -> &[u8] {
     let start = bytes.iter().position(|byte| !is_blank(*byte));
-    bytes
-        .get(start.unwrap_or(bytes.len())..)
-        .unwrap_or_default()
+    bytes.get(start.unwrap_or(bytes.len())..).unwrap_or_default()
 }
 
 /// Resolves the escapes of a key or value; `None` where Java refuses one. Half a surrogate pair becomes U+FFFD.
@@ -279,11 +269,7 @@ mod tests {
         ] {
             let parsed = parse(line.as_bytes());
             let first = parsed.first().unwrap();
-            assert_eq!(
-                (first.0.as_str(), first.1.as_str()),
-                (key, value),
-                "{line:?}"
-            );
+            assert_eq!((first.0.as_str(), first.1.as_str()), (key, value), "{line:?}");
         }
     }
 
@@ -313,10 +299,7 @@ mod tests {
     #[test]
     fn a_malformed_escape_refuses_the_file() {
         for text in ["x=1\na=\\u12", "x=1\na=\\u12g4", "x=1\na=\\\nb\\uxyzw"] {
-            assert_eq!(
-                Properties::parse(text.as_bytes()),
-                Err(MalformedEscape { line: 2 })
-            );
+            assert_eq!(Properties::parse(text.as_bytes()), Err(MalformedEscape { line: 2 }));
         }
     }
 

@@ -5,28 +5,16 @@ pub fn parse_size(text: &str) -> Result<u64, String> {
     let error = || "not a size such as 512MiB or 8GiB".to_owned();
     let text = text.trim();
     if text.ends_with('%') {
-        return Err(
-            "a percentage works only in cleanup --free with --on; give a size such as 8GiB"
-                .to_owned(),
-        );
+        return Err("a percentage works only in cleanup --free with --on; give a size such as 8GiB".to_owned());
     }
-    let digits = text
-        .find(|c: char| !c.is_ascii_digit() && c != '.')
-        .unwrap_or(text.len());
+    let digits = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let (number, unit) = text.split_at_checked(digits).ok_or_else(error)?;
     let unit = unit_bytes(unit.trim()).ok_or_else(error)?;
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let whole = if whole.is_empty() && !fraction.is_empty() {
-        "0"
-    } else {
-        whole
-    };
+    let whole = if whole.is_empty() && !fraction.is_empty() { "0" } else { whole };
     let whole: u64 = whole.parse().map_err(|_| error())?;
     let part = fraction_of(unit, fraction).ok_or_else(error)?;
-    whole
-        .checked_mul(unit)
-        .and_then(|bytes| bytes.checked_add(part))
-        .ok_or_else(error)
+    whole.checked_mul(unit).and_then(|bytes| bytes.checked_add(part)).ok_or_else(error)
 }
 
 /// Returns `bytes` with a binary unit and about three digits: `823 B`, `31.2 GiB`.
@@ -147,16 +135,7 @@ mod tests {
         ] {
             assert_eq!(parse_size(text), Ok(want), "{text}");
         }
-        for text in [
-            "",
-            "GiB",
-            "8 parsecs",
-            "-1",
-            "1e3",
-            "99999999999T",
-            "1.x",
-            "1.2.3",
-        ] {
+        for text in ["", "GiB", "8 parsecs", "-1", "1e3", "99999999999T", "1.x", "1.2.3"] {
             assert!(parse_size(text).is_err(), "{text}");
         }
         assert_eq!(parse_rate("50MiB/s"), Ok(50 << 20));

@@ -62,12 +62,8 @@ impl QuorumState {
 
     /// Parses the bytes of the file.
     pub fn parse(bytes: &[u8]) -> Result<Self, QuorumStateError> {
-        let line = bytes
-            .split(|byte| matches!(byte, b'\n' | b'\r'))
-            .next()
-            .unwrap_or_default();
-        let value: Value =
-            serde_json::from_slice(line).map_err(|_| QuorumStateError::NotAnObject)?;
+        let line = bytes.split(|byte| matches!(byte, b'\n' | b'\r')).next().unwrap_or_default();
+        let value: Value = serde_json::from_slice(line).map_err(|_| QuorumStateError::NotAnObject)?;
         if !value.is_object() {
             return Err(QuorumStateError::NotAnObject);
         }
@@ -106,20 +102,13 @@ fn i32_field(value: &Value, name: &'static str) -> Result<i32, QuorumStateError>
 }
 
 fn uuid(value: &Value, name: &'static str) -> Result<Uuid, QuorumStateError> {
-    value
-        .get(name)
-        .and_then(Value::as_str)
-        .and_then(java::parse_uuid)
-        .ok_or(QuorumStateError::Field(name))
+    value.get(name).and_then(Value::as_str).and_then(java::parse_uuid).ok_or(QuorumStateError::Field(name))
 }
 
 fn voters(value: &Value) -> Result<Vec<i32>, QuorumStateError> {
     match value.get("currentVoters") {
         None | Some(Value::Null) => Ok(vec![]),
-        Some(Value::Array(voters)) => voters
-            .iter()
-            .map(|voter| i32_field(voter, "voterId"))
-            .collect(),
+        Some(Value::Array(voters)) => voters.iter().map(|voter| i32_field(voter, "voterId")).collect(),
         Some(_) => Err(QuorumStateError::Field("currentVoters")),
     }
 }
@@ -134,17 +123,11 @@ mod tests {
     fn both_layouts_are_read() {
         let old = br#"{"clusterId":"","leaderId":1,"leaderEpoch":2,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":1},{"voterId":3}],"data_version":0}"#;
         let old = QuorumState::parse(old).unwrap();
-        assert_eq!(
-            (old.leader_id, old.leader_epoch, old.voted_id),
-            (1, LeaderEpoch(2), -1)
-        );
+        assert_eq!((old.leader_id, old.leader_epoch, old.voted_id), (1, LeaderEpoch(2), -1));
         assert_eq!(old.current_voters, [1, 3]);
         let new = br#"{"leaderId":-1,"leaderEpoch":2,"votedId":1,"votedDirectoryId":"J8aAPcfLQt2bqs1JT_rMgQ","data_version":1}"#;
         let new = QuorumState::parse(new).unwrap();
-        assert_eq!(
-            new.voted_directory_id,
-            Uuid::parse("J8aAPcfLQt2bqs1JT_rMgQ")
-        );
+        assert_eq!(new.voted_directory_id, Uuid::parse("J8aAPcfLQt2bqs1JT_rMgQ"));
     }
 
     #[test]
@@ -153,10 +136,7 @@ mod tests {
             ("", QuorumStateError::NotAnObject),
             ("[]", QuorumStateError::NotAnObject),
             ("{}", QuorumStateError::DataVersion(None)),
-            (
-                r#"{"data_version":2}"#,
-                QuorumStateError::DataVersion(Some(2)),
-            ),
+            (r#"{"data_version":2}"#, QuorumStateError::DataVersion(Some(2))),
             (r#"{"data_version":0}"#, QuorumStateError::Field("leaderId")),
             (
                 r#"{"clusterId":"","leaderId":1,"leaderEpoch":2,"votedId":-1,"currentVoters":[],"data_version":0}"#,

@@ -126,20 +126,11 @@ impl<'a> Record<'a> {
 /// limit does not apply.
 ///
 /// `payload` is the part of the batch after the header.
-pub fn plain_records<'a>(
-    header: &BatchHeader,
-    payload: &'a [u8],
-    cap: usize,
-) -> Result<Cow<'a, [u8]>, RecordError> {
+pub fn plain_records<'a>(header: &BatchHeader, payload: &'a [u8], cap: usize) -> Result<Cow<'a, [u8]>, RecordError> {
     match header.attributes.compression() {
         Err(id) => Err(RecordError::UnknownCodec(id)),
         Ok(Compression::None) => Ok(Cow::Borrowed(payload)),
-        Ok(codec) => Ok(Cow::Owned(decompress(
-            codec,
-            Lz4Header::Checked,
-            payload,
-            cap,
-        )?)),
+        Ok(codec) => Ok(Cow::Owned(decompress(codec, Lz4Header::Checked, payload, cap)?)),
     }
 }
 
@@ -155,12 +146,7 @@ pub struct Records<'a> {
 impl<'a> Records<'a> {
     /// Iterates over `plain`, the result of [`plain_records`] for the batch of `header`.
     pub fn new(header: &BatchHeader, plain: &'a [u8]) -> Self {
-        Self {
-            cursor: Cursor::new(plain),
-            header: *header,
-            read: 0,
-            failed: false,
-        }
+        Self { cursor: Cursor::new(plain), header: *header, read: 0, failed: false }
     }
 
     fn decode_next(&mut self) -> Result<Record<'a>, RecordError> {
@@ -171,9 +157,7 @@ impl<'a> Records<'a> {
         let record = decode(&mut self.cursor, &self.header, self.read)?;
         self.read += 1;
         if self.read == count && !self.cursor.is_empty() {
-            return Err(RecordError::TrailingBytes {
-                count: self.cursor.remaining(),
-            });
+            return Err(RecordError::TrailingBytes { count: self.cursor.remaining() });
         }
         Ok(record)
     }
@@ -194,21 +178,13 @@ impl<'a> Iterator for Records<'a> {
     }
 }
 
-fn decode<'a>(
-    cursor: &mut Cursor<'a>,
-    batch: &BatchHeader,
-    index: i32,
-) -> Result<Record<'a>, RecordError> {
+fn decode<'a>(cursor: &mut Cursor<'a>, batch: &BatchHeader, index: i32) -> Result<Record<'a>, RecordError> {
     let length = cursor.varint().map_err(|error| match error {
         FormatError::InvalidVarint { .. } => RecordError::EndlessLength { index },
         _ => RecordError::TornLength { index },
     })?;
     let available = cursor.remaining();
-    let past_end = RecordError::PastEnd {
-        index,
-        length,
-        available,
-    };
+    let past_end = RecordError::PastEnd { index, length, available };
     let claimed = usize::try_from(length).map_err(|_| past_end.clone())?;
     let body = cursor.bytes(claimed).map_err(|_| past_end)?;
     let mut body = Cursor::new(body);
@@ -217,11 +193,7 @@ fn decode<'a>(
         BodyError::HeaderCount(count) => RecordError::HeaderCount { index, count },
     })?;
     if !body.is_empty() {
-        return Err(RecordError::Length {
-            index,
-            length,
-            read: body.position(),
-        });
+        return Err(RecordError::Length { index, length, read: body.position() });
     }
     Ok(record)
 }
@@ -244,10 +216,8 @@ fn decode_body<'a>(body: &mut Cursor<'a>, batch: &BatchHeader) -> Result<Record<
     let key = nullable_bytes(body)?;
     let value = nullable_bytes(body)?;
     let count = body.varint()?;
-    let header_count = usize::try_from(count)
-        .ok()
-        .filter(|count| *count <= body.remaining())
-        .ok_or(BodyError::HeaderCount(count))?;
+    let header_count =
+        usize::try_from(count).ok().filter(|count| *count <= body.remaining()).ok_or(BodyError::HeaderCount(count))?;
     let headers = body.rest();
     for _ in 0..header_count {
         header(body)?;
@@ -257,15 +227,9 @@ fn decode_body<'a>(body: &mut Cursor<'a>, batch: &BatchHeader) -> Result<Record<
         offset: batch.base_offset.plus(i64::from(offset_delta)),
         timestamp: match batch.attributes.timestamp_type() {
             TimestampType::LogAppendTime => batch.max_timestamp,
-            TimestampType::CreateTime => {
-                Timestamp(batch.base_timestamp.0.wrapping_add(timestamp_delta))
-            }
+            TimestampType::CreateTime => Timestamp(batch.base_timestamp.0.wrapping_add(timestamp_delta)),
         },
-        sequence: if batch.base_sequence >= 0 {
-            increment_sequence(batch.base_sequence, offset_delta)
-        } else {
-            -1
-        },
+        sequence: if batch.base_sequence >= 0 { increment_sequence(batch.base_sequence, offset_delta) } else { -1 },
         key,
         value,
         headers,
@@ -276,10 +240,8 @@ fn decode_body<'a>(body: &mut Cursor<'a>, batch: &BatchHeader) -> Result<Record<
 fn header<'a>(cursor: &mut Cursor<'a>) -> Result<(&'a [u8], Option<&'a [u8]>), FormatError> {
     let position = cursor.position();
     let length = cursor.varint()?;
-    let length = usize::try_from(length).map_err(|_| FormatError::InvalidLength {
-        length: i64::from(length),
-        position,
-    })?;
+    let length =
+        usize::try_from(length).map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })?;
     Ok((cursor.bytes(length)?, nullable_bytes(cursor)?))
 }
 
@@ -389,70 +351,25 @@ mod tests {
     fn counts_are_validated() {
         let bytes = case_batch(0, 0);
         let plain = &bytes[HEADER_LEN..];
-        let with_count = |records_count| BatchHeader {
-            records_count,
-            ..header_of_case()
-        };
+        let with_count = |records_count| BatchHeader { records_count, ..header_of_case() };
         assert_eq!(all(&with_count(10), plain), Ok(10));
         assert_eq!(all(&with_count(0), plain), Ok(0));
-        assert_eq!(
-            all(&with_count(-1), plain),
-            Err(RecordError::NegativeCount { count: -1 })
-        );
-        assert_eq!(
-            all(&with_count(9), plain),
-            Err(RecordError::TrailingBytes { count: 109 })
-        );
-        assert_eq!(
-            all(&with_count(i32::MAX), plain),
-            Err(RecordError::TornLength { index: 10 })
-        );
+        assert_eq!(all(&with_count(-1), plain), Err(RecordError::NegativeCount { count: -1 }));
+        assert_eq!(all(&with_count(9), plain), Err(RecordError::TrailingBytes { count: 109 }));
+        assert_eq!(all(&with_count(i32::MAX), plain), Err(RecordError::TornLength { index: 10 }));
     }
 
     #[test]
     fn each_defect_of_a_record_has_its_own_error() {
-        let header = BatchHeader {
-            records_count: 1,
-            ..header_of_case()
-        };
+        let header = BatchHeader { records_count: 1, ..header_of_case() };
         let index = 0;
+        assert_eq!(all(&header, &[0xff; 6]), Err(RecordError::EndlessLength { index }));
+        assert_eq!(all(&header, &[20, 0, 0]), Err(RecordError::PastEnd { index, length: 10, available: 2 }));
+        assert!(matches!(all(&header, &[2, 0]), Err(RecordError::Structure { .. })));
+        assert_eq!(all(&header, &[12, 0, 0, 0, 1, 1, 2]), Err(RecordError::HeaderCount { index, count: 1 }));
+        assert_eq!(all(&header, &[14, 0, 0, 0, 1, 1, 0, 0]), Err(RecordError::Length { index, length: 7, read: 6 }));
         assert_eq!(
-            all(&header, &[0xff; 6]),
-            Err(RecordError::EndlessLength { index })
-        );
-        assert_eq!(
-            all(&header, &[20, 0, 0]),
-            Err(RecordError::PastEnd {
-                index,
-                length: 10,
-                available: 2
-            })
-        );
-        assert!(matches!(
-            all(&header, &[2, 0]),
-            Err(RecordError::Structure { .. })
-        ));
-        assert_eq!(
-            all(&header, &[12, 0, 0, 0, 1, 1, 2]),
-            Err(RecordError::HeaderCount { index, count: 1 })
-        );
-        assert_eq!(
-            all(&header, &[14, 0, 0, 0, 1, 1, 0, 0]),
-            Err(RecordError::Length {
-                index,
-                length: 7,
-                read: 6
-            })
-        );
-        assert_eq!(
-            plain_records(
-                &BatchHeader {
-                    attributes: crate::format::record_batch::Attributes(6),
-                    ..header
-                },
-                &[],
-                0
-            ),
+            plain_records(&BatchHeader { attributes: crate::format::record_batch::Attributes(6), ..header }, &[], 0),
             Err(RecordError::UnknownCodec(6))
         );
     }

@@ -60,11 +60,7 @@ impl Attributes {
     /// Returns whether the producer or the broker set the timestamps.
     #[inline]
     pub fn timestamp_type(self) -> TimestampType {
-        if self.0 & Self::TIMESTAMP_TYPE == 0 {
-            TimestampType::CreateTime
-        } else {
-            TimestampType::LogAppendTime
-        }
+        if self.0 & Self::TIMESTAMP_TYPE == 0 { TimestampType::CreateTime } else { TimestampType::LogAppendTime }
     }
 
     /// Returns whether the batch belongs to a transaction.
@@ -234,9 +230,7 @@ impl BatchHeader {
 #[inline]
 pub fn increment_sequence(sequence: i32, increment: i32) -> i32 {
     if sequence > i32::MAX.wrapping_sub(increment) {
-        increment
-            .wrapping_sub(i32::MAX.wrapping_sub(sequence))
-            .wrapping_sub(1)
+        increment.wrapping_sub(i32::MAX.wrapping_sub(sequence)).wrapping_sub(1)
     } else {
         sequence.wrapping_add(increment)
     }
@@ -252,10 +246,7 @@ pub fn crc_matches(bytes: &[u8]) -> bool {
 fn checksums(bytes: &[u8]) -> Option<(u32, u32)> {
     let header: &[u8; HEADER_LEN] = bytes.first_chunk()?;
     let stored = header.get(CRC_OFFSET..CHECKED_FROM)?.first_chunk()?;
-    Some((
-        u32::from_be_bytes(*stored),
-        crc32c(bytes.get(CHECKED_FROM..)?),
-    ))
+    Some((u32::from_be_bytes(*stored), crc32c(bytes.get(CHECKED_FROM..)?)))
 }
 
 /// The reason why bytes are not a valid batch of magic 2.
@@ -295,15 +286,10 @@ pub struct UncheckedBatch<'a> {
 impl<'a> UncheckedBatch<'a> {
     /// Splits the first batch from `bytes`; returns it and what follows it.
     pub fn split_first(bytes: &'a [u8]) -> Result<(Self, &'a [u8]), BatchError> {
-        let torn = |needed| BatchError::Torn {
-            needed,
-            available: bytes.len(),
-        };
+        let torn = |needed| BatchError::Torn { needed, available: bytes.len() };
         let header = BatchHeader::decode(bytes).ok_or(torn(HEADER_LEN as u64))?;
         if header.size() < HEADER_LEN as u64 {
-            return Err(BatchError::TooSmall {
-                size: i64::from(header.batch_length) + LOG_OVERHEAD_I64,
-            });
+            return Err(BatchError::TooSmall { size: i64::from(header.batch_length) + LOG_OVERHEAD_I64 });
         }
         let (bytes, rest) = usize::try_from(header.size())
             .ok()
@@ -320,15 +306,9 @@ impl<'a> UncheckedBatch<'a> {
     /// Returns the batch if its stored checksum equals the computed one.
     pub fn check_crc(self) -> Result<Batch<'a>, BatchError> {
         match checksums(self.bytes) {
-            Some((stored, computed)) if stored == computed => Ok(Batch {
-                bytes: self.bytes,
-                header: self.header,
-            }),
+            Some((stored, computed)) if stored == computed => Ok(Batch { bytes: self.bytes, header: self.header }),
             Some((stored, computed)) => Err(BatchError::Crc { stored, computed }),
-            None => Err(BatchError::Torn {
-                needed: HEADER_LEN as u64,
-                available: self.bytes.len(),
-            }),
+            None => Err(BatchError::Torn { needed: HEADER_LEN as u64, available: self.bytes.len() }),
         }
     }
 }
@@ -364,11 +344,7 @@ impl<'a> Batch<'a> {
 /// `records` is the payload, uncompressed or as one compressed blob. The batch must not exceed 2^31−1 bytes.
 pub fn encode_batch(header: &BatchHeader, records: &[u8]) -> Vec<u8> {
     let length = HEADER_LEN - LOG_OVERHEAD + records.len();
-    let mut header = BatchHeader {
-        batch_length: i32::try_from(length).unwrap_or(i32::MAX),
-        crc: 0,
-        ..*header
-    };
+    let mut header = BatchHeader { batch_length: i32::try_from(length).unwrap_or(i32::MAX), crc: 0, ..*header };
     let mut bytes = Vec::with_capacity(HEADER_LEN + records.len());
     bytes.extend(header.encode());
     bytes.extend(records);
@@ -473,28 +449,17 @@ pub(crate) mod tests {
         let mut bytes = case_batch(0, 0);
         assert_eq!(
             UncheckedBatch::split_first(&bytes[..1150]).err(),
-            Some(BatchError::Torn {
-                needed: 1151,
-                available: 1150
-            })
+            Some(BatchError::Torn { needed: 1151, available: 1150 })
         );
         bytes[8..12].copy_from_slice(&20_i32.to_be_bytes());
-        assert_eq!(
-            UncheckedBatch::split_first(&bytes).err(),
-            Some(BatchError::TooSmall { size: 32 })
-        );
+        assert_eq!(UncheckedBatch::split_first(&bytes).err(), Some(BatchError::TooSmall { size: 32 }));
     }
 
     #[test]
     fn sequences_wrap_to_zero() {
-        for (base, delta, last) in [
-            (0, 9, 9),
-            (-1, 9, -1),
-            (i32::MAX, 0, i32::MAX),
-            (i32::MAX, 1, 0),
-            (i32::MAX - 1, 5, 3),
-            (-7, 2, -5),
-        ] {
+        for (base, delta, last) in
+            [(0, 9, 9), (-1, 9, -1), (i32::MAX, 0, i32::MAX), (i32::MAX, 1, 0), (i32::MAX - 1, 5, 3), (-7, 2, -5)]
+        {
             let mut header = BatchHeader::decode(&case_batch(0, 0)).unwrap();
             header.base_sequence = base;
             header.last_offset_delta = delta;
@@ -508,10 +473,7 @@ pub(crate) mod tests {
         assert_eq!(attributes.compression(), Ok(Compression::None));
         assert!(!attributes.is_control() && !attributes.is_transactional());
         assert_eq!(Attributes(0x0005).compression(), Err(5));
-        assert_eq!(
-            Attributes(0x000c).timestamp_type(),
-            TimestampType::LogAppendTime
-        );
+        assert_eq!(Attributes(0x000c).timestamp_type(), TimestampType::LogAppendTime);
         assert_eq!(Attributes(0x0074).compression(), Ok(Compression::Zstd));
         assert!(Attributes(0x0040).has_delete_horizon());
     }

@@ -74,17 +74,11 @@ pub(crate) fn decode(value: &[u8]) -> Result<(PartitionId, RemoteEvent), FormatE
     Ok((partition, event))
 }
 
-fn number_in(
-    cursor: &mut Cursor<'_>,
-    known: std::ops::RangeInclusive<u32>,
-) -> Result<u32, FormatError> {
+fn number_in(cursor: &mut Cursor<'_>, known: std::ops::RangeInclusive<u32>) -> Result<u32, FormatError> {
     let position = cursor.position();
     match cursor.unsigned_varint()? {
         number if known.contains(&number) => Ok(number),
-        other => Err(FormatError::UnknownVersion {
-            version: other.cast_signed(),
-            position,
-        }),
+        other => Err(FormatError::UnknownVersion { version: other.cast_signed(), position }),
     }
 }
 
@@ -92,20 +86,13 @@ fn segment(cursor: &mut Cursor<'_>) -> Result<RemoteSegment, FormatError> {
     let (base_offset, last_offset) = (Offset(cursor.i64()?), cursor.i64()?);
     let (_broker, _max_timestamp, _time) = (cursor.i32()?, cursor.i64()?, cursor.i64()?);
     let mut epochs = cursor.compact_array(|cursor| {
-        let entry = EpochEntry {
-            epoch: LeaderEpoch(cursor.i32()?),
-            start_offset: Offset(cursor.i64()?),
-        };
+        let entry = EpochEntry { epoch: LeaderEpoch(cursor.i32()?), start_offset: Offset(cursor.i64()?) };
         cursor.skip_tagged_fields()?;
         Ok(entry)
     })?;
     epochs.order_by_key(|entry| entry.epoch);
     let _size = cursor.i32()?;
-    Ok(RemoteSegment {
-        base_offset,
-        next_offset: Offset(last_offset.saturating_add(1)),
-        epochs,
-    })
+    Ok(RemoteSegment { base_offset, next_offset: Offset(last_offset.saturating_add(1)), epochs })
 }
 
 /// Skips the custom metadata, and reads the state after it.
@@ -136,9 +123,7 @@ mod tests {
     #[test]
     fn a_copy_is_started_and_finished() {
         let (partition, started) = decode(&bytes(STARTED)).unwrap();
-        let RemoteEvent::Added(id, segment, RemoteState::Copying) = started else {
-            panic!("{started:?}")
-        };
+        let RemoteEvent::Added(id, segment, RemoteState::Copying) = started else { panic!("{started:?}") };
         assert_eq!((segment.base_offset.0, segment.next_offset.0), (0, 100));
         assert_eq!(segment.epochs.len(), 1);
         let finished = RemoteEvent::Changed(id, RemoteState::Copied);

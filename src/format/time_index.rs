@@ -61,17 +61,9 @@ mod tests {
 
     #[test]
     fn an_entry_is_a_timestamp_and_an_offset() {
-        let bytes = [
-            0, 0, 0x01, 0x8b, 0xcf, 0xe5, 0x68, 0x00, 0, 0, 0x03, 0xe7, 1, 2,
-        ];
+        let bytes = [0, 0, 0x01, 0x8b, 0xcf, 0xe5, 0x68, 0x00, 0, 0, 0x03, 0xe7, 1, 2];
         let entries: Vec<_> = decode(&bytes).collect();
-        assert_eq!(
-            entries,
-            [TimeEntry {
-                timestamp: Timestamp(1_700_000_000_000),
-                relative_offset: 999
-            }]
-        );
+        assert_eq!(entries, [TimeEntry { timestamp: Timestamp(1_700_000_000_000), relative_offset: 999 }]);
         assert_eq!(encode(&entries), bytes[..12]);
     }
 

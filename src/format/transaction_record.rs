@@ -55,11 +55,7 @@ impl<'a> TransactionValue<'a> {
             partitions: partitions(&mut from).ok()?,
             update_timestamp: Timestamp(from.cursor.i64().ok()?),
             start_timestamp: Timestamp(from.cursor.i64().ok()?),
-            tagged: if flexible {
-                tagged(&mut from.cursor).ok()?
-            } else {
-                Vec::new()
-            },
+            tagged: if flexible { tagged(&mut from.cursor).ok()? } else { Vec::new() },
         })
     }
 }

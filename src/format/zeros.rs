@@ -26,10 +26,7 @@ mod tests {
         assert_eq!((are_zeros(&bytes), len_before_zeros(&bytes)), (true, 0));
         for at in [0, 4095, 4096, 5903, 5904, 9999] {
             bytes[at] = 1;
-            assert_eq!(
-                (are_zeros(&bytes), len_before_zeros(&bytes)),
-                (false, at + 1)
-            );
+            assert_eq!((are_zeros(&bytes), len_before_zeros(&bytes)), (false, at + 1));
             bytes[at] = 0;
         }
     }

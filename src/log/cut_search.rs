@@ -53,12 +53,7 @@ pub struct CutSearch {
 impl CutSearch {
     /// Creates a search for `target` in the first `len` bytes of a segment. Kafka's search starts at the position
     /// `from`, and timestamps are collected from the position `timestamps_from`.
-    pub fn new(
-        len: u64,
-        target: Offset,
-        (from, timestamps_from): (Position, Position),
-        search: OffsetSearch,
-    ) -> Self {
+    pub fn new(len: u64, target: Offset, (from, timestamps_from): (Position, Position), search: OffsetSearch) -> Self {
         Self {
             cursor: WalkCursor::new(0, len),
             from: from.0,
@@ -84,8 +79,8 @@ impl CutSearch {
             let (from, target) = (self.from, self.target);
             // Kafka reads nothing after the match, except that 4.1 and later read the next batch.
             let is_last = self.found.fatal.is_none() || self.search != OffsetSearch::BaseOffset;
-            let holds = last.position >= from
-                && (last.base_offset >= target || (is_last && last.last_offset >= target));
+            let holds =
+                last.position >= from && (last.base_offset >= target || (is_last && last.last_offset >= target));
             self.settle(&last, holds);
         }
         if self.found.position.is_some() {
@@ -99,13 +94,10 @@ impl CutSearch {
         if let Some(before) = self.pending.replace(batch) {
             let holds = before.position >= self.from
                 && match self.search {
-                    OffsetSearch::LastOffset | OffsetSearch::LastOffsetThenBase => {
-                        before.last_offset >= self.target
-                    }
+                    OffsetSearch::LastOffset | OffsetSearch::LastOffsetThenBase => before.last_offset >= self.target,
                     OffsetSearch::BaseOffset => {
                         before.base_offset >= self.target
-                            || (batch.base_offset > self.target
-                                && before.last_offset >= self.target)
+                            || (batch.base_offset > self.target && before.last_offset >= self.target)
                     }
                 };
             self.settle(&before, holds);
@@ -124,21 +116,14 @@ impl CutSearch {
         }
         self.found.next_offset = Some(batch.last_offset.plus(1));
         let largest = self.found.largest_timestamp.map(|(largest, _)| largest);
-        if batch.position >= self.timestamps_from
-            && batch.timestamp > largest.unwrap_or(Timestamp::NONE)
-        {
+        if batch.position >= self.timestamps_from && batch.timestamp > largest.unwrap_or(Timestamp::NONE) {
             self.found.largest_timestamp = Some((batch.timestamp, batch.last_offset));
         }
     }
 }
 
 /// Extracts the relevant fields of a batch; `None` if more bytes are needed.
-fn passed(
-    frame: &Frame,
-    header: Option<&BatchHeader>,
-    rest: &[u8],
-    position: u64,
-) -> Option<VisitedBatch> {
+fn passed(frame: &Frame, header: Option<&BatchHeader>, rest: &[u8], position: u64) -> Option<VisitedBatch> {
     let last_offset = last_offset(frame, header);
     let Some(header) = header else {
         let legacy = LegacyHeader::decode(rest)?;
@@ -165,12 +150,7 @@ impl HeaderWalk for CutSearch {
         &mut self.cursor
     }
 
-    fn on_batch(
-        &mut self,
-        frame: &Frame,
-        header: Option<&BatchHeader>,
-        rest: &[u8],
-    ) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
         let position = self.cursor.position;
         let batch = passed(frame, header, rest, position).ok_or(Parsed::Want(MIN_LEN as u64))?;
         self.pass(batch);

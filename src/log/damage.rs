@@ -132,19 +132,13 @@ impl SegmentScan {
     /// Checks whether the segment is anything but whole batches with consecutive offsets, which its index fits.
     pub(crate) fn is_irregular(&self) -> bool {
         let order = &self.signs.order;
-        self.stop != ScanStop::EndOfFile
-            || self.index_fault.is_some()
-            || order.gaps > 0
-            || !order.misplaced.is_empty()
+        self.stop != ScanStop::EndOfFile || self.index_fault.is_some() || order.gaps > 0 || !order.misplaced.is_empty()
     }
 
     /// Checks whether the first `len` bytes are valid batches, and no header of the segment is suspect.
     pub(crate) fn is_regular_up_to(&self, len: u64) -> bool {
         let order = &self.signs.order;
-        self.valid_up_to.0 >= len
-            && order.gaps == 0
-            && order.misplaced.is_empty()
-            && !self.signs.has_odd_header
+        self.valid_up_to.0 >= len && order.gaps == 0 && order.misplaced.is_empty() && !self.signs.has_odd_header
     }
 
     /// Drops the producer events, and keeps only the aborted transactions.
@@ -188,10 +182,7 @@ impl SegmentScan {
         if !jump.is_one_bit() || !is_confirmed && (is_real_gap || !around.is_gapless) {
             return None;
         }
-        Some(DamagedPlace {
-            assumes_no_gaps: !is_confirmed,
-            ..misplaced_place(jump, None, true)
-        })
+        Some(DamagedPlace { assumes_no_gaps: !is_confirmed, ..misplaced_place(jump, None, true) })
     }
 
     fn corrupt_place(&self, range: &BadRange, around: Surroundings) -> Option<DamagedPlace> {

@@ -242,13 +242,7 @@ impl Finding {
     /// Returns the text, if a finding with this code can report a failed file operation.
     pub(crate) fn error_text(&self) -> Option<&str> {
         use FindingCode::{IndexCorrupt, LogDir, MetaProperties, NotLookedAt, Unreadable};
-        let codes = [
-            Unreadable,
-            LogDir,
-            MetaProperties,
-            NotLookedAt,
-            IndexCorrupt,
-        ];
+        let codes = [Unreadable, LogDir, MetaProperties, NotLookedAt, IndexCorrupt];
         codes.contains(&self.code).then_some(&self.text)
     }
 

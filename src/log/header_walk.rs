@@ -19,10 +19,7 @@ pub struct Walked {
 
 /// The result of parsing the bytes at a walk's position.
 pub(super) enum Parsed {
-    Batch {
-        frame: Frame,
-        header: Option<BatchHeader>,
-    },
+    Batch { frame: Frame, header: Option<BatchHeader> },
     Want(u64),
     End,
     Fatal(String),
@@ -36,23 +33,17 @@ pub(super) fn parse_at(window: &[u8], position: u64, len: u64) -> Parsed {
     }
     match frame(window, remaining) {
         Err(FrameEnd::EndOfLog) => Parsed::End,
-        Err(FrameEnd::TooSmall { size }) => Parsed::Fatal(format!(
-            "the batch at byte {position} has size {size}, below the minimum of 14"
-        )),
-        Ok(frame) if frame.is_legacy() => Parsed::Batch {
-            frame,
-            header: None,
-        },
+        Err(FrameEnd::TooSmall { size }) => {
+            Parsed::Fatal(format!("the batch at byte {position} has size {size}, below the minimum of 14"))
+        }
+        Ok(frame) if frame.is_legacy() => Parsed::Batch { frame, header: None },
         // Kafka reads a full header even if the batch declares a shorter length.
         Ok(frame) if remaining < HEADER_LEN as u64 => Parsed::Fatal(format!(
             "the file ends inside the header of a batch of {} bytes at byte {position}",
             frame.size
         )),
         Ok(frame) => match BatchHeader::decode(window) {
-            Some(header) => Parsed::Batch {
-                frame,
-                header: Some(header),
-            },
+            Some(header) => Parsed::Batch { frame, header: Some(header) },
             None => Parsed::Want(HEADER_LEN as u64),
         },
     }
@@ -70,11 +61,7 @@ pub(super) struct WalkCursor {
 
 impl WalkCursor {
     pub(super) fn new(position: u64, len: u64) -> Self {
-        Self {
-            position,
-            len,
-            wanted: 0,
-        }
+        Self { position, len, wanted: 0 }
     }
 }
 
@@ -85,12 +72,7 @@ pub(super) trait HeaderWalk {
 
     /// Visits the batch at the start of `rest`. An error requests more bytes, or gives the error that Kafka would fail
     /// with.
-    fn on_batch(
-        &mut self,
-        frame: &Frame,
-        header: Option<&BatchHeader>,
-        rest: &[u8],
-    ) -> Result<(), Parsed>;
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed>;
 
     /// Returns `true` to end the walk early.
     fn is_done(&self) -> bool {
@@ -175,11 +157,7 @@ impl NextOffsetWalk {
             finder: OffsetFinder::new(search, lookup.offset),
             until,
             found: false,
-            walked: Walked {
-                next_offset: None,
-                end: lookup.position,
-                fatal: None,
-            },
+            walked: Walked { next_offset: None, end: lookup.position, fatal: None },
         }
     }
 
@@ -197,12 +175,7 @@ impl HeaderWalk for NextOffsetWalk {
         &mut self.cursor
     }
 
-    fn on_batch(
-        &mut self,
-        frame: &Frame,
-        header: Option<&BatchHeader>,
-        rest: &[u8],
-    ) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
         let last = last_offset(frame, header);
         let position = self.cursor.position;
         if !self.found {

@@ -76,8 +76,7 @@ impl IndexBuilder {
 
     /// Returns the largest timestamp so far and the last offset of its batch.
     pub(crate) fn largest(&self) -> Option<(Timestamp, Offset)> {
-        (self.largest_timestamp > Timestamp::NONE)
-            .then_some((self.largest_timestamp, self.largest_offset))
+        (self.largest_timestamp > Timestamp::NONE).then_some((self.largest_timestamp, self.largest_offset))
     }
 
     /// Indexes the batch at `position`. The caller has checked that its last offset fits the segment.
@@ -106,11 +105,7 @@ impl IndexBuilder {
 
     /// Adds index entries for `position` if the previous entry is more than the index interval away.
     #[inline]
-    pub(crate) fn on_append(
-        &mut self,
-        position: u64,
-        last_offset: Offset,
-    ) -> Result<(), IndexError> {
+    pub(crate) fn on_append(&mut self, position: u64, last_offset: Offset) -> Result<(), IndexError> {
         if position - self.last_indexed_position > self.interval {
             return self.append_entries(position, last_offset);
         }
@@ -122,9 +117,7 @@ impl IndexBuilder {
         self.append_offset(position, last_offset)?;
         let entries = self.time_entries.len() / time_index::ENTRY_LEN;
         if entries + 1 >= self.max_time_entries {
-            return Err(IndexError::Full(format!(
-                "the time index is full with {entries} entries"
-            )));
+            return Err(IndexError::Full(format!("the time index is full with {entries} entries")));
         }
         self.append_time()?;
         self.last_indexed_position = position;
@@ -145,18 +138,14 @@ impl IndexBuilder {
     fn append_offset(&mut self, position: u64, last_offset: Offset) -> Result<(), IndexError> {
         let entries = self.offset_entries.len() / offset_index::ENTRY_LEN;
         if entries >= self.max_offset_entries {
-            return Err(IndexError::Full(format!(
-                "the offset index is full with {entries} entries"
-            )));
+            return Err(IndexError::Full(format!("the offset index is full with {entries} entries")));
         }
         if self.last_offset.is_some_and(|last| last_offset <= last) {
             return Err(IndexError::OffsetsGoBack);
         }
-        self.offset_entries
-            .extend_from_slice(&self.relative(last_offset).to_be_bytes());
+        self.offset_entries.extend_from_slice(&self.relative(last_offset).to_be_bytes());
         let position = i32::try_from(position).unwrap_or(i32::MAX);
-        self.offset_entries
-            .extend_from_slice(&position.to_be_bytes());
+        self.offset_entries.extend_from_slice(&position.to_be_bytes());
         self.last_offset = Some(last_offset);
         Ok(())
     }
@@ -169,10 +158,8 @@ impl IndexBuilder {
             return Err(IndexError::OffsetsGoBack);
         }
         if self.last_time.is_none_or(|(last, _)| timestamp > last) {
-            self.time_entries
-                .extend_from_slice(&timestamp.0.to_be_bytes());
-            self.time_entries
-                .extend_from_slice(&self.relative(offset).to_be_bytes());
+            self.time_entries.extend_from_slice(&timestamp.0.to_be_bytes());
+            self.time_entries.extend_from_slice(&self.relative(offset).to_be_bytes());
             self.last_time = Some((timestamp, offset));
         }
         Ok(())

@@ -26,12 +26,7 @@ pub(super) struct IndexCheck {
 
 impl IndexCheck {
     pub(super) fn new(base_offset: Offset, entries: Vec<OffsetEntry>) -> Self {
-        Self {
-            base_offset,
-            entries,
-            next: 0,
-            fault: None,
-        }
+        Self { base_offset, entries, next: 0, fault: None }
     }
 
     /// Checks the entries up to the batch that starts at `position` and ends at `last_offset`.
@@ -44,9 +39,7 @@ impl IndexCheck {
             }
             let offset = self.base_offset.plus(i64::from(entry.relative_offset));
             if at < position {
-                self.record_fault(format_args!(
-                    "points to offset {offset} at byte {at}, where no batch begins"
-                ));
+                self.record_fault(format_args!("points to offset {offset} at byte {at}, where no batch begins"));
             } else if offset < last_offset {
                 self.record_fault(format_args!(
                     "points to offset {offset} at byte {at}, but the batch there ends at offset \
@@ -59,10 +52,8 @@ impl IndexCheck {
 
     fn record_fault(&mut self, what: std::fmt::Arguments<'_>) {
         let entry = self.next;
-        self.fault.get_or_insert_with(|| IndexFault {
-            entry,
-            text: format!("entry {entry} of the offset index {what}"),
-        });
+        self.fault
+            .get_or_insert_with(|| IndexFault { entry, text: format!("entry {entry} of the offset index {what}") });
     }
 
     /// Returns the first invalid entry.
@@ -78,10 +69,7 @@ mod tests {
     fn fault(entries: &[(i32, i32)]) -> Option<String> {
         let entries = entries
             .iter()
-            .map(|(relative_offset, position)| OffsetEntry {
-                relative_offset: *relative_offset,
-                position: *position,
-            })
+            .map(|(relative_offset, position)| OffsetEntry { relative_offset: *relative_offset, position: *position })
             .collect();
         let mut check = IndexCheck::new(Offset(1000), entries);
         for (position, last) in [(0, 1009), (100, 1019), (200, 1029)] {
@@ -95,10 +83,7 @@ mod tests {
         assert_eq!(fault(&[(19, 100), (29, 200)]), None);
         assert_eq!(fault(&[(29, 100)]), None, "an append of two batches");
         let text = fault(&[(9, 0), (19, 150)]).unwrap();
-        assert!(
-            text.starts_with("entry 1") && text.contains("no batch begins"),
-            "{text}"
-        );
+        assert!(text.starts_with("entry 1") && text.contains("no batch begins"), "{text}");
         let text = fault(&[(9, 100)]).unwrap();
         assert!(text.contains("ends at offset 1019"), "{text}");
     }

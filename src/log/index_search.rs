@@ -12,11 +12,7 @@ const WARM_BYTES: usize = 8192;
 
 /// Returns the slot of the last entry that is not greater than the target. It follows Kafka's exact steps, so an
 /// unsorted index gives the same result. `order` compares a slot's entry with the target.
-fn floor_slot(
-    entries: usize,
-    entry_len: usize,
-    order: impl Fn(usize) -> Ordering,
-) -> Option<usize> {
+fn floor_slot(entries: usize, entry_len: usize, order: impl Fn(usize) -> Ordering) -> Option<usize> {
     let last = entries.checked_sub(1)?;
     let first_warm = last.saturating_sub(WARM_BYTES / entry_len);
     let (mut low, mut high) = if order(first_warm).is_lt() {
@@ -47,10 +43,7 @@ pub struct OffsetIndexSearch {
 impl OffsetIndexSearch {
     /// Decodes the index of the segment at `base_offset`.
     pub fn new(bytes: &[u8], base_offset: Offset) -> Self {
-        Self {
-            base_offset,
-            entries: offset_index::decode(bytes).collect(),
-        }
+        Self { base_offset, entries: offset_index::decode(bytes).collect() }
     }
 
     /// Returns the position in the `.log` file at which a search for `offset` starts (`OffsetIndex.lookup`).
@@ -62,24 +55,17 @@ impl OffsetIndexSearch {
 
     /// Keeps the entries below `offset` (`OffsetIndex.truncateTo`); returns the length that is left, in bytes.
     pub fn truncate_to(&mut self, offset: Offset) -> u64 {
-        let kept = self.floor(offset).map_or(0, |slot| {
-            slot + usize::from(self.order(slot, offset).is_lt())
-        });
+        let kept = self.floor(offset).map_or(0, |slot| slot + usize::from(self.order(slot, offset).is_lt()));
         self.entries.truncate(kept);
         (kept * offset_index::ENTRY_LEN) as u64
     }
 
     fn floor(&self, offset: Offset) -> Option<usize> {
-        floor_slot(self.entries.len(), offset_index::ENTRY_LEN, |slot| {
-            self.order(slot, offset)
-        })
+        floor_slot(self.entries.len(), offset_index::ENTRY_LEN, |slot| self.order(slot, offset))
     }
 
     fn order(&self, slot: usize, offset: Offset) -> Ordering {
-        let relative = self
-            .entries
-            .get(slot)
-            .map_or(0, |entry| i64::from(entry.relative_offset));
+        let relative = self.entries.get(slot).map_or(0, |entry| i64::from(entry.relative_offset));
         self.base_offset.plus(relative).cmp(&offset)
     }
 }
@@ -94,10 +80,7 @@ pub struct TimeIndexSearch {
 impl TimeIndexSearch {
     /// Decodes the index of the segment at `base_offset`.
     pub fn new(bytes: &[u8], base_offset: Offset) -> Self {
-        Self {
-            base_offset,
-            entries: time_index::decode(bytes).collect(),
-        }
+        Self { base_offset, entries: time_index::decode(bytes).collect() }
     }
 
     /// Keeps the entries whose offset is below `offset` (`TimeIndex.truncateTo`).
@@ -124,10 +107,7 @@ impl TimeIndexSearch {
             && timestamp > last
             && offset >= last_offset
         {
-            self.entries.push(TimeEntry {
-                timestamp,
-                relative_offset,
-            });
+            self.entries.push(TimeEntry { timestamp, relative_offset });
         }
     }
 
@@ -137,10 +117,7 @@ impl TimeIndexSearch {
     }
 
     fn offset(&self, slot: usize) -> Offset {
-        let relative = self
-            .entries
-            .get(slot)
-            .map_or(0, |entry| i64::from(entry.relative_offset));
+        let relative = self.entries.get(slot).map_or(0, |entry| i64::from(entry.relative_offset));
         self.base_offset.plus(relative)
     }
 }
@@ -148,9 +125,7 @@ impl TimeIndexSearch {
 /// Returns the position of the first transaction index entry that ends at or after `offset`; `None` if there is none
 /// (`TransactionIndex.truncateTo`).
 pub fn txn_index_cut(bytes: &[u8], offset: Offset) -> Option<u64> {
-    txn_index::decode(bytes)
-        .position(|txn| txn.last_offset >= offset)
-        .map(|slot| (slot * txn_index::ENTRY_LEN) as u64)
+    txn_index::decode(bytes).position(|txn| txn.last_offset >= offset).map(|slot| (slot * txn_index::ENTRY_LEN) as u64)
 }
 
 #[cfg(test)]
@@ -172,23 +147,13 @@ mod tests {
         for (offset, position) in [(1000, 0), (1008, 0), (1009, 100), (1028, 200), (9999, 300)] {
             assert_eq!(index.lookup(Offset(offset)), Position(position), "{offset}");
         }
-        assert_eq!(
-            OffsetIndexSearch::new(&[], Offset(0)).lookup(Offset(5)),
-            Position(0)
-        );
+        assert_eq!(OffsetIndexSearch::new(&[], Offset(0)).lookup(Offset(5)), Position(0));
     }
 
     #[test]
     fn entries_at_or_after_the_target_are_removed() {
         let bytes = offsets(&[(9, 100), (19, 200), (29, 300)]);
-        for (offset, left) in [
-            (1000, 0),
-            (1009, 0),
-            (1010, 8),
-            (1019, 8),
-            (1020, 16),
-            (1500, 24),
-        ] {
+        for (offset, left) in [(1000, 0), (1009, 0), (1010, 8), (1019, 8), (1020, 16), (1500, 24)] {
             let mut index = OffsetIndexSearch::new(&bytes, Offset(1000));
             assert_eq!(index.truncate_to(Offset(offset)), left, "{offset}");
         }
@@ -217,11 +182,8 @@ mod tests {
 
     #[test]
     fn the_last_time_entry_is_appended_only_if_it_rises() {
-        let entries =
-            [(100, 9), (200, 19), (300, 29)].map(|(timestamp, relative_offset)| TimeEntry {
-                timestamp: Timestamp(timestamp),
-                relative_offset,
-            });
+        let entries = [(100, 9), (200, 19), (300, 29)]
+            .map(|(timestamp, relative_offset)| TimeEntry { timestamp: Timestamp(timestamp), relative_offset });
         let mut index = TimeIndexSearch::new(&time_index::encode(&entries), Offset(0));
         index.truncate_to(Offset(29));
         assert_eq!(index.last(), Some((Timestamp(200), Offset(19))));

@@ -36,19 +36,9 @@ impl Bin {
 
     /// Splits the bin by a bit of its keys' hashes, each part in its order.
     fn split(self, bit: u32) -> (Self, Self) {
-        let (high, low): (Vec<i64>, Vec<i64>) =
-            self.keys.iter().partition(|key| spread(**key) & bit != 0);
+        let (high, low): (Vec<i64>, Vec<i64>) = self.keys.iter().partition(|key| spread(**key) & bit != 0);
         let Some(tree) = self.tree else {
-            return (
-                Self {
-                    keys: low,
-                    tree: None,
-                },
-                Self {
-                    keys: high,
-                    tree: None,
-                },
-            );
+            return (Self { keys: low, tree: None }, Self { keys: high, tree: None });
         };
         let is_whole = |part: &Vec<i64>| part.len() == low.len() + high.len();
         let (low_whole, high_whole) = (is_whole(&low), is_whole(&high));
@@ -76,11 +66,7 @@ pub(crate) struct JavaMap<V> {
 impl<V> JavaMap<V> {
     /// Returns an empty map that inserts keys as `insertion` does.
     pub(crate) fn new(insertion: Insertion) -> Self {
-        Self {
-            values: HashMap::new(),
-            bins: Vec::new(),
-            insertion,
-        }
+        Self { values: HashMap::new(), bins: Vec::new(), insertion }
     }
 
     /// Returns the value of `key`.
@@ -117,10 +103,7 @@ impl<V> JavaMap<V> {
 
     /// Returns keys and values in Java's order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (i64, &V)> {
-        self.bins
-            .iter()
-            .flat_map(|bin| &bin.keys)
-            .filter_map(|key| self.values.get(key).map(|value| (*key, value)))
+        self.bins.iter().flat_map(|bin| &bin.keys).filter_map(|key| self.values.get(key).map(|value| (*key, value)))
     }
 
     fn link_last(&mut self, key: i64) {
@@ -181,8 +164,7 @@ impl<V> JavaMap<V> {
             return;
         }
         let bit = u32::try_from(self.bins.len()).unwrap_or(u32::MAX);
-        let (low, high): (Vec<Bin>, Vec<Bin>) =
-            self.bins.drain(..).map(|bin| bin.split(bit)).unzip();
+        let (low, high): (Vec<Bin>, Vec<Bin>) = self.bins.drain(..).map(|bin| bin.split(bit)).unzip();
         self.bins = low.into_iter().chain(high).collect();
     }
 
@@ -194,10 +176,7 @@ impl<V> JavaMap<V> {
 /// Returns `HashMap.hash` of a `Long`.
 pub(super) fn spread(key: i64) -> u32 {
     let key = key.cast_unsigned();
-    #[expect(
-        clippy::cast_possible_truncation,
-        reason = "Long.hashCode keeps the low 32 bits"
-    )]
+    #[expect(clippy::cast_possible_truncation, reason = "Long.hashCode keeps the low 32 bits")]
     let hash = (key ^ (key >> 32)) as u32;
     hash ^ (hash >> 16)
 }
@@ -220,18 +199,12 @@ mod tests {
     // The expected orders come from JDK 17.
     #[test]
     fn put_orders_by_bucket_then_by_insertion() {
-        assert_eq!(
-            order(Insertion::Put, &[17, 1, 33, 16, 32, 48, 0, 5]),
-            [16, 32, 48, 0, 17, 1, 33, 5]
-        );
+        assert_eq!(order(Insertion::Put, &[17, 1, 33, 16, 32, 48, 0, 5]), [16, 32, 48, 0, 17, 1, 33, 5]);
     }
 
     #[test]
     fn compute_if_absent_prepends_to_the_chain() {
-        assert_eq!(
-            order(Insertion::ComputeIfAbsent, &[17, 1, 33, 16, 32, 48, 0, 5]),
-            [0, 48, 32, 16, 33, 1, 17, 5]
-        );
+        assert_eq!(order(Insertion::ComputeIfAbsent, &[17, 1, 33, 16, 32, 48, 0, 5]), [0, 48, 32, 16, 33, 1, 17, 5]);
     }
 
     /// Compares with JDK 17's order for thousands of colliding keys and both insertion methods:
@@ -241,19 +214,9 @@ mod tests {
         let vectors = include_str!("../../tests/golden/java-map/orders.txt");
         let mut compared = 0;
         for line in vectors.lines().filter(|line| !line.starts_with('#')) {
-            let [way, keys, want] = line.split(' ').collect::<Vec<_>>()[..] else {
-                panic!("{line}")
-            };
-            let parse = |text: &str| {
-                text.split(',')
-                    .map(|key| key.parse().unwrap())
-                    .collect::<Vec<i64>>()
-            };
-            let insertion = if way == "compute" {
-                Insertion::ComputeIfAbsent
-            } else {
-                Insertion::Put
-            };
+            let [way, keys, want] = line.split(' ').collect::<Vec<_>>()[..] else { panic!("{line}") };
+            let parse = |text: &str| text.split(',').map(|key| key.parse().unwrap()).collect::<Vec<i64>>();
+            let insertion = if way == "compute" { Insertion::ComputeIfAbsent } else { Insertion::Put };
             let keys = parse(keys);
             if way == "cleared" {
                 let (before, after) = keys.split_at(keys.len() / 4 * 3);
@@ -275,10 +238,7 @@ mod tests {
         for (key, value) in [(16, 'a'), (0, 'b'), (16, 'c')] {
             map.insert(key, value);
         }
-        assert_eq!(
-            map.iter().map(|(k, v)| (k, *v)).collect::<Vec<_>>(),
-            [(16, 'c'), (0, 'b')]
-        );
+        assert_eq!(map.iter().map(|(k, v)| (k, *v)).collect::<Vec<_>>(), [(16, 'c'), (0, 'b')]);
         assert_eq!(map.len(), 2);
     }
 }

@@ -26,10 +26,7 @@ pub(super) struct JavaTree {
 impl JavaTree {
     /// Makes a tree of a bin's keys in their order, and moves its root to the front of the keys.
     pub(super) fn of(keys: &mut Vec<i64>) -> Self {
-        let mut tree = Self {
-            nodes: Vec::with_capacity(keys.len()),
-            root: NIL,
-        };
+        let mut tree = Self { nodes: Vec::with_capacity(keys.len()), root: NIL };
         for key in keys.iter() {
             tree.link(*key);
         }
@@ -64,13 +61,7 @@ impl JavaTree {
             at = if goes_left { node.left } else { node.right };
         }
         let new = self.nodes.len();
-        self.nodes.push(Node {
-            key,
-            parent,
-            left: NIL,
-            right: NIL,
-            red: true,
-        });
+        self.nodes.push(Node { key, parent, left: NIL, right: NIL, red: true });
         let parent_key = self.nodes.get(parent).map(|node| node.key);
         match self.nodes.get_mut(parent) {
             None => self.root = new,
@@ -87,11 +78,7 @@ impl JavaTree {
             let parent = self.parent(at);
             let grandparent = self.parent(parent);
             let parent_is_left = self.left(grandparent) == parent;
-            let uncle = if parent_is_left {
-                self.right(grandparent)
-            } else {
-                self.left(grandparent)
-            };
+            let uncle = if parent_is_left { self.right(grandparent) } else { self.left(grandparent) };
             if self.is_red(uncle) {
                 self.paint(parent, false);
                 self.paint(uncle, false);
@@ -99,11 +86,7 @@ impl JavaTree {
                 at = grandparent;
                 continue;
             }
-            let is_inner = if parent_is_left {
-                self.right(parent) == at
-            } else {
-                self.left(parent) == at
-            };
+            let is_inner = if parent_is_left { self.right(parent) == at } else { self.left(parent) == at };
             if is_inner {
                 at = parent;
                 self.rotate(at, parent_is_left);
@@ -119,16 +102,8 @@ impl JavaTree {
 
     /// Rotates around `at`, to the left or to the right.
     fn rotate(&mut self, at: usize, to_left: bool) {
-        let child = if to_left {
-            self.right(at)
-        } else {
-            self.left(at)
-        };
-        let inner = if to_left {
-            self.left(child)
-        } else {
-            self.right(child)
-        };
+        let child = if to_left { self.right(at) } else { self.left(at) };
+        let inner = if to_left { self.left(child) } else { self.right(child) };
         let parent = self.parent(at);
         self.set_child(at, to_left, inner);
         self.set_parent(inner, at);

@@ -54,14 +54,14 @@ impl LeaderEpochs {
 
     fn assign(&mut self, entry: EpochStart) {
         let known = self.entries.last();
-        if known.is_some_and(|last| {
-            last.epoch == entry.epoch && entry.start_offset >= last.start_offset
-        }) {
+        if known.is_some_and(|last| last.epoch == entry.epoch && entry.start_offset >= last.start_offset) {
             return;
         }
-        while self.entries.last().is_some_and(|last| {
-            last.epoch >= entry.epoch || last.start_offset >= entry.start_offset
-        }) {
+        while self
+            .entries
+            .last()
+            .is_some_and(|last| last.epoch >= entry.epoch || last.start_offset >= entry.start_offset)
+        {
             self.entries.pop();
         }
         self.entries.push(entry);
@@ -70,16 +70,8 @@ impl LeaderEpochs {
 
     /// Drops epochs that start at `end` or later (`truncateFromEnd`).
     pub fn truncate_from_end(&mut self, end: Offset) {
-        if self
-            .entries
-            .last()
-            .is_some_and(|entry| entry.start_offset >= end)
-        {
-            while self
-                .entries
-                .last()
-                .is_some_and(|entry| entry.start_offset >= end)
-            {
+        if self.entries.last().is_some_and(|entry| entry.start_offset >= end) {
+            while self.entries.last().is_some_and(|entry| entry.start_offset >= end) {
                 self.entries.pop();
             }
             self.written = true;
@@ -88,23 +80,13 @@ impl LeaderEpochs {
 
     /// Drops epochs that end before `start`; the one that holds it then starts there (`truncateFromStart`).
     pub fn truncate_from_start(&mut self, start: Offset) {
-        let dropped = self
-            .entries
-            .iter()
-            .take_while(|entry| entry.start_offset <= start)
-            .count();
+        let dropped = self.entries.iter().take_while(|entry| entry.start_offset <= start).count();
         if dropped == 0 {
             return;
         }
         let last = self.entries.drain(..dropped).next_back();
         if let Some(last) = last {
-            self.entries.insert(
-                0,
-                EpochStart {
-                    epoch: last.epoch,
-                    start_offset: start,
-                },
-            );
+            self.entries.insert(0, EpochStart { epoch: last.epoch, start_offset: start });
         }
         self.written = true;
     }
@@ -131,26 +113,15 @@ mod tests {
     use super::*;
 
     fn cache(entries: &[(i32, i64)]) -> LeaderEpochs {
-        LeaderEpochs::new(
-            entries
-                .iter()
-                .map(|(epoch, start)| start_of(*epoch, *start)),
-        )
+        LeaderEpochs::new(entries.iter().map(|(epoch, start)| start_of(*epoch, *start)))
     }
 
     fn start_of(epoch: i32, start: i64) -> EpochStart {
-        EpochStart {
-            epoch: LeaderEpoch(epoch),
-            start_offset: Offset(start),
-        }
+        EpochStart { epoch: LeaderEpoch(epoch), start_offset: Offset(start) }
     }
 
     fn entries(cache: &LeaderEpochs) -> Vec<(i32, i64)> {
-        cache
-            .entries()
-            .iter()
-            .map(|e| (e.epoch.0, e.start_offset.0))
-            .collect()
+        cache.entries().iter().map(|e| (e.epoch.0, e.start_offset.0)).collect()
     }
 
     #[test]
@@ -175,10 +146,7 @@ mod tests {
     fn an_epoch_ends_where_the_next_higher_one_starts() {
         let epochs = cache(&[(2, 5), (4, 10), (7, 20)]);
         let end = |epoch| epochs.end_offset(LeaderEpoch(epoch), Offset(30));
-        assert_eq!(
-            [1, 2, 3, 4, 6, 7].map(end),
-            [5, 10, 10, 20, 20, 30].map(|end| Some(Offset(end)))
-        );
+        assert_eq!([1, 2, 3, 4, 6, 7].map(end), [5, 10, 10, 20, 20, 30].map(|end| Some(Offset(end))));
         assert_eq!(end(8), None);
         assert_eq!(cache(&[]).end_offset(LeaderEpoch(0), Offset(30)), None);
     }

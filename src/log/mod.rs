@@ -56,8 +56,8 @@ pub(crate) use transaction_walk::OpenTransactions;
 pub use usage::{Usage, UsageByKind, UsageKind};
 pub use walk::valid_batches;
 pub(crate) use walk::{
-    BatchWalk, Corrected, Correction, DamagedRange, Defect, Doubt, Found, SegmentContext,
-    SegmentSource, Witnesses, correct, header_at, shows_compaction, valid_at,
+    BatchWalk, Corrected, Correction, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource, Witnesses,
+    correct, header_at, shows_compaction, valid_at,
 };
 
 /// Checks whether a partition dir has the name that Kafka gives to a stray partition.

@@ -71,13 +71,9 @@ impl OffsetGap {
 
     /// Returns the gap as a finding. It is only a warning, because startup causes no further loss.
     pub fn finding(self) -> Finding {
-        Finding::new(
-            FindingCode::SegmentMissing,
-            Severity::Warning,
-            self.message(),
-        )
-        .file(segment_file_name(self.after, FileKind::Log))
-        .offset(self.from)
+        Finding::new(FindingCode::SegmentMissing, Severity::Warning, self.message())
+            .file(segment_file_name(self.after, FileKind::Log))
+            .offset(self.from)
     }
 
     /// Returns the finding's message.
@@ -118,9 +114,8 @@ pub fn gap_suspects(segments: &[(Offset, u64)]) -> Vec<usize> {
         })
         .collect();
     // The threshold allows for varying record sizes, because every suspect costs a read.
-    let is_sparser = |of: (u128, u128), than: Option<&(u128, u128)>| {
-        than.is_some_and(|than| of.0 * than.1 < than.0 * of.1 / 3 * 2)
-    };
+    let is_sparser =
+        |of: (u128, u128), than: Option<&(u128, u128)>| than.is_some_and(|than| of.0 * than.1 < than.0 * of.1 / 3 * 2);
     let suspects = closed.iter().enumerate().filter(|(number, of)| {
         let before = number.checked_sub(1).and_then(|number| closed.get(number));
         closed.len() < 3 || is_sparser(**of, before) || is_sparser(**of, closed.get(number + 1))
@@ -133,10 +128,7 @@ mod tests {
     use super::*;
 
     fn suspects(segments: &[(i64, u64)]) -> Vec<usize> {
-        let segments: Vec<(Offset, u64)> = segments
-            .iter()
-            .map(|(base, bytes)| (Offset(*base), *bytes))
-            .collect();
+        let segments: Vec<(Offset, u64)> = segments.iter().map(|(base, bytes)| (Offset(*base), *bytes)).collect();
         gap_suspects(&segments)
     }
 
@@ -162,27 +154,15 @@ mod tests {
         assert_eq!(search.findings(), []);
         search.unread = 2;
         let [told] = search.findings().try_into().unwrap();
-        assert!(
-            told.text
-                .starts_with("the ends of 2 segments were not read")
-        );
+        assert!(told.text.starts_with("the ends of 2 segments were not read"));
         assert_eq!(told.severity, Severity::Routine);
     }
 
     #[test]
     fn offsets_of_any_size_do_not_overflow() {
-        let most = [
-            (0, u64::MAX),
-            (i64::MAX - 1, u64::MAX),
-            (i64::MAX, u64::MAX),
-            (i64::MAX, 0),
-        ];
+        let most = [(0, u64::MAX), (i64::MAX - 1, u64::MAX), (i64::MAX, u64::MAX), (i64::MAX, 0)];
         assert!(!suspects(&most).is_empty());
-        let gap = OffsetGap {
-            after: Offset(0),
-            from: Offset(i64::MIN),
-            to: Offset(i64::MAX),
-        };
+        let gap = OffsetGap { after: Offset(0), from: Offset(i64::MIN), to: Offset(i64::MAX) };
         assert_eq!(gap.offsets(), u64::try_from(i64::MAX).unwrap());
     }
 }

@@ -43,8 +43,7 @@ impl Jump {
     /// Checks whether a raised base offset explains why this batch overlaps one that begins at `next`.
     fn fits_before(self, next: Offset) -> bool {
         let valid_range = self.expected.0..=next.0.saturating_sub(self.span);
-        self.expected_end() == next
-            || (0..63).any(|bit| valid_range.contains(&(self.stored.0 & !(1 << bit))))
+        self.expected_end() == next || (0..63).any(|bit| valid_range.contains(&(self.stored.0 & !(1 << bit))))
     }
 }
 
@@ -114,13 +113,7 @@ mod tests {
         let mut expected = Offset(0);
         for (position, stored) in (0..).zip(bases.iter().copied().map(Offset)) {
             if stored != expected {
-                order.on_jump(Jump {
-                    position,
-                    size: 1,
-                    expected,
-                    stored,
-                    span: 10,
-                });
+                order.on_jump(Jump { position, size: 1, expected, stored, span: 10 });
             }
             expected = stored.plus(10);
         }

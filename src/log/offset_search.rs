@@ -63,21 +63,11 @@ pub(super) struct OffsetFinder {
 
 impl OffsetFinder {
     pub(super) fn new(search: OffsetSearch, target: Offset) -> Self {
-        Self {
-            search,
-            target,
-            before: None,
-        }
+        Self { search, target, before: None }
     }
 
     /// Processes the batch at `position`, where `bytes` starts.
-    pub(super) fn on_batch(
-        &mut self,
-        position: u64,
-        frame: &Frame,
-        last_offset: Offset,
-        bytes: &[u8],
-    ) -> Step {
+    pub(super) fn on_batch(&mut self, position: u64, frame: &Frame, last_offset: Offset, bytes: &[u8]) -> Step {
         if self.search != OffsetSearch::BaseOffset && last_offset < self.target {
             return Step::Next;
         }
@@ -100,9 +90,7 @@ impl OffsetFinder {
 
     /// Returns the position of the previous batch if it contains the target.
     pub(super) fn at_end(&self) -> Option<u64> {
-        self.before
-            .filter(|(_, last)| *last >= self.target)
-            .map(|(position, _)| position)
+        self.before.filter(|(_, last)| *last >= self.target).map(|(position, _)| position)
     }
 }
 
@@ -118,18 +106,13 @@ pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offs
             limits::WHOLE_BATCH
         )));
     }
-    let message = usize::try_from(frame.size)
-        .ok()
-        .and_then(|size| bytes.get(..size))
-        .ok_or(Step::Want(frame.size))?;
-    let plain = LegacyHeader::decode(message)
-        .is_some_and(|header| matches!(header.compression(), Ok(Compression::None)));
+    let message = usize::try_from(frame.size).ok().and_then(|size| bytes.get(..size)).ok_or(Step::Want(frame.size))?;
+    let plain =
+        LegacyHeader::decode(message).is_some_and(|header| matches!(header.compression(), Ok(Compression::None)));
     if plain {
         return Ok(frame.offset);
     }
     base_offset(message, limits::DECOMPRESSED_BATCH.len()).map_err(|error| {
-        Step::Fatal(format!(
-            "a compressed message of magic 0 or 1 at position {position} does not decompress: {error}"
-        ))
+        Step::Fatal(format!("a compressed message of magic 0 or 1 at position {position} does not decompress: {error}"))
     })
 }

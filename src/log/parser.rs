@@ -13,10 +13,7 @@ pub struct SegmentLimits {
 
 impl SegmentLimits {
     /// The limits of a scanner that adds no index entry.
-    pub(crate) const NONE: Self = Self {
-        index_interval_bytes: 0,
-        segment_index_bytes: 0,
-    };
+    pub(crate) const NONE: Self = Self { index_interval_bytes: 0, segment_index_bytes: 0 };
 }
 
 /// A parser's request after it has consumed a window of bytes.

@@ -63,19 +63,13 @@ pub struct EpochStart {
 
 impl From<EpochEntry> for EpochStart {
     fn from(entry: EpochEntry) -> Self {
-        Self {
-            epoch: entry.epoch,
-            start_offset: entry.start_offset,
-        }
+        Self { epoch: entry.epoch, start_offset: entry.start_offset }
     }
 }
 
 impl From<EpochStart> for EpochEntry {
     fn from(start: EpochStart) -> Self {
-        Self {
-            epoch: start.epoch,
-            start_offset: start.start_offset,
-        }
+        Self { epoch: start.epoch, start_offset: start.start_offset }
     }
 }
 

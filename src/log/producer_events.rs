@@ -27,13 +27,7 @@ pub(crate) struct ProducerEvents {
 
 impl ProducerEvents {
     pub(crate) fn new(limit: usize) -> Self {
-        Self {
-            events: Vec::new(),
-            runs: HashMap::new(),
-            recent: [None; RECENT],
-            limit,
-            overflowed: false,
-        }
+        Self { events: Vec::new(), runs: HashMap::new(), recent: [None; RECENT], limit, overflowed: false }
     }
 
     /// Adds saved events. A run that was saved in pieces becomes one again.
@@ -41,15 +35,10 @@ impl ProducerEvents {
         for event in events {
             let id = event.producer_id();
             if let ProducerEvent::Data(piece) = event {
-                if let Some(ProducerEvent::Data(run)) =
-                    self.runs.get(&id).and_then(|at| self.events.get_mut(*at))
-                    && (run.producer_epoch, run.transactional)
-                        == (piece.producer_epoch, piece.transactional)
+                if let Some(ProducerEvent::Data(run)) = self.runs.get(&id).and_then(|at| self.events.get_mut(*at))
+                    && (run.producer_epoch, run.transactional) == (piece.producer_epoch, piece.transactional)
                 {
-                    *run = DataRun {
-                        first_base_offset: run.first_base_offset,
-                        ..piece
-                    };
+                    *run = DataRun { first_base_offset: run.first_base_offset, ..piece };
                     continue;
                 }
                 self.runs.insert(id, self.events.len());
@@ -70,21 +59,13 @@ impl ProducerEvents {
 
     /// Processes a batch that has a producer id. `bytes` is the whole batch and is needed only for control batches.
     #[inline]
-    pub(crate) fn on_batch(
-        &mut self,
-        header: &BatchHeader,
-        bytes: &[u8],
-    ) -> Result<(), ControlError> {
+    pub(crate) fn on_batch(&mut self, header: &BatchHeader, bytes: &[u8]) -> Result<(), ControlError> {
         // Copy the header only in the slow paths, so that the caller's copy can stay in registers.
         if header.attributes.is_control() {
             let header = *header;
             return self.on_control(&header, bytes);
         }
-        let recent = self
-            .recent
-            .get(slot_of(header.producer_id))
-            .copied()
-            .flatten();
+        let recent = self.recent.get(slot_of(header.producer_id)).copied().flatten();
         if let Some((id, index)) = recent
             && id == header.producer_id
             && self.extend_run(index, header)
@@ -102,8 +83,8 @@ impl ProducerEvents {
         let Some(ProducerEvent::Data(run)) = self.events.get_mut(index) else {
             return false;
         };
-        let same = run.producer_epoch == header.producer_epoch
-            && run.transactional == header.attributes.is_transactional();
+        let same =
+            run.producer_epoch == header.producer_epoch && run.transactional == header.attributes.is_transactional();
         if same {
             run.last_sequence = header.last_sequence();
             run.last_offset = header.last_offset();
@@ -120,9 +101,7 @@ impl ProducerEvents {
         }
         let id = header.producer_id;
         let known = self.runs.get(&id).copied();
-        let index = known
-            .filter(|index| self.extend_run(*index, header))
-            .unwrap_or(self.events.len());
+        let index = known.filter(|index| self.extend_run(*index, header)).unwrap_or(self.events.len());
         self.runs.insert(id, index);
         self.remember(id, Some(index));
         if index == self.events.len() {

@@ -50,14 +50,8 @@ impl ProducerReplay {
     /// before the batch that contains `to`.
     pub fn new(from: Lookup, to: Option<Lookup>, len: u64, search: OffsetSearch) -> Self {
         let (phase, position) = match to {
-            Some(to) => (
-                Phase::End(OffsetFinder::new(search, to.offset)),
-                to.position.0,
-            ),
-            None => (
-                Phase::Begin(OffsetFinder::new(search, from.offset)),
-                from.position.0,
-            ),
+            Some(to) => (Phase::End(OffsetFinder::new(search, to.offset)), to.position.0),
+            None => (Phase::Begin(OffsetFinder::new(search, from.offset)), from.position.0),
         };
         Self {
             phase,
@@ -74,19 +68,11 @@ impl ProducerReplay {
 
     /// Returns the events; call it once `feed` returned [`Feed::Done`].
     pub fn finish(self) -> Replayed {
-        Replayed {
-            events: self.events.finish().unwrap_or_default(),
-            fatal: self.fatal,
-        }
+        Replayed { events: self.events.finish().unwrap_or_default(), fatal: self.fatal }
     }
 
     /// Processes one batch. An error requests more bytes, or gives the error that Kafka would fail with.
-    fn on_batch(
-        &mut self,
-        frame: &Frame,
-        header: Option<&BatchHeader>,
-        rest: &[u8],
-    ) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
         let (Phase::End(finder) | Phase::Begin(finder)) = &mut self.phase else {
             self.gather(frame, header, rest)?;
             self.position += frame.size;
@@ -131,12 +117,7 @@ impl ProducerReplay {
         Ok(())
     }
 
-    fn gather(
-        &mut self,
-        frame: &Frame,
-        header: Option<&BatchHeader>,
-        rest: &[u8],
-    ) -> Result<(), Parsed> {
+    fn gather(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
         let Some(header) = header.filter(|header| header.producer_id.is_some()) else {
             return Ok(());
         };
@@ -150,10 +131,8 @@ impl ProducerReplay {
                     limits::WHOLE_BATCH
                 )));
             }
-            bytes = usize::try_from(frame.size)
-                .ok()
-                .and_then(|size| rest.get(..size))
-                .ok_or(Parsed::Want(frame.size))?;
+            bytes =
+                usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(Parsed::Want(frame.size))?;
         }
         self.events.on_batch(header, bytes).map_err(|error| {
             let cause = match error {
@@ -177,10 +156,7 @@ impl SegmentParser for ProducerReplay {
         }
         while !matches!(self.phase, Phase::Done) {
             // A finished search may have moved the position outside of this window.
-            let rest = self
-                .position
-                .checked_sub(start)
-                .and_then(|at| window.get(usize::try_from(at).ok()?..));
+            let rest = self.position.checked_sub(start).and_then(|at| window.get(usize::try_from(at).ok()?..));
             let Some(rest) = rest else {
                 self.wanted = 0;
                 return Feed::More { needed: 0 };
@@ -205,9 +181,7 @@ impl SegmentParser for ProducerReplay {
             match here {
                 Parsed::Want(needed) => {
                     self.wanted = usize::try_from(needed).unwrap_or(usize::MAX);
-                    return Feed::More {
-                        needed: self.wanted,
-                    };
+                    return Feed::More { needed: self.wanted };
                 }
                 Parsed::Fatal(cause) => self.fatal = Some(cause),
                 Parsed::Batch { .. } | Parsed::End => {}

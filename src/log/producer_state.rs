@@ -55,10 +55,7 @@ impl ProducerEntry {
 
     /// Returns the copy that an append works on, which has no last batch.
     fn for_append(&self) -> Self {
-        Self {
-            last_batch: None,
-            ..*self
-        }
+        Self { last_batch: None, ..*self }
     }
 }
 
@@ -82,11 +79,7 @@ pub struct ProducerState {
 
 impl Default for ProducerState {
     fn default() -> Self {
-        Self {
-            producers: JavaMap::new(Insertion::Put),
-            open_txns: BTreeMap::new(),
-            first_completed: None,
-        }
+        Self { producers: JavaMap::new(Insertion::Put), open_txns: BTreeMap::new(), first_completed: None }
     }
 }
 
@@ -103,9 +96,7 @@ impl ProducerState {
     /// transaction that are `expiration_ms` or more older than `now` are left out.
     pub fn load(&mut self, entries: &[SnapshotEntry], now: Timestamp, expiration_ms: i64) {
         for entry in entries {
-            let txn_first_offset = entry
-                .current_txn_first_offset
-                .filter(|offset| offset.0 >= 0);
+            let txn_first_offset = entry.current_txn_first_offset.filter(|offset| offset.0 >= 0);
             let age = now.0.wrapping_sub(entry.timestamp.0);
             if txn_first_offset.is_none() && age >= expiration_ms {
                 continue;
@@ -139,9 +130,7 @@ impl ProducerState {
                 producer_id: ProducerId(producer_id),
                 producer_epoch: entry.producer_epoch,
                 last_sequence: entry.last_batch.map_or(-1, |batch| batch.last_sequence),
-                last_offset: entry
-                    .last_batch
-                    .map_or(Offset(-1), |batch| batch.last_offset),
+                last_offset: entry.last_batch.map_or(Offset(-1), |batch| batch.last_offset),
                 offset_delta: entry.last_batch.map_or(0, |batch| batch.offset_delta),
                 timestamp: entry.timestamp,
                 coordinator_epoch: entry.coordinator_epoch,
@@ -177,19 +166,14 @@ impl ProducerState {
     /// # Errors
     ///
     /// Returns the error that Kafka would fail with, such as non-transactional data inside an open transaction.
-    pub fn apply(
-        &mut self,
-        event: &ProducerEvent,
-        aborted: &mut Vec<AbortedTxn>,
-    ) -> Result<(), String> {
+    pub fn apply(&mut self, event: &ProducerEvent, aborted: &mut Vec<AbortedTxn>) -> Result<(), String> {
         let id = event.producer_id();
         let known = self.producers.get(id.0).copied();
         let mut updated = known.unwrap_or(ProducerEntry::NEW).for_append();
         let mut started = Vec::new();
         let completed = append(&mut updated, event, &mut started)?;
         self.merge(id, &updated);
-        self.open_txns
-            .extend(started.into_iter().map(|offset| (offset, id)));
+        self.open_txns.extend(started.into_iter().map(|offset| (offset, id)));
         let Some(completed) = completed else {
             return Ok(());
         };
@@ -213,17 +197,13 @@ impl ProducerState {
     ///
     /// Returns the error that Kafka would fail with, such as non-transactional data inside an open transaction.
     pub fn apply_group(&mut self, events: &[ProducerEvent]) -> Result<(), String> {
-        let mut updates: JavaMap<(ProducerEntry, Vec<Offset>)> =
-            JavaMap::new(Insertion::ComputeIfAbsent);
+        let mut updates: JavaMap<(ProducerEntry, Vec<Offset>)> = JavaMap::new(Insertion::ComputeIfAbsent);
         let mut completed = Vec::new();
         for event in events {
             let id = event.producer_id();
             if updates.get(id.0).is_none() {
                 let known = self.producers.get(id.0).copied();
-                updates.insert(
-                    id.0,
-                    (known.unwrap_or(ProducerEntry::NEW).for_append(), Vec::new()),
-                );
+                updates.insert(id.0, (known.unwrap_or(ProducerEntry::NEW).for_append(), Vec::new()));
             }
             if let Some((updated, started)) = updates.get_mut(id.0) {
                 completed.extend(append(updated, event, started)?);
@@ -231,8 +211,7 @@ impl ProducerState {
         }
         for (id, (updated, started)) in updates.iter() {
             self.merge(ProducerId(id), updated);
-            self.open_txns
-                .extend(started.iter().map(|offset| (*offset, ProducerId(id))));
+            self.open_txns.extend(started.iter().map(|offset| (*offset, ProducerId(id))));
         }
         completed.iter().try_for_each(|txn| self.complete(txn))
     }
@@ -248,9 +227,7 @@ impl ProducerState {
         self.open_txns
             .iter()
             .find(|(_, id)| **id != completed.producer_id)
-            .map_or(completed.last_offset.plus(1), |(first_offset, _)| {
-                *first_offset
-            })
+            .map_or(completed.last_offset.plus(1), |(first_offset, _)| *first_offset)
     }
 
     fn complete(&mut self, completed: &CompletedTxn) -> Result<(), String> {
@@ -278,11 +255,7 @@ fn append(
     }
 }
 
-fn append_data(
-    entry: &mut ProducerEntry,
-    run: &DataRun,
-    started: &mut Vec<Offset>,
-) -> Result<(), String> {
+fn append_data(entry: &mut ProducerEntry, run: &DataRun, started: &mut Vec<Offset>) -> Result<(), String> {
     entry.set_epoch(run.producer_epoch);
     entry.last_batch = Some(LastBatch {
         last_sequence: run.last_sequence,
@@ -352,26 +325,11 @@ mod tests {
     fn an_abort_is_indexed_with_the_oldest_open_transaction_of_another_producer() {
         let mut state = ProducerState::default();
         let mut aborted = Vec::new();
-        for event in [
-            data(5, 10, true),
-            data(6, 11, true),
-            marker(5, 12, true),
-            marker(6, 13, false),
-        ] {
+        for event in [data(5, 10, true), data(6, 11, true), marker(5, 12, true), marker(6, 13, false)] {
             state.apply(&event, &mut aborted).unwrap();
         }
-        let entry = |t: &AbortedTxn| {
-            (
-                t.producer_id.0,
-                t.first_offset.0,
-                t.last_offset.0,
-                t.last_stable_offset.0,
-            )
-        };
-        assert_eq!(
-            aborted.iter().map(entry).collect::<Vec<_>>(),
-            [(5, 10, 12, 11)]
-        );
+        let entry = |t: &AbortedTxn| (t.producer_id.0, t.first_offset.0, t.last_offset.0, t.last_stable_offset.0);
+        assert_eq!(aborted.iter().map(entry).collect::<Vec<_>>(), [(5, 10, 12, 11)]);
         assert_eq!(state.first_undecided_offset(), None);
     }
 
@@ -379,13 +337,8 @@ mod tests {
     fn a_producer_known_by_its_marker_alone_has_no_batch() {
         let mut state = ProducerState::default();
         state.apply(&marker(5, 0, true), &mut Vec::new()).unwrap();
-        let [entry] = state.snapshot()[..] else {
-            panic!("one entry")
-        };
-        assert_eq!(
-            (entry.last_sequence, entry.last_offset, entry.offset_delta),
-            (-1, Offset(-1), 0)
-        );
+        let [entry] = state.snapshot()[..] else { panic!("one entry") };
+        assert_eq!((entry.last_sequence, entry.last_offset, entry.offset_delta), (-1, Offset(-1), 0));
     }
 
     #[test]
@@ -419,18 +372,8 @@ mod tests {
     #[test]
     fn the_rebuild_scan_inserts_in_the_order_of_its_own_map() {
         let ids = [17, 1, 33, 16, 32, 48, 0, 5];
-        let events: Vec<_> = ids
-            .iter()
-            .zip(0..)
-            .map(|(id, offset)| data(*id, offset, false))
-            .collect();
-        let order = |state: &ProducerState| {
-            state
-                .snapshot()
-                .iter()
-                .map(|e| e.producer_id.0)
-                .collect::<Vec<_>>()
-        };
+        let events: Vec<_> = ids.iter().zip(0..).map(|(id, offset)| data(*id, offset, false)).collect();
+        let order = |state: &ProducerState| state.snapshot().iter().map(|e| e.producer_id.0).collect::<Vec<_>>();
         let mut by_batch = ProducerState::default();
         for event in &events {
             by_batch.apply(event, &mut Vec::new()).unwrap();

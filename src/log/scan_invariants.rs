@@ -34,12 +34,7 @@ impl SegmentScanner {
 
     fn has_consistent_offsets(&self) -> bool {
         let span = self.next_offset.0.saturating_sub(self.base_offset.0);
-        let counts = [
-            self.batches,
-            self.records,
-            self.wrappers,
-            self.signs.order.gaps,
-        ];
+        let counts = [self.batches, self.records, self.wrappers, self.signs.order.gaps];
         u32::try_from(span).is_ok_and(|span| counts.iter().all(|it| *it <= span.into()))
             && self.next_offset == self.largest_next_offset
             && (self.batches == 0) == (self.position == 0)
@@ -74,12 +69,8 @@ impl SegmentScanner {
 
     fn has_consistent_time_index(&self) -> bool {
         let index = &self.index;
-        let entries = time_index::decode(&index.time_entries).map(|it| {
-            (
-                it.timestamp,
-                self.base_offset.plus(it.relative_offset.into()),
-            )
-        });
+        let entries = time_index::decode(&index.time_entries)
+            .map(|it| (it.timestamp, self.base_offset.plus(it.relative_offset.into())));
         let last = entries.clone().next_back();
         let mut all = entries.chain(index.largest().filter(|it| Some(*it) != last));
         index.last_time == last
@@ -104,15 +95,11 @@ impl SegmentScanner {
 
     fn has_consistent_producers(&self) -> bool {
         let end = self.producer_end.unwrap_or(self.base_offset);
-        let mut spans = self
-            .producers
-            .events
-            .iter()
-            .filter_map(|event| match event {
-                ProducerEvent::Data(run) => Some((run.first_base_offset, run.last_offset)),
-                ProducerEvent::Marker(marker) => Some((marker.offset, marker.offset)),
-                ProducerEvent::Emptied(_) => None,
-            });
+        let mut spans = self.producers.events.iter().filter_map(|event| match event {
+            ProducerEvent::Data(run) => Some((run.first_base_offset, run.last_offset)),
+            ProducerEvent::Marker(marker) => Some((marker.offset, marker.offset)),
+            ProducerEvent::Emptied(_) => None,
+        });
         (self.base_offset..=self.next_offset).contains(&end)
             && spans.clone().is_sorted_by(|a, b| a.0 < b.0)
             && spans.all(|(first, last)| self.has_scanned(first) && (first..end).contains(&last))

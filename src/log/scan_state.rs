@@ -76,8 +76,7 @@ impl SegmentScanner {
             ProducerEvent::Marker(marker) => marker.producer_id.0,
             ProducerEvent::Emptied(id) => id.0,
         });
-        (!self.producers.overflowed)
-            .then(|| (self.index.last_indexed_position, ids.max().unwrap_or(-1)))
+        (!self.producers.overflowed).then(|| (self.index.last_indexed_position, ids.max().unwrap_or(-1)))
     }
 
     /// Returns the mark of the present state.
@@ -90,9 +89,7 @@ impl SegmentScanner {
             time_bytes: self.index.time_entries.len(),
             epochs: self.epochs.len(),
             events: events.len(),
-            open_runs: open
-                .filter_map(|at| Some((*at, *events.get(*at)?)))
-                .collect(),
+            open_runs: open.filter_map(|at| Some((*at, *events.get(*at)?))).collect(),
         }
     }
 
@@ -107,19 +104,14 @@ impl SegmentScanner {
         put_from(&self.epochs, mark.epochs, &mut out);
         put_from(&self.signs.before_epochs, mark.epochs, &mut out);
         put_from(events, mark.events, &mut out);
-        let extended = mark
-            .open_runs
-            .iter()
-            .filter_map(|(at, saved)| Some((*at, *events.get(*at).filter(|now| *now != saved)?)));
+        let extended =
+            mark.open_runs.iter().filter_map(|(at, saved)| Some((*at, *events.get(*at).filter(|now| *now != saved)?)));
         extended.collect::<Vec<_>>().put(&mut out);
         out
     }
 
     /// Gives a new scanner the state of `increments`; `None` if they are malformed, inconsistent or show damage.
-    pub(crate) fn resumed<'a>(
-        mut self,
-        increments: impl Iterator<Item = &'a [u8]>,
-    ) -> Option<Self> {
+    pub(crate) fn resumed<'a>(mut self, increments: impl Iterator<Item = &'a [u8]>) -> Option<Self> {
         for increment in increments {
             let from = &mut Cursor::new(increment);
             let had_overflowed = self.producers.overflowed;
@@ -157,10 +149,7 @@ impl SegmentScanner {
 
     /// Checks whether the scan has stopped at a batch that was written in full, in a file of `file_len` bytes.
     pub(crate) fn has_rejected_whole_batch(&self, file_len: u64) -> bool {
-        let ends_file = self
-            .signs
-            .rejected
-            .is_some_and(|it| self.position + it.size() == file_len);
+        let ends_file = self.signs.rejected.is_some_and(|it| self.position + it.size() == file_len);
         ends_file || self.resumable_position().is_none()
     }
 }
@@ -174,8 +163,7 @@ fn put_entries<const WORDS: usize>(entries: &[u8], start: usize, out: &mut Vec<u
     for entry in entries {
         for (word, previous) in entry.iter().zip(&mut previous) {
             let word = i32::from_be_bytes(*word);
-            word.wrapping_sub(std::mem::replace(previous, word))
-                .put(out);
+            word.wrapping_sub(std::mem::replace(previous, word)).put(out);
         }
     }
 }

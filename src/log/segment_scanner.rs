@@ -8,9 +8,7 @@ use super::producer_event::EpochStart;
 use super::producer_events::{MAX_EVENTS, ProducerEvents};
 use super::segment_scan::{RebuiltIndex, ScanStop, SegmentScan};
 use super::tail_search::TailSearch;
-use super::whole_batches::{
-    CHECKED_FROM, OpenBatch, STREAM_ABOVE, covered, split_several, split_whole,
-};
+use super::whole_batches::{CHECKED_FROM, OpenBatch, STREAM_ABOVE, covered, split_several, split_whole};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32, crc32c, crc32c_append, crc32c_each};
 use crate::format::compression::Compression;
@@ -104,9 +102,7 @@ impl SegmentScanner {
         let largest_timestamp = self.index.largest();
         let (stop, indexes) = match self.stop {
             // Kafka throws an exception here, before it writes the final time index entry.
-            ScanStop::Fatal { .. } | ScanStop::OffsetOverflow { .. } => {
-                (self.stop, self.index.into_entries())
-            }
+            ScanStop::Fatal { .. } | ScanStop::OffsetOverflow { .. } => (self.stop, self.index.into_entries()),
             stop => self.index.finish().map_or_else(
                 |_| {
                     let last_offset = self.next_offset.plus(-1);
@@ -190,10 +186,7 @@ impl SegmentScanner {
     /// The fast path: checksums several short, complete batches of magic 2 at once, while the window has enough of
     /// them.
     fn feed_interleaved(&mut self, window: &[u8], at: &mut usize) {
-        while let Some(batches) = split_several(
-            window.get(*at..).unwrap_or_default(),
-            self.len - self.position,
-        ) {
+        while let Some(batches) = split_several(window.get(*at..).unwrap_or_default(), self.len - self.position) {
             let computed = crc32c_each(batches.map(covered));
             for (batch, computed) in batches.into_iter().zip(computed) {
                 let Some(header) = BatchHeader::decode(batch) else {
@@ -218,11 +211,7 @@ impl SegmentScanner {
         };
         let is_control = header.producer_id.is_some() && header.attributes.is_control();
         if frame.size > STREAM_ABOVE && !is_control {
-            self.phase = Phase::Open(OpenBatch {
-                header,
-                crc: 0,
-                left: frame.size,
-            });
+            self.phase = Phase::Open(OpenBatch { header, crc: 0, left: frame.size });
             return Err(None);
         }
         let batch = self.whole(rest, frame.size, limits::WHOLE_BATCH.bytes())?;
@@ -233,12 +222,7 @@ impl SegmentScanner {
 
     /// Returns the first `size` bytes of `rest`, or a request for them.
     #[inline]
-    fn whole<'a>(
-        &mut self,
-        rest: &'a [u8],
-        size: u64,
-        limit: u64,
-    ) -> Result<&'a [u8], Option<Feed>> {
+    fn whole<'a>(&mut self, rest: &'a [u8], size: u64, limit: u64) -> Result<&'a [u8], Option<Feed>> {
         if size > limit {
             let cause = format!(
                 "a batch of {size} bytes must be read in one piece but exceeds the limit of \
@@ -247,11 +231,7 @@ impl SegmentScanner {
             self.end(ScanStop::Fatal { cause });
             return Err(None);
         }
-        usize::try_from(size)
-            .ok()
-            .and_then(|size| rest.get(..size))
-            .ok_or(())
-            .map_err(|()| Some(self.want(size)))
+        usize::try_from(size).ok().and_then(|size| rest.get(..size)).ok_or(()).map_err(|()| Some(self.want(size)))
     }
 
     /// Processes a batch of magic 2 or higher. The checks run in Kafka's order.
@@ -263,10 +243,7 @@ impl SegmentScanner {
     fn on_batch(&mut self, header: &BatchHeader, computed: u32, size: u64, bytes: &[u8]) {
         if computed != header.crc {
             self.signs.rejected = Some(*header);
-            self.end(ScanStop::CrcMismatch {
-                stored: header.crc,
-                computed,
-            });
+            self.end(ScanStop::CrcMismatch { stored: header.crc, computed });
             return;
         }
         if header.base_offset != self.next_offset {
@@ -282,29 +259,18 @@ impl SegmentScanner {
         if epoch > self.highest_epoch {
             self.highest_epoch = epoch;
             self.signs.before_epochs.push(self.next_offset);
-            self.epochs.push(EpochStart {
-                epoch,
-                start_offset: header.base_offset,
-            });
+            self.epochs.push(EpochStart { epoch, start_offset: header.base_offset });
         }
-        self.accept(
-            size,
-            last_offset,
-            u64::try_from(header.records_count).unwrap_or(0),
-        );
+        self.accept(size, last_offset, u64::try_from(header.records_count).unwrap_or(0));
         if header.producer_id.is_some() {
             match self.producers.on_batch(header, bytes) {
                 Ok(()) => {}
                 Err(ControlError::Invalid(cause)) => {
-                    self.end(ScanStop::ControlInvalid {
-                        cause: cause.to_string(),
-                    });
+                    self.end(ScanStop::ControlInvalid { cause: cause.to_string() });
                     return;
                 }
                 Err(ControlError::Fatal(cause)) => {
-                    self.end(ScanStop::Fatal {
-                        cause: cause.to_string(),
-                    });
+                    self.end(ScanStop::Fatal { cause: cause.to_string() });
                     return;
                 }
             }
@@ -319,10 +285,7 @@ impl SegmentScanner {
         };
         let computed = crc32(message.get(16..).unwrap_or_default());
         if computed != header.crc {
-            self.end(ScanStop::CrcMismatch {
-                stored: header.crc,
-                computed,
-            });
+            self.end(ScanStop::CrcMismatch { stored: header.crc, computed });
             return;
         }
         // A compressed message has the offset of its last record, so a gap before it cannot be seen.
@@ -340,13 +303,7 @@ impl SegmentScanner {
     /// Notes a batch that does not begin where the previous one ended. Kafka accepts it, so the scan continues.
     #[cold]
     fn on_jump(&mut self, stored: Offset, span: i64, size: u64) {
-        self.signs.order.on_jump(Jump {
-            position: self.position,
-            size,
-            expected: self.next_offset,
-            stored,
-            span,
-        });
+        self.signs.order.on_jump(Jump { position: self.position, size, expected: self.next_offset, stored, span });
     }
 
     /// Checks a batch's last offset and indexes it. Returns `false` if the scan ends here.
@@ -358,10 +315,7 @@ impl SegmentScanner {
             self.end(ScanStop::OffsetOverflow { last_offset });
             return false;
         }
-        match self
-            .index
-            .on_batch(self.position, last_offset, max_timestamp)
-        {
+        match self.index.on_batch(self.position, last_offset, max_timestamp) {
             Ok(()) => true,
             Err(IndexError::OffsetsGoBack) => {
                 self.end(ScanStop::OffsetsGoBack { last_offset });
@@ -390,9 +344,7 @@ impl SegmentScanner {
         let done = size - open.left;
         let skip = usize::try_from((CHECKED_FROM as u64).saturating_sub(done)).unwrap_or(0);
         let rest = window.get(*at..).unwrap_or_default();
-        let piece = rest
-            .get(..usize::try_from(open.left).unwrap_or(usize::MAX))
-            .unwrap_or(rest);
+        let piece = rest.get(..usize::try_from(open.left).unwrap_or(usize::MAX)).unwrap_or(rest);
         open.crc = crc32c_append(open.crc, piece.get(skip..).unwrap_or_default());
         open.left -= piece.len() as u64;
         *at += piece.len();
@@ -401,9 +353,7 @@ impl SegmentScanner {
             let needed = open.left.min(STREAM_ABOVE);
             self.wanted = needed;
             self.phase = Phase::Open(open);
-            return Some(Feed::More {
-                needed: usize::try_from(needed).unwrap_or(usize::MAX),
-            });
+            return Some(Feed::More { needed: usize::try_from(needed).unwrap_or(usize::MAX) });
         }
         self.phase = Phase::Batches;
         self.on_batch(&open.header, open.crc, size, &[]);
@@ -412,27 +362,18 @@ impl SegmentScanner {
 
     fn want(&mut self, needed: u64) -> Feed {
         self.wanted = needed;
-        Feed::More {
-            needed: usize::try_from(needed).unwrap_or(usize::MAX),
-        }
+        Feed::More { needed: usize::try_from(needed).unwrap_or(usize::MAX) }
     }
 
     /// Ends the batch phase. If Kafka would truncate here, the rest is searched for valid batches.
     #[cold]
     fn end(&mut self, stop: ScanStop) {
         let searches = self.len > self.position
-            && !matches!(
-                stop,
-                ScanStop::EndOfFile | ScanStop::OffsetOverflow { .. } | ScanStop::Fatal { .. }
-            );
+            && !matches!(stop, ScanStop::EndOfFile | ScanStop::OffsetOverflow { .. } | ScanStop::Fatal { .. });
         self.stop = stop;
         self.ended = true;
         self.phase = if searches {
-            Phase::Tail(TailSearch::new(
-                self.base_offset,
-                Position(self.position),
-                self.len,
-            ))
+            Phase::Tail(TailSearch::new(self.base_offset, Position(self.position), self.len))
         } else {
             Phase::Done
         };
@@ -449,12 +390,8 @@ impl SegmentParser for SegmentScanner {
     }
 
     fn feed(&mut self, window: &[u8]) -> Feed {
-        if self.len > MAX_SEGMENT_LEN && matches!(self.phase, Phase::Batches) && self.position == 0
-        {
-            let cause = format!(
-                "the file has {} bytes, above the segment limit of 2147483647",
-                self.len
-            );
+        if self.len > MAX_SEGMENT_LEN && matches!(self.phase, Phase::Batches) && self.position == 0 {
+            let cause = format!("the file has {} bytes, above the segment limit of 2147483647", self.len);
             self.stop = ScanStop::Fatal { cause };
             self.phase = Phase::Done;
             return Feed::Done;

@@ -25,11 +25,7 @@ impl SplitIndexing {
     /// Returns the behavior of `version`.
     pub fn of(version: KafkaVersion) -> Self {
         let in_3_9 = version >= KafkaVersion::new(3, 9, 1) && version < KafkaVersion::new(4, 0, 0);
-        if in_3_9 || version >= KafkaVersion::new(4, 0, 1) {
-            Self::Batch
-        } else {
-            Self::Chunk
-        }
+        if in_3_9 || version >= KafkaVersion::new(4, 0, 1) { Self::Batch } else { Self::Chunk }
     }
 }
 
@@ -88,10 +84,7 @@ impl SplitWalk {
             indexing,
             buffer: CHUNK,
             open: None,
-            split: Split {
-                pieces: Vec::new(),
-                fatal: None,
-            },
+            split: Split { pieces: Vec::new(), fatal: None },
         }
     }
 
@@ -128,8 +121,7 @@ impl OpenPiece {
     }
 
     fn index_chunk(&mut self) -> Result<(), IndexError> {
-        self.index
-            .on_append(self.chunk_start - self.start, self.last_offset)
+        self.index.on_append(self.chunk_start - self.start, self.last_offset)
     }
 }
 
@@ -138,9 +130,7 @@ fn full(error: &IndexError, position: u64) -> Parsed {
         IndexError::OffsetsGoBack => "offsets go backward at an index entry",
         IndexError::Full(cause) => cause,
     };
-    Parsed::Fatal(format!(
-        "{cause} at byte {position} while splitting the segment"
-    ))
+    Parsed::Fatal(format!("{cause} at byte {position} while splitting the segment"))
 }
 
 impl HeaderWalk for SplitWalk {
@@ -148,18 +138,11 @@ impl HeaderWalk for SplitWalk {
         &mut self.cursor
     }
 
-    fn on_batch(
-        &mut self,
-        frame: &Frame,
-        header: Option<&BatchHeader>,
-        rest: &[u8],
-    ) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
         let last = last_offset(frame, header);
         let timestamp = match header {
             Some(header) => header.max_timestamp,
-            None => LegacyHeader::decode(rest)
-                .map(|header| header.timestamp)
-                .ok_or(Parsed::Want(frame.size))?,
+            None => LegacyHeader::decode(rest).map(|header| header.timestamp).ok_or(Parsed::Want(frame.size))?,
         };
         if self.open.as_ref().is_some_and(|open| !open.fits(last)) {
             self.close_piece()?;
@@ -202,10 +185,9 @@ impl HeaderWalk for SplitWalk {
             self.buffer = self.buffer.max(frame.size);
         }
         match self.indexing {
-            SplitIndexing::Batch => open
-                .index
-                .on_batch(position - open.start, last, timestamp)
-                .map_err(|error| full(&error, position))?,
+            SplitIndexing::Batch => {
+                open.index.on_batch(position - open.start, last, timestamp).map_err(|error| full(&error, position))?
+            }
             SplitIndexing::Chunk => open.index.on_timestamp(timestamp, last),
         }
         open.last_offset = last;

@@ -48,21 +48,12 @@ impl TailSearch {
             next_offset: None,
             ranges: Vec::new(),
             budget: bytes.saturating_mul(2).saturating_add(64 << 20),
-            report: TailReport {
-                bytes,
-                all_zero: true,
-                ..TailReport::default()
-            },
+            report: TailReport { bytes, all_zero: true, ..TailReport::default() },
         }
     }
 
     pub(crate) fn first_need(&self) -> usize {
-        usize::try_from(
-            self.len
-                .saturating_sub(self.position)
-                .min(HEADER_LEN as u64),
-        )
-        .unwrap_or(HEADER_LEN)
+        usize::try_from(self.len.saturating_sub(self.position).min(HEADER_LEN as u64)).unwrap_or(HEADER_LEN)
     }
 
     /// Skips bytes that are known to be zeros up to `end`, and returns their number. The last ones may start a header.
@@ -83,12 +74,7 @@ impl TailSearch {
     }
 
     fn range_until(&self, end: u64, before: Option<Offset>) -> BadRange {
-        BadRange {
-            position: self.valid_end,
-            len: end - self.valid_end,
-            after: self.next_offset,
-            before,
-        }
+        BadRange { position: self.valid_end, len: end - self.valid_end, after: self.next_offset, before }
     }
 
     /// Checks whether `bytes` could start a batch. The batch at `start` was already rejected and is no candidate.
@@ -105,8 +91,7 @@ impl TailSearch {
             && size <= self.len - self.position
             && (0..=i64::from(i32::MAX)).contains(&relative)
             && header.last_offset_delta >= 0
-            && (0..=i64::from(header.last_offset_delta) + 1)
-                .contains(&i64::from(header.records_count))
+            && (0..=i64::from(header.last_offset_delta) + 1).contains(&i64::from(header.records_count))
             && (0..=0x7f).contains(&header.attributes.0)
             && header.partition_leader_epoch.0 >= -1;
         match plausible {
@@ -134,9 +119,7 @@ impl TailSearch {
 
     fn want(&mut self, needed: u64) -> Feed {
         self.wanted = usize::try_from(needed).unwrap_or(usize::MAX);
-        Feed::More {
-            needed: self.wanted,
-        }
+        Feed::More { needed: self.wanted }
     }
 
     fn on_valid_batch(&mut self, header: &BatchHeader, size: u64) {
@@ -183,8 +166,7 @@ impl SegmentParser for TailSearch {
             }
             match self.candidate(rest) {
                 Candidate::Batch { size, header } => {
-                    let Some(batch) = usize::try_from(size).ok().and_then(|size| rest.get(..size))
-                    else {
+                    let Some(batch) = usize::try_from(size).ok().and_then(|size| rest.get(..size)) else {
                         return self.want(size);
                     };
                     if crc_matches(batch) {

@@ -46,10 +46,7 @@ impl TimeWalk {
 
     /// Returns a walk that stops after the first batch.
     pub fn first_batch(len: u64) -> Self {
-        Self {
-            batches_left: 1,
-            ..Self::new(Position(0), len)
-        }
+        Self { batches_left: 1, ..Self::new(Position(0), len) }
     }
 
     /// Returns the result. Call this once `feed` has returned [`Feed::Done`].
@@ -63,12 +60,7 @@ impl HeaderWalk for TimeWalk {
         &mut self.cursor
     }
 
-    fn on_batch(
-        &mut self,
-        frame: &Frame,
-        header: Option<&BatchHeader>,
-        rest: &[u8],
-    ) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
         let timestamp = match header {
             Some(header) => header.max_timestamp,
             None => LegacyHeader::decode(rest).map_or(Timestamp::NONE, |header| header.timestamp),
@@ -119,19 +111,10 @@ mod tests {
 
     #[test]
     fn the_largest_timestamp_and_the_end_are_found_whatever_the_window() {
-        let mut bytes = [
-            case_batch(0, 5000),
-            case_batch(10, 9000),
-            case_batch(20, 100),
-        ]
-        .concat();
+        let mut bytes = [case_batch(0, 5000), case_batch(10, 9000), case_batch(20, 100)].concat();
         bytes.extend([0; 40]);
         for window in [1, 17, 61, 1151, 9999] {
-            let times = walk(
-                TimeWalk::new(Position(0), bytes.len() as u64),
-                &bytes,
-                window,
-            );
+            let times = walk(TimeWalk::new(Position(0), bytes.len() as u64), &bytes, window);
             assert_eq!(times.next_offset, Some(Offset(30)), "{window}");
             assert_eq!(times.end, Position(3 * 1151));
             assert_eq!(times.largest_timestamp, Timestamp(9009));

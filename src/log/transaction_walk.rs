@@ -27,10 +27,7 @@ impl OpenTransactions {
 
     /// Returns a parser that updates these transactions from a segment of `len` bytes.
     pub(crate) fn walk(&mut self, len: u64) -> impl SegmentParser {
-        TransactionWalk {
-            cursor: WalkCursor::new(0, len),
-            open: self,
-        }
+        TransactionWalk { cursor: WalkCursor::new(0, len), open: self }
     }
 }
 
@@ -44,12 +41,7 @@ impl HeaderWalk for TransactionWalk<'_> {
         &mut self.cursor
     }
 
-    fn on_batch(
-        &mut self,
-        _: &Frame,
-        header: Option<&BatchHeader>,
-        _: &[u8],
-    ) -> Result<(), Parsed> {
+    fn on_batch(&mut self, _: &Frame, header: Option<&BatchHeader>, _: &[u8]) -> Result<(), Parsed> {
         let open = &mut *self.open;
         let Some(header) = header.filter(|it| it.attributes.is_transactional()) else {
             return Ok(());

@@ -73,14 +73,7 @@ impl UsageKind {
     #[must_use]
     pub fn of_file(self, file: &PartitionFile) -> Self {
         match (self, file) {
-            (
-                Self::DeleteDirs
-                | Self::StrayDirs
-                | Self::FutureDirs
-                | Self::IndexCache
-                | Self::Foreign,
-                _,
-            ) => self,
+            (Self::DeleteDirs | Self::StrayDirs | Self::FutureDirs | Self::IndexCache | Self::Foreign, _) => self,
             (_, PartitionFile::Deleted) => Self::DeletedFiles,
             (_, PartitionFile::Cleaned { .. }) => Self::CleanedFiles,
             (_, PartitionFile::Swap { .. }) => Self::SwapFiles,
@@ -200,39 +193,15 @@ mod tests {
         for (dir, file, want) in [
             ("t-0", "00000000000000000000.log", UsageKind::Topics),
             ("t-0", "leader-epoch-checkpoint", UsageKind::Topics),
-            (
-                "t-0",
-                "00000000000000000000.log.deleted",
-                UsageKind::DeletedFiles,
-            ),
+            ("t-0", "00000000000000000000.log.deleted", UsageKind::DeletedFiles),
             ("t-0", "00000000000000000000.log.swap", UsageKind::SwapFiles),
-            (
-                "t-0",
-                "00000000000000000000.index.cleaned",
-                UsageKind::CleanedFiles,
-            ),
+            ("t-0", "00000000000000000000.index.cleaned", UsageKind::CleanedFiles),
             ("t-0", "java_pid7.hprof", UsageKind::Foreign),
-            (
-                "__consumer_offsets-3",
-                "00000000000000000000.log",
-                UsageKind::Internal,
-            ),
+            ("__consumer_offsets-3", "00000000000000000000.log", UsageKind::Internal),
             ("__cluster_metadata-0", "quorum-state", UsageKind::Metadata),
-            (
-                &format!("t-0.{id}-delete"),
-                "x.log.deleted",
-                UsageKind::DeleteDirs,
-            ),
-            (
-                &format!("t-0.{id}-stray"),
-                "00000000000000000000.log",
-                UsageKind::StrayDirs,
-            ),
-            (
-                &format!("t-0.{id}-future"),
-                "00000000000000000000.log",
-                UsageKind::FutureDirs,
-            ),
+            (&format!("t-0.{id}-delete"), "x.log.deleted", UsageKind::DeleteDirs),
+            (&format!("t-0.{id}-stray"), "00000000000000000000.log", UsageKind::StrayDirs),
+            (&format!("t-0.{id}-future"), "00000000000000000000.log", UsageKind::FutureDirs),
             ("remote-log-index-cache", "a.index", UsageKind::IndexCache),
             ("lost+found", "#12", UsageKind::Foreign),
         ] {
@@ -245,14 +214,7 @@ mod tests {
     fn each_category_is_counted_separately() {
         let mut usage = UsageByKind::default();
         for (files, kind) in (1..).zip(UsageKind::ALL) {
-            usage.add(
-                kind,
-                Usage {
-                    files,
-                    len: 1,
-                    allocated: 4096,
-                },
-            );
+            usage.add(kind, Usage { files, len: 1, allocated: 4096 });
         }
         for (files, kind) in (1..).zip(UsageKind::ALL) {
             assert_eq!(usage.of(kind).files, files);

@@ -18,12 +18,7 @@ pub fn client_properties(mm2: &Properties, alias: &str) -> Properties {
     let aliases = aliases.map_or_else(Vec::new, |entry| split_list(&entry.value));
     let others = aliases.iter().filter(|other| *other != alias);
     let flows: Vec<(String, &str)> = others
-        .flat_map(|other| {
-            [
-                (format!("{alias}->{other}."), "source."),
-                (format!("{other}->{alias}."), "target."),
-            ]
-        })
+        .flat_map(|other| [(format!("{alias}->{other}."), "source."), (format!("{other}->{alias}."), "target.")])
         .collect();
     let mut known: BTreeMap<&str, &Property> = BTreeMap::new();
     let mut take = |prefix: &str, only_common: bool| {
@@ -46,13 +41,8 @@ pub fn client_properties(mm2: &Properties, alias: &str) -> Properties {
     for (flow, role) in &flows {
         take(&format!("{flow}{role}admin."), false);
     }
-    let entries = known.into_iter().map(|(key, entry)| Property {
-        key: key.to_owned(),
-        ..entry.clone()
-    });
-    Properties {
-        entries: entries.collect(),
-    }
+    let entries = known.into_iter().map(|(key, entry)| Property { key: key.to_owned(), ..entry.clone() });
+    Properties { entries: entries.collect() }
 }
 
 #[cfg(test)]
@@ -71,16 +61,8 @@ mod tests {
         let key = "sasl.mechanism";
         let mut text = String::new();
         // Each prefix overrides the ones above it, wherever it is in the file.
-        for (number, prefix) in [
-            "a->b.source.cluster.",
-            "a->b.admin.",
-            "",
-            "a.",
-            "a.admin.",
-            "a->b.source.admin.",
-        ]
-        .iter()
-        .enumerate()
+        for (number, prefix) in
+            ["a->b.source.cluster.", "a->b.admin.", "", "a.", "a.admin.", "a->b.source.admin."].iter().enumerate()
         {
             text = format!("{prefix}{key} = V{number}\n{text}");
             assert_eq!(value(&text, key).unwrap(), format!("V{number}"), "{text}");

@@ -30,11 +30,7 @@ impl CommittedRecords {
     }
 
     fn of(transactions: Transactions) -> Self {
-        Self {
-            transactions,
-            log_end_offset: None,
-            newest_timestamp: None,
-        }
+        Self { transactions, log_end_offset: None, newest_timestamp: None }
     }
 
     /// Registers a transaction that the broker reports as aborted. Call it before pushing the transaction's records.
@@ -73,21 +69,12 @@ impl CommittedRecords {
         batch: &[u8],
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<(), String> {
-        if framed.is_legacy() {
-            self.messages(framed, batch, on_record)
-        } else {
-            self.batch(batch, on_record)
-        }
+        if framed.is_legacy() { self.messages(framed, batch, on_record) } else { self.batch(batch, on_record) }
     }
 
     /// Consumes a batch of magic 2.
-    fn batch(
-        &mut self,
-        batch: &[u8],
-        on_record: &mut dyn FnMut(&InternalRecord<'_>),
-    ) -> Result<(), String> {
-        let (Some(header), Some(payload)) = (BatchHeader::decode(batch), batch.get(HEADER_LEN..))
-        else {
+    fn batch(&mut self, batch: &[u8], on_record: &mut dyn FnMut(&InternalRecord<'_>)) -> Result<(), String> {
+        let (Some(header), Some(payload)) = (BatchHeader::decode(batch), batch.get(HEADER_LEN..)) else {
             return Err("the batch is shorter than its header".to_owned());
         };
         if !crc_matches(batch) {
@@ -100,14 +87,13 @@ impl CommittedRecords {
             if let Some(marker) = marker {
                 let commit = marker.control_type == ControlType::Commit;
                 let offset = header.base_offset;
-                self.transactions
-                    .on_marker(producer, offset, commit, on_record);
+                self.transactions.on_marker(producer, offset, commit, on_record);
             }
             return Ok(());
         }
         self.newest_timestamp = self.newest_timestamp.max(Some(header.max_timestamp));
-        let plain = plain_records(&header, payload, limits::DECOMPRESSED_BATCH.len())
-            .map_err(|error| error.to_string())?;
+        let plain =
+            plain_records(&header, payload, limits::DECOMPRESSED_BATCH.len()).map_err(|error| error.to_string())?;
         let transactional = header.attributes.is_transactional();
         for record in Records::new(&header, &plain) {
             let record = record.map_err(|error| error.to_string())?;
@@ -131,8 +117,8 @@ impl CommittedRecords {
         bytes: &[u8],
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<(), String> {
-        let messages = legacy_message::messages(bytes, limits::DECOMPRESSED_BATCH.len())
-            .map_err(|error| error.to_string())?;
+        let messages =
+            legacy_message::messages(bytes, limits::DECOMPRESSED_BATCH.len()).map_err(|error| error.to_string())?;
         self.reaches(framed.offset.plus(1));
         for message in &messages {
             self.newest_timestamp = self.newest_timestamp.max(Some(message.timestamp));

@@ -78,18 +78,10 @@ impl Connector {
 
     /// Returns the keys of this connector that must agree, from a flow of a Connect or Strimzi file.
     fn in_file(self, flow: &Flow) -> Option<BTreeMap<String, ConfigValue>> {
-        flow.value(CONNECTORS_KEY)?
-            .split(',')
-            .find(|class| *class == self.class())?;
-        let prefix = if self == Self::Source {
-            String::new()
-        } else {
-            format!("{}.", self.class())
-        };
+        flow.value(CONNECTORS_KEY)?.split(',').find(|class| *class == self.class())?;
+        let prefix = if self == Self::Source { String::new() } else { format!("{}.", self.class()) };
         let own = flow.config.iter().filter_map(|(key, value)| {
-            let key = key
-                .strip_prefix(&prefix)
-                .filter(|key| Self::must_agree_on(key))?;
+            let key = key.strip_prefix(&prefix).filter(|key| Self::must_agree_on(key))?;
             Some((key.to_owned(), value.clone()))
         });
         Some(own.collect())
@@ -113,16 +105,8 @@ impl Connector {
     pub(super) fn view(self, facts: &Facts, flow: &Flow) -> Option<Flow> {
         let target = facts.clusters.get(&flow.name.target);
         let running = target.and_then(|target| self.running(target, &flow.name));
-        let config = running
-            .map(|config| values(config).collect())
-            .or_else(|| self.in_file(flow))?;
-        Some(Flow::new(
-            flow.name.clone(),
-            flow.state,
-            flow.origin.clone(),
-            config,
-            flow.version,
-        ))
+        let config = running.map(|config| values(config).collect()).or_else(|| self.in_file(flow))?;
+        Some(Flow::new(flow.name.clone(), flow.state, flow.origin.clone(), config, flow.version))
     }
 }
 
@@ -135,10 +119,9 @@ pub(super) fn effective_config(
     source: &Config,
 ) -> BTreeMap<String, ConfigValue> {
     let mut merged: BTreeMap<_, _> = values(source).collect();
-    for (connector, switch) in [
-        (Connector::Checkpoint, "emit.checkpoints.enabled"),
-        (Connector::Heartbeat, "emit.heartbeats.enabled"),
-    ] {
+    for (connector, switch) in
+        [(Connector::Checkpoint, "emit.checkpoints.enabled"), (Connector::Heartbeat, "emit.heartbeats.enabled")]
+    {
         if let Some(config) = connector.running(target, flow) {
             merged.retain(|key, _| Connector::reading(key) != connector);
             merged.extend(values(config).filter(|(key, _)| Connector::reading(key) == connector));
@@ -154,8 +137,5 @@ fn values(config: &Config) -> impl Iterator<Item = (String, ConfigValue)> {
 }
 
 fn value(text: &str) -> ConfigValue {
-    ConfigValue {
-        value: text.to_owned(),
-        line: None,
-    }
+    ConfigValue { value: text.to_owned(), line: None }
 }

@@ -11,9 +11,7 @@ use super::connect_file::trace::last_cause;
 use super::secrets::masked;
 use super::syncs::SyncsFacts;
 use crate::format::FormatError;
-use crate::format::connect_record::{
-    ConnectStatus, SourcePosition, connect_status, connector_config,
-};
+use crate::format::connect_record::{ConnectStatus, SourcePosition, connect_status, connector_config};
 use crate::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
 use crate::format::mirror_record::{Heartbeat, MirrorCheckpoint, OffsetSync};
 use crate::mirror::Thinning;
@@ -269,8 +267,7 @@ impl Content {
         };
         if let Err(error) = taken {
             self.undecodable += 1;
-            self.first_error
-                .get_or_insert_with(|| format!("record at offset {}: {error}", record.offset));
+            self.first_error.get_or_insert_with(|| format!("record at offset {}: {error}", record.offset));
         }
     }
 }
@@ -296,12 +293,8 @@ fn put<T>(values: &mut ByPartition<T>, topic: &str, partition: i32, value: Optio
     }
 }
 
-fn push_checkpoint(
-    checkpoints: &mut ByGroup<CheckpointFact>,
-    record: &InternalRecord<'_>,
-) -> Result<(), FormatError> {
-    let ((group, topic, partition), checkpoint) =
-        MirrorCheckpoint::decode(record.key, record.value)?;
+fn push_checkpoint(checkpoints: &mut ByGroup<CheckpointFact>, record: &InternalRecord<'_>) -> Result<(), FormatError> {
+    let ((group, topic, partition), checkpoint) = MirrorCheckpoint::decode(record.key, record.value)?;
     let fact = |highest: Offset| {
         checkpoint.map(|it| CheckpointFact {
             upstream: it.upstream,
@@ -310,9 +303,7 @@ fn push_checkpoint(
             timestamp: record.timestamp,
         })
     };
-    let known = checkpoints
-        .get_mut(group)
-        .and_then(|topics| topics.get_mut(topic)?.get_mut(&partition));
+    let known = checkpoints.get_mut(group).and_then(|topics| topics.get_mut(topic)?.get_mut(&partition));
     if let Some(known) = known
         && let Some(fact) = fact(known.highest_upstream)
     {
@@ -329,16 +320,11 @@ fn push_checkpoint(
     Ok(())
 }
 
-fn push_heartbeat(
-    heartbeats: &mut Vec<HeartbeatFact>,
-    record: &InternalRecord<'_>,
-) -> Result<(), FormatError> {
+fn push_heartbeat(heartbeats: &mut Vec<HeartbeatFact>, record: &InternalRecord<'_>) -> Result<(), FormatError> {
     let Some(beat) = Heartbeat::decode(record.key, record.value)? else {
         return Ok(());
     };
-    let known = heartbeats
-        .iter_mut()
-        .find(|fact| fact.source == beat.source && fact.target == beat.target);
+    let known = heartbeats.iter_mut().find(|fact| fact.source == beat.source && fact.target == beat.target);
     match known {
         Some(fact) => fact.timestamp = beat.timestamp,
         None => heartbeats.push(HeartbeatFact {
@@ -369,9 +355,7 @@ fn push_status(statuses: &mut Vec<StatusFact>, record: &InternalRecord<'_>) {
     let Some((connector, task, status)) = connect_status(record.key, record.value) else {
         return;
     };
-    let known = statuses
-        .iter()
-        .position(|fact| fact.connector == connector && fact.task == task);
+    let known = statuses.iter().position(|fact| fact.connector == connector && fact.task == task);
     let fact = status.map(|status| status_fact(connector, task, status, record.timestamp));
     match (known, fact) {
         (Some(at), Some(mut fact)) => {
@@ -389,12 +373,7 @@ fn push_status(statuses: &mut Vec<StatusFact>, record: &InternalRecord<'_>) {
     }
 }
 
-fn status_fact(
-    connector: String,
-    task: Option<i32>,
-    status: ConnectStatus,
-    timestamp: Timestamp,
-) -> StatusFact {
+fn status_fact(connector: String, task: Option<i32>, status: ConnectStatus, timestamp: Timestamp) -> StatusFact {
     let cause = status.trace.as_deref().and_then(last_cause);
     StatusFact {
         connector,
@@ -407,17 +386,10 @@ fn status_fact(
     }
 }
 
-fn push_group(
-    groups: &mut BTreeMap<String, GroupFacts>,
-    record: &InternalRecord<'_>,
-) -> Result<(), FormatError> {
+fn push_group(groups: &mut BTreeMap<String, GroupFacts>, record: &InternalRecord<'_>) -> Result<(), FormatError> {
     let key = GroupRecordKey::decode(record.key)?;
     match key {
-        GroupRecordKey::Commit {
-            group,
-            topic,
-            partition,
-        } => {
+        GroupRecordKey::Commit { group, topic, partition } => {
             let fact = match record.value {
                 Some(value) => Some(commit(value, record)?),
                 None => None,
@@ -458,9 +430,7 @@ fn push_group(
         }
         GroupRecordKey::Other { .. } => {}
     }
-    let known = key
-        .group()
-        .and_then(|group| Some((group, groups.get(group)?)));
+    let known = key.group().and_then(|group| Some((group, groups.get(group)?)));
     if let Some((group, _)) = known.filter(|(_, facts)| **facts == GroupFacts::default()) {
         groups.remove(group);
     }
@@ -497,12 +467,7 @@ mod tests {
     use crate::format::testing::hex;
 
     fn push(content: &mut Content, offset: i64, key: &[u8], value: Option<&[u8]>) {
-        content.push(&InternalRecord {
-            offset: Offset(offset),
-            timestamp: Timestamp(offset),
-            key,
-            value,
-        });
+        content.push(&InternalRecord { offset: Offset(offset), timestamp: Timestamp(offset), key, value });
     }
 
     fn commit(offset: i64) -> Vec<u8> {
@@ -516,14 +481,8 @@ mod tests {
     fn internal_topics_are_recognized_by_name() {
         for (name, topic) in [
             ("__consumer_offsets", Some(InternalTopic::Groups)),
-            (
-                "mm2-offset-syncs.b.internal",
-                Some(InternalTopic::OffsetSyncs),
-            ),
-            (
-                "mm2-offset-syncs_b_internal",
-                Some(InternalTopic::OffsetSyncs),
-            ),
+            ("mm2-offset-syncs.b.internal", Some(InternalTopic::OffsetSyncs)),
+            ("mm2-offset-syncs_b_internal", Some(InternalTopic::OffsetSyncs)),
             ("a_checkpoints_internal", Some(InternalTopic::Checkpoints)),
             ("b.a.heartbeats", Some(InternalTopic::Heartbeats)),
             ("mm2-offsets.a.internal", Some(InternalTopic::Positions)),
@@ -544,21 +503,14 @@ mod tests {
         push(&mut content, 7, &key, Some(&commit(70)));
         // An earlier record whose transaction ended later.
         push(&mut content, 3, &key, Some(&commit(30)));
-        let Folded::Groups(groups) = &content.folded else {
-            panic!()
-        };
+        let Folded::Groups(groups) = &content.folded else { panic!() };
         assert_eq!(groups["g"].commits["t"][&0].offset, Offset(70));
         push(&mut content, 8, &key, None);
-        let Folded::Groups(groups) = &content.folded else {
-            panic!()
-        };
+        let Folded::Groups(groups) = &content.folded else { panic!() };
         assert!(groups.is_empty());
         push(&mut content, 9, &key, Some(&[0, 9]));
         assert_eq!(content.undecodable, 1);
-        assert_eq!(
-            content.first_error.as_deref(),
-            Some("record at offset 9: unknown version 9 at byte 0")
-        );
+        assert_eq!(content.first_error.as_deref(), Some("record at offset 9: unknown version 9 at byte 0"));
     }
 
     #[test]
@@ -568,9 +520,7 @@ mod tests {
         let failed = br#"{"state":"FAILED","trace":"A: x\n\tat y\nCaused by: B: z\nCaused by: C: too large\n\tat q","worker_id":"w","version":null}"#;
         push(&mut content, 0, b"status-task-c-0", Some(running));
         push(&mut content, 1, b"status-task-c-0", Some(failed));
-        let Folded::Statuses(statuses) = &content.folded else {
-            panic!()
-        };
+        let Folded::Statuses(statuses) = &content.folded else { panic!() };
         assert_eq!(statuses[0].cause.as_deref(), Some("C: too large"));
         assert_eq!(statuses[0].version.as_deref(), Some("4.3.1"));
     }
@@ -580,9 +530,7 @@ mod tests {
         let mut content = Content::new(InternalTopic::Configs, Thinning::Cursor);
         let value = br#"{"properties":{"source.cluster.sasl.jaas.config":"x","topics":"t"}}"#;
         push(&mut content, 0, b"connector-c", Some(value));
-        let Folded::Configs(configs) = &content.folded else {
-            panic!()
-        };
+        let Folded::Configs(configs) = &content.folded else { panic!() };
         assert_eq!(configs["c"]["source.cluster.sasl.jaas.config"], "[hidden]");
         assert_eq!(configs["c"]["topics"], "t");
     }

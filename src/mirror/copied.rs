@@ -26,10 +26,7 @@ impl CopiedTo {
 
 /// Returns whether [`copied_to`] needs the content of `topic`.
 pub fn records_copy_progress(topic: &str) -> bool {
-    matches!(
-        InternalTopic::of(topic),
-        Some(InternalTopic::OffsetSyncs | InternalTopic::Configs)
-    )
+    matches!(InternalTopic::of(topic), Some(InternalTopic::OffsetSyncs | InternalTopic::Configs))
 }
 
 /// Returns the mirrors that store their offset syncs on this cluster. See [`super::hidden_mirrors`] for the others.
@@ -49,11 +46,7 @@ pub fn copied_to(facts: &ClusterFacts) -> Vec<CopiedTo> {
             let last = last.map(|(partition, syncs)| (*partition, syncs.last.upstream));
             partitions.insert(topic.clone(), last.collect());
         }
-        all.push(CopiedTo {
-            mirror: mirror.to_owned(),
-            partitions,
-            last_sync: syncs.newest(),
-        });
+        all.push(CopiedTo { mirror: mirror.to_owned(), partitions, last_sync: syncs.newest() });
     }
     all
 }
@@ -85,8 +78,7 @@ fn is_a_source(facts: &ClusterFacts, alias: &str) -> bool {
     configs.any(|config| {
         let value = |key: &str| config.get(key).map(|it| it.trim());
         value("source.cluster.alias") == Some(alias)
-            && value("offset-syncs.topic.location")
-                .is_some_and(|place| place.eq_ignore_ascii_case("target"))
+            && value("offset-syncs.topic.location").is_some_and(|place| place.eq_ignore_ascii_case("target"))
     })
 }
 
@@ -116,18 +108,9 @@ mod tests {
     fn syncs(pairs: &[(&str, i32, i64)]) -> Folded {
         let mut syncs = SyncsFacts::new(Thinning::default());
         for ((topic, partition, upstream), at) in pairs.iter().zip(0..) {
-            let sync = OffsetSync {
-                topic,
-                partition: *partition,
-                upstream: Offset(*upstream),
-                downstream: Offset(*upstream),
-            };
-            let record = InternalRecord {
-                offset: Offset(at),
-                timestamp: Timestamp(1000 + at),
-                key: &[],
-                value: None,
-            };
+            let sync =
+                OffsetSync { topic, partition: *partition, upstream: Offset(*upstream), downstream: Offset(*upstream) };
+            let record = InternalRecord { offset: Offset(at), timestamp: Timestamp(1000 + at), key: &[], value: None };
             syncs.push(topic, *partition, Some(sync), &record);
         }
         Folded::OffsetSyncs(syncs)
@@ -156,40 +139,24 @@ mod tests {
     #[test]
     fn syncs_of_another_clusters_topics_say_nothing_of_this_one() {
         let mut facts = ClusterFacts::default();
-        facts.put(
-            "mm2-offset-syncs.east.internal",
-            0,
-            log(syncs(&[("orders", 0, 7)])),
-        );
+        facts.put("mm2-offset-syncs.east.internal", 0, log(syncs(&[("orders", 0, 7)])));
         let config = BTreeMap::from([
             ("source.cluster.alias".to_owned(), "east".to_owned()),
-            (
-                "offset-syncs.topic.location".to_owned(),
-                "Target ".to_owned(),
-            ),
+            ("offset-syncs.topic.location".to_owned(), "Target ".to_owned()),
         ]);
         let connectors = BTreeMap::from([("MirrorSourceConnector".to_owned(), config)]);
         assert_eq!(copied_to(&facts).len(), 1);
-        facts.put(
-            "mm2-configs.east.internal",
-            0,
-            log(Folded::Configs(connectors)),
-        );
+        facts.put("mm2-configs.east.internal", 0, log(Folded::Configs(connectors)));
         assert_eq!(copied_to(&facts), []);
     }
 
     #[test]
     fn unread_syncs_on_another_broker_are_reported() {
         let mut facts = ClusterFacts::default();
-        let topic = TopicMetadata {
-            replicas: BTreeMap::from([(0, vec![2, 3])]),
-            ..TopicMetadata::default()
-        };
+        let topic = TopicMetadata { replicas: BTreeMap::from([(0, vec![2, 3])]), ..TopicMetadata::default() };
         let name = "mm2-offset-syncs.west.internal";
-        facts.metadata = Some(ClusterMetadata {
-            topics: BTreeMap::from([(name.to_owned(), topic)]),
-            ..ClusterMetadata::default()
-        });
+        facts.metadata =
+            Some(ClusterMetadata { topics: BTreeMap::from([(name.to_owned(), topic)]), ..ClusterMetadata::default() });
         assert_eq!(unread_syncs(&facts)[0].brokers, [2, 3]);
         facts.put(name, 0, log(syncs(&[])));
         assert_eq!(unread_syncs(&facts), []);

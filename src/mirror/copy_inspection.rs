@@ -92,14 +92,8 @@ pub fn copy_inspection_requests(facts: &Facts, flows: &[Flow]) -> Vec<CopyInspec
             let events = syncs.into_iter().flat_map(|syncs| &syncs.events);
             let excesses = events.filter(|event| event.kind == SyncEventKind::Excess);
             requests.push(CopyInspectionRequest {
-                source: (
-                    flow.name.source.clone(),
-                    TopicPartition::new(lag.topic.clone(), lag.partition),
-                ),
-                target: (
-                    flow.name.target.clone(),
-                    TopicPartition::new(remote.clone(), lag.partition),
-                ),
+                source: (flow.name.source.clone(), TopicPartition::new(lag.topic.clone(), lag.partition)),
+                target: (flow.name.target.clone(), TopicPartition::new(remote.clone(), lag.partition)),
                 excesses: excesses.map(|event| (event.before, event.after)).collect(),
                 comparable: syncs.and_then(|syncs| comparable(facts, flow, &lag, syncs)),
             });
@@ -109,12 +103,7 @@ pub fn copy_inspection_requests(facts: &Facts, flows: &[Flow]) -> Vec<CopyInspec
 }
 
 /// Returns the range of a remote partition whose originals are still on the source.
-fn comparable(
-    facts: &Facts,
-    flow: &Flow,
-    lag: &PartitionLag,
-    syncs: &PartitionSyncs,
-) -> Option<(Offset, Offset)> {
+fn comparable(facts: &Facts, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) -> Option<(Offset, Offset)> {
     let (start, end) = lag.source?;
     let source = facts.clusters.get(&flow.name.source)?;
     let target = facts.clusters.get(&flow.name.target)?;
@@ -122,9 +111,7 @@ fn comparable(
     // A source that was recreated or truncated no longer has the copied records.
     let lost = syncs.last.upstream >= end
         || syncs.events.iter().any(|event| match event.kind {
-            SyncEventKind::UpstreamRewind => {
-                event.after.upstream < start || event.after.upstream.0 == 0
-            }
+            SyncEventKind::UpstreamRewind => event.after.upstream < start || event.after.upstream.0 == 0,
             _ => false,
         });
     let keeps = |cluster: &ClusterFacts, topic: &str, key: &str, word: &str| {

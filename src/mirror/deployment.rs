@@ -56,9 +56,7 @@ impl Deployment {
     pub(super) fn restart(self) -> &'static str {
         match self {
             Self::Dedicated | Self::Unknown => "restart MirrorMaker 2",
-            Self::Connect => {
-                "restart the connector and its tasks with POST /connectors/NAME/restart?includeTasks=true"
-            }
+            Self::Connect => "restart the connector and its tasks with POST /connectors/NAME/restart?includeTasks=true",
             Self::Strimzi => "restart the pods of the KafkaMirrorMaker2 resource",
         }
     }
@@ -66,14 +64,17 @@ impl Deployment {
     /// Returns the instruction that stops a flow. A paused checkpoint connector would go on syncing groups.
     pub(super) fn stop(self, flow: &FlowName) -> String {
         match self {
-            Self::Dedicated | Self::Unknown => format!(
-                "set {flow}.enabled = false and restart MirrorMaker 2, or stop its processes"
-            ),
-            Self::Connect => "stop the source and checkpoint connectors with PUT /connectors/NAME/stop, or delete them \
+            Self::Dedicated | Self::Unknown => {
+                format!("set {flow}.enabled = false and restart MirrorMaker 2, or stop its processes")
+            }
+            Self::Connect => {
+                "stop the source and checkpoint connectors with PUT /connectors/NAME/stop, or delete them \
                  before Kafka 3.5"
-                .to_owned(),
+                    .to_owned()
+            }
             Self::Strimzi => {
-                "set state: stopped in sourceConnector and checkpointConnector of the KafkaMirrorMaker2 resource".to_owned()
+                "set state: stopped in sourceConnector and checkpointConnector of the KafkaMirrorMaker2 resource"
+                    .to_owned()
             }
         }
     }
@@ -83,9 +84,7 @@ impl Deployment {
 pub(super) fn setting(flow: &Flow, key: &str, value: impl std::fmt::Display) -> String {
     let places = |name: fn(Connector) -> &'static str, joint: &str| {
         if Connector::must_agree_on(key) {
-            [Connector::Source, Connector::Checkpoint]
-                .map(name)
-                .join(joint)
+            [Connector::Source, Connector::Checkpoint].map(name).join(joint)
         } else {
             name(Connector::reading(key)).to_owned()
         }
@@ -93,13 +92,9 @@ pub(super) fn setting(flow: &Flow, key: &str, value: impl std::fmt::Display) -> 
     match Deployment::of(flow) {
         Deployment::Unknown => format!("{key} = {value}"),
         Deployment::Dedicated => format!("{}.{key} = {value}", flow.name),
-        Deployment::Connect => format!(
-            "{key} = {value} in the config of the {}",
-            places(Connector::class, " and the ")
-        ),
-        Deployment::Strimzi => format!(
-            "{key}: {value} in {}.config",
-            places(Connector::strimzi_field, ".config and ")
-        ),
+        Deployment::Connect => {
+            format!("{key} = {value} in the config of the {}", places(Connector::class, " and the "))
+        }
+        Deployment::Strimzi => format!("{key}: {value} in {}.config", places(Connector::strimzi_field, ".config and ")),
     }
 }

@@ -36,9 +36,7 @@ pub fn detail_requests(facts: &Facts, flows: &[Flow]) -> BTreeMap<String, Detail
             }
             if let (Some(remote), Some(_)) = (lag.remote_topic, lag.target) {
                 let request = requests.entry(flow.name.target.clone()).or_default();
-                request
-                    .copies
-                    .push(TopicPartition::new(remote, lag.partition));
+                request.copies.push(TopicPartition::new(remote, lag.partition));
             }
         }
     }

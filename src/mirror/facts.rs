@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::content::{
-    ByPartition, CheckpointFact, Content, Folded, GroupFacts, HeartbeatFact, PositionFact,
-    StatusFact,
+    ByPartition, CheckpointFact, Content, Folded, GroupFacts, HeartbeatFact, PositionFact, StatusFact,
 };
 use super::copy_inspection::{CopyFact, TransactionalIds};
 use super::positions::Positions;
@@ -96,10 +95,7 @@ pub enum Acls {
 
 /// One topic ACL.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "independent fields of a Kafka ACL"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields of a Kafka ACL")]
 pub struct AclFact {
     /// The topic, or its prefix; `*` for all.
     pub topic: String,
@@ -234,10 +230,7 @@ impl Facts {
 impl Facts {
     /// Merges the facts of one cluster.
     pub fn merge_cluster(&mut self, alias: &str, facts: ClusterFacts) {
-        self.clusters
-            .entry(alias.to_owned())
-            .or_default()
-            .merge(facts);
+        self.clusters.entry(alias.to_owned()).or_default().merge(facts);
     }
 }
 
@@ -255,9 +248,7 @@ impl ClusterFacts {
         self.transactional_ids = self.transactional_ids.take().or(other.transactional_ids);
         self.live_groups = self.live_groups.take().or(other.live_groups);
         self.live = self.live.take().or(other.live);
-        let time = |metadata: &Option<ClusterMetadata>| {
-            metadata.as_ref().and_then(|metadata| metadata.timestamp)
-        };
+        let time = |metadata: &Option<ClusterMetadata>| metadata.as_ref().and_then(|metadata| metadata.timestamp);
         if time(&other.metadata) > time(&self.metadata) || self.metadata.is_none() {
             self.metadata = other.metadata;
         }
@@ -295,10 +286,7 @@ impl ClusterFacts {
 
     /// Returns the partitions of a topic that are known.
     pub fn partitions(&self, topic: &str) -> Vec<i32> {
-        let named = self
-            .topic(topic)
-            .into_iter()
-            .flat_map(|it| it.replicas.keys());
+        let named = self.topic(topic).into_iter().flat_map(|it| it.replicas.keys());
         let seen = self.logs.get(topic).into_iter().flat_map(BTreeMap::keys);
         let mut partitions: Vec<i32> = named.chain(seen).copied().collect();
         partitions.sort_unstable();
@@ -339,11 +327,7 @@ impl ClusterFacts {
 
     /// Returns the contents of a topic's partitions.
     fn contents<'a>(&'a self, topic: &str) -> impl Iterator<Item = &'a Content> + use<'a> {
-        self.logs
-            .get(topic)
-            .into_iter()
-            .flat_map(BTreeMap::values)
-            .filter_map(|log| log.content.as_ref())
+        self.logs.get(topic).into_iter().flat_map(BTreeMap::values).filter_map(|log| log.content.as_ref())
     }
 
     /// Returns the offset syncs in a topic; only its partition 0 is ever read.
@@ -355,10 +339,7 @@ impl ClusterFacts {
     }
 
     /// Returns the content of a topic of checkpoints.
-    pub fn checkpoints(
-        &self,
-        topic: &str,
-    ) -> Option<&BTreeMap<String, ByPartition<CheckpointFact>>> {
+    pub fn checkpoints(&self, topic: &str) -> Option<&BTreeMap<String, ByPartition<CheckpointFact>>> {
         match &self.content(topic, 0)?.folded {
             Folded::Checkpoints(checkpoints) => Some(checkpoints),
             _ => None,
@@ -380,12 +361,10 @@ impl ClusterFacts {
 
     /// Returns the positions of the flow from `source`. Finding them visits every log, so do it once for many lookups.
     pub(super) fn positions_of(&self, source: &str) -> Positions<'_> {
-        let found = self
-            .all_contents()
-            .filter_map(|content| match &content.folded {
-                Folded::Positions(positions) => positions.get(source),
-                _ => None,
-            });
+        let found = self.all_contents().filter_map(|content| match &content.folded {
+            Folded::Positions(positions) => positions.get(source),
+            _ => None,
+        });
         Positions(found.collect())
     }
 
@@ -399,12 +378,9 @@ impl ClusterFacts {
         let mut connectors = vec![];
         for (topic, partitions) in &self.logs {
             for log in partitions.values() {
-                if let Some(Folded::Configs(configs)) =
-                    log.content.as_ref().map(|content| &content.folded)
-                {
+                if let Some(Folded::Configs(configs)) = log.content.as_ref().map(|content| &content.folded) {
                     let here = configs.iter();
-                    connectors
-                        .extend(here.map(|(name, config)| (topic.as_str(), name.as_str(), config)));
+                    connectors.extend(here.map(|(name, config)| (topic.as_str(), name.as_str(), config)));
                 }
             }
         }
@@ -427,12 +403,7 @@ impl ClusterFacts {
     /// Returns the groups; `None` if neither a running cluster nor `__consumer_offsets` was read.
     pub fn groups(&self) -> Option<BTreeMap<&str, &GroupFacts>> {
         if let Some(groups) = &self.live_groups {
-            return Some(
-                groups
-                    .iter()
-                    .map(|(name, it)| (name.as_str(), it))
-                    .collect(),
-            );
+            return Some(groups.iter().map(|(name, it)| (name.as_str(), it)).collect());
         }
         self.logs.get(GROUPS_TOPIC)?;
         let mut all = BTreeMap::new();
@@ -446,10 +417,8 @@ impl ClusterFacts {
 
     /// Returns what MirrorMaker 2 calls this cluster: the target in its connectors' configurations or heartbeats.
     pub fn own_alias(&self) -> Option<String> {
-        let configured = self
-            .connectors()
-            .into_iter()
-            .find_map(|(_, _, config)| config.get("target.cluster.alias").cloned());
+        let configured =
+            self.connectors().into_iter().find_map(|(_, _, config)| config.get("target.cluster.alias").cloned());
         let beats = self.heartbeats(super::HEARTBEATS).first();
         configured.or_else(|| beats.map(|beat| beat.target.clone()))
     }
@@ -516,10 +485,7 @@ mod tests {
         let with = |log: LogFacts| {
             let mut cluster = ClusterFacts::default();
             cluster.put("t", 0, log);
-            Facts {
-                clusters: BTreeMap::from([("a".to_owned(), cluster)]),
-                ..Facts::default()
-            }
+            Facts { clusters: BTreeMap::from([("a".to_owned(), cluster)]), ..Facts::default() }
         };
         for (first, second, winner) in [
             (log("one", 3, 10), log("two", 3, 11), "two"),
@@ -536,24 +502,12 @@ mod tests {
     fn an_unread_partition_is_reported_with_its_brokers() {
         let mut cluster = ClusterFacts::default();
         let replicas = BTreeMap::from([(0, vec![1]), (1, vec![2, 3])]);
-        let topic = TopicMetadata {
-            replicas,
-            ..TopicMetadata::default()
-        };
-        let topics = BTreeMap::from([
-            (GROUPS_TOPIC.to_owned(), topic.clone()),
-            ("orders".to_owned(), topic),
-        ]);
-        cluster.metadata = Some(ClusterMetadata {
-            topics,
-            ..ClusterMetadata::default()
-        });
+        let topic = TopicMetadata { replicas, ..TopicMetadata::default() };
+        let topics = BTreeMap::from([(GROUPS_TOPIC.to_owned(), topic.clone()), ("orders".to_owned(), topic)]);
+        cluster.metadata = Some(ClusterMetadata { topics, ..ClusterMetadata::default() });
         cluster.put(GROUPS_TOPIC, 0, log("one", 1, 1));
         let missing = cluster.missing();
         assert_eq!(missing.len(), 1);
-        assert_eq!(
-            (missing[0].partition, &missing[0].brokers),
-            (1, &vec![2, 3])
-        );
+        assert_eq!((missing[0].partition, &missing[0].brokers), (1, &vec![2, 3]));
     }
 }

@@ -38,8 +38,7 @@ pub(super) fn target_only_step(facts: &Facts, flow: &Flow) -> PromoteStep {
     }
     PromoteStep {
         title: "check topics that only the target has",
-        why: "topics created on the target reach the source only through the reverse flow"
-            .to_owned(),
+        why: "topics created on the target reach the source only through the reverse flow".to_owned(),
         facts: notes,
         lines: vec![],
     }
@@ -72,18 +71,12 @@ fn own_topics<'a>(facts: &'a Facts, flow: &Flow) -> Vec<&'a str> {
 }
 
 /// Returns the step that sets up the reverse flow.
-pub(super) fn failback_step(
-    facts: &Facts,
-    flow: &Flow,
-    positions: &[FailoverPosition],
-) -> PromoteStep {
+pub(super) fn failback_step(facts: &Facts, flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
     let FlowName { source, target } = &flow.name;
     let name = FlowName::new(target, source);
     let flows = known_flows(facts, Some(flow.version));
     // A flow that is known only from topic names has no settings to rely on.
-    let reverse = flows
-        .iter()
-        .find(|it| it.name == name && it.origin != ConfigOrigin::Defaults);
+    let reverse = flows.iter().find(|it| it.name == name && it.origin != ConfigOrigin::Defaults);
     let runs = reverse.is_some_and(|it| it.state == FlowState::Active);
     let mut notes = vec![match reverse {
         Some(_) if runs => format!("{name} is already ACTIVE"),
@@ -104,9 +97,7 @@ pub(super) fn failback_step(
         !is_remote && !flow.policy.is_heartbeats(topic)
     });
     let mut excluded = written.clone();
-    excluded.retain(|topic| {
-        reverse.is_some_and(|it| matches!(it.filter_topic(topic), FilterResult::Excluded { .. }))
-    });
+    excluded.retain(|topic| reverse.is_some_and(|it| matches!(it.filter_topic(topic), FilterResult::Excluded { .. })));
     if !excluded.is_empty() {
         notes.push(format!("its topics.exclude excludes {}", list(&excluded)));
     }
@@ -148,12 +139,7 @@ pub(super) fn failback_step(
 /// needs adding.
 fn topics_value(reverse: Option<&Flow>, written: &BTreeSet<&str>) -> Option<String> {
     let lacks = |topic: &str| {
-        reverse.is_none_or(|it| {
-            matches!(
-                it.topics.takes(topic),
-                FilterResult::NotIncluded | FilterResult::Unknown
-            )
-        })
+        reverse.is_none_or(|it| matches!(it.topics.takes(topic), FilterResult::NotIncluded | FilterResult::Unknown))
     };
     let added = written.iter().filter(|topic| lacks(topic));
     let mut items: Vec<String> = added.map(|topic| topic.replace('.', "[.]")).collect();
@@ -179,10 +165,8 @@ fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPositio
         ));
     }
     if unknown > 0 {
-        notes.push(format!(
-            "unknown for {} what is only on {source}: pass its log dirs",
-            counted(unknown, "partition")
-        ));
+        notes
+            .push(format!("unknown for {} what is only on {source}: pass its log dirs", counted(unknown, "partition")));
     }
     if keeps_names(flow) {
         notes.push(format!(
@@ -201,9 +185,7 @@ fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPositio
          offsets"
     ));
     let lags = status.partitions.iter();
-    let copied: BTreeMap<_, _> = lags
-        .filter_map(|it| Some(((&it.topic, it.partition), it.copied?)))
-        .collect();
+    let copied: BTreeMap<_, _> = lags.filter_map(|it| Some(((&it.topic, it.partition), it.copied?))).collect();
     let mut again: BTreeMap<&str, Option<i64>> = BTreeMap::new();
     for it in positions {
         let ends = copied.get(&(&it.topic, it.partition)).zip(it.upstream);
@@ -211,30 +193,18 @@ fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPositio
         let sum = again.entry(&it.group).or_insert(Some(0));
         *sum = sum.zip(more).map(|(sum, more)| sum.saturating_add(more));
     }
-    let mut known: Vec<(i64, &str)> = again
-        .iter()
-        .filter_map(|(group, count)| Some(((*count)?, *group)))
-        .filter(|(count, _)| *count > 0)
-        .collect();
+    let mut known: Vec<(i64, &str)> =
+        again.iter().filter_map(|(group, count)| Some(((*count)?, *group))).filter(|(count, _)| *count > 0).collect();
     known.sort_unstable_by_key(|(count, group)| (std::cmp::Reverse(*count), *group));
     for (count, group) in known.iter().take(SHOWN_GROUPS) {
-        notes.push(format!(
-            "group {group} replays {} on {source} if it has read all copies",
-            counted(count, "offset")
-        ));
+        notes.push(format!("group {group} replays {} on {source} if it has read all copies", counted(count, "offset")));
     }
     if known.len() > SHOWN_GROUPS {
-        notes.push(format!(
-            "and {} more groups, each with fewer",
-            known.len() - SHOWN_GROUPS
-        ));
+        notes.push(format!("and {} more groups, each with fewer", known.len() - SHOWN_GROUPS));
     }
     let unsure = again.values().filter(|count| count.is_none()).count();
     if unsure > 0 {
-        notes.push(format!(
-            "unknown for {} how much is replayed",
-            counted(unsure, "group")
-        ));
+        notes.push(format!("unknown for {} how much is replayed", counted(unsure, "group")));
     }
     notes
 }

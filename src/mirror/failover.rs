@@ -65,9 +65,7 @@ impl std::fmt::Display for PositionNote {
             Self::TargetAhead => "its offset on the target is ahead: records would be skipped",
             Self::BeyondEnd => "past the target's log end: the end offset is used",
             Self::BeforeStart => "before the target's log start: the start offset is used",
-            Self::TargetReset => {
-                "the target was truncated or recreated: its earlier records are gone"
-            }
+            Self::TargetReset => "the target was truncated or recreated: its earlier records are gone",
             Self::FilterUnknown => "unknown whether the flow's filters include it",
             Self::NotOnTarget => "does not exist on the target: skipped",
         })
@@ -145,23 +143,11 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
             places.extend(here.map(|it| (name.clone(), topic.to_owned(), *it)));
         }
     }
-    let groups = ClusterGroups {
-        source: source.and_then(ClusterFacts::groups),
-        target: target.and_then(ClusterFacts::groups),
-    };
+    let groups =
+        ClusterGroups { source: source.and_then(ClusterFacts::groups), target: target.and_then(ClusterFacts::groups) };
     places
         .into_iter()
-        .filter_map(|(group, topic, partition)| {
-            position(
-                facts,
-                flow,
-                checkpointer,
-                &groups,
-                &group,
-                &topic,
-                partition,
-            )
-        })
+        .filter_map(|(group, topic, partition)| position(facts, flow, checkpointer, &groups, &group, &topic, partition))
         .map(|position| require_partition(target, position))
         .collect()
 }
@@ -169,8 +155,7 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
 /// Removes the offset from a position whose partition does not exist on the target. Kafka rejects a whole reset that
 /// names such a partition.
 fn require_partition(target: Option<&ClusterFacts>, mut it: FailoverPosition) -> FailoverPosition {
-    if target.and_then(|target| target.has_partition(&it.remote_topic, it.partition)) == Some(false)
-    {
+    if target.and_then(|target| target.has_partition(&it.remote_topic, it.partition)) == Some(false) {
         (it.position, it.source, it.read_again) = (None, None, None);
         it.notes.push(PositionNote::NotOnTarget);
     }
@@ -197,36 +182,25 @@ fn position(
         let commit = group.commits.get(topic)?.get(&partition)?;
         Some((commit.offset, commit.timestamp))
     };
-    let upstream = groups
-        .source
-        .as_ref()
-        .and_then(|groups| commit_of(groups.get(group)?, topic));
+    let upstream = groups.source.as_ref().and_then(|groups| commit_of(groups.get(group)?, topic));
     let target_group = groups.target.as_ref().and_then(|groups| groups.get(group));
     let there = target_group.and_then(|group| commit_of(group, &remote_topic));
     let target_commit = there.map(|(offset, _)| offset);
-    let checkpoint = [checkpointer, flow].into_iter().find_map(|it| {
-        known_checkpoint(
-            facts,
-            flow,
-            (group, &it.checkpoint_topic_name(topic)?, partition),
-        )
-    });
+    let checkpoint = [checkpointer, flow]
+        .into_iter()
+        .find_map(|it| known_checkpoint(facts, flow, (group, &it.checkpoint_topic_name(topic)?, partition)));
     let syncs = partition_syncs(facts, flow, topic, partition).flatten();
     let mut notes = vec![];
     if target_group.is_some_and(|group| group.is_active()) {
         notes.push(PositionNote::Active);
     }
-    if checkpoint.is_none()
-        && [flow.filter_group(group), flow.filter_topic(topic)].contains(&FilterResult::Unknown)
-    {
+    if checkpoint.is_none() && [flow.filter_group(group), flow.filter_topic(topic)].contains(&FilterResult::Unknown) {
         notes.push(PositionNote::FilterUnknown);
     }
     let known = upstream.map(|(commit, _)| commit);
     let newest = known.or(checkpoint.map(|it| it.upstream));
     // A checkpoint past the group's last commit predates a rewind.
-    let stale = checkpoint
-        .zip(upstream)
-        .is_some_and(|(checkpoint, (commit, _))| checkpoint.upstream > commit);
+    let stale = checkpoint.zip(upstream).is_some_and(|(checkpoint, (commit, _))| checkpoint.upstream > commit);
     let mut candidates: Vec<(Offset, PositionSource)> = vec![];
     let mut trusted = target_commit;
     if let Some(reset) = syncs.and_then(PartitionSyncs::last_reset) {
@@ -245,16 +219,11 @@ fn position(
         let current = checkpoint.filter(|_| !stale);
         candidates.extend(current.map(|it| (it.downstream, PositionSource::Checkpoint)));
     }
-    let rewound = stale
-        || checkpoint.is_some_and(|checkpoint| checkpoint.highest_upstream > checkpoint.upstream);
+    let rewound = stale || checkpoint.is_some_and(|checkpoint| checkpoint.highest_upstream > checkpoint.upstream);
     // Among equal offsets, the source that `PositionSource` lists first wins.
-    let best = candidates
-        .into_iter()
-        .max_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
+    let best = candidates.into_iter().max_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
     let chosen = match (trusted, best) {
-        (Some(commit), _) if notes.contains(&PositionNote::Active) => {
-            Some((commit, PositionSource::TargetCommit))
-        }
+        (Some(commit), _) if notes.contains(&PositionNote::Active) => Some((commit, PositionSource::TargetCommit)),
         (Some(commit), Some(best)) if commit > best.0 => {
             if rewound {
                 notes.push(PositionNote::Rewound);
@@ -266,9 +235,7 @@ fn position(
                 Some((commit, PositionSource::TargetCommit))
             }
         }
-        (Some(commit), Some(best)) if commit == best.0 => {
-            Some((commit, PositionSource::TargetCommit))
-        }
+        (Some(commit), Some(best)) if commit == best.0 => Some((commit, PositionSource::TargetCommit)),
         // The group was rewound to before every sync, so its target commit would skip records.
         (Some(_), None) if stale => {
             notes.push(PositionNote::Rewound);
@@ -290,9 +257,7 @@ fn position(
         checkpoint: checkpoint.map(|it| it.downstream),
         position: at,
         source: chosen.map(|(_, source)| source),
-        read_again: known
-            .zip(at)
-            .and_then(|(commit, at)| read_again(syncs, commit, at)),
+        read_again: known.zip(at).and_then(|(commit, at)| read_again(syncs, commit, at)),
         notes,
         remote_topic,
     })

@@ -42,43 +42,25 @@ impl NamePattern {
     pub fn parse(list: &str) -> Result<Self, PatternError> {
         let items = split_list(list);
         if items.is_empty() {
-            return Ok(Self {
-                items,
-                each: OnceLock::new(),
-                whole: None,
-            });
+            return Ok(Self { items, each: OnceLock::new(), whole: None });
         }
         let joined = items.join("|");
         let whole = match illegal_repetition(&unquote(&joined)) {
             Some(at) => Err(format!("illegal repetition near index {at}")),
             None => whole_match(&joined),
         };
-        let whole = whole.map_err(|detail| PatternError {
-            pattern: joined,
-            detail,
-        })?;
-        Ok(Self {
-            items,
-            each: OnceLock::new(),
-            whole: Some(whole),
-        })
+        let whole = whole.map_err(|detail| PatternError { pattern: joined, detail })?;
+        Ok(Self { items, each: OnceLock::new(), whole: Some(whole) })
     }
 
     /// Returns whether the whole of `name` matches; `None` if the backtracking limit is reached.
     pub fn matches(&self, name: &str) -> Option<bool> {
-        self.whole
-            .as_ref()
-            .map_or(Some(false), |whole| whole.is_match(name).ok())
+        self.whole.as_ref().map_or(Some(false), |whole| whole.is_match(name).ok())
     }
 
     /// Returns the first item that matches the whole of `name` by itself.
     pub fn item_that_matches(&self, name: &str) -> Option<&str> {
-        let compile = || {
-            self.items
-                .iter()
-                .map(|item| whole_match(item).ok())
-                .collect()
-        };
+        let compile = || self.items.iter().map(|item| whole_match(item).ok()).collect();
         let mut each = self.items.iter().zip(self.each.get_or_init(compile));
         let found = each.find(|(_, item)| {
             let item = item.as_ref();
@@ -171,10 +153,7 @@ pub struct NameFilter {
 impl NameFilter {
     /// Compiles both lists.
     pub fn parse(include: &str, exclude: &str) -> Self {
-        Self {
-            include: NamePattern::parse(include),
-            exclude: NamePattern::parse(exclude),
-        }
+        Self { include: NamePattern::parse(include), exclude: NamePattern::parse(exclude) }
     }
 
     /// Applies the filter to `name`.
@@ -184,9 +163,7 @@ impl NameFilter {
         };
         match (include.matches(name), exclude.matches(name)) {
             (Some(false), _) => FilterResult::NotIncluded,
-            (_, Some(true)) => FilterResult::Excluded {
-                item: exclude.item_that_matches(name).map(str::to_owned),
-            },
+            (_, Some(true)) => FilterResult::Excluded { item: exclude.item_that_matches(name).map(str::to_owned) },
             (Some(true), Some(false)) => FilterResult::Yes,
             _ => FilterResult::Unknown,
         }
@@ -208,11 +185,7 @@ mod tests {
 
     #[test]
     fn an_item_matches_the_whole_name() {
-        for (name, taken) in [
-            ("sensor-suhu", true),
-            ("my-sensor-suhu", false),
-            ("primary.sensor-suhu", false),
-        ] {
+        for (name, taken) in [("sensor-suhu", true), ("my-sensor-suhu", false), ("primary.sensor-suhu", false)] {
             assert_eq!(takes("sensor-.*", "", name), Some(taken), "{name}");
         }
         assert_eq!(takes("sensor", "", "sensor-suhu"), Some(false));
@@ -227,16 +200,9 @@ mod tests {
         let groups = NameFilter::parse(".*", "console-consumer-.*, connect-.*, __.*");
         assert_eq!(groups.takes("grup-analitik"), FilterResult::Yes);
         assert_eq!(groups.takes("my-connect-sink"), FilterResult::Yes);
-        for (group, item) in [
-            ("console-consumer-1", "console-consumer-.*"),
-            ("connect-sink", "connect-.*"),
-        ] {
+        for (group, item) in [("console-consumer-1", "console-consumer-.*"), ("connect-sink", "connect-.*")] {
             let item = Some(item.to_owned());
-            assert_eq!(
-                groups.takes(group),
-                FilterResult::Excluded { item },
-                "{group}"
-            );
+            assert_eq!(groups.takes(group), FilterResult::Excluded { item }, "{group}");
         }
         assert_eq!(takes(".*", "", "console-consumer-1"), Some(true));
     }

@@ -26,10 +26,7 @@ pub struct FlowName {
 impl FlowName {
     /// Returns the name of a flow.
     pub fn new(source: impl Into<String>, target: impl Into<String>) -> Self {
-        Self {
-            source: source.into(),
-            target: target.into(),
-        }
+        Self { source: source.into(), target: target.into() }
     }
 
     /// Parses `SOURCE->TARGET`. Returns `None` if the arrow is missing or either name is empty.
@@ -182,11 +179,7 @@ impl Flow {
         };
         let topics = NameFilter::parse(
             value("topics").unwrap_or(".*"),
-            &list(
-                "topics.exclude",
-                "topics.blacklist",
-                default_topics_exclude(version),
-            ),
+            &list("topics.exclude", "topics.blacklist", default_topics_exclude(version)),
         );
         let groups = NameFilter::parse(
             value("groups").unwrap_or(".*"),
@@ -194,22 +187,9 @@ impl Flow {
         );
         let policy = policy(&name, &config, version);
         let location = value("offset-syncs.topic.location").unwrap_or_default();
-        let syncs_location = if location.trim().eq_ignore_ascii_case("target") {
-            SyncsLocation::Target
-        } else {
-            SyncsLocation::Source
-        };
-        Self {
-            name,
-            state,
-            origin,
-            version,
-            config,
-            topics,
-            groups,
-            policy,
-            syncs_location,
-        }
+        let syncs_location =
+            if location.trim().eq_ignore_ascii_case("target") { SyncsLocation::Target } else { SyncsLocation::Source };
+        Self { name, state, origin, version, config, topics, groups, policy, syncs_location }
     }
 
     /// Returns the value of `key`.
@@ -239,14 +219,12 @@ impl Flow {
 
     /// Returns a numeric setting; `None` if its value is not a number.
     pub fn number(&self, key: &str, default: i64) -> Option<i64> {
-        self.value(key)
-            .map_or(Some(default), |value| value.parse().ok())
+        self.value(key).map_or(Some(default), |value| value.parse().ok())
     }
 
     /// Returns whether the filter class in `key` is Kafka's default.
     fn is_default_filter(&self, key: &str, class: &str) -> bool {
-        self.value(key)
-            .is_none_or(|value| value.rsplit('.').next() == Some(class))
+        self.value(key).is_none_or(|value| value.rsplit('.').next() == Some(class))
     }
 
     /// Applies the topic filter to a source topic.
@@ -327,30 +305,19 @@ pub fn default_topics_exclude(version: KafkaVersion) -> &'static str {
     }
 }
 
-fn policy(
-    name: &FlowName,
-    config: &BTreeMap<String, ConfigValue>,
-    version: KafkaVersion,
-) -> ReplicationPolicy {
+fn policy(name: &FlowName, config: &BTreeMap<String, ConfigValue>, version: KafkaVersion) -> ReplicationPolicy {
     // The policy is configured from raw strings: nothing is trimmed.
     let raw = |key: &str| config.get(key).map(|it| it.value.as_str());
     let class = raw("replication.policy.class").map_or(DEFAULT_POLICY, str::trim);
-    let separator = raw("replication.policy.separator")
-        .unwrap_or(".")
-        .to_owned();
+    let separator = raw("replication.policy.separator").unwrap_or(".").to_owned();
     let own = raw("replication.policy.internal.topic.separator.enabled");
     let plain = own.is_some_and(|value| value.trim().eq_ignore_ascii_case("false"));
-    let internal_separator = if plain || version < KafkaVersion::new(3, 1, 0) {
-        ".".to_owned()
-    } else {
-        separator.clone()
-    };
+    let internal_separator =
+        if plain || version < KafkaVersion::new(3, 1, 0) { ".".to_owned() } else { separator.clone() };
     ReplicationPolicy {
         class: match class.rsplit('.').next().unwrap_or_default() {
             DEFAULT_POLICY => PolicyClass::Default,
-            IDENTITY_POLICY => PolicyClass::Identity {
-                source: Some(name.source.clone()),
-            },
+            IDENTITY_POLICY => PolicyClass::Identity { source: Some(name.source.clone()) },
             _ => PolicyClass::Other(class.to_owned()),
         },
         separator,
@@ -406,10 +373,7 @@ mod tests {
 
     fn flows(text: &str, version: KafkaVersion) -> Vec<Flow> {
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        flows_of_file(
-            &MirrorProperties::new("mm2.properties", &properties, text.as_bytes()),
-            version,
-        )
+        flows_of_file(&MirrorProperties::new("mm2.properties", &properties, text.as_bytes()), version)
     }
 
     fn states(text: &str) -> Vec<(String, FlowState)> {
@@ -434,8 +398,7 @@ mod tests {
         let six = "clusters=a,b,c,d,e,f\nemit.heartbeats.enabled=false\na->b.enabled=true\na->c.enabled=true\n\
                    a->d.enabled=true\na->e.enabled=false\na->f.enabled=false";
         assert_eq!(states(six).len(), 3);
-        let four =
-            format!("{abc}a->b.emit.heartbeats.enabled=false\na->c.emit.heartbeats.enabled=false");
+        let four = format!("{abc}a->b.emit.heartbeats.enabled=false\na->c.emit.heartbeats.enabled=false");
         assert_eq!(states(&four).len(), 4);
     }
 
@@ -448,10 +411,7 @@ mod tests {
         let split = "clusters=a,b\na -> b.enabled = true";
         assert_eq!(count(split, FlowState::HeartbeatOnly), 2);
         assert_eq!(count("clusters=a,b,c\nenabled=true", FlowState::Active), 6);
-        assert_eq!(
-            count("clusters=a,b\na->b.enabled=yes", FlowState::Invalid),
-            1
-        );
+        assert_eq!(count("clusters=a,b\na->b.enabled=yes", FlowState::Invalid), 1);
     }
 
     #[test]
@@ -476,10 +436,7 @@ mod tests {
         }
         let none = format!("{text}primary->secondary.topics=");
         assert_eq!(flows(&none, NEW)[0].topic("t"), TopicVerdict::NotIncluded);
-        assert_eq!(
-            flows(&none, NEW)[0].topic("heartbeats"),
-            TopicVerdict::Heartbeats
-        );
+        assert_eq!(flows(&none, NEW)[0].topic("heartbeats"), TopicVerdict::Heartbeats);
     }
 
     #[test]
@@ -488,10 +445,7 @@ mod tests {
                     replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
         let flow = &flows(text, NEW)[0];
         assert_eq!(flow.topic("secondary.t"), TopicVerdict::Copied);
-        assert_eq!(
-            flow.topic("source.secondary.heartbeats"),
-            TopicVerdict::Cycle
-        );
+        assert_eq!(flow.topic("source.secondary.heartbeats"), TopicVerdict::Cycle);
         let other = text.replace("org.apache.kafka.connect.mirror.Identity", "com.example.My");
         assert_eq!(flows(&other, NEW)[0].topic("t"), TopicVerdict::Unknown);
     }

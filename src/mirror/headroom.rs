@@ -55,13 +55,7 @@ impl Headroom {
 }
 
 /// Returns the headroom of a partition of the source that is copied up to `copied`.
-pub(super) fn headroom(
-    facts: &Facts,
-    flow: &Flow,
-    topic: &str,
-    partition: i32,
-    copied: Option<Offset>,
-) -> Headroom {
+pub(super) fn headroom(facts: &Facts, flow: &Flow, topic: &str, partition: i32, copied: Option<Offset>) -> Headroom {
     let find = || {
         let source = facts.clusters.get(&flow.name.source)?;
         let first = source.uncopied.get(topic)?.get(&partition)?;
@@ -80,26 +74,14 @@ pub(super) fn headroom(
         let newest = source.log(topic, partition)?.newest_timestamp;
         let by_default = source.topic_setting(topic, "retention.ms").is_none();
         let keeps_ms = limit("retention.ms").or(by_default.then_some(DEFAULT_RETENTION_MS));
-        Some(Headroom {
-            by_default,
-            ..of(first, keeps_ms, limit("retention.bytes"), newest)
-        })
+        Some(Headroom { by_default, ..of(first, keeps_ms, limit("retention.bytes"), newest) })
     };
     find().unwrap_or_default()
 }
 
-fn of(
-    first: &UncopiedFact,
-    keeps_ms: Option<i64>,
-    keeps_bytes: Option<i64>,
-    newest: Option<Timestamp>,
-) -> Headroom {
-    let written = first
-        .bytes_behind
-        .map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX));
-    let bytes = keeps_bytes
-        .zip(written)
-        .map(|(keeps, written)| keeps.saturating_sub(written));
+fn of(first: &UncopiedFact, keeps_ms: Option<i64>, keeps_bytes: Option<i64>, newest: Option<Timestamp>) -> Headroom {
+    let written = first.bytes_behind.map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX));
+    let bytes = keeps_bytes.zip(written).map(|(keeps, written)| keeps.saturating_sub(written));
     Headroom {
         by_time: keeps_ms.map(|keeps| Timestamp(first.timestamp.0.saturating_add(keeps))),
         bytes,
@@ -130,11 +112,8 @@ fn at_rate(left: i64, written: i64, since: Timestamp, newest: Timestamp) -> Opti
 mod tests {
     use super::*;
 
-    const FIRST: UncopiedFact = UncopiedFact {
-        offset: Offset(10),
-        timestamp: Timestamp(1_000),
-        bytes_behind: Some(600),
-    };
+    const FIRST: UncopiedFact =
+        UncopiedFact { offset: Offset(10), timestamp: Timestamp(1_000), bytes_behind: Some(600) };
 
     #[test]
     fn the_earlier_of_both_limits_counts() {
@@ -143,37 +122,12 @@ mod tests {
         for (keeps_ms, keeps_bytes, bytes, first) in [
             (None, None, None, None),
             (Some(7_000), None, None, Some((8_000, RetainedBy::Time))),
-            (
-                None,
-                Some(1_000),
-                Some(400),
-                Some((6_000, RetainedBy::Size)),
-            ),
-            (
-                Some(7_000),
-                Some(1_000),
-                Some(400),
-                Some((6_000, RetainedBy::Size)),
-            ),
-            (
-                Some(4_000),
-                Some(1_000),
-                Some(400),
-                Some((5_000, RetainedBy::Time)),
-            ),
+            (None, Some(1_000), Some(400), Some((6_000, RetainedBy::Size))),
+            (Some(7_000), Some(1_000), Some(400), Some((6_000, RetainedBy::Size))),
+            (Some(4_000), Some(1_000), Some(400), Some((5_000, RetainedBy::Time))),
             // The limit is exceeded, so the next pass deletes the record.
-            (
-                Some(7_000),
-                Some(600),
-                Some(0),
-                Some((4_000, RetainedBy::Size)),
-            ),
-            (
-                Some(7_000),
-                Some(100),
-                Some(-500),
-                Some((4_000, RetainedBy::Size)),
-            ),
+            (Some(7_000), Some(600), Some(0), Some((4_000, RetainedBy::Size))),
+            (Some(7_000), Some(100), Some(-500), Some((4_000, RetainedBy::Size))),
         ] {
             let margin = of(&FIRST, keeps_ms, keeps_bytes, newest);
             assert_eq!(margin.bytes, bytes);
@@ -186,15 +140,9 @@ mod tests {
     fn without_a_rate_the_time_is_unknown() {
         let still = of(&FIRST, None, Some(1_000), Some(Timestamp(1_000)));
         assert_eq!((still.bytes, still.first()), (Some(400), None));
-        let unknown = UncopiedFact {
-            bytes_behind: None,
-            ..FIRST
-        };
+        let unknown = UncopiedFact { bytes_behind: None, ..FIRST };
         let margin = of(&unknown, None, Some(1_000), Some(Timestamp(4_000)));
         assert_eq!(margin, Headroom::default());
-        assert_eq!(
-            of(&FIRST, None, Some(i64::MAX), Some(Timestamp(4_000))).by_size,
-            Some(Timestamp(i64::MAX))
-        );
+        assert_eq!(of(&FIRST, None, Some(i64::MAX), Some(Timestamp(4_000))).by_size, Some(Timestamp(i64::MAX)));
     }
 }

@@ -134,11 +134,7 @@ pub fn hidden_mirrors(facts: &ClusterFacts) -> Vec<HiddenMirror> {
             SyncsLocation::Source if only_heartbeats => MirrorEvidence::HeartbeatsOnly,
             SyncsLocation::Source => continue,
         };
-        hidden.push(HiddenMirror {
-            mirror,
-            why,
-            back: Some(flow),
-        });
+        hidden.push(HiddenMirror { mirror, why, back: Some(flow) });
     }
     hidden
 }
@@ -169,10 +165,7 @@ mod tests {
 
     fn put_flow(facts: &mut ClusterFacts, source: &str, keys: &[(&str, &str)]) {
         let own = [
-            (
-                "connector.class",
-                "org.apache.kafka.connect.mirror.MirrorSourceConnector",
-            ),
+            ("connector.class", "org.apache.kafka.connect.mirror.MirrorSourceConnector"),
             ("source.cluster.alias", source),
             ("target.cluster.alias", "here"),
         ];
@@ -234,18 +227,10 @@ mod tests {
     fn unread_configs_are_reported() {
         let mut facts = ClusterFacts::default();
         let name = "mm2-configs.west.internal";
-        let topic = TopicMetadata {
-            replicas: BTreeMap::from([(0, vec![2])]),
-            ..TopicMetadata::default()
-        };
-        facts.metadata = Some(ClusterMetadata {
-            topics: BTreeMap::from([(name.to_owned(), topic)]),
-            ..ClusterMetadata::default()
-        });
-        let unknown = [(
-            "west".to_owned(),
-            MirrorEvidence::ConfigsUnknown(name.to_owned()),
-        )];
+        let topic = TopicMetadata { replicas: BTreeMap::from([(0, vec![2])]), ..TopicMetadata::default() };
+        facts.metadata =
+            Some(ClusterMetadata { topics: BTreeMap::from([(name.to_owned(), topic)]), ..ClusterMetadata::default() });
+        let unknown = [("west".to_owned(), MirrorEvidence::ConfigsUnknown(name.to_owned()))];
         assert_eq!(evidence(&facts), unknown);
         put_syncs(&mut facts, "west");
         assert_eq!(evidence(&facts), []);
@@ -267,10 +252,7 @@ mod tests {
             assert_eq!(hidden.may_copy(topic), may, "{topic}");
             assert!(!may || may_be_mirrored(topic), "{topic}");
         }
-        let identity = (
-            "replication.policy.class",
-            "org.apache.kafka.connect.mirror.IdentityReplicationPolicy",
-        );
+        let identity = ("replication.policy.class", "org.apache.kafka.connect.mirror.IdentityReplicationPolicy");
         for (state, topics, may) in [(ON, ".*", false), (ON, "x", true), (OFF, ".*", true)] {
             let mut facts = ClusterFacts::default();
             let keys = [state, ON_TARGET, identity, ("topics", topics)];

@@ -38,10 +38,7 @@ impl std::fmt::Display for VersionSource {
 }
 
 /// Returns the release of the MirrorMaker 2 that writes to a target.
-pub fn version_of(
-    target: Option<&ClusterFacts>,
-    given: Option<KafkaVersion>,
-) -> (KafkaVersion, VersionSource) {
+pub fn version_of(target: Option<&ClusterFacts>, given: Option<KafkaVersion>) -> (KafkaVersion, VersionSource) {
     if let Some(given) = given {
         return (given, VersionSource::Given);
     }
@@ -104,9 +101,7 @@ pub fn flows_of_connectors(target: &ClusterFacts, version: KafkaVersion) -> Vec<
         };
         let name = FlowName::new(source_alias, target_alias);
         let merged = effective_config(target, &name, config);
-        let origin = ConfigOrigin::Connectors {
-            topic: (*topic).to_owned(),
-        };
+        let origin = ConfigOrigin::Connectors { topic: (*topic).to_owned() };
         let mut flow = Flow::new(name, FlowState::Active, origin, merged, version);
         flow.state = match flow.bool("enabled", true) {
             Some(true) => FlowState::Active,
@@ -149,12 +144,7 @@ fn seen_flows(alias: &str, cluster: &ClusterFacts) -> BTreeSet<FlowName> {
             .find(|topic| own_topic(topic) == Some((flow.target.as_str(), OwnTopic::OffsetSyncs)));
         let source_topics = syncs
             .and_then(|topic| cluster.offset_syncs(topic))
-            .map(|syncs| {
-                syncs
-                    .partitions
-                    .keys()
-                    .all(|topic| cluster.logs.contains_key(topic))
-            });
+            .map(|syncs| syncs.partitions.keys().all(|topic| cluster.logs.contains_key(topic)));
         if source_topics == Some(false) {
             flows.remove(&flow);
         }
@@ -185,10 +175,7 @@ pub(super) fn own_topic(topic: &str) -> Option<(&str, OwnTopic)> {
         return Some((alias, OwnTopic::Configs));
     }
     let rest = topic.strip_suffix("internal")?;
-    let separator = rest
-        .chars()
-        .next_back()
-        .filter(|it| !it.is_alphanumeric())?;
+    let separator = rest.chars().next_back().filter(|it| !it.is_alphanumeric())?;
     let rest = rest.strip_suffix(separator)?.strip_suffix("checkpoints")?;
     let alias = rest.strip_suffix(separator)?;
     (!alias.is_empty()).then_some((alias, OwnTopic::Checkpoints))
@@ -201,22 +188,10 @@ mod tests {
     #[test]
     fn internal_topic_names_give_the_other_alias() {
         for (topic, expected) in [
-            (
-                "mm2-offset-syncs.secondary.internal",
-                Some(("secondary", OwnTopic::OffsetSyncs)),
-            ),
-            (
-                "mm2-offset-syncs_us-west_internal",
-                Some(("us-west", OwnTopic::OffsetSyncs)),
-            ),
-            (
-                "primary.checkpoints.internal",
-                Some(("primary", OwnTopic::Checkpoints)),
-            ),
-            (
-                "mm2-configs.primary.internal",
-                Some(("primary", OwnTopic::Configs)),
-            ),
+            ("mm2-offset-syncs.secondary.internal", Some(("secondary", OwnTopic::OffsetSyncs))),
+            ("mm2-offset-syncs_us-west_internal", Some(("us-west", OwnTopic::OffsetSyncs))),
+            ("primary.checkpoints.internal", Some(("primary", OwnTopic::Checkpoints))),
+            ("mm2-configs.primary.internal", Some(("primary", OwnTopic::Configs))),
             ("xcheckpoints.internal", None),
             (".checkpoints.internal", None),
             ("mm2stuff.internal", None),

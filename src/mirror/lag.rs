@@ -85,34 +85,22 @@ pub fn flow_status(facts: &Facts, flow: &Flow) -> FlowStatus {
     let checkpoints = flow.checkpoints_topic();
     let workers = format!("{}-mm2", flow.name.source);
     FlowStatus {
-        partitions: if flow.state == FlowState::Active {
-            partitions(facts, flow, &topics)
-        } else {
-            vec![]
-        },
+        partitions: if flow.state == FlowState::Active { partitions(facts, flow, &topics) } else { vec![] },
         topics,
-        last_sync: syncs
-            .and_then(|cluster| cluster.offset_syncs(&syncs_topic))
-            .and_then(super::SyncsFacts::newest),
+        last_sync: syncs.and_then(|cluster| cluster.offset_syncs(&syncs_topic)).and_then(super::SyncsFacts::newest),
         last_checkpoint: target
             .and_then(|target| target.content(&checkpoints, 0))
             .and_then(|content| content.newest_timestamp),
-        heartbeat: heartbeats
-            .iter()
-            .flat_map(|topic| beat(topic))
-            .map(|beat| beat.timestamp)
-            .max(),
+        heartbeat: heartbeats.iter().flat_map(|topic| beat(topic)).map(|beat| beat.timestamp).max(),
         worker_heartbeat: beat(HEARTBEATS)
             .filter(|it| it.source == flow.name.source && it.target == flow.name.target)
             .map(|beat| beat.timestamp)
             .max(),
         tasks: with_reported_failures(flow, target.map_or_else(Vec::new, |it| tasks(flow, it))),
         hops: target.map_or_else(BTreeMap::new, |target| hops(flow, target)),
-        workers: target.and_then(ClusterFacts::groups).map(|groups| {
-            groups
-                .get(workers.as_str())
-                .map_or(0, |group| group.members.len())
-        }),
+        workers: target
+            .and_then(ClusterFacts::groups)
+            .map(|groups| groups.get(workers.as_str()).map_or(0, |group| group.members.len())),
     }
     .with_known(source.is_some())
 }
@@ -124,10 +112,7 @@ fn with_reported_failures(flow: &Flow, stored: Vec<StatusFact>) -> Vec<StatusFac
         .filter(|(key, _)| key.ends_with(FAILURE_KEY))
         .filter_map(|(_, json)| serde_json::from_str(&json.value).ok())
         .collect();
-    let failed: std::collections::BTreeSet<_> = all
-        .iter()
-        .map(|it| (it.connector.clone(), it.task))
-        .collect();
+    let failed: std::collections::BTreeSet<_> = all.iter().map(|it| (it.connector.clone(), it.task)).collect();
     let others = stored.into_iter();
     all.extend(others.filter(|it| !failed.contains(&(it.connector.clone(), it.task))));
     all
@@ -140,14 +125,11 @@ fn tasks(flow: &Flow, target: &ClusterFacts) -> Vec<StatusFact> {
     let dedicated = target.statuses(|topic| topic == own);
     // In Connect, all connectors share one topic. Match them by configuration, or else by name.
     let mut connectors = target.connectors();
-    connectors
-        .retain(|(_, _, config)| config.get("source.cluster.alias") == Some(&flow.name.source));
+    connectors.retain(|(_, _, config)| config.get("source.cluster.alias") == Some(&flow.name.source));
     let prefix = format!("{}.", flow.name);
     let mut shared = target.statuses(|topic| !topic.starts_with("mm2-status."));
-    shared.retain(|it| {
-        it.connector.starts_with(&prefix)
-            || connectors.iter().any(|(_, name, _)| *name == it.connector)
-    });
+    shared
+        .retain(|it| it.connector.starts_with(&prefix) || connectors.iter().any(|(_, name, _)| *name == it.connector));
     dedicated.into_iter().chain(shared).cloned().collect()
 }
 
@@ -177,8 +159,7 @@ impl FlowStatus {
     /// Keeps only the copied topics if the source's topics are unknown.
     fn with_known(mut self, source_known: bool) -> Self {
         if !source_known {
-            self.topics
-                .retain(|(_, verdict)| verdict.is_copied() == Some(true));
+            self.topics.retain(|(_, verdict)| verdict.is_copied() == Some(true));
         }
         self
     }
@@ -204,9 +185,7 @@ impl FlowStatus {
     /// Returns the worst state of a connector or task: one that failed, else the first that does not run.
     pub fn task_state(&self) -> Option<&StatusFact> {
         let failed = self.tasks.iter().find(|it| it.state == "FAILED");
-        failed
-            .or_else(|| self.tasks.iter().find(|it| it.state != "RUNNING"))
-            .or(self.tasks.first())
+        failed.or_else(|| self.tasks.iter().find(|it| it.state != "RUNNING")).or(self.tasks.first())
     }
 }
 
@@ -234,9 +213,7 @@ fn topics(facts: &Facts, flow: &Flow) -> Vec<(String, TopicVerdict)> {
         .filter(|topic| !flow.policy.is_internal(topic))
         .filter(|topic| flow.policy.source(topic) == Some(flow.name.source.as_str()))
         .filter_map(|topic| flow.policy.upstream(topic));
-    remote
-        .map(|topic| (topic.to_owned(), flow.topic(topic)))
-        .collect()
+    remote.map(|topic| (topic.to_owned(), flow.topic(topic))).collect()
 }
 
 fn partitions(facts: &Facts, flow: &Flow, topics: &[(String, TopicVerdict)]) -> Vec<PartitionLag> {
@@ -248,21 +225,14 @@ fn partitions(facts: &Facts, flow: &Flow, topics: &[(String, TopicVerdict)]) -> 
         }
         let remote = flow.remote_topic(topic);
         let mut numbers: Vec<i32> = vec![];
-        for (alias, name) in [
-            (&flow.name.source, Some(topic)),
-            (&flow.name.target, remote.as_ref()),
-        ] {
+        for (alias, name) in [(&flow.name.source, Some(topic)), (&flow.name.target, remote.as_ref())] {
             if let (Some(cluster), Some(name)) = (facts.clusters.get(alias), name) {
                 numbers.extend(cluster.partitions(name));
             }
         }
         numbers.sort_unstable();
         numbers.dedup();
-        all.extend(
-            numbers
-                .into_iter()
-                .map(|partition| lag(facts, flow, &positions, topic, partition)),
-        );
+        all.extend(numbers.into_iter().map(|partition| lag(facts, flow, &positions, topic, partition)));
     }
     all
 }
@@ -274,24 +244,14 @@ pub fn partition_lag(facts: &Facts, flow: &Flow, topic: &str, partition: i32) ->
 
 fn positions<'a>(facts: &'a Facts, flow: &Flow) -> Positions<'a> {
     let target = facts.clusters.get(&flow.name.target);
-    target
-        .map(|it| it.positions_of(&flow.name.source))
-        .unwrap_or_default()
+    target.map(|it| it.positions_of(&flow.name.source)).unwrap_or_default()
 }
 
-fn lag(
-    facts: &Facts,
-    flow: &Flow,
-    positions: &Positions<'_>,
-    topic: &str,
-    partition: i32,
-) -> PartitionLag {
+fn lag(facts: &Facts, flow: &Flow, positions: &Positions<'_>, topic: &str, partition: i32) -> PartitionLag {
     let remote_topic = flow.remote_topic(topic);
     let log = |alias: &str, topic: &str| facts.clusters.get(alias)?.log(topic, partition);
     let source = log(&flow.name.source, topic);
-    let target = remote_topic
-        .as_deref()
-        .and_then(|remote| log(&flow.name.target, remote));
+    let target = remote_topic.as_deref().and_then(|remote| log(&flow.name.target, remote));
     let position = positions.get(topic, partition).map(|fact| fact.offset);
     let syncs = partition_syncs(facts, flow, topic, partition);
     let last_sync = syncs.flatten().map(|syncs| syncs.last);
@@ -333,10 +293,7 @@ fn copied(
     let (Some(pair), Some((_, target_end))) = (last_sync, to) else {
         return Some(certain);
     };
-    let after_sync = target_end
-        .0
-        .saturating_sub(1)
-        .saturating_sub(pair.downstream.0);
+    let after_sync = target_end.0.saturating_sub(1).saturating_sub(pair.downstream.0);
     let counted = pair.upstream.0.saturating_add(after_sync.max(0));
     let end = from.map_or(i64::MAX, |(_, end)| end.0.saturating_sub(1));
     Some(Offset(counted.min(end)).max(certain))

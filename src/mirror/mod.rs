@@ -38,24 +38,22 @@ pub use client_keys::client_properties;
 pub use committed::CommittedRecords;
 pub use connect_file::{ConnectFile, ConnectFileError};
 pub use content::{
-    ByGroup, ByPartition, CheckpointFact, CommitFact, Content, Folded, GroupFacts, HeartbeatFact,
-    InternalRecord, InternalTopic, PositionFact, StatusFact,
+    ByGroup, ByPartition, CheckpointFact, CommitFact, Content, Folded, GroupFacts, HeartbeatFact, InternalRecord,
+    InternalTopic, PositionFact, StatusFact,
 };
 pub use copied::{CopiedTo, copied_to, records_copy_progress, unread_syncs};
 pub use copy_inspection::{
-    CopyFact, CopyInspectionRequest, CopyProducer, ExcessFact, TransactionalIds, UnlikeFact,
-    copy_inspection_requests,
+    CopyFact, CopyInspectionRequest, CopyProducer, ExcessFact, TransactionalIds, UnlikeFact, copy_inspection_requests,
 };
 pub use detail_request::{DetailRequest, detail_requests};
 pub use facts::{
-    AclFact, Acls, ClusterFacts, ClusterMetadata, FACTS_SCHEMA, FactFinding, FactSource, Facts,
-    GROUPS_TOPIC, LiveFacts, LogFacts, MissingPartition, ProducerFact, TopicMetadata, UncopiedFact,
+    AclFact, Acls, ClusterFacts, ClusterMetadata, FACTS_SCHEMA, FactFinding, FactSource, Facts, GROUPS_TOPIC,
+    LiveFacts, LogFacts, MissingPartition, ProducerFact, TopicMetadata, UncopiedFact,
 };
 pub use failover::{FailoverPosition, PositionNote, PositionSource, failover_positions};
 pub use filter::{FilterResult, NameFilter, NamePattern, PatternError, split_list};
 pub use flow::{
-    ConfigOrigin, Flow, FlowName, FlowState, SyncsLocation, TopicVerdict, default_topics_exclude,
-    flows_of_file,
+    ConfigOrigin, Flow, FlowName, FlowState, SyncsLocation, TopicVerdict, default_topics_exclude, flows_of_file,
 };
 pub use headroom::{Headroom, RetainedBy};
 pub use hidden::{HiddenMirror, MirrorEvidence, hidden_mirrors, may_be_mirrored, shows_a_mirror};
@@ -66,14 +64,12 @@ pub(crate) use lint::{POLICY_SPLIT, rate};
 pub use policy::{HEARTBEATS, PolicyClass, ReplicationPolicy};
 pub use promote::{PromoteStep, promote_steps};
 pub(crate) use promote::{RESET_FROM_FILE, checklist};
-pub use properties::{
-    ConfigValue, MirrorProperties, MirrorProperty, flow_keys, reaches_every_flow,
-};
+pub use properties::{ConfigValue, MirrorProperties, MirrorProperty, flow_keys, reaches_every_flow};
 pub use sync_store::{SyncPair, SyncStore, Thinning, Translated};
 pub use syncs::{PartitionSyncs, SyncEvent, SyncEventKind, SyncsFacts};
 pub use translate::{
-    CannotTranslate, Translation, TranslationReason, is_consumer_group, known_checkpoint,
-    partition_syncs, read_again, translate, translations,
+    CannotTranslate, Translation, TranslationReason, is_consumer_group, known_checkpoint, partition_syncs, read_again,
+    translate, translations,
 };
 
 #[doc(hidden)]

@@ -38,12 +38,7 @@ pub enum PolicyClass {
 impl ReplicationPolicy {
     /// Returns the default policy of a release.
     pub fn default_of(version: KafkaVersion) -> Self {
-        Self {
-            class: PolicyClass::Default,
-            separator: ".".to_owned(),
-            internal_separator: ".".to_owned(),
-            version,
-        }
+        Self { class: PolicyClass::Default, separator: ".".to_owned(), internal_separator: ".".to_owned(), version }
     }
 
     /// Returns the name that `topic` of cluster `alias` has on a target; `None` where the class is not known.
@@ -120,8 +115,7 @@ impl ReplicationPolicy {
             return true;
         }
         if self.version >= KafkaVersion::new(4, 0, 0) {
-            return (topic.starts_with("mm2") && topic.ends_with(&own))
-                || self.is_checkpoints(topic);
+            return (topic.starts_with("mm2") && topic.ends_with(&own)) || self.is_checkpoints(topic);
         }
         topic.ends_with("-internal") || topic.ends_with(".internal") || topic.ends_with(&own)
     }
@@ -191,21 +185,13 @@ mod tests {
     }
 
     fn identity() -> ReplicationPolicy {
-        ReplicationPolicy {
-            class: PolicyClass::Identity {
-                source: Some("primary".to_owned()),
-            },
-            ..policy(".")
-        }
+        ReplicationPolicy { class: PolicyClass::Identity { source: Some("primary".to_owned()) }, ..policy(".") }
     }
 
     #[test]
     fn names_are_made_and_taken_apart() {
         let dot = policy(".");
-        assert_eq!(
-            dot.remote_topic("primary", "sensor-suhu").as_deref(),
-            Some("primary.sensor-suhu")
-        );
+        assert_eq!(dot.remote_topic("primary", "sensor-suhu").as_deref(), Some("primary.sensor-suhu"));
         let topic = "us-west.us-east.topic1";
         assert_eq!(dot.source(topic), Some("us-west"));
         assert_eq!(dot.upstream(topic), Some("us-east.topic1"));
@@ -226,39 +212,19 @@ mod tests {
     #[test]
     fn own_topics_follow_the_internal_separator() {
         let own = policy("_");
-        assert_eq!(
-            own.offset_syncs_topic("secondary"),
-            "mm2-offset-syncs_secondary_internal"
-        );
-        assert_eq!(
-            own.checkpoints_topic("primary"),
-            "primary_checkpoints_internal"
-        );
-        let dotted = ReplicationPolicy {
-            internal_separator: ".".to_owned(),
-            ..own
-        };
-        assert_eq!(
-            dotted.offset_syncs_topic("secondary"),
-            "mm2-offset-syncs.secondary.internal"
-        );
-        assert_eq!(
-            dotted.checkpoints_topic("primary"),
-            "primary.checkpoints.internal"
-        );
+        assert_eq!(own.offset_syncs_topic("secondary"), "mm2-offset-syncs_secondary_internal");
+        assert_eq!(own.checkpoints_topic("primary"), "primary_checkpoints_internal");
+        let dotted = ReplicationPolicy { internal_separator: ".".to_owned(), ..own };
+        assert_eq!(dotted.offset_syncs_topic("secondary"), "mm2-offset-syncs.secondary.internal");
+        assert_eq!(dotted.checkpoints_topic("primary"), "primary.checkpoints.internal");
     }
 
     #[test]
     fn identity_keeps_names_but_those_of_heartbeats() {
-        for (topic, remote) in [
-            ("t", "t"),
-            ("heartbeats", "primary.heartbeats"),
-            ("my-heartbeats", "primary.my-heartbeats"),
-        ] {
-            assert_eq!(
-                identity().remote_topic("primary", topic).as_deref(),
-                Some(remote)
-            );
+        for (topic, remote) in
+            [("t", "t"), ("heartbeats", "primary.heartbeats"), ("my-heartbeats", "primary.my-heartbeats")]
+        {
+            assert_eq!(identity().remote_topic("primary", topic).as_deref(), Some(remote));
         }
         assert!(!identity().is_cycle("secondary.t", "secondary"));
         assert!(identity().is_cycle("source.secondary.heartbeats", "secondary"));
@@ -302,41 +268,26 @@ mod tests {
 
     #[test]
     fn heartbeats_are_recognized_by_the_original_name() {
-        for (topic, is) in [
-            ("heartbeats", true),
-            ("us-west.heartbeats", true),
-            ("orders.heartbeats", true),
-            ("my-heartbeats", false),
-        ] {
+        for (topic, is) in
+            [("heartbeats", true), ("us-west.heartbeats", true), ("orders.heartbeats", true), ("my-heartbeats", false)]
+        {
             assert_eq!(policy(".").is_heartbeats(topic), is, "{topic}");
         }
     }
 
     #[test]
     fn checkpoints_name_the_topic_as_the_target_does() {
-        for (topic, name) in [
-            ("topic3", "source1.topic3"),
-            ("target2.topic3", "topic3"),
-            ("source6.topic7", "source1.source6.topic7"),
-        ] {
-            assert_eq!(
-                policy(".")
-                    .checkpoint_topic_name("source1", "target2", topic)
-                    .as_deref(),
-                Some(name)
-            );
+        for (topic, name) in
+            [("topic3", "source1.topic3"), ("target2.topic3", "topic3"), ("source6.topic7", "source1.source6.topic7")]
+        {
+            assert_eq!(policy(".").checkpoint_topic_name("source1", "target2", topic).as_deref(), Some(name));
         }
     }
 
     #[test]
     fn hops_are_counted_along_the_name() {
         let topics = ["heartbeats", "B.heartbeats", "B.A.heartbeats"];
-        let hops = |alias| {
-            topics
-                .iter()
-                .filter_map(|topic| policy(".").hops(topic, alias))
-                .min()
-        };
+        let hops = |alias| topics.iter().filter_map(|topic| policy(".").hops(topic, alias)).min();
         assert_eq!((hops("A"), hops("B"), hops("Q")), (Some(2), Some(1), None));
         let topic = "secondary.primary.heartbeats";
         assert_eq!(policy(".").hops(topic, "primary"), Some(2));

@@ -44,12 +44,7 @@ pub fn promote_steps(facts: &Facts, flow: &Flow, now: Timestamp) -> Vec<PromoteS
 }
 
 /// Returns [`promote_steps`] with `set_offsets` as the lines of the step that sets the groups' offsets.
-pub(crate) fn checklist(
-    facts: &Facts,
-    flow: &Flow,
-    now: Timestamp,
-    set_offsets: Vec<String>,
-) -> Vec<PromoteStep> {
+pub(crate) fn checklist(facts: &Facts, flow: &Flow, now: Timestamp, set_offsets: Vec<String>) -> Vec<PromoteStep> {
     let positions = failover_positions(facts, flow);
     vec![
         stop(facts, flow),
@@ -67,19 +62,11 @@ pub(crate) fn checklist(
 fn stop(facts: &Facts, flow: &Flow) -> PromoteStep {
     let status = flow_status(facts, flow);
     let workers = match status.workers {
-        None => {
-            "unknown whether a worker is running: the target's groups".to_owned() + " were not read"
+        None => "unknown whether a worker is running: the target's groups".to_owned() + " were not read",
+        Some(0) => format!("no worker of {} is a member of {}-mm2", flow.name, flow.name.source),
+        Some(count) => {
+            format!("{} had {} in {}-mm2 when last seen", flow.name, counted(count, "worker"), flow.name.source)
         }
-        Some(0) => format!(
-            "no worker of {} is a member of {}-mm2",
-            flow.name, flow.name.source
-        ),
-        Some(count) => format!(
-            "{} had {} in {}-mm2 when last seen",
-            flow.name,
-            counted(count, "worker"),
-            flow.name.source
-        ),
     };
     let deployment = Deployment::of(flow);
     let sync = flow.bool("sync.group.offsets.enabled", false) == Some(true);
@@ -93,10 +80,7 @@ fn stop(facts: &Facts, flow: &Flow) -> PromoteStep {
             "records that it still copies would land after new records from producers".to_owned()
         },
         // The workers of a Connect cluster have a group of their own.
-        facts: (!deployment.is_connect())
-            .then_some(workers)
-            .into_iter()
-            .collect(),
+        facts: (!deployment.is_connect()).then_some(workers).into_iter().collect(),
         lines: vec![deployment.stop(&flow.name)],
     }
 }
@@ -115,30 +99,20 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
         ));
     }
     if unknown > 0 {
-        notes.push(format!(
-            "unknown for {}: pass the log dirs of {}",
-            counted(unknown, "partition"),
-            flow.name.source
-        ));
+        notes.push(format!("unknown for {}: pass the log dirs of {}", counted(unknown, "partition"), flow.name.source));
     }
-    for lag in status
-        .partitions
-        .iter()
-        .filter(|lag| lag.behind.is_some_and(|it| it > 0))
-    {
+    for lag in status.partitions.iter().filter(|lag| lag.behind.is_some_and(|it| it > 0)) {
         notes.push(format!(
             "{}-{}: {} records, starting at offset {}",
             lag.topic,
             lag.partition,
             lag.behind.unwrap_or(0),
-            lag.copied
-                .map_or_else(|| "the first".to_owned(), |it| it.plus(1).to_string())
+            lag.copied.map_or_else(|| "the first".to_owned(), |it| it.plus(1).to_string())
         ));
     }
     PromoteStep {
         title: "check what is lost",
-        why: "records that were not copied exist only on the source's disks, so keep those disks"
-            .to_owned(),
+        why: "records that were not copied exist only on the source's disks, so keep those disks".to_owned(),
         facts: notes,
         lines: vec![],
     }
@@ -146,31 +120,16 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
 
 fn set_groups(positions: &[FailoverPosition], set_offsets: Vec<String>) -> PromoteStep {
     let groups: BTreeSet<&str> = positions.iter().map(|it| it.group.as_str()).collect();
-    let without: BTreeSet<&str> = positions
-        .iter()
-        .filter(|it| it.position.is_none())
-        .map(|it| it.group.as_str())
-        .collect();
-    let active: BTreeSet<&str> = positions
-        .iter()
-        .filter(|it| it.notes.contains(&PositionNote::Active))
-        .map(|it| it.group.as_str())
-        .collect();
-    let mut notes = vec![format!(
-        "a resume offset is known for {}",
-        counted(groups.len() - without.len(), "group")
-    )];
+    let without: BTreeSet<&str> =
+        positions.iter().filter(|it| it.position.is_none()).map(|it| it.group.as_str()).collect();
+    let active: BTreeSet<&str> =
+        positions.iter().filter(|it| it.notes.contains(&PositionNote::Active)).map(|it| it.group.as_str()).collect();
+    let mut notes = vec![format!("a resume offset is known for {}", counted(groups.len() - without.len(), "group"))];
     if !without.is_empty() {
-        notes.push(format!(
-            "no resume offset in some partitions: {}",
-            list(&without)
-        ));
+        notes.push(format!("no resume offset in some partitions: {}", list(&without)));
     }
     if !active.is_empty() {
-        notes.push(format!(
-            "active on the target, not changed: {}",
-            list(&active)
-        ));
+        notes.push(format!("active on the target, not changed: {}", list(&active)));
     }
     PromoteStep {
         title: "set the group offsets",
@@ -186,9 +145,7 @@ fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
         if it.notes.contains(&PositionNote::NotOnTarget) {
             continue;
         }
-        read.entry((&it.topic, &it.remote_topic))
-            .or_default()
-            .insert(&it.group);
+        read.entry((&it.topic, &it.remote_topic)).or_default().insert(&it.group);
     }
     let renamed = !matches!(flow.policy.class, PolicyClass::Identity { .. });
     PromoteStep {
@@ -202,9 +159,7 @@ fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
         },
         facts: read
             .iter()
-            .map(|((topic, remote), groups)| {
-                format!("topic {topic} is {remote}, read by {}", list(groups))
-            })
+            .map(|((topic, remote), groups)| format!("topic {topic} is {remote}, read by {}", list(groups)))
             .collect(),
         lines: vec![],
     }
@@ -220,12 +175,7 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
         )
     };
     let (mut notes, lines) = match write_rights(facts, flow) {
-        WriteAccess::Unrestricted => (
-            vec![format!(
-                "cluster {target} has no authorizer: anyone can write"
-            )],
-            vec![],
-        ),
+        WriteAccess::Unrestricted => (vec![format!("cluster {target} has no authorizer: anyone can write")], vec![]),
         WriteAccess::SourceUnrestricted => (
             vec![format!(
                 "cluster {source} has no authorizer, so its producers are unknown; each needs write \
@@ -241,31 +191,22 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
             )],
             vec![add("User:NAME", "TOPIC")],
         ),
-        WriteAccess::Missing(missing) if missing.is_empty() => (
-            vec![format!(
-                "everyone who can write on {source} can also write on {target}"
-            )],
-            vec![],
-        ),
+        WriteAccess::Missing(missing) if missing.is_empty() => {
+            (vec![format!("everyone who can write on {source} can also write on {target}")], vec![])
+        }
         WriteAccess::Missing(missing) => {
             let each = || {
                 let topics = missing.iter();
                 topics.flat_map(|(topic, who)| who.iter().map(move |who| (who, topic)))
             };
             let more = each().count().saturating_sub(SHOWN_RIGHTS);
-            let mut lines: Vec<String> = each()
-                .take(SHOWN_RIGHTS)
-                .map(|(who, topic)| add(who, topic))
-                .collect();
+            let mut lines: Vec<String> = each().take(SHOWN_RIGHTS).map(|(who, topic)| add(who, topic)).collect();
             if more > 0 {
                 lines.push(format!("# and {more} more"));
             }
             let notes = missing.iter().map(|(topic, who)| {
                 let who: BTreeSet<&str> = who.iter().map(String::as_str).collect();
-                format!(
-                    "topic {topic}: {} can write on {source} but not on {target}",
-                    list(&who)
-                )
+                format!("topic {topic}: {} can write on {source} but not on {target}", list(&who))
             });
             (notes.collect(), lines)
         }
@@ -281,17 +222,10 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
     }
 }
 
-fn expiry(
-    facts: &Facts,
-    flow: &Flow,
-    positions: &[FailoverPosition],
-    now: Timestamp,
-) -> PromoteStep {
+fn expiry(facts: &Facts, flow: &Flow, positions: &[FailoverPosition], now: Timestamp) -> PromoteStep {
     let target = facts.clusters.get(&flow.name.target);
     let groups = target.and_then(ClusterFacts::groups);
-    let configured_ms = target
-        .and_then(|it| it.live.as_ref())
-        .and_then(|live| live.offsets_retention_ms);
+    let configured_ms = target.and_then(|it| it.live.as_ref()).and_then(|live| live.offsets_retention_ms);
     let keeps = configured_ms.unwrap_or(RETENTION_MS);
     let names: BTreeSet<&str> = positions.iter().map(|it| it.group.as_str()).collect();
     let mut due: Vec<(i64, &str)> = vec![];
@@ -339,10 +273,7 @@ fn expiry(
     if due.len() > SHOWN_GROUPS + 1 {
         let last = due.last().map_or(0, |(at, ..)| at.saturating_sub(now.0));
         let more = due.len() - SHOWN_GROUPS - 1;
-        notes.push(format!(
-            "and {more} more groups, the last in {}",
-            span(last.max(0))
-        ));
+        notes.push(format!("and {more} more groups, the last in {}", span(last.max(0))));
     }
     if !time_unknown.is_empty() {
         notes.push(format!(
@@ -352,8 +283,7 @@ fn expiry(
     }
     PromoteStep {
         title: "act before offsets expire",
-        why: "once the flow is stopped, nothing renews the offsets of groups without members"
-            .to_owned(),
+        why: "once the flow is stopped, nothing renews the offsets of groups without members".to_owned(),
         facts: notes,
         lines: vec![],
     }

@@ -121,13 +121,11 @@ impl MirrorProperties {
         let lines: Vec<&[u8]> = text.split(|byte| *byte == b'\n').collect();
         let mut by_key: BTreeMap<&str, MirrorProperty> = BTreeMap::new();
         for entry in &properties.entries {
-            let earlier_lines = by_key
-                .remove(entry.key.as_str())
-                .map_or_else(Vec::new, |was| {
-                    let mut lines = was.earlier_lines;
-                    lines.push(was.line);
-                    lines
-                });
+            let earlier_lines = by_key.remove(entry.key.as_str()).map_or_else(Vec::new, |was| {
+                let mut lines = was.earlier_lines;
+                lines.push(was.line);
+                lines
+            });
             let (key, value) = masked((entry.key.clone(), entry.value.clone()));
             by_key.insert(
                 &entry.key,
@@ -143,10 +141,7 @@ impl MirrorProperties {
         // A hidden key has another place in the order.
         let mut properties: Vec<MirrorProperty> = by_key.into_values().collect();
         properties.order_by(|a, b| a.key.cmp(&b.key));
-        Self {
-            file: file.into(),
-            properties,
-        }
+        Self { file: file.into(), properties }
     }
 
     /// Returns the property `key`.
@@ -161,26 +156,19 @@ impl MirrorProperties {
     pub fn aliases(&self) -> Vec<String> {
         let list = self.get("clusters").map_or("", |it| it.value.as_str());
         let mut seen = BTreeSet::new();
-        split_list(list)
-            .into_iter()
-            .filter(|alias| seen.insert(alias.clone()))
-            .collect()
+        split_list(list).into_iter().filter(|alias| seen.insert(alias.clone())).collect()
     }
 
     /// Returns a cluster's `bootstrap.servers`: its own, else the top level's.
     pub fn bootstrap(&self, alias: &str) -> Option<&MirrorProperty> {
-        self.get(&format!("{alias}.bootstrap.servers"))
-            .or_else(|| self.get("bootstrap.servers"))
+        self.get(&format!("{alias}.bootstrap.servers")).or_else(|| self.get("bootstrap.servers"))
     }
 
     /// Returns the connector configuration of flow `source->target`. The default `enabled=false` is not included.
     pub fn connector_config(&self, source: &str, target: &str) -> BTreeMap<String, ConfigValue> {
         let mut config = BTreeMap::new();
         let mut put = |key: String, property: &MirrorProperty| {
-            let value = ConfigValue {
-                value: property.value.clone(),
-                line: Some(property.line),
-            };
+            let value = ConfigValue { value: property.value.clone(), line: Some(property.line) };
             config.insert(key, value);
         };
         for property in &self.properties {
@@ -202,20 +190,14 @@ impl MirrorProperties {
     }
 
     /// Returns the properties whose key starts with `prefix`, with the prefix removed.
-    pub fn below<'a>(
-        &'a self,
-        prefix: &'a str,
-    ) -> impl Iterator<Item = (&'a str, &'a MirrorProperty)> {
-        self.properties
-            .iter()
-            .filter_map(move |property| Some((property.key.strip_prefix(prefix)?, property)))
+    pub fn below<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a MirrorProperty)> {
+        self.properties.iter().filter_map(move |property| Some((property.key.strip_prefix(prefix)?, property)))
     }
 
     /// Returns whether `key` is `true` as the flow activation reads it: case is ignored, but spaces are not trimmed.
     /// Returns `None` if the key is not set.
     pub fn is_loosely_true(&self, key: &str) -> Option<bool> {
-        self.get(key)
-            .map(|property| property.value.eq_ignore_ascii_case("true"))
+        self.get(key).map(|property| property.value.eq_ignore_ascii_case("true"))
     }
 }
 
@@ -242,10 +224,7 @@ fn loses_backslash(lines: &[&[u8]], first: usize) -> bool {
 
 /// Returns whether a top-level key reaches every flow.
 pub fn reaches_every_flow(key: &str) -> bool {
-    TOP_LEVEL.contains(&key)
-        || TOP_LEVEL_PREFIXES
-            .iter()
-            .any(|prefix| key.starts_with(prefix))
+    TOP_LEVEL.contains(&key) || TOP_LEVEL_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
 }
 
 /// Returns the keys that mean something for a flow.
@@ -258,11 +237,7 @@ mod tests {
     use super::*;
 
     fn properties(text: &str) -> MirrorProperties {
-        MirrorProperties::new(
-            "mm2.properties",
-            &Properties::parse(text.as_bytes()).unwrap(),
-            text.as_bytes(),
-        )
+        MirrorProperties::new("mm2.properties", &Properties::parse(text.as_bytes()).unwrap(), text.as_bytes())
     }
 
     fn value(text: &str, key: &str) -> Option<String> {
@@ -274,20 +249,10 @@ mod tests {
     fn the_flow_wins_over_the_top_level() {
         assert_eq!(value("topics=x\na->b.topics=y", "topics").unwrap(), "y");
         assert_eq!(value("topics=x\nb->a.topics=y", "topics").unwrap(), "x");
-        assert_eq!(
-            value("offset.flush.interval.ms=1", "offset.flush.interval.ms"),
-            None
-        );
+        assert_eq!(value("offset.flush.interval.ms=1", "offset.flush.interval.ms"), None);
         assert_eq!(value("a->b.anything=true", "anything").unwrap(), "true");
         assert_eq!(value("a->b.anything=1", "anything").unwrap(), "[hidden]");
-        assert_eq!(
-            value(
-                "replication.policy.separator=_",
-                "replication.policy.separator"
-            )
-            .unwrap(),
-            "_"
-        );
+        assert_eq!(value("replication.policy.separator=_", "replication.policy.separator").unwrap(), "_");
     }
 
     #[test]
@@ -295,10 +260,7 @@ mod tests {
         let text = "a.topics=x\na.consumer.isolation.level=read_committed\nb.producer.acks=1";
         assert_eq!(value(text, "topics"), None);
         assert_eq!(value(text, "source.cluster.topics").unwrap(), "x");
-        assert_eq!(
-            value(text, "source.consumer.isolation.level").unwrap(),
-            "read_committed"
-        );
+        assert_eq!(value(text, "source.consumer.isolation.level").unwrap(), "read_committed");
         assert_eq!(value(text, "target.producer.acks").unwrap(), "1");
     }
 

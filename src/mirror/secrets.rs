@@ -46,9 +46,7 @@ pub(super) fn masked((key, value): (String, String)) -> (String, String) {
 }
 
 fn shown_value<'a>(key: &'a str, value: &'a str) -> &'a str {
-    let mut prefixes = flow_keys()
-        .chain(READ)
-        .filter_map(|it| key.strip_suffix(it));
+    let mut prefixes = flow_keys().chain(READ).filter_map(|it| key.strip_suffix(it));
     if prefixes.any(|it| it.is_empty() || it.ends_with('.') && !may_hold_secret(it)) {
         value
     } else {

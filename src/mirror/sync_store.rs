@@ -24,10 +24,7 @@ pub struct SyncPair {
 impl SyncPair {
     /// Returns the pair of both offsets.
     pub const fn new(upstream: i64, downstream: i64) -> Self {
-        Self {
-            upstream: Offset(upstream),
-            downstream: Offset(downstream),
-        }
+        Self { upstream: Offset(upstream), downstream: Offset(downstream) }
     }
 }
 
@@ -106,24 +103,14 @@ pub struct SyncStore {
 impl SyncStore {
     /// Returns a store without syncs.
     pub fn new(thinning: Thinning) -> Self {
-        Self {
-            thinning,
-            records: 0,
-            slots: vec![],
-        }
+        Self { thinning, records: 0, slots: vec![] }
     }
 
     /// Adds the next sync, as MirrorMaker 2 does while it runs and while it reads the topic at startup.
     pub fn push(&mut self, pair: SyncPair) {
-        let newest = Slot {
-            record: self.records,
-            pair,
-        };
+        let newest = Slot { record: self.records, pair };
         self.records += 1;
-        let rewound = self
-            .slots
-            .first()
-            .is_none_or(|first| pair.upstream < first.pair.upstream);
+        let rewound = self.slots.first().is_none_or(|first| pair.upstream < first.pair.upstream);
         if rewound || self.thinning == Thinning::Latest {
             self.slots.clear();
             self.slots.resize(SLOTS, newest);
@@ -155,18 +142,13 @@ impl SyncStore {
         } else {
             ahead.min(1)
         };
-        Translated::At {
-            downstream: Offset(pair.downstream.0.saturating_add(step)),
-            pair,
-        }
+        Translated::At { downstream: Offset(pair.downstream.0.saturating_add(step)), pair }
     }
 
     /// Returns the retained syncs, newest first.
     pub fn pairs(&self) -> impl Iterator<Item = SyncPair> {
         let mut last = None;
-        self.slots.iter().filter_map(move |slot| {
-            (last.replace(slot.record) != Some(slot.record)).then_some(slot.pair)
-        })
+        self.slots.iter().filter_map(move |slot| (last.replace(slot.record) != Some(slot.record)).then_some(slot.pair))
     }
 }
 
@@ -192,9 +174,7 @@ fn take(slots: &mut [Slot; SLOTS], newest: Slot, thinning: Thinning) {
             break;
         }
         let older = slots.get(k + 1);
-        let fits = |offered: Slot| {
-            near(before, offered, k - 1, k) && older.is_none_or(|older| far(offered, *older, k))
-        };
+        let fits = |offered: Slot| near(before, offered, k - 1, k) && older.is_none_or(|older| far(offered, *older, k));
         if thinning == Thinning::Neighbour {
             cursor = k - 1;
         }
@@ -231,12 +211,7 @@ fn held(slots: &[Slot; SLOTS], number: Option<u8>) -> Option<Slot> {
 
 /// Returns whether `b` is recent enough for slot `j` while slot `i` holds `a`.
 fn near(a: Slot, b: Slot, i: usize, j: usize) -> bool {
-    let bound = b
-        .pair
-        .upstream
-        .0
-        .wrapping_add(power(j))
-        .wrapping_sub(power(i));
+    let bound = b.pair.upstream.0.wrapping_add(power(j)).wrapping_sub(power(i));
     a.record == b.record || bound < 0 || a.pair.upstream.0 <= bound
 }
 
@@ -263,17 +238,11 @@ impl Serialize for SyncStore {
         for slot in &self.slots {
             match slots.last_mut() {
                 Some((record, (_, _, count))) if *record == slot.record => *count += 1,
-                _ => slots.push((
-                    slot.record,
-                    (slot.pair.upstream.0, slot.pair.downstream.0, 1),
-                )),
+                _ => slots.push((slot.record, (slot.pair.upstream.0, slot.pair.downstream.0, 1))),
             }
         }
-        Packed {
-            thinning: self.thinning,
-            slots: slots.into_iter().map(|(_, slot)| slot).collect(),
-        }
-        .serialize(serializer)
+        Packed { thinning: self.thinning, slots: slots.into_iter().map(|(_, slot)| slot).collect() }
+            .serialize(serializer)
     }
 }
 
@@ -283,23 +252,14 @@ impl<'de> Deserialize<'de> for SyncStore {
         let mut slots = vec![];
         let mut records = 0;
         for (upstream, downstream, count) in packed.slots {
-            let slot = Slot {
-                record: records,
-                pair: SyncPair::new(upstream, downstream),
-            };
+            let slot = Slot { record: records, pair: SyncPair::new(upstream, downstream) };
             slots.extend(std::iter::repeat_n(slot, count.min(SLOTS)));
             records += 1;
         }
         if !slots.is_empty() && slots.len() != SLOTS {
-            return Err(serde::de::Error::custom(
-                "a sync store has 64 slots or none",
-            ));
+            return Err(serde::de::Error::custom("a sync store has 64 slots or none"));
         }
-        Ok(Self {
-            thinning: packed.thinning,
-            records,
-            slots,
-        })
+        Ok(Self { thinning: packed.thinning, records, slots })
     }
 }
 
@@ -337,19 +297,11 @@ mod tests {
 
     #[test]
     fn live_pairs_translate_as_kafkas_do() {
-        let live = |pairs: &[(i64, i64)], commits: &[i64]| {
-            answers(&store(Thinning::Cursor, pairs), commits)
-        };
+        let live = |pairs: &[(i64, i64)], commits: &[i64]| answers(&store(Thinning::Cursor, pairs), commits);
         let pairs = same([0, 3, 7]);
-        assert_eq!(
-            live(&pairs, &[0, 1, 2, 3, 4, 6, 7, 8, 100]),
-            [0, 1, 1, 3, 4, 4, 7, 8, 8]
-        );
+        assert_eq!(live(&pairs, &[0, 1, 2, 3, 4, 6, 7, 8, 100]), [0, 1, 1, 3, 4, 4, 7, 8, 8]);
         let mut pairs = vec![(100, 200), (150, 251)];
-        assert_eq!(
-            live(&pairs, &[5, 100, 149, 150, 151]),
-            [-1, 200, 201, 251, 252]
-        );
+        assert_eq!(live(&pairs, &[5, 100, 149, 150, 151]), [-1, 200, 201, 251, 252]);
         pairs.push((200, 10));
         // Older syncs survive a recreated target.
         assert_eq!(live(&pairs, &[100, 200, 201]), [200, 10, 11]);
@@ -371,31 +323,13 @@ mod tests {
         assert_eq!(live(&pairs, &[250]), [79]);
         pairs.push((314, 314));
         assert_eq!(live(&pairs, &[250, 316]), [1, 315]);
-        let pairs = [
-            (0, 0),
-            (101, 101),
-            (202, 202),
-            (250, 250),
-            (251, 281),
-            (285, 315),
-        ];
-        assert_eq!(
-            live(&pairs, &[251, 260, 285, 300, 101, 230, 340]),
-            [281, 282, 315, 316, 1, 203, 316]
-        );
+        let pairs = [(0, 0), (101, 101), (202, 202), (250, 250), (251, 281), (285, 315)];
+        assert_eq!(live(&pairs, &[251, 260, 285, 300, 101, 230, 340]), [281, 282, 315, 316, 1, 203, 316]);
     }
 
     #[test]
     fn old_syncs_thin_out_as_kafkas_do() {
-        let pairs = [
-            (11, 4),
-            (12, 5),
-            (13, 6),
-            (14, 7),
-            (15, 8),
-            (16, 9),
-            (17, 10),
-        ];
+        let pairs = [(11, 4), (12, 5), (13, 6), (14, 7), (15, 8), (16, 9), (17, 10)];
         let thinned = store(Thinning::Cursor, &pairs);
         assert_eq!(kept(&thinned), [17, 16, 15, 11]);
         assert_eq!(answers(&thinned, &[12, 13, 16, 18]), [5, 5, 9, 11]);
@@ -407,21 +341,10 @@ mod tests {
         assert_eq!(kept(&neighbour), [400, 0]);
         assert_eq!(answers(&neighbour, &[399]), [1]);
         let spaced = store(Thinning::Cursor, &same((0..=100).map(|n| n * 101)));
-        assert_eq!(
-            kept(&spaced),
-            [10100, 9999, 9898, 9696, 8888, 8080, 6464, 0]
-        );
-        assert_eq!(
-            answers(&spaced, &[50, 5000, 9000, 10099, 10100]),
-            [1, 1, 8889, 10000, 10100]
-        );
+        assert_eq!(kept(&spaced), [10100, 9999, 9898, 9696, 8888, 8080, 6464, 0]);
+        assert_eq!(answers(&spaced, &[50, 5000, 9000, 10099, 10100]), [1, 1, 8889, 10000, 10100]);
         let spaced = store(Thinning::Cursor, &same((0..=1000).map(|n| n * 10)));
-        assert_eq!(
-            kept(&spaced),
-            [
-                10000, 9990, 9960, 9900, 9840, 9600, 9120, 8640, 7680, 3840, 0
-            ]
-        );
+        assert_eq!(kept(&spaced), [10000, 9990, 9960, 9900, 9840, 9600, 9120, 8640, 7680, 3840, 0]);
         let warm = store(Thinning::Cursor, &same([175, 275, 375, 475]));
         assert_eq!(answers(&warm, &[250, 370, 400]), [176, 176, 376]);
     }
@@ -431,8 +354,7 @@ mod tests {
         // The state after compaction, and what 3.4.1 to 3.7.0 kept when they loaded the topic.
         let cold = store(Thinning::Cursor, &[(7, 7)]);
         assert_eq!(answers(&cold, &[2, 6, 7, 8]), [-1, -1, 7, 8]);
-        let latest =
-            |pairs: &[(i64, i64)], commit| answers(&store(Thinning::Latest, pairs), &[commit]);
+        let latest = |pairs: &[(i64, i64)], commit| answers(&store(Thinning::Latest, pairs), &[commit]);
         assert_eq!(latest(&[(0, 0), (3, 3)], 6), [6]);
         assert_eq!(latest(&[(0, 0), (3, 3), (7, 7)], 6), [-1]);
         assert_eq!(latest(&[], 100), [-2]);

@@ -30,10 +30,7 @@ type ByTopic = HashMap<String, BTreeMap<i32, PartitionSyncs>>;
 
 /// Serializes the topics in name order, so that the output is deterministic.
 fn by_name<S: serde::Serializer>(topics: &ByTopic, serializer: S) -> Result<S::Ok, S::Error> {
-    topics
-        .iter()
-        .collect::<BTreeMap<_, _>>()
-        .serialize(serializer)
+    topics.iter().collect::<BTreeMap<_, _>>().serialize(serializer)
 }
 
 /// The syncs of one partition of the source.
@@ -83,30 +80,18 @@ pub enum SyncEventKind {
 impl SyncsFacts {
     /// Creates an empty set of syncs.
     pub fn new(thinning: Thinning) -> Self {
-        Self {
-            thinning,
-            partitions: HashMap::default(),
-        }
+        Self { thinning, partitions: HashMap::default() }
     }
 
     /// Adds the next sync of a partition. A tombstone (`None`) removes the partition.
-    pub fn push(
-        &mut self,
-        topic: &str,
-        partition: i32,
-        sync: Option<OffsetSync<'_>>,
-        record: &InternalRecord<'_>,
-    ) {
+    pub fn push(&mut self, topic: &str, partition: i32, sync: Option<OffsetSync<'_>>, record: &InternalRecord<'_>) {
         let Some(sync) = sync else {
             if let Some(partitions) = self.partitions.get_mut(topic) {
                 partitions.remove(&partition);
             }
             return;
         };
-        let pair = SyncPair {
-            upstream: sync.upstream,
-            downstream: sync.downstream,
-        };
+        let pair = SyncPair { upstream: sync.upstream, downstream: sync.downstream };
         let known = self.partitions.get_mut(topic);
         if let Some(known) = known.and_then(|partitions| partitions.get_mut(&partition)) {
             return known.push(pair, record);
@@ -158,10 +143,7 @@ impl PartitionSyncs {
                     timestamp: record.timestamp,
                 });
             }
-            if matches!(
-                kind,
-                Some(SyncEventKind::UpstreamRewind | SyncEventKind::DownstreamReset)
-            ) {
+            if matches!(kind, Some(SyncEventKind::UpstreamRewind | SyncEventKind::DownstreamReset)) {
                 self.history.clear();
             }
         }
@@ -189,9 +171,7 @@ impl PartitionSyncs {
 
     /// Returns the last pair at or before `position` on the target.
     pub fn pair_before_downstream(&self, position: Offset) -> Option<SyncPair> {
-        let at = self
-            .history
-            .partition_point(|pair| pair.downstream <= position);
+        let at = self.history.partition_point(|pair| pair.downstream <= position);
         self.history.get(at.checked_sub(1)?).copied()
     }
 }
@@ -219,18 +199,9 @@ mod tests {
     fn events(pairs: &[(i64, i64)]) -> (Vec<SyncEventKind>, PartitionSyncs) {
         let mut syncs = SyncsFacts::new(Thinning::Cursor);
         for (offset, (upstream, downstream)) in (0..).zip(pairs) {
-            let record = InternalRecord {
-                offset: Offset(offset),
-                timestamp: Timestamp(offset),
-                key: &[],
-                value: None,
-            };
-            let sync = OffsetSync {
-                topic: "t",
-                partition: 0,
-                upstream: Offset(*upstream),
-                downstream: Offset(*downstream),
-            };
+            let record = InternalRecord { offset: Offset(offset), timestamp: Timestamp(offset), key: &[], value: None };
+            let sync =
+                OffsetSync { topic: "t", partition: 0, upstream: Offset(*upstream), downstream: Offset(*downstream) };
             syncs.push("t", 0, Some(sync), &record);
         }
         let known = syncs.get("t", 0).unwrap().clone();
@@ -248,10 +219,7 @@ mod tests {
             (vec![(9, 9), (0, 10)], vec![UpstreamRewind]),
             (vec![(9, 9), (10, 0)], vec![DownstreamReset]),
             (vec![(100, 50), (200, 150), (300, 260)], vec![Excess]),
-            (
-                vec![(300, 260), (250, 265), (350, 365)],
-                vec![UpstreamRewind],
-            ),
+            (vec![(300, 260), (250, 265), (350, 365)], vec![UpstreamRewind]),
         ] {
             assert_eq!(events(&pairs).0, kinds, "{pairs:?}");
         }
@@ -261,10 +229,7 @@ mod tests {
     fn history_knows_more_than_the_store_and_ends_at_a_reset() {
         let (_, syncs) = events(&[(0, 0), (6, 5), (10, 8), (15, 12)]);
         assert_eq!(syncs.best_pair(Offset(7)), Some(SyncPair::new(6, 5)));
-        assert_eq!(
-            syncs.pair_before_downstream(Offset(11)),
-            Some(SyncPair::new(10, 8))
-        );
+        assert_eq!(syncs.pair_before_downstream(Offset(11)), Some(SyncPair::new(10, 8)));
         let (_, syncs) = events(&[(100, 200), (150, 251), (200, 10)]);
         assert_eq!(syncs.best_pair(Offset(199)), None);
         assert_eq!(syncs.best_pair(Offset(200)), Some(SyncPair::new(200, 10)));

@@ -35,14 +35,7 @@ impl Transactions {
     /// Creates the state for files on disk. The offsets before `first_dirty` are compacted.
     pub(super) fn new(mut aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
         aborted.sort_unstable_by_key(|it| (it.producer_id, it.last_offset));
-        Self {
-            aborted,
-            aborting: BTreeMap::new(),
-            first_dirty,
-            waiting: BTreeMap::new(),
-            waiting_bytes: 0,
-            dropped: 0,
-        }
+        Self { aborted, aborting: BTreeMap::new(), first_dirty, waiting: BTreeMap::new(), waiting_bytes: 0, dropped: 0 }
     }
 
     /// Creates the state for fetch responses. They end at the last stable offset, so every record not reported as
@@ -53,10 +46,7 @@ impl Transactions {
 
     /// Registers a transaction that the broker reports as aborted, before its records arrive.
     pub(super) fn mark_aborted(&mut self, producer: ProducerId, first_offset: Offset) {
-        self.aborting
-            .entry(producer)
-            .or_default()
-            .insert(first_offset);
+        self.aborting.entry(producer).or_default().insert(first_offset);
     }
 
     /// Handles a transactional record. Returns whether it is already known to be committed.
@@ -96,11 +86,8 @@ impl Transactions {
             *first_offsets = first_offsets.split_off(&marker);
         }
         let waiting = self.waiting.remove(&producer).unwrap_or_default();
-        let described = || {
-            self.aborted
-                .binary_search_by_key(&(producer, marker), |it| (it.producer_id, it.last_offset))
-                .is_ok()
-        };
+        let described =
+            || self.aborted.binary_search_by_key(&(producer, marker), |it| (it.producer_id, it.last_offset)).is_ok();
         let counts = commit || described();
         for record in waiting {
             let bytes = record.key.len() + record.value.as_ref().map_or(0, Vec::len) + 64;
@@ -126,11 +113,7 @@ impl Transactions {
         if aborting.is_some_and(|first| *first <= offset) {
             return true;
         }
-        let from = self
-            .aborted
-            .partition_point(|it| (it.producer_id, it.last_offset) < (producer, offset));
-        self.aborted
-            .get(from)
-            .is_some_and(|it| it.producer_id == producer && it.first_offset <= offset)
+        let from = self.aborted.partition_point(|it| (it.producer_id, it.last_offset) < (producer, offset));
+        self.aborted.get(from).is_some_and(|it| it.producer_id == producer && it.first_offset <= offset)
     }
 }

@@ -66,9 +66,7 @@ pub enum CannotTranslate {
     #[error("cluster \"{0}\" is unknown")]
     NoCluster(String),
     /// The source's groups are not known.
-    #[error(
-        "the groups of cluster \"{0}\" are unknown: no partition of __consumer_offsets was read"
-    )]
+    #[error("the groups of cluster \"{0}\" are unknown: no partition of __consumer_offsets was read")]
     NoGroups(String),
     /// A filter cannot be applied.
     #[error("{0}")]
@@ -82,9 +80,7 @@ pub fn translations(facts: &Facts, flow: &Flow) -> Result<Vec<Translation>, Cann
         return Ok(vec![]);
     }
     let source = cluster(facts, &flow.name.source)?;
-    let groups = source
-        .groups()
-        .ok_or_else(|| CannotTranslate::NoGroups(flow.name.source.clone()))?;
+    let groups = source.groups().ok_or_else(|| CannotTranslate::NoGroups(flow.name.source.clone()))?;
     let mut all = vec![];
     for (name, group) in groups {
         if !is_consumer_group(group) || !passes(&flow.filter_group(name), "groups", name, flow)? {
@@ -112,24 +108,12 @@ fn cluster<'a>(facts: &'a Facts, alias: &str) -> Result<&'a ClusterFacts, Cannot
 
 /// Returns whether Kafka lists the group as a consumer group. A group of Connect workers, for example, is not one.
 pub fn is_consumer_group(group: &GroupFacts) -> bool {
-    group
-        .protocol_type
-        .as_deref()
-        .is_none_or(|kind| kind.is_empty() || kind == "consumer")
+    group.protocol_type.as_deref().is_none_or(|kind| kind.is_empty() || kind == "consumer")
 }
 
-fn passes(
-    taken: &FilterResult,
-    key: &str,
-    name: &str,
-    flow: &Flow,
-) -> Result<bool, CannotTranslate> {
+fn passes(taken: &FilterResult, key: &str, name: &str, flow: &Flow) -> Result<bool, CannotTranslate> {
     taken.known().ok_or_else(|| {
-        let filter = if key == "groups" {
-            &flow.groups
-        } else {
-            &flow.topics
-        };
+        let filter = if key == "groups" { &flow.groups } else { &flow.topics };
         let cause = filter.error().map_or_else(
             || format!("cannot evaluate {key}.exclude or a custom filter class for \"{name}\""),
             ToString::to_string,
@@ -147,20 +131,13 @@ pub fn translate(
 ) -> Translation {
     let remote_topic = flow.checkpoint_topic_name(topic);
     let syncs = partition_syncs(facts, flow, topic, partition);
-    let translated = syncs
-        .as_ref()
-        .map(|syncs| syncs.map_or(Translated::NoSync, |syncs| syncs.store.translate(commit)));
-    let checkpoint = remote_topic
-        .as_deref()
-        .and_then(|remote| known_checkpoint(facts, flow, (group, remote, partition)))
-        .cloned();
+    let translated =
+        syncs.as_ref().map(|syncs| syncs.map_or(Translated::NoSync, |syncs| syncs.store.translate(commit)));
+    let checkpoint =
+        remote_topic.as_deref().and_then(|remote| known_checkpoint(facts, flow, (group, remote, partition))).cloned();
     let emits = flow.emits_checkpoints();
-    let takes_over =
-        translated == Some(Translated::NoSync) && flow.version < KafkaVersion::new(3, 3, 0);
-    let fresh = translated
-        .and_then(Translated::downstream)
-        .or(takes_over.then_some(commit))
-        .filter(|_| emits);
+    let takes_over = translated == Some(Translated::NoSync) && flow.version < KafkaVersion::new(3, 3, 0);
+    let fresh = translated.and_then(Translated::downstream).or(takes_over.then_some(commit)).filter(|_| emits);
     let (downstream, why) = next_checkpoint(flow, commit, fresh, checkpoint.as_ref());
     let why = match why {
         Some(why) => why,
@@ -170,9 +147,7 @@ pub fn translate(
             Some(Translated::NoSync) if takes_over => TranslationReason::TakenOver,
             Some(Translated::NoSync) => TranslationReason::NoSync,
             Some(Translated::TooOld { .. }) => TranslationReason::TooOld,
-            Some(Translated::At { pair, .. }) if pair.upstream == commit => {
-                TranslationReason::Exact
-            }
+            Some(Translated::At { pair, .. }) if pair.upstream == commit => TranslationReason::Exact,
             Some(Translated::At { pair, .. }) => TranslationReason::BehindSync(pair),
         },
     };
@@ -202,18 +177,13 @@ fn next_checkpoint(
     // Up to 3.4.0 every checkpoint was written.
     let always = flow.version < KafkaVersion::new(3, 4, 1);
     match (fresh, last) {
-        (Some(fresh), Some(last))
-            if !always && last.upstream <= commit && fresh <= last.downstream =>
-        {
+        (Some(fresh), Some(last)) if !always && last.upstream <= commit && fresh <= last.downstream => {
             // A checkpoint that equals the new translation is just as exact.
             let why = (fresh != last.downstream).then_some(TranslationReason::CheckpointStays);
             (Some(last.downstream), why)
         }
         (Some(fresh), _) => (Some(fresh), None),
-        (None, Some(last)) => (
-            Some(last.downstream),
-            Some(TranslationReason::CheckpointStays),
-        ),
+        (None, Some(last)) => (Some(last.downstream), Some(TranslationReason::CheckpointStays)),
         (None, None) => (None, None),
     }
 }
@@ -280,27 +250,16 @@ mod tests {
             let flow = flow(KafkaVersion::new(4, 3, 1));
             next_checkpoint(&flow, Offset(commit), Some(Offset(fresh)), Some(&last))
         };
-        for (commit, fresh, expected) in [
-            (250, 176, 201),
-            (370, 176, 201),
-            (400, 376, 376),
-            (240, 176, 176),
-        ] {
+        for (commit, fresh, expected) in [(250, 176, 201), (370, 176, 201), (400, 376, 376), (240, 176, 176)] {
             assert_eq!(next(commit, fresh).0, Some(Offset(expected)), "{commit}");
         }
         let old = flow(KafkaVersion::new(3, 4, 0));
-        assert_eq!(
-            next_checkpoint(&old, Offset(250), Some(Offset(176)), Some(&last)).0,
-            Some(Offset(176))
-        );
+        assert_eq!(next_checkpoint(&old, Offset(250), Some(Offset(176)), Some(&last)).0, Some(Offset(176)));
         let flow = flow(KafkaVersion::new(4, 3, 1));
         assert_eq!(
             next_checkpoint(&flow, Offset(250), None, Some(&last)),
             (Some(Offset(201)), Some(TranslationReason::CheckpointStays))
         );
-        assert_eq!(
-            next_checkpoint(&flow, Offset(250), None, None),
-            (None, None)
-        );
+        assert_eq!(next_checkpoint(&flow, Offset(250), None, None), (None, None));
     }
 }

@@ -38,21 +38,14 @@ pub(super) fn write_rights(facts: &Facts, flow: &Flow) -> WriteAccess {
         None => return WriteAccess::Unknown(source.clone()),
         Some(Acls::Rules(rules)) => rules,
     };
-    let topics = facts
-        .clusters
-        .get(source)
-        .map(ClusterFacts::topics)
-        .unwrap_or_default();
+    let topics = facts.clusters.get(source).map(ClusterFacts::topics).unwrap_or_default();
     let mut missing: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for topic in topics {
         if flow.topic(topic).is_copied() != Some(true) || flow.policy.is_heartbeats(topic) {
             continue;
         }
         let may = writers(there, topic);
-        let lacks: BTreeSet<String> = writers(here, topic)
-            .difference(&may)
-            .map(|who| (*who).to_owned())
-            .collect();
+        let lacks: BTreeSet<String> = writers(here, topic).difference(&may).map(|who| (*who).to_owned()).collect();
         if !lacks.is_empty() && !may.contains("User:*") {
             missing.insert(topic.to_owned(), lacks);
         }
@@ -77,10 +70,7 @@ pub(super) fn rights_on_target(facts: &Facts, flow: &Flow) -> Vec<String> {
         .collect();
     let mut by_writers: BTreeMap<BTreeSet<&str>, BTreeSet<&str>> = BTreeMap::new();
     for topic in topics {
-        by_writers
-            .entry(writers(rules, topic))
-            .or_default()
-            .insert(topic);
+        by_writers.entry(writers(rules, topic)).or_default().insert(topic);
     }
     by_writers
         .iter()
@@ -99,10 +89,7 @@ pub(super) fn rights_on_target(facts: &Facts, flow: &Flow) -> Vec<String> {
 fn writers<'a>(rules: &'a [AclFact], topic: &str) -> BTreeSet<&'a str> {
     let who = |allows: bool| -> BTreeSet<&str> {
         let rules = rules.iter().filter(|rule| rule.allows == allows);
-        rules
-            .filter(|rule| rule.applies_to(topic) && rule.covers_write())
-            .map(|rule| rule.principal.as_str())
-            .collect()
+        rules.filter(|rule| rule.applies_to(topic) && rule.covers_write()).map(|rule| rule.principal.as_str()).collect()
     };
     let denied = who(false);
     let mut allowed = who(true);
@@ -130,17 +117,10 @@ mod tests {
     fn rights(source: Option<Acls>, target: Option<Acls>) -> WriteAccess {
         let mut facts = Facts::default();
         for (alias, acls) in [("a", source), ("b", target)] {
-            let topics =
-                ["orders", "clicks", "__x"].map(|it| (it.to_owned(), TopicMetadata::default()));
+            let topics = ["orders", "clicks", "__x"].map(|it| (it.to_owned(), TopicMetadata::default()));
             let cluster = ClusterFacts {
-                metadata: Some(ClusterMetadata {
-                    topics: BTreeMap::from(topics),
-                    ..ClusterMetadata::default()
-                }),
-                live: Some(LiveFacts {
-                    acls,
-                    ..LiveFacts::default()
-                }),
+                metadata: Some(ClusterMetadata { topics: BTreeMap::from(topics), ..ClusterMetadata::default() }),
+                live: Some(LiveFacts { acls, ..LiveFacts::default() }),
                 ..ClusterFacts::default()
             };
             facts.clusters.insert(alias.to_owned(), cluster);
@@ -171,26 +151,11 @@ mod tests {
         ]);
         let names = |names: &[&str]| names.iter().map(|it| format!("User:{it}")).collect();
         let missing = BTreeMap::from([("orders".to_owned(), names(&["bob", "carl"]))]);
-        assert_eq!(
-            rights(Some(source.clone()), Some(target)),
-            WriteAccess::Missing(missing)
-        );
-        assert_eq!(
-            rights(Some(source.clone()), Some(Acls::NoAuthorizer)),
-            WriteAccess::Unrestricted
-        );
-        assert_eq!(
-            rights(Some(source), None),
-            WriteAccess::Unknown("b".to_owned())
-        );
+        assert_eq!(rights(Some(source.clone()), Some(target)), WriteAccess::Missing(missing));
+        assert_eq!(rights(Some(source.clone()), Some(Acls::NoAuthorizer)), WriteAccess::Unrestricted);
+        assert_eq!(rights(Some(source), None), WriteAccess::Unknown("b".to_owned()));
         let none = Some(Acls::Rules(vec![]));
-        assert_eq!(
-            rights(None, none.clone()),
-            WriteAccess::Unknown("a".to_owned())
-        );
-        assert_eq!(
-            rights(Some(Acls::NoAuthorizer), none),
-            WriteAccess::SourceUnrestricted
-        );
+        assert_eq!(rights(None, none.clone()), WriteAccess::Unknown("a".to_owned()));
+        assert_eq!(rights(Some(Acls::NoAuthorizer), none), WriteAccess::SourceUnrestricted);
     }
 }

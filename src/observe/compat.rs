@@ -1,14 +1,12 @@
 //! The released paths of items that have moved or were renamed.
 
 pub use crate::observe::{
-    EventSource as ToldBy, InferenceSources as SignSources, InferredBoot as BootSigns,
-    PollInterval as LookDistance, ProcessIdentity as ProcessLife, TimeEstimate as Span,
+    EventSource as ToldBy, InferenceSources as SignSources, InferredBoot as BootSigns, PollInterval as LookDistance,
+    ProcessIdentity as ProcessLife, TimeEstimate as Span,
 };
 
 pub(super) mod cluster {
-    pub use crate::observe::cluster::{
-        SAMPLE_TIMEOUT as LOOK_LIMIT, sample_cluster as look_at_cluster,
-    };
+    pub use crate::observe::cluster::{SAMPLE_TIMEOUT as LOOK_LIMIT, sample_cluster as look_at_cluster};
 }
 
 pub(super) mod mirror {
@@ -16,9 +14,7 @@ pub(super) mod mirror {
 }
 
 pub(super) mod server_log {
-    pub use crate::observe::server_log::{
-        BootProblem as BootTrouble, UncleanablePartition as GivenUp,
-    };
+    pub use crate::observe::server_log::{BootProblem as BootTrouble, UncleanablePartition as GivenUp};
 }
 
 mod methods {
@@ -33,11 +29,7 @@ mod methods {
 
     #[doc(hidden)]
     impl BootWatch {
-        pub fn look(
-            &mut self,
-            now: Timestamp,
-            timeout: Duration,
-        ) -> io::Result<Option<BootReport>> {
+        pub fn look(&mut self, now: Timestamp, timeout: Duration) -> io::Result<Option<BootReport>> {
             Self::poll(self, now, timeout)
         }
 

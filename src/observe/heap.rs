@@ -36,10 +36,7 @@ pub fn heap_of(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Heap
     let of_process = pid.and_then(|pid| {
         let line = fs::read(root.join(format!("proc/{pid}/cmdline"))).ok()?;
         let line = String::from_utf8_lossy(&line);
-        Some(Heap {
-            bytes: last_limit(line.split('\0'))?,
-            source: format!("-Xmx of process {pid}"),
-        })
+        Some(Heap { bytes: last_limit(line.split('\0'))?, source: format!("-Xmx of process {pid}") })
     });
     of_process.or_else(|| of_unit(root, unit?))
 }
@@ -59,10 +56,9 @@ fn of_unit(root: &Path, unit: &str) -> Option<Heap> {
     let own = last_limit(command.iter().map(String::as_str));
     let (bytes, source) = match own {
         Some(bytes) => (bytes, format!("-Xmx in ExecStart= of {unit}")),
-        None if service.unreadable.is_empty() && command.iter().any(|it| it.ends_with(SCRIPT)) => (
-            SCRIPT_DEFAULT_HEAP,
-            format!("the default of {SCRIPT}, as {unit} sets no KAFKA_HEAP_OPTS"),
-        ),
+        None if service.unreadable.is_empty() && command.iter().any(|it| it.ends_with(SCRIPT)) => {
+            (SCRIPT_DEFAULT_HEAP, format!("the default of {SCRIPT}, as {unit} sets no KAFKA_HEAP_OPTS"))
+        }
         None => return None,
     };
     Some(Heap { bytes, source })
@@ -113,21 +109,13 @@ mod tests {
         let more = "Environment=\"LOG_DIR=/x\" \"KAFKA_HEAP_OPTS=-Xms1g -Xmx6G\"\n";
         assert_eq!(unit(more).0, 6 << 30);
         fs::create_dir_all(tmp.path().join("etc/default")).unwrap();
-        fs::write(
-            tmp.path().join("etc/default/kafka"),
-            "# KAFKA\nKAFKA_HEAP_OPTS='-Xmx768m'\n",
-        )
-        .unwrap();
+        fs::write(tmp.path().join("etc/default/kafka"), "# KAFKA\nKAFKA_HEAP_OPTS='-Xmx768m'\n").unwrap();
         let (bytes, source) = unit(&format!("{more}EnvironmentFile=-/etc/default/kafka\n"));
         assert_eq!(bytes, 768 << 20);
         assert_eq!(source, "KAFKA_HEAP_OPTS in /etc/default/kafka");
         let proc = tmp.path().join("proc/7");
         fs::create_dir_all(&proc).unwrap();
-        fs::write(
-            proc.join("cmdline"),
-            "java\0-Xmx1g\0-Xmx2048m\0kafka.Kafka\0",
-        )
-        .unwrap();
+        fs::write(proc.join("cmdline"), "java\0-Xmx1g\0-Xmx2048m\0kafka.Kafka\0").unwrap();
         assert_eq!(unit(more), (2 << 30, "-Xmx of process 7".to_owned()));
         assert_eq!(heap_of(tmp.path(), None, None), None);
     }

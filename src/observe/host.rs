@@ -32,9 +32,7 @@ pub fn open_files_of(root: &Path, pid: u32) -> Option<u64> {
 /// Returns the soft and the hard limit on the open files of a process.
 pub(super) fn open_file_limits(root: &Path, pid: u32) -> Option<(u64, u64)> {
     let text = fs::read_to_string(root.join(format!("proc/{pid}/limits"))).ok()?;
-    let line = text
-        .lines()
-        .find_map(|line| line.strip_prefix("Max open files"))?;
+    let line = text.lines().find_map(|line| line.strip_prefix("Max open files"))?;
     let mut limits = line.split_whitespace().map(|it| match it {
         "unlimited" => Some(u64::MAX),
         number => number.parse().ok(),
@@ -46,17 +44,9 @@ pub(super) fn open_file_limits(root: &Path, pid: u32) -> Option<(u64, u64)> {
 pub fn named_mounts(root: &Path) -> Vec<NamedMount> {
     let mut mounts = Vec::new();
     let fstab = root.join("etc/fstab");
-    for (number, line) in fs::read_to_string(&fstab)
-        .unwrap_or_default()
-        .lines()
-        .enumerate()
-    {
+    for (number, line) in fs::read_to_string(&fstab).unwrap_or_default().lines().enumerate() {
         if let Some((source, mount_point)) = parse_fstab(line) {
-            mounts.push(NamedMount {
-                mount_point,
-                source,
-                told_by: format!("/etc/fstab line {}", number + 1),
-            });
+            mounts.push(NamedMount { mount_point, source, told_by: format!("/etc/fstab line {}", number + 1) });
         }
     }
     for dir in UNIT_DIRS {
@@ -64,17 +54,13 @@ pub fn named_mounts(root: &Path) -> Vec<NamedMount> {
             let text = fs::read_to_string(&file).unwrap_or_default();
             let value = |key: &str| {
                 let mut lines = text.lines().rev().filter_map(|line| line.split_once('='));
-                lines
-                    .find(|(name, _)| name.trim() == key)
-                    .map(|(_, value)| value.trim().to_owned())
+                lines.find(|(name, _)| name.trim() == key).map(|(_, value)| value.trim().to_owned())
             };
             let (Some(source), Some(mount_point)) = (value("What"), value("Where")) else {
                 continue;
             };
             if is_volume(&value("Type").unwrap_or_default())
-                && !mounts
-                    .iter()
-                    .any(|known| known.mount_point == Path::new(&mount_point))
+                && !mounts.iter().any(|known| known.mount_point == Path::new(&mount_point))
             {
                 mounts.push(NamedMount {
                     mount_point: PathBuf::from(mount_point),
@@ -88,9 +74,8 @@ pub fn named_mounts(root: &Path) -> Vec<NamedMount> {
 }
 
 fn is_volume(fs_type: &str) -> bool {
-    const OTHERS: [&str; 9] = [
-        "swap", "proc", "sysfs", "devpts", "debugfs", "tracefs", "fusectl", "configfs", "mqueue",
-    ];
+    const OTHERS: [&str; 9] =
+        ["swap", "proc", "sysfs", "devpts", "debugfs", "tracefs", "fusectl", "configfs", "mqueue"];
     !OTHERS.contains(&fs_type)
 }
 
@@ -132,14 +117,8 @@ pub fn mount_error(root: &Path, source: &str) -> Option<String> {
     let mut last = None;
     let take = |record: &str| {
         let message = record.split_once(';').map(|(_, message)| message);
-        let is_named = |text: &str| {
-            text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-')
-                .any(|it| it == name)
-        };
-        if message
-            .and_then(attached_disk)
-            .is_some_and(|disk| is_on_disk(&name, disk))
-        {
+        let is_named = |text: &str| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').any(|it| it == name);
+        if message.and_then(attached_disk).is_some_and(|disk| is_on_disk(&name, disk)) {
             last = None;
         } else if let Some(message) = message.filter(|it| is_named(it) && is_error(it)) {
             last = Some(format!("kernel: {message}"));
@@ -152,9 +131,7 @@ pub fn mount_error(root: &Path, source: &str) -> Option<String> {
 
 fn is_error(line: &str) -> bool {
     let lower = line.to_ascii_lowercase();
-    ["error", "fail", "corrupt", "unable to mount", "remount"]
-        .iter()
-        .any(|word| lower.contains(word))
+    ["error", "fail", "corrupt", "unable to mount", "remount"].iter().any(|word| lower.contains(word))
 }
 
 #[cfg(test)]
@@ -174,23 +151,11 @@ mod tests {
             "# comment\nUUID=1 / ext4 defaults 0 1\n/dev/sdb1 /data\\040one xfs noatime 0 2\n\
              /dev/sdc1 /spare xfs noauto 0 2\n/dev/sda2 none swap sw 0 0\n",
         );
-        write(
-            "etc/systemd/system/data-two.mount",
-            "[Mount]\nWhat=/dev/disk/by-label/two\nWhere=/data/two\nType=xfs\n",
-        );
+        write("etc/systemd/system/data-two.mount", "[Mount]\nWhat=/dev/disk/by-label/two\nWhere=/data/two\nType=xfs\n");
         let mounts = named_mounts(tmp.path());
-        let found: Vec<(&str, &str)> = mounts
-            .iter()
-            .map(|mount| (mount.mount_point.to_str().unwrap(), mount.source.as_str()))
-            .collect();
-        assert_eq!(
-            found,
-            [
-                ("/", "UUID=1"),
-                ("/data one", "/dev/sdb1"),
-                ("/data/two", "/dev/disk/by-label/two")
-            ]
-        );
+        let found: Vec<(&str, &str)> =
+            mounts.iter().map(|mount| (mount.mount_point.to_str().unwrap(), mount.source.as_str())).collect();
+        assert_eq!(found, [("/", "UUID=1"), ("/data one", "/dev/sdb1"), ("/data/two", "/dev/disk/by-label/two")]);
         assert_eq!(mounts[1].told_by, "/etc/fstab line 3");
     }
 
@@ -198,10 +163,7 @@ mod tests {
     fn a_device_that_is_not_there_is_the_error() {
         let tmp = tempfile::tempdir().unwrap();
         let error = mount_error(tmp.path(), "UUID=\"7f-1\"").unwrap();
-        assert!(
-            error.starts_with("/dev/disk/by-uuid/7f-1 does not exist"),
-            "{error}"
-        );
+        assert!(error.starts_with("/dev/disk/by-uuid/7f-1 does not exist"), "{error}");
         assert_eq!(mount_error(tmp.path(), "host:/export"), None);
     }
 

@@ -20,23 +20,12 @@ pub struct JarVersion {
 /// `kafka_2.13-7.9.1-ccs.jar` (Confluent Platform 7.9 is Apache 3.9), `kafka_2.13-3.7.1.redhat-00001.jar`.
 pub fn version_of_jar_name(name: &str) -> Option<JarVersion> {
     let stem = name.strip_suffix(".jar")?;
-    if [
-        "-sources",
-        "-javadoc",
-        "-test",
-        "-scaladoc",
-        "-test-sources",
-    ]
-    .iter()
-    .any(|kind| stem.ends_with(kind))
-    {
+    if ["-sources", "-javadoc", "-test", "-scaladoc", "-test-sources"].iter().any(|kind| stem.ends_with(kind)) {
         return None;
     }
     let version = match stem.strip_prefix("kafka_2.") {
         // Skip Scala's minor version.
-        Some(rest) => rest
-            .trim_start_matches(|c: char| c.is_ascii_digit())
-            .strip_prefix('-')?,
+        Some(rest) => rest.trim_start_matches(|c: char| c.is_ascii_digit()).strip_prefix('-')?,
         None => ["kafka-server-common-", "kafka-server-", "kafka-clients-"]
             .iter()
             .find_map(|prefix| stem.strip_prefix(prefix))?,
@@ -50,30 +39,18 @@ pub fn version_of_jar_name(name: &str) -> Option<JarVersion> {
     } else {
         (version != own.to_string()).then(|| version.to_owned())
     };
-    Some(JarVersion {
-        version: own,
-        jar: name.to_owned(),
-        vendor,
-    })
+    Some(JarVersion { version: own, jar: name.to_owned(), vendor })
 }
 
 /// Returns the release that a class path names. `under` maps the dir of a `*` entry into the process's root.
 ///
 /// The broker's own jar takes precedence over library jars, which a plugin may bring in another release.
-pub fn version_of_class_path(
-    class_path: &str,
-    under: &dyn Fn(&Path) -> PathBuf,
-) -> Option<JarVersion> {
+pub fn version_of_class_path(class_path: &str, under: &dyn Fn(&Path) -> PathBuf) -> Option<JarVersion> {
     let mut names = Vec::new();
     for entry in class_path.split(':').filter(|entry| !entry.is_empty()) {
         match entry.strip_suffix('*') {
             Some(dir) => names.extend(jar_names(&under(Path::new(dir)))),
-            None => names.extend(
-                Path::new(entry)
-                    .file_name()
-                    .and_then(|name| name.to_str())
-                    .map(str::to_owned),
-            ),
+            None => names.extend(Path::new(entry).file_name().and_then(|name| name.to_str()).map(str::to_owned)),
         }
     }
     best(&names)
@@ -98,14 +75,9 @@ fn jar_names(dir: &Path) -> Vec<String> {
 
 /// Returns the version from the most reliable jar name.
 fn best(names: &[String]) -> Option<JarVersion> {
-    ["kafka_2.", "kafka-server-", "kafka-clients-"]
-        .iter()
-        .find_map(|prefix| {
-            names
-                .iter()
-                .filter(|name| name.starts_with(prefix))
-                .find_map(|name| version_of_jar_name(name))
-        })
+    ["kafka_2.", "kafka-server-", "kafka-clients-"].iter().find_map(|prefix| {
+        names.iter().filter(|name| name.starts_with(prefix)).find_map(|name| version_of_jar_name(name))
+    })
 }
 
 #[cfg(test)]
@@ -119,34 +91,14 @@ mod tests {
             ("kafka_2.12-3.9.1.jar", (3, 9, 1), None),
             ("kafka-server-4.1.2.jar", (4, 1, 2), None),
             ("kafka-clients-3.8.0.jar", (3, 8, 0), None),
-            (
-                "kafka_2.13-7.9.1-ccs.jar",
-                (3, 9, 1),
-                Some("Confluent Platform 7.9.1-ccs"),
-            ),
-            (
-                "kafka_2.13-8.0.0-ce.jar",
-                (4, 0, 0),
-                Some("Confluent Platform 8.0.0-ce"),
-            ),
-            (
-                "kafka_2.13-3.7.1.redhat-00001.jar",
-                (3, 7, 1),
-                Some("3.7.1.redhat-00001"),
-            ),
-            (
-                "kafka_2.13-3.4.1.7.2.18.0-641.jar",
-                (3, 4, 1),
-                Some("3.4.1.7.2.18.0-641"),
-            ),
+            ("kafka_2.13-7.9.1-ccs.jar", (3, 9, 1), Some("Confluent Platform 7.9.1-ccs")),
+            ("kafka_2.13-8.0.0-ce.jar", (4, 0, 0), Some("Confluent Platform 8.0.0-ce")),
+            ("kafka_2.13-3.7.1.redhat-00001.jar", (3, 7, 1), Some("3.7.1.redhat-00001")),
+            ("kafka_2.13-3.4.1.7.2.18.0-641.jar", (3, 4, 1), Some("3.4.1.7.2.18.0-641")),
         ] {
             let found = version_of_jar_name(name).unwrap_or_else(|| panic!("{name}"));
             let (major, minor, patch) = version;
-            assert_eq!(
-                found.version,
-                KafkaVersion::new(major, minor, patch),
-                "{name}"
-            );
+            assert_eq!(found.version, KafkaVersion::new(major, minor, patch), "{name}");
             assert_eq!(found.vendor.as_deref(), vendor, "{name}");
         }
         for name in [
@@ -165,17 +117,10 @@ mod tests {
     #[test]
     fn the_broker_s_own_jar_counts_before_a_plugin_s() {
         let dir = tempfile::tempdir().unwrap();
-        for name in [
-            "kafka_2.13-4.1.2.jar",
-            "kafka-clients-4.1.2.jar",
-            "readme.txt",
-        ] {
+        for name in ["kafka_2.13-4.1.2.jar", "kafka-clients-4.1.2.jar", "readme.txt"] {
             fs::write(dir.path().join(name), "").unwrap();
         }
-        let class_path = format!(
-            "/plugins/kafka-clients-2.8.0.jar:{}/*",
-            dir.path().display()
-        );
+        let class_path = format!("/plugins/kafka-clients-2.8.0.jar:{}/*", dir.path().display());
         let found = version_of_class_path(&class_path, &Path::to_path_buf).unwrap();
         assert_eq!(found.version, KafkaVersion::new(4, 1, 2));
         assert_eq!(version_of_jar_dir(dir.path()), Some(found));

@@ -29,10 +29,7 @@ pub fn kernel_io_errors(kmsg: &Path) -> BTreeMap<String, DeviceErrors> {
         } else if let Some(device) = device_of(text) {
             let since = attached.entry(device.to_owned());
             let since = since.or_insert_with(|| attached_at(root, device));
-            let at = header
-                .split(',')
-                .nth(2)
-                .and_then(|it| it.parse::<u64>().ok());
+            let at = header.split(',').nth(2).and_then(|it| it.parse::<u64>().ok());
             if at.zip(*since).is_none_or(|(at, since)| at >= since) {
                 let of_device = errors.entry(device.to_owned()).or_default();
                 of_device.count += 1;
@@ -49,9 +46,7 @@ pub fn kernel_io_errors(kmsg: &Path) -> BTreeMap<String, DeviceErrors> {
 fn attached_at(root: &Path, device: &str) -> Option<u64> {
     let numbers = read_to_string(root.join("sys/class/block").join(device).join("dev")).ok()?;
     let record = read_to_string(root.join(format!("run/udev/data/b{}", numbers.trim()))).ok()?;
-    record
-        .lines()
-        .find_map(|line| line.strip_prefix("I:")?.parse().ok())
+    record.lines().find_map(|line| line.strip_prefix("I:")?.parse().ok())
 }
 
 /// Returns the disk that a line reports as newly attached.
@@ -61,16 +56,8 @@ pub(super) fn attached_disk(text: &str) -> Option<&str> {
         return disk.starts_with("loop").then_some(disk);
     }
     let is_new = text.contains("] Attached SCSI ")
-        || text.starts_with("virtio_blk ")
-            && text.contains("-byte logical blocks")
-            && !text.contains("new size");
-    Some(
-        text.split_once('[')
-            .filter(|_| is_new)?
-            .1
-            .split_once(']')?
-            .0,
-    )
+        || text.starts_with("virtio_blk ") && text.contains("-byte logical blocks") && !text.contains("new size");
+    Some(text.split_once('[').filter(|_| is_new)?.1.split_once(']')?.0)
 }
 
 /// Checks whether `device` is `disk` or one of its partitions: `sdb1` of `sdb`, `loop1p1` of `loop1`.
@@ -79,9 +66,7 @@ pub(super) fn is_on_disk(device: &str, disk: &str) -> bool {
     match device.strip_prefix(disk) {
         None => false,
         Some("") => true,
-        Some(rest) if disk.ends_with(|c: char| c.is_ascii_digit()) => {
-            rest.strip_prefix('p').is_some_and(is_number)
-        }
+        Some(rest) if disk.ends_with(|c: char| c.is_ascii_digit()) => rest.strip_prefix('p').is_some_and(is_number),
         Some(rest) => is_number(rest),
     }
 }
@@ -103,9 +88,7 @@ fn device_of(text: &str) -> Option<&str> {
     if text.starts_with("EXT4-fs error (device ") || text.starts_with("BTRFS error (device ") {
         return name_after("(device ");
     }
-    let is_bad = ["I/O error", "Corruption", "shut down", "Shutting down"]
-        .iter()
-        .any(|word| text.contains(word));
+    let is_bad = ["I/O error", "Corruption", "shut down", "Shutting down"].iter().any(|word| text.contains(word));
     if is_bad && text.starts_with("XFS (") {
         return name_after("XFS (");
     }
@@ -130,14 +113,8 @@ mod tests {
                      3,7,16,-;I/O error, dev sdb, sector 4096\n";
         std::fs::write(&path, lines).unwrap();
         let errors = kernel_io_errors(&path);
-        let found: Vec<(&str, u64)> = errors
-            .iter()
-            .map(|(device, errors)| (device.as_str(), errors.count))
-            .collect();
-        assert_eq!(
-            found,
-            [("dm-0", 1), ("nvme0n1p1", 1), ("sdb", 2), ("sdc1", 1)]
-        );
+        let found: Vec<(&str, u64)> = errors.iter().map(|(device, errors)| (device.as_str(), errors.count)).collect();
+        assert_eq!(found, [("dm-0", 1), ("nvme0n1p1", 1), ("sdb", 2), ("sdc1", 1)]);
         assert_eq!(errors["sdb"].last, "I/O error, dev sdb, sector 4096");
         assert!(kernel_io_errors(&dir.path().join("none")).is_empty());
     }
@@ -168,13 +145,7 @@ mod tests {
             std::fs::write(path, text).unwrap();
         }
         let errors = kernel_io_errors(&root.path().join("dev/kmsg"));
-        let found: Vec<_> = errors
-            .iter()
-            .map(|(name, it)| (name.as_str(), it.count))
-            .collect();
-        assert_eq!(
-            found,
-            [("loop10", 1), ("nvme1n1", 1), ("sdba", 1), ("vdc", 1)]
-        );
+        let found: Vec<_> = errors.iter().map(|(name, it)| (name.as_str(), it.count)).collect();
+        assert_eq!(found, [("loop10", 1), ("nvme1n1", 1), ("sdba", 1), ("vdc", 1)]);
     }
 }

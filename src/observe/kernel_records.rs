@@ -35,11 +35,7 @@ pub(super) fn each_line(kmsg: &Path, mut take: impl FnMut(&str)) -> io::Result<(
                 text.lines().for_each(&mut take);
             }
             // The record was overwritten, or a signal interrupted the read.
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    io::ErrorKind::BrokenPipe | io::ErrorKind::Interrupted
-                ) => {}
+            Err(error) if matches!(error.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::Interrupted) => {}
             Err(_) => break,
         }
     }

@@ -30,24 +30,18 @@ mod unit_setting;
 
 pub(crate) use boot::server_log_of;
 pub use boot::{
-    Attempt, BootMeter, BootProgress, BootReport, BootSource, BootSources, BootWatch, CatchUp,
-    DirReport, EventSource, FirstPass, History, InferenceSources, InferredBoot, LoadedDir,
-    LogBytes, Origin, PollInterval, ProcessIdentity, Reads, RecoveryThreads, SETTLE, SegmentBytes,
-    SourceReport, ThreadReads, TimeEstimate, WorkReport, is_listening, listening_here, log_file_of,
-    reads_per_byte,
+    Attempt, BootMeter, BootProgress, BootReport, BootSource, BootSources, BootWatch, CatchUp, DirReport, EventSource,
+    FirstPass, History, InferenceSources, InferredBoot, LoadedDir, LogBytes, Origin, PollInterval, ProcessIdentity,
+    Reads, RecoveryThreads, SETTLE, SegmentBytes, SourceReport, ThreadReads, TimeEstimate, WorkReport, is_listening,
+    listening_here, log_file_of, reads_per_byte,
 };
 pub use heap::{Heap, heap_of};
 pub use host::{NamedMount, max_map_count, mount_error, named_mounts, open_files_of};
 pub use jar::{JarVersion, version_of_class_path, version_of_jar_dir, version_of_jar_name};
 pub use kernel_log::{DeviceErrors, kernel_io_errors};
-pub use metrics::{
-    AgentKind, BootMetrics, MetricsAgent, MetricsAnswer, MetricsPoll, SegmentsLeft,
-    agents_of_process,
-};
+pub use metrics::{AgentKind, BootMetrics, MetricsAgent, MetricsAnswer, MetricsPoll, SegmentsLeft, agents_of_process};
 pub(crate) use process::log_dirs_in_use;
-pub use process::{
-    BrokerProcess, BrokerSearch, ProcessConfig, find_brokers, is_broker, open_under,
-};
+pub use process::{BrokerProcess, BrokerSearch, ProcessConfig, find_brokers, is_broker, open_under};
 pub(crate) use protected::{is_protected, protected_program};
 pub(crate) use script::Script;
 pub(crate) use script::supervisord::SupervisedProgram;

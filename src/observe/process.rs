@@ -147,53 +147,35 @@ fn broker(proc: &Path, dir: &Path, pid: u32, line: &[u8]) -> Option<BrokerProces
     let elsewhere = is_elsewhere(proc, dir);
     let config = match (command.config, &cwd) {
         (None, _) => ProcessConfig::Unnamed,
-        (Some(named), _) if elsewhere && named.is_absolute() => {
-            ProcessConfig::Elsewhere { inside: named }
-        }
-        (Some(named), Some(cwd)) if elsewhere => ProcessConfig::Elsewhere {
-            inside: cwd.join(named),
-        },
+        (Some(named), _) if elsewhere && named.is_absolute() => ProcessConfig::Elsewhere { inside: named },
+        (Some(named), Some(cwd)) if elsewhere => ProcessConfig::Elsewhere { inside: cwd.join(named) },
         (Some(named), _) if named.is_absolute() => ProcessConfig::Path(named),
         (Some(named), Some(cwd)) => ProcessConfig::Path(cwd.join(named)),
         (Some(named), None) => ProcessConfig::UnknownDir { named },
     };
     let root = dir.join("root");
     let under = |path: &Path| {
-        let absolute = cwd
-            .as_ref()
-            .map_or_else(|| path.to_owned(), |cwd| cwd.join(path));
-        if elsewhere {
-            open_under(&root, &absolute)
-        } else {
-            absolute
-        }
+        let absolute = cwd.as_ref().map_or_else(|| path.to_owned(), |cwd| cwd.join(path));
+        if elsewhere { open_under(&root, &absolute) } else { absolute }
     };
-    let class_path = command
-        .class_path
-        .or_else(|| environment(dir).remove("CLASSPATH"));
+    let class_path = command.class_path.or_else(|| environment(dir).remove("CLASSPATH"));
     Some(BrokerProcess {
         pid,
         uid: fs::metadata(dir).map_or(0, |meta| meta.uid()),
         config,
         overrides: command.overrides,
         version: class_path.and_then(|class_path| version_of_class_path(&class_path, &under)),
-        unit: fs::read_to_string(dir.join("cgroup"))
-            .ok()
-            .and_then(|text| unit_of_cgroup(&text)),
+        unit: fs::read_to_string(dir.join("cgroup")).ok().and_then(|text| unit_of_cgroup(&text)),
         cwd,
     })
 }
 
 /// Returns the log dirs whose lock file process `pid` has open, as the process sees them.
 pub(crate) fn log_dirs_in_use(proc: &Path, pid: u32) -> Vec<PathBuf> {
-    let descriptors = fs::read_dir(proc.join(format!("{pid}/fd")))
-        .into_iter()
-        .flatten();
+    let descriptors = fs::read_dir(proc.join(format!("{pid}/fd"))).into_iter().flatten();
     let files = descriptors.filter_map(|it| fs::read_link(it.ok()?.path()).ok());
     let locks = files.filter(|it| it.ends_with(".lock"));
-    locks
-        .filter_map(|it| Some(it.parent()?.to_owned()))
-        .collect()
+    locks.filter_map(|it| Some(it.parent()?.to_owned())).collect()
 }
 
 /// Returns the path by which `path` of another mount namespace can be opened, through the process's `root`.
@@ -207,14 +189,11 @@ fn is_elsewhere(proc: &Path, dir: &Path) -> bool {
     match (namespace(proc.join("self")), namespace(dir.to_owned())) {
         (Some(ours), Some(theirs)) if ours != theirs => {
             // Services with private mounts (ProtectSystem= and the like) see the same files at the same places.
-            fs::metadata(dir.join("root/"))
-                .map(|meta| (meta.dev(), meta.ino()))
-                .ok()
+            fs::metadata(dir.join("root/")).map(|meta| (meta.dev(), meta.ino())).ok()
                 != fs::metadata("/").map(|meta| (meta.dev(), meta.ino())).ok()
         }
         // Another user's namespace is hidden, but its mount table is not.
-        (_, None) => (root_mount(&proc.join("self")).zip(root_mount(dir)))
-            .is_some_and(|(ours, theirs)| ours != theirs),
+        (_, None) => (root_mount(&proc.join("self")).zip(root_mount(dir))).is_some_and(|(ours, theirs)| ours != theirs),
         _ => false,
     }
 }
@@ -243,10 +222,7 @@ fn parse_command(words: &[&[u8]]) -> Option<BrokerCommand> {
     let program = words.first()?;
     if program.ends_with(NATIVE_PROGRAM) || *program == MAIN_CLASS {
         let at = words.iter().position(|word| *word == b"--config")?;
-        return Some(BrokerCommand {
-            config: words.get(at + 1).map(|word| path(word)),
-            ..BrokerCommand::default()
-        });
+        return Some(BrokerCommand { config: words.get(at + 1).map(|word| path(word)), ..BrokerCommand::default() });
     }
     // A shell that starts the broker also has the class among its arguments, so the program must be Java.
     if !program.ends_with(b"java") {
@@ -290,9 +266,7 @@ fn lossy(word: &[u8]) -> String {
 fn environment(dir: &Path) -> BTreeMap<String, String> {
     let text = lossy(&fs::read(dir.join("environ")).unwrap_or_default());
     let pairs = text.split('\0').filter_map(|pair| pair.split_once('='));
-    pairs
-        .map(|(name, value)| (name.to_owned(), value.to_owned()))
-        .collect()
+    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
 /// Returns the systemd service that a cgroup path ends in.
@@ -300,10 +274,7 @@ pub(super) fn unit_of_cgroup(text: &str) -> Option<String> {
     text.lines().find_map(|line| {
         let path = line.splitn(3, ':').nth(2)?;
         // Take the innermost service: a user's units are nested in `user@1000.service`.
-        path.split('/')
-            .rev()
-            .find(|part| part.ends_with(".service"))
-            .map(str::to_owned)
+        path.split('/').rev().find(|part| part.ends_with(".service")).map(str::to_owned)
     })
 }
 
@@ -341,81 +312,37 @@ mod tests {
             Some("/opt/kafka"),
         );
         fs::write(proc.join("12/cgroup"), "0::/system.slice/kafka.service\n").unwrap();
-        fake(
-            proc,
-            13,
-            &["java", "-cp", "x.jar", "kafka.Kafka", "rel.properties"],
-            None,
-        );
+        fake(proc, 13, &["java", "-cp", "x.jar", "kafka.Kafka", "rel.properties"], None);
         fake(
             proc,
             14,
-            &[
-                "bash",
-                "/opt/kafka/bin/kafka-run-class.sh",
-                "kafka.Kafka",
-                "/etc/kafka/server.properties",
-            ],
+            &["bash", "/opt/kafka/bin/kafka-run-class.sh", "kafka.Kafka", "/etc/kafka/server.properties"],
             Some("/"),
         );
-        fake(
-            proc,
-            15,
-            &["java", "-cp", "x.jar", "kafka.tools.ConsoleConsumer"],
-            Some("/"),
-        );
-        fake(
-            proc,
-            16,
-            &[
-                "/opt/kafka/kafka.Kafka",
-                "start",
-                "--config",
-                "/etc/kafka/server.properties",
-            ],
-            Some("/"),
-        );
+        fake(proc, 15, &["java", "-cp", "x.jar", "kafka.tools.ConsoleConsumer"], Some("/"));
+        fake(proc, 16, &["/opt/kafka/kafka.Kafka", "start", "--config", "/etc/kafka/server.properties"], Some("/"));
         fake(proc, 17, &[], Some("/"));
         assert!(is_broker(proc, 12) && !is_broker(proc, 14) && !is_broker(proc, 99));
         let search = find_brokers(proc);
         let pids: Vec<u32> = search.brokers.iter().map(|broker| broker.pid).collect();
         assert_eq!(pids, [12, 13, 16]);
         let first = &search.brokers[0];
-        assert_eq!(
-            first.config,
-            ProcessConfig::Path("/opt/kafka/config/server.properties".into())
-        );
+        assert_eq!(first.config, ProcessConfig::Path("/opt/kafka/config/server.properties".into()));
         assert_eq!(first.overrides, [("node.id".to_owned(), "7".to_owned())]);
-        assert_eq!(
-            first.version.as_ref().unwrap().version,
-            KafkaVersion::new(4, 1, 2)
-        );
+        assert_eq!(first.version.as_ref().unwrap().version, KafkaVersion::new(4, 1, 2));
         assert_eq!(first.unit.as_deref(), Some("kafka.service"));
-        assert_eq!(
-            search.brokers[1].config,
-            ProcessConfig::UnknownDir {
-                named: "rel.properties".into()
-            }
-        );
+        assert_eq!(search.brokers[1].config, ProcessConfig::UnknownDir { named: "rel.properties".into() });
         assert_eq!(search.brokers[1].version, None);
-        assert_eq!(
-            search.brokers[2].config,
-            ProcessConfig::Path("/etc/kafka/server.properties".into())
-        );
+        assert_eq!(search.brokers[2].config, ProcessConfig::Path("/etc/kafka/server.properties".into()));
     }
 
     #[test]
     fn a_user_s_unit_is_the_innermost() {
         assert_eq!(
-            unit_of_cgroup(
-                "0::/user.slice/user-1000.slice/user@1000.service/app.slice/kafka.service\n"
-            ),
+            unit_of_cgroup("0::/user.slice/user-1000.slice/user@1000.service/app.slice/kafka.service\n"),
             Some("kafka.service".to_owned())
         );
-        assert_eq!(
-            unit_of_cgroup("0::/kubepods.slice/cri-containerd-1.scope\n"),
-            None
-        );
+        assert_eq!(unit_of_cgroup("0::/kubepods.slice/cri-containerd-1.scope\n"), None);
     }
 
     #[test]
@@ -427,11 +354,7 @@ mod tests {
         for dir in ["self/ns", "7/ns", "7/fd", "7/root/pod/libs"] {
             fs::create_dir_all(proc.join(dir)).unwrap();
         }
-        for (link, to) in [
-            ("self/ns/mnt", "mnt:[1]"),
-            ("7/ns/mnt", "mnt:[2]"),
-            ("7/fd/9", "/pod/server.log"),
-        ] {
+        for (link, to) in [("self/ns/mnt", "mnt:[1]"), ("7/ns/mnt", "mnt:[2]"), ("7/fd/9", "/pod/server.log")] {
             std::os::unix::fs::symlink(to, proc.join(link)).unwrap();
         }
         fs::write(proc.join("7/root/pod/libs/kafka_2.13-4.1.2.jar"), "").unwrap();

@@ -17,8 +17,7 @@ pub(crate) fn is_protected(path: &Path) -> bool {
         })
     };
     let real = path.canonicalize().ok();
-    path.is_absolute()
-        && real.is_some_and(|real| path.ancestors().chain(real.ancestors()).all(is_closed))
+    path.is_absolute() && real.is_some_and(|real| path.ancestors().chain(real.ancestors()).all(is_closed))
 }
 
 /// Finds a protected program in `PATH`, which often has a directory of the broker's user.

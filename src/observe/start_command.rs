@@ -39,9 +39,7 @@ pub(crate) struct StartCommand {
 
 /// Checks whether `word` is Kafka's start script or main class.
 pub(super) fn is_start(word: &str) -> bool {
-    word.ends_with("kafka-server-start.sh")
-        || word.ends_with("kafka-server-start")
-        || word == "kafka.Kafka"
+    word.ends_with("kafka-server-start.sh") || word.ends_with("kafka-server-start") || word == "kafka.Kafka"
 }
 
 impl StartCommand {
@@ -57,10 +55,7 @@ impl StartCommand {
         let at = words.iter().position(|it| is_start(it))?;
         // A guess is good enough to look for the jars and the server log.
         let guessed: Vec<String> = words.iter().map(|it| best_guess(it)).collect();
-        let variables: BTreeMap<_, _> = variables
-            .iter()
-            .map(|(name, it)| (name.clone(), best_guess(it)))
-            .collect();
+        let variables: BTreeMap<_, _> = variables.iter().map(|(name, it)| (name.clone(), best_guess(it))).collect();
         let (before, rest) = guessed.split_at_checked(at)?;
         let run_class = before.iter().find(|it| it.contains("kafka-run-class"));
         let script = run_class.or(rest.first()).filter(|it| it.contains('/'));
@@ -98,22 +93,11 @@ impl StartCommand {
 
 /// Returns the configuration that the broker's `arguments` name, if all of them are understood. Any other one may
 /// override the log dirs: Kafka also accepts `-override` and `--over`.
-fn read_arguments<'a>(
-    arguments: &'a [String],
-    overrides: &mut Vec<(String, String)>,
-) -> Option<&'a str> {
+fn read_arguments<'a>(arguments: &'a [String], overrides: &mut Vec<(String, String)>) -> Option<&'a str> {
     // `start-stop-daemon` has its own options before `--`.
-    let (own, arguments) = arguments.split_at(
-        arguments
-            .iter()
-            .position(|it| it == "--")
-            .map_or(0, |at| at + 1),
-    );
+    let (own, arguments) = arguments.split_at(arguments.iter().position(|it| it == "--").map_or(0, |at| at + 1));
     let is_redirection = |word: &&str| word.trim_start_matches(['1', '2']).starts_with(['>', '<']);
-    let mut words = arguments
-        .iter()
-        .map(String::as_str)
-        .take_while(|it| !is_redirection(it));
+    let mut words = arguments.iter().map(String::as_str).take_while(|it| !is_redirection(it));
     let config = words.find(|it| !it.starts_with('-'))?;
     while let Some(word) = words.next() {
         let pair = match word.strip_prefix("--override")? {
@@ -129,16 +113,10 @@ fn read_arguments<'a>(
 
 /// Checks whether a start script was edited to pass the broker more than its own arguments.
 fn adds_settings(script: &str) -> bool {
-    let mut lines = script
-        .lines()
-        .map(str::trim)
-        .filter(|it| !it.starts_with('#') && !it.starts_with("echo"));
+    let mut lines = script.lines().map(str::trim).filter(|it| !it.starts_with('#') && !it.starts_with("echo"));
     lines.any(|line| {
-        let mut words = line
-            .split_whitespace()
-            .skip_while(|it| !is_start(it))
-            .skip(1)
-            .take_while(|it| !it.starts_with(['#', '>']));
+        let mut words =
+            line.split_whitespace().skip_while(|it| !is_start(it)).skip(1).take_while(|it| !it.starts_with(['#', '>']));
         line.contains("-override") || words.any(|it| it.trim_matches('"') != "$@")
     })
 }
@@ -150,10 +128,7 @@ pub(crate) fn jar_dirs_in(home: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns the directories of a class path's jars and wildcards, each once.
-pub(super) fn dirs_of_class_path(
-    class_path: &str,
-    absolute: &dyn Fn(&str) -> PathBuf,
-) -> Vec<PathBuf> {
+pub(super) fn dirs_of_class_path(class_path: &str, absolute: &dyn Fn(&str) -> PathBuf) -> Vec<PathBuf> {
     let mut dirs = Vec::new();
     for entry in class_path.split(':').map(absolute) {
         let has_jars = entry.ends_with("*") || entry.extension().is_some_and(|it| it == "jar");

@@ -34,20 +34,15 @@ impl UnitCommands {
     /// Chooses the commands by the files of `unit`.
     pub(crate) fn of(unit: &str) -> Self {
         let name = shell::quote(unit);
-        let is_maskable = UNMASKABLE_DIRS.iter().all(|dir| {
-            is_masked(dir, unit) || Path::new(dir).join(unit).symlink_metadata().is_err()
-        });
+        let is_maskable = UNMASKABLE_DIRS
+            .iter()
+            .all(|dir| is_masked(dir, unit) || Path::new(dir).join(unit).symlink_metadata().is_err());
         let (prevent, release) = if is_maskable {
-            (
-                format!("systemctl mask --runtime {name}"),
-                format!("systemctl unmask --runtime {name}"),
-            )
+            (format!("systemctl mask --runtime {name}"), format!("systemctl unmask --runtime {name}"))
         } else {
             let [dir, file] = drop_in(unit).map(shell::quote);
             (
-                format!(
-                    "mkdir -p {dir} && printf '{ASSERTION}' > {file} && systemctl daemon-reload"
-                ),
+                format!("mkdir -p {dir} && printf '{ASSERTION}' > {file} && systemctl daemon-reload"),
                 format!("rm -f {file} && systemctl daemon-reload"),
             )
         };
@@ -63,26 +58,15 @@ impl UnitCommands {
         let [_, file] = drop_in(unit);
         let has_drop_in = Path::new(&file).exists();
         let calls = [
-            (
-                is_masked(ADMIN_DIR, unit),
-                vec!["systemctl", "unmask", unit],
-            ),
-            (
-                is_masked(RUNTIME_DIR, unit),
-                vec!["systemctl", "unmask", "--runtime", unit],
-            ),
+            (is_masked(ADMIN_DIR, unit), vec!["systemctl", "unmask", unit]),
+            (is_masked(RUNTIME_DIR, unit), vec!["systemctl", "unmask", "--runtime", unit]),
             (has_drop_in, vec!["rm", "-f", file.as_str()]),
             (has_drop_in, vec!["systemctl", "daemon-reload"]),
-            (
-                super::is_start_limit_hit(unit),
-                vec!["systemctl", "reset-failed", unit],
-            ),
+            (super::is_start_limit_hit(unit), vec!["systemctl", "reset-failed", unit]),
             (true, vec!["systemctl", "start", unit]),
         ];
         let needed = calls.into_iter().filter(|(is_needed, _)| *is_needed);
-        needed
-            .map(|(_, words)| words.into_iter().map(str::to_owned).collect())
-            .collect()
+        needed.map(|(_, words)| words.into_iter().map(str::to_owned).collect()).collect()
     }
 }
 

@@ -24,14 +24,8 @@ impl UnitSetting {
 
 /// Returns the last value that a unit under `root` and its drop-ins give to `key`; an empty one resets it.
 pub fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitSetting> {
-    let last = assignments(root, unit)
-        .into_iter()
-        .rfind(|it| it.key == key)?;
-    (!last.value.is_empty()).then_some(UnitSetting {
-        value: last.value,
-        file: last.file,
-        line: last.line,
-    })
+    let last = assignments(root, unit).into_iter().rfind(|it| it.key == key)?;
+    (!last.value.is_empty()).then_some(UnitSetting { value: last.value, file: last.file, line: last.line })
 }
 
 #[cfg(test)]
@@ -48,22 +42,12 @@ mod tests {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, text).unwrap();
         };
-        write(
-            "lib/systemd/system/k.service",
-            "[Service]\nUser=kafka\nLimitNOFILE=1024\nTimeoutStopSec=10\n",
-        );
-        write(
-            "etc/systemd/system/k.service.d/a.conf",
-            "[Service]\nLimitNOFILE = 1024:200000\nTimeoutStopSec=\n",
-        );
+        write("lib/systemd/system/k.service", "[Service]\nUser=kafka\nLimitNOFILE=1024\nTimeoutStopSec=10\n");
+        write("etc/systemd/system/k.service.d/a.conf", "[Service]\nLimitNOFILE = 1024:200000\nTimeoutStopSec=\n");
         let get = |key| unit_setting(tmp.path(), "k.service", key);
         let limit = get("LimitNOFILE").unwrap();
         assert_eq!((limit.value.as_str(), limit.line), ("1024:200000", 2));
-        assert!(
-            limit
-                .source("LimitNOFILE")
-                .ends_with("k.service.d/a.conf line 2")
-        );
+        assert!(limit.source("LimitNOFILE").ends_with("k.service.d/a.conf line 2"));
         assert_eq!(get("User").unwrap().value, "kafka");
         assert_eq!(get("TimeoutStopSec"), None);
     }

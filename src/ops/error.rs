@@ -65,13 +65,7 @@ impl OpError {
 
     /// Returns an error that ends with `exit`.
     pub fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Self {
-            exit,
-            code: ErrorCode::general(exit),
-            message: message.into(),
-            causes: Vec::new(),
-            hints: Vec::new(),
-        }
+        Self { exit, code: ErrorCode::general(exit), message: message.into(), causes: Vec::new(), hints: Vec::new() }
     }
 
     /// Returns an error of the command line or a settings file.
@@ -152,11 +146,9 @@ impl From<SettingsError> for OpError {
             SettingsError::Policy { .. } => Exit::Refused,
             _ => Exit::Usage,
         };
-        let hint = super::preflight::config::subfolder_advice(&error)
-            .unwrap_or_else(|| settings_hint(&error).to_owned());
-        let mut this = Self::new(exit, error.to_string())
-            .code(ErrorCode::from(&error))
-            .hint(hint);
+        let hint =
+            super::preflight::config::subfolder_advice(&error).unwrap_or_else(|| settings_hint(&error).to_owned());
+        let mut this = Self::new(exit, error.to_string()).code(ErrorCode::from(&error)).hint(hint);
         if let Some(source) = error.source() {
             this = this.because(source);
         }
@@ -172,9 +164,7 @@ fn is_unusable_text(error: &io::Error) -> bool {
 /// Returns the next step for an invalid setting.
 fn settings_hint(error: &SettingsError) -> &'static str {
     match error {
-        SettingsError::Read { source, .. } if is_unusable_text(source) => {
-            "Check that this is the right file."
-        }
+        SettingsError::Read { source, .. } if is_unusable_text(source) => "Check that this is the right file.",
         SettingsError::Read { .. } => "Check the path and its permissions, or choose another file.",
         SettingsError::Properties { .. } => "Correct that line. Kafka cannot parse it either.",
         SettingsError::Value { value, .. } if value.starts_with("${") => {
@@ -191,29 +181,19 @@ fn settings_hint(error: &SettingsError) -> &'static str {
             "krescue got no value from the config provider in this path. Export its variable, or pass --log-dirs DIR1,DIR2."
         }
         SettingsError::LogDirMissing { .. } => "Check the path, and that its volume is mounted.",
-        SettingsError::LogDirDangling { .. } => {
-            "Check that the link's target exists and that its volume is mounted."
-        }
-        SettingsError::LogDirNoDirectory { .. } => {
-            "Use the directory that contains the partition directories."
-        }
+        SettingsError::LogDirDangling { .. } => "Check that the link's target exists and that its volume is mounted.",
+        SettingsError::LogDirNoDirectory { .. } => "Use the directory that contains the partition directories.",
         SettingsError::LogDirUnreadable { .. } => rights::access_advice(),
-        SettingsError::LogDirIsPartition { .. } => {
-            "Use its parent directory, which is the log dir."
-        }
+        SettingsError::LogDirIsPartition { .. } => "Use its parent directory, which is the log dir.",
         SettingsError::LogDirInSubfolder { .. } => "Use the subdirectory that is the log dir.",
-        SettingsError::LogDirTwice { .. } => {
-            "List the log dir only once. Kafka will not start with a duplicate."
-        }
+        SettingsError::LogDirTwice { .. } => "List the log dir only once. Kafka will not start with a duplicate.",
         SettingsError::LogDirNested { .. } => {
             "Use only one of the two. Kafka would treat the inner directory as a partition."
         }
         SettingsError::StateInLogDir { .. } => {
             "Choose a directory outside the log dirs. Kafka will not start if a log dir contains an unknown directory."
         }
-        SettingsError::Policy { .. } => {
-            "Remove the option, because the host's policy sets this value."
-        }
+        SettingsError::Policy { .. } => "Remove the option, because the host's policy sets this value.",
         SettingsError::NoStateDir => "Choose a state dir with --state-dir DIR.",
         SettingsError::TopicConfig { .. } => {
             "Write each line as TOPIC KEY=VALUE[,KEY=VALUE], or use the output of `kafka-configs.sh --describe` or `kafka-topics.sh --describe`."
@@ -229,21 +209,15 @@ impl From<EngineError> for OpError {
                 Exit::Usage,
                 "Give at least 8 hex digits of the hash that was printed with the plan, and more if several plans match.",
             ),
-            EngineError::NoSuchPlan { .. } => (
-                Exit::Refused,
-                "Check the hash, and use the same --state-dir as when the plan was made.",
-            ),
-            EngineError::CannotUndo { .. } => (
-                Exit::Refused,
-                "Nothing was changed. List the plans that can be undone: krescue quarantine ls",
-            ),
+            EngineError::NoSuchPlan { .. } => {
+                (Exit::Refused, "Check the hash, and use the same --state-dir as when the plan was made.")
+            }
+            EngineError::CannotUndo { .. } => {
+                (Exit::Refused, "Nothing was changed. List the plans that can be undone: krescue quarantine ls")
+            }
             EngineError::Refused { .. } => (Exit::Refused, "Nothing was changed."),
-            EngineError::NoSuchJob { .. } => {
-                (Exit::Failed, "List the jobs and their ids: krescue jobs")
-            }
-            EngineError::StateInsideLogDir { .. } => {
-                (Exit::Usage, "Choose a --state-dir outside the log dirs.")
-            }
+            EngineError::NoSuchJob { .. } => (Exit::Failed, "List the jobs and their ids: krescue jobs"),
+            EngineError::StateInsideLogDir { .. } => (Exit::Usage, "Choose a --state-dir outside the log dirs."),
             EngineError::StateDamaged { .. } => (
                 Exit::Failed,
                 "Make a new plan by running the command without --apply. Changes that were already applied stay in place.",
@@ -254,9 +228,7 @@ impl From<EngineError> for OpError {
             ),
             _ => (Exit::Failed, ""),
         };
-        let mut this = Self::new(exit, error.to_string())
-            .code(ErrorCode::from(&error))
-            .hint(hint);
+        let mut this = Self::new(exit, error.to_string()).code(ErrorCode::from(&error)).hint(hint);
         if let Some(source) = error.source() {
             this = this.because(source);
         }

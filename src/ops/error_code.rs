@@ -163,9 +163,9 @@ impl From<&EngineError> for ErrorCode {
             EngineError::Cancelled => Self::Interrupted,
             EngineError::WorkerDied { .. } => Self::Internal,
             EngineError::ReadOnly { .. } => Self::ReadOnly,
-            EngineError::BadPlanHash { .. }
-            | EngineError::NoSuchPlan { .. }
-            | EngineError::AmbiguousPlan { .. } => Self::PlanNotFound,
+            EngineError::BadPlanHash { .. } | EngineError::NoSuchPlan { .. } | EngineError::AmbiguousPlan { .. } => {
+                Self::PlanNotFound
+            }
             EngineError::StateDamaged { .. } => Self::StateDamaged,
             EngineError::CannotUndo { .. } => Self::CannotUndo,
             EngineError::Refused { .. } => Self::Precondition,
@@ -184,9 +184,9 @@ impl From<&ClientError> for ErrorCode {
             | ClientError::NoBroker { .. }
             | ClientError::UnknownBroker(_)
             | ClientError::BackingOff { .. } => Self::ClusterUnreachable,
-            ClientError::NotKafka { .. }
-            | ClientError::Malformed { .. }
-            | ClientError::Unsupported { .. } => Self::ProtocolMismatch,
+            ClientError::NotKafka { .. } | ClientError::Malformed { .. } | ClientError::Unsupported { .. } => {
+                Self::ProtocolMismatch
+            }
             ClientError::Refused { .. } => Self::RequestRejected,
             ClientError::Login { .. } => Self::LoginFailed,
             ClientError::Tls { .. } => Self::TlsFailed,

@@ -6,9 +6,7 @@ use std::path::{Path, PathBuf};
 use super::broker::{Candidate, find_candidates, only_candidate, presence_of};
 use super::offline::backups;
 use super::{Context, ErrorCode, OpError};
-use crate::disk::{
-    DeletedSegment, DiskError, EntryKind, HeldSegments, LOCK_FILE, RealStorage, Storage as _,
-};
+use crate::disk::{DeletedSegment, DiskError, EntryKind, HeldSegments, LOCK_FILE, RealStorage, Storage as _};
 use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::{DirName, PARTITION_METADATA};
@@ -76,53 +74,35 @@ impl ExportSelection {
         let mut selection = Self::default();
         let mut candidate = None;
         let replicas = match from {
-            ExportFrom::Broker if target.contains('/') || target == "." => {
-                named_dir(Path::new(target), None)?
-            }
+            ExportFrom::Broker if target.contains('/') || target == "." => named_dir(Path::new(target), None)?,
             ExportFrom::Broker => {
                 let broker = candidate.insert(only_candidate(find_candidates(context)?)?);
                 let mut checked = check_answering(&broker.broker.log_dirs)?;
                 if checked.usable.is_empty() && !checked.broken.is_empty() {
                     return Err(checked.broken.swap_remove(0).into());
                 }
-                let left_out = checked
-                    .broken
-                    .iter()
-                    .map(|error| format!("A log dir is left out: {error}."));
+                let left_out = checked.broken.iter().map(|error| format!("A log dir is left out: {error}."));
                 selection.warnings.extend(left_out);
                 selection.may_lack_partitions = !checked.broken.is_empty();
                 if let Some(pid) = presence_of(broker, &checked.usable).pid() {
                     selection.open = DeletedSegment::open_in(pid, &checked.usable);
                 }
-                matching(
-                    selection.search(checked.usable, target, false)?,
-                    target,
-                    "the log dirs",
-                )?
+                matching(selection.search(checked.usable, target, false)?, target, "the log dirs")?
             }
             ExportFrom::Folder(dir) if has_segments(dir)? => named_dir(dir, Some(target))?,
-            ExportFrom::Folder(dir) => matching(
-                selection.search(vec![dir.to_owned()], target, true)?,
-                target,
-                &dir.display().to_string(),
-            )?,
+            ExportFrom::Folder(dir) => {
+                matching(selection.search(vec![dir.to_owned()], target, true)?, target, &dir.display().to_string())?
+            }
             ExportFrom::Plan(hash) => {
                 let plans = backups::select(context, Some(hash), None)?.into_iter();
-                let dirs = plans
-                    .map(|plan| plan.dir)
-                    .filter(|dir| dir.exists())
-                    .collect();
-                matching(
-                    selection.search(dirs, target, true)?,
-                    target,
-                    &format!("the backup of plan {hash}"),
-                )?
+                let dirs = plans.map(|plan| plan.dir).filter(|dir| dir.exists()).collect();
+                matching(selection.search(dirs, target, true)?, target, &format!("the backup of plan {hash}"))?
             }
         };
         // The current directory of a single partition is all that was asked for.
-        selection.may_lack_partitions &= replicas.iter().all(|(it, dirs)| {
-            it.topic == target.trim_end_matches(':') || !dirs.iter().any(|it| it.is_current)
-        });
+        selection.may_lack_partitions &= replicas
+            .iter()
+            .all(|(it, dirs)| it.topic == target.trim_end_matches(':') || !dirs.iter().any(|it| it.is_current));
         let log_dirs = selection.list(replicas, below_log_start)?;
         selection.limit_rate(context, candidate, log_dirs);
         Ok(selection)
@@ -131,38 +111,25 @@ impl ExportSelection {
     /// Finds the directories in `folders` whose name matches `target`. `is_deep` searches their subfolders too.
     ///
     /// A folder that cannot be listed is an error only if the others have no match.
-    fn search(
-        &mut self,
-        mut folders: Vec<PathBuf>,
-        target: &str,
-        is_deep: bool,
-    ) -> Result<Replicas, OpError> {
+    fn search(&mut self, mut folders: Vec<PathBuf>, target: &str, is_deep: bool) -> Result<Replicas, OpError> {
         let (mut found, mut seen, mut failure) = (Replicas::new(), BTreeSet::new(), None);
         while let Some(folder) = folders.pop() {
             let entries = ExportSource::entries(&RealStorage, &folder).unwrap_or_else(|error| {
-                self.warnings.push(format!(
-                    "{} is left out: {}.",
-                    folder.display(),
-                    error.source
-                ));
+                self.warnings.push(format!("{} is left out: {}.", folder.display(), error.source));
                 self.may_lack_partitions = true;
                 failure.get_or_insert(error);
                 Vec::new()
             });
             for (file, stat) in entries {
                 // Symbolic links are followed, and may form a loop.
-                if stat.is_ok_and(|it| {
-                    it.kind != EntryKind::Dir || !seen.insert((it.device, it.inode))
-                }) {
+                if stat.is_ok_and(|it| it.kind != EntryKind::Dir || !seen.insert((it.device, it.inode))) {
                     continue;
                 }
                 let (name, dir) = (DirName::parse(&file), folder.join(&file));
                 match name.partition().filter(|it| is_match(it, target)) {
                     // In the quarantine, a folder above the log dir can have such a name too.
                     Some(partition)
-                        if !is_deep
-                            || has_segments(&dir).unwrap_or(true)
-                            || dir.join(PARTITION_METADATA).exists() =>
+                        if !is_deep || has_segments(&dir).unwrap_or(true) || dir.join(PARTITION_METADATA).exists() =>
                     {
                         let is_current = matches!(name, DirName::Normal(_));
                         let replicas = found.entry(partition.clone()).or_default();
@@ -179,10 +146,7 @@ impl ExportSelection {
                 let replicas = found.entry(partition.clone()).or_default();
                 if replicas.iter().all(|it| it.dir != segment.dir) {
                     let is_current = matches!(name, DirName::Normal(_));
-                    replicas.push(Replica {
-                        dir: segment.dir.clone(),
-                        is_current,
-                    });
+                    replicas.push(Replica { dir: segment.dir.clone(), is_current });
                 }
             }
         }
@@ -193,31 +157,24 @@ impl ExportSelection {
     }
 
     /// Lists the files of one replica of each partition. Returns the folders that the replicas are in.
-    fn list(
-        &mut self,
-        replicas: Replicas,
-        below_log_start: bool,
-    ) -> Result<BTreeSet<PathBuf>, OpError> {
+    fn list(&mut self, replicas: Replicas, below_log_start: bool) -> Result<BTreeSet<PathBuf>, OpError> {
         let mut checkpoints: BTreeMap<PathBuf, ExportCheckpoints> = BTreeMap::new();
         let (none, mut left_out) = (ExportCheckpoints::default(), 0);
         for (partition, replicas) in replicas {
             let replica = self.choose(&partition, replicas)?;
             let entries = RealStorage.list(&replica.dir).unwrap_or_default();
-            let (wanted, renamed): (Vec<_>, Vec<_>) =
-                DeletedSegment::of_dir(&replica.dir, &entries, &self.open)
-                    .into_iter()
-                    .partition(|it| below_log_start || !it.is_renamed);
+            let (wanted, renamed): (Vec<_>, Vec<_>) = DeletedSegment::of_dir(&replica.dir, &entries, &self.open)
+                .into_iter()
+                .partition(|it| below_log_start || !it.is_renamed);
             self.disk.hold(wanted);
             left_out += renamed.len() as u64;
             let parent = replica.dir.parent().unwrap_or(&replica.dir).to_owned();
-            let of_parent: &ExportCheckpoints =
-                checkpoints.entry(parent).or_insert_with_key(|dir| {
-                    ExportCheckpoints::read(&RealStorage, dir, &mut self.warnings)
-                });
+            let of_parent: &ExportCheckpoints = checkpoints
+                .entry(parent)
+                .or_insert_with_key(|dir| ExportCheckpoints::read(&RealStorage, dir, &mut self.warnings));
             // The checkpoints describe the current directory, which may belong to a new topic of the same name.
             let own = if replica.is_current { of_parent } else { &none };
-            let source = match ExportSource::list(&self.disk, &replica.dir, partition.clone(), own)
-            {
+            let source = match ExportSource::list(&self.disk, &replica.dir, partition.clone(), own) {
                 Ok(source) => source,
                 Err(error) => {
                     self.unlisted.push((partition, error));
@@ -225,14 +182,14 @@ impl ExportSelection {
                 }
             };
             if !source.has_segments() {
-                self.warnings
-                    .push(format!("{} has no segments.", replica.dir.display()));
+                self.warnings.push(format!("{} has no segments.", replica.dir.display()));
             }
             self.sources.push(source);
         }
         if left_out > 0 {
             let segments = plural(left_out, "segment", "segments");
-            self.warnings.push(format!("Left out {segments} that Kafka is deleting. To include them, pass --below-log-start."));
+            self.warnings
+                .push(format!("Left out {segments} that Kafka is deleting. To include them, pass --below-log-start."));
         }
         if self.sources.is_empty()
             && let Some((_, error)) = self.unlisted.pop()
@@ -243,15 +200,9 @@ impl ExportSelection {
     }
 
     /// Chooses the current directory of a partition, or else its only one.
-    fn choose(
-        &mut self,
-        partition: &TopicPartition,
-        replicas: Vec<Replica>,
-    ) -> Result<Replica, OpError> {
-        let command =
-            |replica: &Replica| format!("krescue export {}", shell::quote_path(&replica.dir));
-        let (mut best, mut others): (Vec<_>, Vec<_>) =
-            replicas.into_iter().partition(|it| it.is_current);
+    fn choose(&mut self, partition: &TopicPartition, replicas: Vec<Replica>) -> Result<Replica, OpError> {
+        let command = |replica: &Replica| format!("krescue export {}", shell::quote_path(&replica.dir));
+        let (mut best, mut others): (Vec<_>, Vec<_>) = replicas.into_iter().partition(|it| it.is_current);
         if best.is_empty() {
             best = std::mem::take(&mut others);
         }
@@ -261,37 +212,23 @@ impl ExportSelection {
         });
         let [chosen] = chosen?;
         if !chosen.is_current {
-            self.warnings.push(format!(
-                "{partition} is read from {}.",
-                chosen.dir.display()
-            ));
+            self.warnings.push(format!("{partition} is read from {}.", chosen.dir.display()));
         }
         for other in &others {
-            let text = format!(
-                "Another directory of {partition} is left out. Export it with: {}",
-                command(other)
-            );
+            let text = format!("Another directory of {partition} is left out. Export it with: {}", command(other));
             self.warnings.push(text);
         }
         Ok(chosen)
     }
 
     /// Limits the rate if the operator asks for it, or if a broker may be using the files.
-    fn limit_rate(
-        &mut self,
-        context: &Context,
-        candidate: Option<Candidate>,
-        folders: BTreeSet<PathBuf>,
-    ) {
+    fn limit_rate(&mut self, context: &Context, candidate: Option<Candidate>, folders: BTreeSet<PathBuf>) {
         let limit = &context.settings.live_read_rate;
         if matches!(limit.source, Source::Flag { .. }) {
             self.rate = Some(limit.value);
             return;
         }
-        let log_dirs: Vec<PathBuf> = folders
-            .into_iter()
-            .filter(|dir| dir.join(LOCK_FILE).exists())
-            .collect();
+        let log_dirs: Vec<PathBuf> = folders.into_iter().filter(|dir| dir.join(LOCK_FILE).exists()).collect();
         let of_dirs = || BrokerConfig::of_log_dirs(Sourced::new(log_dirs.clone(), Source::Default));
         let candidate = candidate.unwrap_or_else(|| Candidate::new("", of_dirs()));
         if !log_dirs.is_empty() && !presence_of(&candidate, &log_dirs).is_down() {
@@ -306,22 +243,16 @@ impl ExportSelection {
 
 fn unreadable(error: DiskError) -> OpError {
     let DiskError { path, source, .. } = error;
-    OpError::failed(format!("cannot list {}", path.display()))
-        .code(ErrorCode::FileUnreadable)
-        .because(&source)
-        .hint(rights::by_user(
+    OpError::failed(format!("cannot list {}", path.display())).code(ErrorCode::FileUnreadable).because(&source).hint(
+        rights::by_user(
             "Check the path, and run krescue as root or as the broker's user.",
             "Check the path and the disk.",
-        ))
+        ),
+    )
 }
 
 fn has_segments(dir: &Path) -> Result<bool, OpError> {
-    let listed = ExportSource::list(
-        &RealStorage,
-        dir,
-        TopicPartition::new("", 0),
-        &ExportCheckpoints::default(),
-    );
+    let listed = ExportSource::list(&RealStorage, dir, TopicPartition::new("", 0), &ExportCheckpoints::default());
     Ok(listed.map_err(unreadable)?.has_segments())
 }
 
@@ -335,10 +266,7 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
     if !has_segments(dir)? {
         return Err(OpError::usage(format!("{} has no segments", dir.display()))
             .code(ErrorCode::PartitionNotFound)
-            .hint(format!(
-                "To search below it, run: krescue export TOPIC --from {}",
-                shell::quote_path(dir)
-            )));
+            .hint(format!("To search below it, run: krescue export TOPIC --from {}", shell::quote_path(dir))));
     }
     // `absolute` keeps the name of a symbolic link, but cannot resolve `..`.
     let dir = std::path::absolute(dir)
@@ -352,33 +280,20 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
         (Some(partition), None) => partition.clone(),
         (Some(partition), Some(target)) if is_match(partition, target) => partition.clone(),
         (Some(partition), Some(target)) => {
-            return Err(OpError::usage(format!(
-                "{} holds {partition}, not {target}",
-                dir.display()
-            ))
-            .code(ErrorCode::PartitionNotFound)
-            .hint(format!("Run: krescue export {}", shell::quote_path(&dir))));
+            return Err(OpError::usage(format!("{} holds {partition}, not {target}", dir.display()))
+                .code(ErrorCode::PartitionNotFound)
+                .hint(format!("Run: krescue export {}", shell::quote_path(&dir))));
         }
         (None, _) => target.and_then(as_partition).ok_or_else(|| {
-            OpError::usage(format!(
-                "the name of {} does not show its partition",
-                dir.display()
-            ))
-            .hint(format!(
-                "Run: krescue export TOPIC-N --from {}",
-                shell::quote_path(&dir)
-            ))
+            OpError::usage(format!("the name of {} does not show its partition", dir.display()))
+                .hint(format!("Run: krescue export TOPIC-N --from {}", shell::quote_path(&dir)))
         })?,
     };
-    Ok(Replicas::from([(
-        partition,
-        vec![Replica { dir, is_current }],
-    )]))
+    Ok(Replicas::from([(partition, vec![Replica { dir, is_current }])]))
 }
 
 fn is_match(partition: &TopicPartition, target: &str) -> bool {
-    partition.topic == target.trim_end_matches(':')
-        || as_partition(target).as_ref() == Some(partition)
+    partition.topic == target.trim_end_matches(':') || as_partition(target).as_ref() == Some(partition)
 }
 
 /// Checks that `found` has partitions of exactly one topic. Errors call the searched folders `place`.
@@ -391,7 +306,10 @@ fn matching(found: Replicas, target: &str, place: &str) -> Result<Replicas, OpEr
         (2.., Some(TopicPartition { topic, partition })) => {
             Err(OpError::usage(format!("the name {target} is both a topic and a partition"))
                 .hint(format!("For the topic, run: krescue export {}", shell::quote(format!("{target}:"))))
-                .hint(format!("For the partition, run: krescue export {}", shell::quote(format!("{topic}:{partition}")))))
+                .hint(format!(
+                    "For the partition, run: krescue export {}",
+                    shell::quote(format!("{topic}:{partition}"))
+                )))
         }
         _ => Ok(found),
     }

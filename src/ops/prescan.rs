@@ -7,9 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use super::broker::{
-    Candidate, Inspection, ReadWhileRunning, cluster_topic_settings, find_candidates, presence_of,
-};
+use super::broker::{Candidate, Inspection, ReadWhileRunning, cluster_topic_settings, find_candidates, presence_of};
 use super::offline::location_options;
 use super::volumes::usage::has_disk_errors;
 use super::{Context, ErrorCode, OpError, clock};
@@ -33,11 +31,7 @@ struct FollowedBroker {
 impl FollowedBroker {
     fn new(context: &Context, candidate: Candidate) -> Result<Self, OpError> {
         let inspection = Inspection::of(context, candidate, ReadWhileRunning::StructureOnly)?;
-        Ok(Self {
-            configs: inspection.topics.lookup(),
-            candidate: inspection.candidate,
-            topics: BTreeSet::new(),
-        })
+        Ok(Self { configs: inspection.topics.lookup(), candidate: inspection.candidate, topics: BTreeSet::new() })
     }
 
     fn log_dirs(&self) -> &[PathBuf] {
@@ -47,16 +41,12 @@ impl FollowedBroker {
     /// Takes the configuration with which the broker runs now. That of a stopped broker may lack its overrides.
     fn find_again(&mut self, context: &Context) -> Option<()> {
         let known = &self.candidate.broker;
-        let candidate = find_candidates(context)
-            .ok()?
-            .candidates
-            .into_iter()
-            .find(|it| {
-                let dirs = &it.broker.log_dirs.value;
-                let is_same = dirs.iter().any(|dir| known.log_dirs.value.contains(dir))
-                    || (known.path.is_some() && it.broker.path == known.path);
-                is_same && presence_of(it, dirs).is_running()
-            })?;
+        let candidate = find_candidates(context).ok()?.candidates.into_iter().find(|it| {
+            let dirs = &it.broker.log_dirs.value;
+            let is_same = dirs.iter().any(|dir| known.log_dirs.value.contains(dir))
+                || (known.path.is_some() && it.broker.path == known.path);
+            is_same && presence_of(it, dirs).is_running()
+        })?;
         if candidate.broker.log_dirs.value == self.log_dirs() {
             self.candidate = candidate;
         } else {
@@ -74,8 +64,7 @@ impl FollowedBroker {
         let topics = || dirs.iter().flat_map(PassDir::topics);
         if refresh || topics().any(|it| !self.topics.contains(it)) {
             // Without the metadata the known settings stay, because other index settings would restart the scans.
-            if let Ok(read) =
-                cluster_topic_settings(&context.settings, &self.candidate, self.log_dirs())
+            if let Ok(read) = cluster_topic_settings(&context.settings, &self.candidate, self.log_dirs())
                 && (read.image.is_some() || read.file.is_some())
             {
                 self.configs = read.lookup();
@@ -97,10 +86,9 @@ pub(crate) fn run_prescan(
     check_host(context)?;
     let mut broker = FollowedBroker::new(context, candidate)?;
     let state_dir = &context.state_dir()?.value;
-    let rate_limit = ReadRateLimiter::limited(Some(context.settings.live_read_rate.value))
-        .until(Arc::clone(stop));
-    let mut scanner = Prescanner::new(state_dir, rate_limit, has_disk_errors)
-        .map_err(|error| unusable_state(state_dir, &error))?;
+    let rate_limit = ReadRateLimiter::limited(Some(context.settings.live_read_rate.value)).until(Arc::clone(stop));
+    let mut scanner =
+        Prescanner::new(state_dir, rate_limit, has_disk_errors).map_err(|error| unusable_state(state_dir, &error))?;
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     for number in 1_u64.. {
         let started = Instant::now();
@@ -116,11 +104,7 @@ pub(crate) fn run_prescan(
             unscanned_bytes: outcome.unscanned_bytes,
             duration_ms: millis(started.elapsed()),
             sync_ms: millis(outcome.sync_time),
-            problems: outcome
-                .failures
-                .iter()
-                .map(|(dir, failure)| problem(context, dir, failure, state_dir))
-                .collect(),
+            problems: outcome.failures.iter().map(|(dir, failure)| problem(context, dir, failure, state_dir)).collect(),
         });
         // A pass that outlasts the interval means a busy disk, which must not be synced without a pause.
         let pause = interval.saturating_sub(started.elapsed()).max(interval / 2);
@@ -133,10 +117,7 @@ pub(crate) fn run_prescan(
 
 fn check_host(context: &Context) -> Result<(), OpError> {
     if let Some(why) = context.forbidden() {
-        return Err(
-            OpError::refused(format!("prescan writes to the state dir, but {why}"))
-                .code(ErrorCode::ReadOnly),
-        );
+        return Err(OpError::refused(format!("prescan writes to the state dir, but {why}")).code(ErrorCode::ReadOnly));
     }
     VolumeSync::outdated_kernel().map_or(Ok(()), |release| {
         Err(OpError::refused(format!(
@@ -159,23 +140,13 @@ fn unusable_state(state_dir: &Path, error: &io::Error) -> OpError {
     refusal.code(ErrorCode::StateDirUnusable)
 }
 
-fn problem(
-    context: &Context,
-    log_dir: &Path,
-    failure: &PassFailure,
-    state_dir: &Path,
-) -> PassProblem {
+fn problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: &Path) -> PassProblem {
     let (dir, state) = (log_dir.display().to_string(), state_dir.display());
     let (reason, text) = match failure {
-        PassFailure::Unreadable(cause) => (
-            "unreadable",
-            format!("The log dir {dir} was not fully scanned: {cause}."),
-        ),
+        PassFailure::Unreadable(cause) => ("unreadable", format!("The log dir {dir} was not fully scanned: {cause}.")),
         PassFailure::Unsupported => (
             "unsupported",
-            format!(
-                "The log dir {dir} is skipped: its file system cannot prove that a file is unchanged."
-            ),
+            format!("The log dir {dir} is skipped: its file system cannot prove that a file is unchanged."),
         ),
         PassFailure::Disk(cause) => (
             "disk_error",
@@ -186,18 +157,11 @@ fn problem(
         ),
         PassFailure::Corrupt(path) => {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            let only = parse_partition(&name)
-                .map(|it| format!(" --partition {}", shell::quote_display(&it)));
-            let command = format!(
-                "krescue{} verify{}",
-                location_options(context),
-                only.unwrap_or_default()
-            );
+            let only = parse_partition(&name).map(|it| format!(" --partition {}", shell::quote_display(&it)));
+            let command = format!("krescue{} verify{}", location_options(context), only.unwrap_or_default());
             (
                 "corrupt_batch",
-                format!(
-                    "The partition {name} has a corrupt batch, and its scan stops there. Next: {command}"
-                ),
+                format!("The partition {name} has a corrupt batch, and its scan stops there. Next: {command}"),
             )
         }
         PassFailure::StateUntrusted(folder) => (
@@ -215,10 +179,9 @@ fn problem(
              Free space on that volume, or lower segment.bytes."
             ),
         ),
-        PassFailure::StateUnwritable(cause) => (
-            "state_unwritable",
-            format!("The scan of {dir} cannot be saved in {state}: {cause}."),
-        ),
+        PassFailure::StateUnwritable(cause) => {
+            ("state_unwritable", format!("The scan of {dir} cannot be saved in {state}: {cause}."))
+        }
     };
     PassProblem { dir, reason, text }
 }

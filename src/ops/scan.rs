@@ -57,19 +57,13 @@ pub(crate) fn exit(inspection: &Inspection, plan: &RecoveryPlan) -> Exit {
     let of_host = inspection.findings();
     let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
     let others = of_host.iter().map(|(_, finding)| finding).chain(of_dirs);
-    if has_problems(others) || plan.partitions().any(has_problem) {
-        Exit::Findings
-    } else {
-        Exit::Ok
-    }
+    if has_problems(others) || plan.partitions().any(has_problem) { Exit::Findings } else { Exit::Ok }
 }
 
 /// Returns the findings of the host and of the log dirs themselves.
 pub(crate) fn host_problems(inspection: &Inspection, plan: &RecoveryPlan) -> Vec<Problem> {
     let of_host = inspection.findings().into_iter();
-    let mut problems: Vec<Problem> = of_host
-        .map(|(dir, finding)| host_problem(dir, &finding))
-        .collect();
+    let mut problems: Vec<Problem> = of_host.map(|(dir, finding)| host_problem(dir, &finding)).collect();
     for dir in &plan.log_dirs {
         problems.extend(dir.findings.iter().map(|it| problem_of(it, &dir.path)));
     }

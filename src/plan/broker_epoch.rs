@@ -17,8 +17,7 @@ impl PartitionPlan {
     /// Deleting the oldest segments does not count: such a replica rejoins the ISR without fetching them again.
     fn shortens_replica(&self) -> bool {
         let cuts = |it: &Step| it.removed_bytes() > 0 && PartitionFile::parse(&it.file).is_log();
-        let is_short =
-            || self.log_end_offset.is_some() && self.log_end_offset < self.high_watermark;
+        let is_short = || self.log_end_offset.is_some() && self.log_end_offset < self.high_watermark;
         let shortens = match &self.verdict {
             Verdict::Truncate(_) => true,
             Verdict::Ask(ask) => ask.accepted && ask.decided != OnLoss::Leave,

@@ -175,17 +175,11 @@ pub fn plan_cold_start(hosts: &[DownHost]) -> ColdStartPlan {
             held.entry(end.key()).or_default().push((*id, end));
         }
     }
-    let partitions: Vec<NewestLog> = held
-        .iter()
-        .filter_map(|(partition, held)| newest(&hosts, partition, held))
-        .collect();
+    let partitions: Vec<NewestLog> =
+        held.iter().filter_map(|(partition, held)| newest(&hosts, partition, held)).collect();
     let quorum = quorum(&hosts);
     let order = order(&hosts, &partitions, quorum.as_ref());
-    ColdStartPlan {
-        partitions,
-        quorum,
-        order,
-    }
+    ColdStartPlan { partitions, quorum, order }
 }
 
 fn newest(
@@ -240,12 +234,8 @@ fn newest(
 fn quorum(hosts: &BTreeMap<i32, &DownHost>) -> Option<QuorumOutlook> {
     let votes = hosts.iter();
     let votes = votes.filter_map(|(id, host)| Some((*id, host.vote.as_ref()?)));
-    let (_, newest) = votes
-        .clone()
-        .filter(|(_, vote)| !vote.voters.is_empty())
-        .max_by_key(|(_, vote)| vote.age())?;
-    let mut present: Vec<(i32, &HostVote)> =
-        votes.filter(|(id, _)| newest.voters.contains(id)).collect();
+    let (_, newest) = votes.clone().filter(|(_, vote)| !vote.voters.is_empty()).max_by_key(|(_, vote)| vote.age())?;
+    let mut present: Vec<(i32, &HostVote)> = votes.filter(|(id, _)| newest.voters.contains(id)).collect();
     present.order_by_key(|(id, vote)| (std::cmp::Reverse(vote.age()), *id));
     let needed = newest.voters.len() / 2 + 1;
     let best = present.first().map(|(_, vote)| vote.age());
@@ -294,20 +284,14 @@ fn order(
         };
         let endangers = partitions.iter();
         let endangers = endangers.filter(|of| is_endangered(of, next, &waiting));
-        let count = |wanted: &dyn Fn(&NewestLog) -> bool| {
-            partitions.iter().filter(|of| wanted(of)).count() as u64
-        };
+        let count = |wanted: &dyn Fn(&NewestLog) -> bool| partitions.iter().filter(|of| wanted(of)).count() as u64;
         places.push(StartupSlot {
             broker: next,
-            host: hosts
-                .get(&next)
-                .map_or_else(String::new, |host| host.host.clone()),
+            host: hosts.get(&next).map_or_else(String::new, |host| host.host.clone()),
             is_voter: rank(next) != usize::MAX,
             newest_of: count(&|of| of.newest_on.contains(&next)),
             behind_in: count(&|of| of.behind.iter().any(|behind| behind.broker == next)),
-            endangers: endangers
-                .map(|of| format!("{}-{}", of.topic, of.partition))
-                .collect(),
+            endangers: endangers.map(|of| format!("{}-{}", of.topic, of.partition)).collect(),
         });
         waiting.remove(&next);
     }
@@ -360,16 +344,10 @@ mod tests {
 
     #[test]
     fn the_largest_epoch_counts_before_the_length() {
-        let hosts = [
-            host(1, vec![end(0, 4, 900, &[1, 2, 3])], 80),
-            host(2, vec![end(0, 5, 700, &[1, 2, 3])], 90),
-        ];
+        let hosts = [host(1, vec![end(0, 4, 900, &[1, 2, 3])], 80), host(2, vec![end(0, 5, 700, &[1, 2, 3])], 90)];
         let found = plan_cold_start(&hosts);
         let of = &found.partitions[0];
-        assert_eq!(
-            (of.newest_on.as_slice(), of.not_told.as_slice()),
-            (&[2][..], &[3][..])
-        );
+        assert_eq!((of.newest_on.as_slice(), of.not_told.as_slice()), (&[2][..], &[3][..]));
         assert_eq!((of.behind[0].broker, of.behind[0].records), (1, 0));
         assert_eq!(ids(&found.order), [2, 1]);
     }
@@ -383,31 +361,18 @@ mod tests {
             host(3, vec![end(0, 5, 900, &isr)], 85),
         ];
         let found = plan_cold_start(&hosts);
-        assert_eq!(
-            ids(&found.order),
-            [3, 2, 1],
-            "the newest metadata decides among equals"
-        );
+        assert_eq!(ids(&found.order), [3, 2, 1], "the newest metadata decides among equals");
         assert!(found.order.iter().all(|place| place.endangers.is_empty()));
         let quorum = found.quorum.unwrap();
         assert_eq!(quorum.can_form, Some(true));
-        assert_eq!(
-            (quorum.present.as_slice(), quorum.needed),
-            (&[1, 3, 2][..], 2)
-        );
-        assert_eq!(
-            (quorum.newest_epoch, quorum.newest_end),
-            (LeaderEpoch(6), Offset(90))
-        );
+        assert_eq!((quorum.present.as_slice(), quorum.needed), (&[1, 3, 2][..], 2));
+        assert_eq!((quorum.newest_epoch, quorum.newest_end), (LeaderEpoch(6), Offset(90)));
     }
 
     #[test]
     fn one_that_is_not_in_sync_endangers_nothing_and_its_own_metadata_may_be_old() {
         // Broker 1 stopped first, so its copy of the metadata shows all replicas in sync.
-        let hosts = [
-            host(1, vec![end(0, 4, 700, &[1, 2])], 60),
-            host(2, vec![end(0, 5, 900, &[2])], 90),
-        ];
+        let hosts = [host(1, vec![end(0, 4, 700, &[1, 2])], 60), host(2, vec![end(0, 5, 900, &[2])], 90)];
         let found = plan_cold_start(&hosts);
         let behind = found.partitions[0].behind[0];
         assert_eq!((behind.broker, behind.may_lead), (1, false));
@@ -416,16 +381,10 @@ mod tests {
 
     #[test]
     fn a_host_in_sync_on_which_the_log_is_not_found_lacks_all_of_it() {
-        let hosts = [
-            host(1, vec![], 90),
-            host(2, vec![end(0, 5, 900, &[1, 2])], 80),
-        ];
+        let hosts = [host(1, vec![], 90), host(2, vec![end(0, 5, 900, &[1, 2])], 80)];
         let found = plan_cold_start(&hosts);
         let behind = found.partitions[0].behind[0];
-        assert_eq!(
-            (behind.broker, behind.records, behind.may_lead),
-            (1, 900, true)
-        );
+        assert_eq!((behind.broker, behind.records, behind.may_lead), (1, 900, true));
         assert_eq!(ids(&found.order), [2, 1]);
         assert!(found.order.iter().all(|place| place.endangers.is_empty()));
     }
@@ -445,12 +404,8 @@ mod tests {
 
     #[test]
     fn an_eligible_leader_replica_may_lead_although_the_isr_is_empty() {
-        let stopped = |log_end| ReplicaEnd {
-            elr: vec![1, 2],
-            ..end(0, 5, log_end, &[])
-        };
-        let hosts =
-            [(1, 700), (2, 900), (3, 600)].map(|(id, end)| host(id, vec![stopped(end)], 90));
+        let stopped = |log_end| ReplicaEnd { elr: vec![1, 2], ..end(0, 5, log_end, &[]) };
+        let hosts = [(1, 700), (2, 900), (3, 600)].map(|(id, end)| host(id, vec![stopped(end)], 90));
         let found = plan_cold_start(&hosts);
         let behind = found.partitions[0].behind.iter();
         let may_lead: Vec<_> = behind.map(|of| (of.broker, of.may_lead)).collect();

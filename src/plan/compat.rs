@@ -1,29 +1,26 @@
 //! The released paths of items that have moved or were renamed.
 
 pub use crate::plan::{
-    AdminRequest as LiveWish, ColdStartPlan as WholeCluster,
-    FALLBACK_TIMEOUT_MS as UNTOLD_LIMIT_MS, FreeingProgress as FreedSoFar,
-    LaggingReplica as Behind, LiveAction as LiveAct, LossDecision as Ask, LossReason as AskReason,
-    PlanKind as PlanAct, PolicyRequest as Wish, QuotaLimit as Cap, Repair as Mend,
-    ReplicaEnd as HeldEnd, SavedCommit as KeptCommit, SavedFile as KeptFile,
-    StartupSlot as BootPlace, TruncationCause as CutCause,
+    AdminRequest as LiveWish, ColdStartPlan as WholeCluster, FALLBACK_TIMEOUT_MS as UNTOLD_LIMIT_MS,
+    FreeingProgress as FreedSoFar, LaggingReplica as Behind, LiveAction as LiveAct, LossDecision as Ask,
+    LossReason as AskReason, PlanKind as PlanAct, PolicyRequest as Wish, QuotaLimit as Cap, Repair as Mend,
+    ReplicaEnd as HeldEnd, SavedCommit as KeptCommit, SavedFile as KeptFile, StartupSlot as BootPlace,
+    TruncationCause as CutCause,
 };
 
 pub(super) mod cleanup {
     pub use crate::plan::cleanup::{
-        Alternative as OtherWay, AlternativeAction as WayAct, CleanupGoal as CleanupWish,
-        MoveDestination as Room, StaleFiles as Leftover, StaleProof as LeftoverProof,
-        groups_text as groups_in_words, move_alternatives as move_ways,
-        retention_alternatives as shorten_ways,
+        Alternative as OtherWay, AlternativeAction as WayAct, CleanupGoal as CleanupWish, MoveDestination as Room,
+        StaleFiles as Leftover, StaleProof as LeftoverProof, groups_text as groups_in_words,
+        move_alternatives as move_ways, retention_alternatives as shorten_ways,
     };
 }
 
 pub(super) mod preflight {
     pub use crate::plan::preflight::{
-        ASSUMED_RATES as ASSUMED, MetadataStore as MetadataKept, StartupEffect as AtBoot,
-        StartupFacts as BootFacts, StartupRates as BootRates, StartupTime as BootTime,
-        StartupUser as BootUser, VolumeBacking as VolumeKept, check_startup as check_boot,
-        estimate_startup_time as boot_time,
+        ASSUMED_RATES as ASSUMED, MetadataStore as MetadataKept, StartupEffect as AtBoot, StartupFacts as BootFacts,
+        StartupRates as BootRates, StartupTime as BootTime, StartupUser as BootUser, VolumeBacking as VolumeKept,
+        check_startup as check_boot, estimate_startup_time as boot_time,
     };
 }
 
@@ -32,9 +29,7 @@ pub(super) mod relocation {
 }
 
 pub(super) mod retention {
-    pub use crate::plan::retention::{
-        StaleSegment as LeftoverSegment, StaleSegmentKind as LeftoverKind,
-    };
+    pub use crate::plan::retention::{StaleSegment as LeftoverSegment, StaleSegmentKind as LeftoverKind};
 }
 
 pub(super) mod volumes {

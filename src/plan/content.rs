@@ -20,11 +20,7 @@ pub struct Content {
 impl Content {
     /// Returns the content `bytes`, held in memory.
     pub fn new(bytes: Vec<u8>) -> Self {
-        Self {
-            len: bytes.len() as u64,
-            sha256: sha256(&bytes),
-            bytes: Some(bytes.into()),
-        }
+        Self { len: bytes.len() as u64, sha256: sha256(&bytes), bytes: Some(bytes.into()) }
     }
 }
 

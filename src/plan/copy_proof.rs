@@ -50,8 +50,8 @@ enum Stage {
 impl LeaderComparison {
     /// Starts the comparison for the replica of `broker`.
     pub(crate) fn new(broker: i32, local: ReplicaHistory, facts: LeaderFacts<'_>) -> Self {
-        let is_same_topic = (facts.topic_id)
-            .is_none_or(|theirs| local.topic_id.map_or(local.is_empty, |ours| ours == theirs));
+        let is_same_topic =
+            (facts.topic_id).is_none_or(|theirs| local.topic_id.map_or(local.is_empty, |ours| ours == theirs));
         let follows = facts.isr.contains(&facts.leader) && !facts.isr.contains(&broker);
         Self {
             leader_log: facts.log,
@@ -112,10 +112,7 @@ impl LeaderComparison {
     /// Predicts what the replica truncates if it begins to fetch with `log`, which a plan may have shortened.
     pub(crate) fn forecast(&self, log: FollowerLog) -> TruncationForecast {
         let mut search = TruncationSearch::new(log, self.leader_log);
-        search.answer(LeaderAnswer {
-            epoch: search.question(),
-            end: self.same_until(),
-        });
+        search.answer(LeaderAnswer { epoch: search.question(), end: self.same_until() });
         search.forecast()
     }
 }

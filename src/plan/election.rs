@@ -25,12 +25,7 @@ pub(crate) struct RankedReplica {
 impl FollowerLog {
     /// Returns a log of which only the offsets are known.
     pub(crate) fn between(log_start: Offset, log_end: Offset) -> Self {
-        Self {
-            log_start,
-            log_end,
-            epochs: LeaderEpochs::default(),
-            high_watermark: None,
-        }
+        Self { log_start, log_end, epochs: LeaderEpochs::default(), high_watermark: None }
     }
 
     /// Returns the first offset that this log loses as a follower of `leader`, if it loses any.
@@ -40,14 +35,9 @@ impl FollowerLog {
             log.epochs.end_offset(epoch, log.log_end)
         };
         let mut own = self.epochs.entries().iter().rev();
-        let shared =
-            own.find_map(|it| Some(end_in(self, it.epoch)?.min(end_in(leader, it.epoch)?)));
+        let shared = own.find_map(|it| Some(end_in(self, it.epoch)?.min(end_in(leader, it.epoch)?)));
         let is_comparable = self.epochs.latest().is_some() && leader.epochs.latest().is_some();
-        let unshared = if is_comparable {
-            leader.log_start
-        } else {
-            leader.log_end
-        };
+        let unshared = if is_comparable { leader.log_start } else { leader.log_end };
         Some(shared.unwrap_or(unshared).max(self.log_start)).filter(|at| *at < self.log_end)
     }
 }
@@ -122,23 +112,14 @@ impl EpochSearch {
             (Stage::Latest { low, high }, _) => {
                 let asked = low.midpoint(high);
                 let (low, high) = answer.map_or((low, asked - 1), |_| (asked + 1, high));
-                if low <= high {
-                    Stage::Latest { low, high }
-                } else {
-                    self.before(high)
-                }
+                if low <= high { Stage::Latest { low, high } } else { self.before(high) }
             }
             // Below its first epoch, a replica repeats the question and the start of that epoch.
             (Stage::StartOf(epoch), Some((earlier, start)))
-                if earlier.0 < epoch
-                    && self.found.last().is_none_or(|it| start < it.start_offset) =>
+                if earlier.0 < epoch && self.found.last().is_none_or(|it| start < it.start_offset) =>
             {
                 self.note(epoch, start);
-                if start > self.log.log_start {
-                    self.before(earlier.0)
-                } else {
-                    Stage::Done
-                }
+                if start > self.log.log_start { self.before(earlier.0) } else { Stage::Done }
             }
             _ => Stage::Done,
         };
@@ -155,10 +136,7 @@ impl EpochSearch {
 
     fn note(&mut self, epoch: i32, start_offset: Offset) {
         let epoch = LeaderEpoch(epoch);
-        self.found.push(EpochStart {
-            epoch,
-            start_offset,
-        });
+        self.found.push(EpochStart { epoch, start_offset });
     }
 
     /// Returns the log with the epochs that have records.
@@ -174,14 +152,9 @@ mod tests {
     use super::*;
 
     fn log(start: i64, end: i64, epochs: &[(i32, i64)]) -> FollowerLog {
-        let epochs = epochs.iter().map(|(epoch, start)| EpochStart {
-            epoch: LeaderEpoch(*epoch),
-            start_offset: Offset(*start),
-        });
-        FollowerLog {
-            epochs: LeaderEpochs::new(epochs),
-            ..FollowerLog::between(Offset(start), Offset(end))
-        }
+        let epochs =
+            epochs.iter().map(|(epoch, start)| EpochStart { epoch: LeaderEpoch(*epoch), start_offset: Offset(*start) });
+        FollowerLog { epochs: LeaderEpochs::new(epochs), ..FollowerLog::between(Offset(start), Offset(end)) }
     }
 
     fn ranked(logs: [FollowerLog; 2]) -> Vec<(i32, Option<i64>)> {

@@ -119,10 +119,7 @@ impl TruncationSearch {
                     self.done = true;
                     return;
                 }
-                self.truncate(
-                    self.divergence_offset(epoch, end),
-                    TruncationCause::Diverged,
-                );
+                self.truncate(self.divergence_offset(epoch, end), TruncationCause::Diverged);
                 self.epoch = Some(epoch);
             }
             _ if self.leader.log_end < self.end => {
@@ -141,8 +138,7 @@ impl TruncationSearch {
 
     /// Returns the truncation that follows from the answers so far.
     pub fn forecast(&self) -> TruncationForecast {
-        let gone =
-            |from: Offset, to: Offset| u64::try_from(to.0.saturating_sub(from.0)).unwrap_or(0);
+        let gone = |from: Offset, to: Offset| u64::try_from(to.0.saturating_sub(from.0)).unwrap_or(0);
         let high_watermark = self.before.high_watermark.unwrap_or(Offset::ZERO);
         let records = gone(self.end, self.before.log_end);
         TruncationForecast {
@@ -188,10 +184,9 @@ mod tests {
     use crate::log::EpochStart;
 
     fn epochs(list: &[(i32, i64)]) -> LeaderEpochs {
-        LeaderEpochs::new(list.iter().map(|(epoch, start)| EpochStart {
-            epoch: LeaderEpoch(*epoch),
-            start_offset: Offset(*start),
-        }))
+        LeaderEpochs::new(
+            list.iter().map(|(epoch, start)| EpochStart { epoch: LeaderEpoch(*epoch), start_offset: Offset(*start) }),
+        )
     }
 
     fn follower(end: i64, list: &[(i32, i64)]) -> FollowerLog {
@@ -204,17 +199,9 @@ mod tests {
     }
 
     /// Simulates a leader whose log ends at `end`. Returns the forecast and the requested epochs.
-    fn meet(
-        follower: FollowerLog,
-        end: i64,
-        start: i64,
-        list: &[(i32, i64)],
-    ) -> (TruncationForecast, Vec<i32>) {
+    fn meet(follower: FollowerLog, end: i64, start: i64, list: &[(i32, i64)]) -> (TruncationForecast, Vec<i32>) {
         let leader = epochs(list);
-        let log = LeaderLog {
-            log_start: Offset(start),
-            log_end: Offset(end),
-        };
+        let log = LeaderLog { log_start: Offset(start), log_end: Offset(end) };
         let mut search = TruncationSearch::new(follower, log);
         let mut asked = Vec::new();
         while let Some(epoch) = search.question() {
@@ -222,22 +209,14 @@ mod tests {
             assert!(asked.len() < 100, "{asked:?}");
             let known = leader.entries().iter().rfind(|entry| entry.epoch <= epoch);
             let end = leader.end_offset(epoch, Offset(end));
-            search.answer(LeaderAnswer {
-                epoch: end.map(|_| known.map_or(epoch, |entry| entry.epoch)),
-                end,
-            });
+            search.answer(LeaderAnswer { epoch: end.map(|_| known.map_or(epoch, |entry| entry.epoch)), end });
         }
         (search.forecast(), asked)
     }
 
     #[test]
     fn a_lagging_follower_does_not_truncate() {
-        let (forecast, asked) = meet(
-            follower(80, &[(0, 0), (3, 50)]),
-            200,
-            0,
-            &[(0, 0), (3, 50), (4, 90)],
-        );
+        let (forecast, asked) = meet(follower(80, &[(0, 0), (3, 50)]), 200, 0, &[(0, 0), (3, 50), (4, 90)]);
         assert_eq!((forecast.records, forecast.cause), (0, None));
         assert_eq!(forecast.cut_to, Offset(80));
         assert_eq!(asked, [3]);
@@ -245,12 +224,7 @@ mod tests {
 
     #[test]
     fn unreplicated_records_are_truncated_at_the_epoch_end() {
-        let (forecast, _) = meet(
-            follower(100, &[(0, 0), (3, 50)]),
-            200,
-            0,
-            &[(0, 0), (3, 50), (4, 90)],
-        );
+        let (forecast, _) = meet(follower(100, &[(0, 0), (3, 50)]), 200, 0, &[(0, 0), (3, 50), (4, 90)]);
         assert_eq!((forecast.records, forecast.cut_to), (10, Offset(90)));
         assert_eq!(forecast.cause, Some(TruncationCause::Diverged));
         assert_eq!(forecast.epoch, Some(LeaderEpoch(3)));

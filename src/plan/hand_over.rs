@@ -27,10 +27,7 @@ impl PartitionPlan {
                     len.and_then(|len| files.insert(to, len))
                 }
                 StepAction::SetLen { to: len, .. }
-                | StepAction::Write {
-                    content: Content { len, .. },
-                    ..
-                }
+                | StepAction::Write { content: Content { len, .. }, .. }
                 | StepAction::CopyPart { len, .. }
                 | StepAction::Allocate { len, .. } => files.insert(file, *len),
                 _ => None,
@@ -38,10 +35,7 @@ impl PartitionPlan {
         }
         let mut newest_first = files.into_iter().rev();
         newest_first.find_map(|(name, len)| match PartitionFile::parse(name) {
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Log,
-            } => Some((offset, len)),
+            PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, len)),
             _ => None,
         })
     }
@@ -63,10 +57,7 @@ impl PartitionPlan {
         let mut after_sync = !self.steps.is_empty();
         self.steps.extend(names.map(|file| Step {
             file,
-            action: StepAction::Write {
-                content: Content::new(Vec::new()),
-                replaces: None,
-            },
+            action: StepAction::Write { content: Content::new(Vec::new()), replaces: None },
             quarantine: Quarantine::Regenerable,
             after_sync: std::mem::take(&mut after_sync),
             reason: "Kafka scans only this empty segment".to_owned(),
@@ -96,10 +87,7 @@ impl LogDirPlan {
 impl LogDirFacts {
     /// Works like [`LogDirPlan::was_closed_by_kafka`].
     pub(crate) fn was_closed_by_kafka(&self, version: KafkaVersion) -> bool {
-        self.is_clean()
-            && !has_own_marker(version, |name| {
-                self.entry(name).map(|it| (it.len, it.mtime_ns))
-            })
+        self.is_clean() && !has_own_marker(version, |name| self.entry(name).map(|it| (it.len, it.mtime_ns)))
     }
 }
 
@@ -111,6 +99,5 @@ fn has_own_marker(version: KafkaVersion, stat: impl Fn(&str) -> Option<(u64, i64
         return false;
     };
     version >= MARKER_HAS_EPOCH
-        || stat(LOG_START_CHECKPOINT)
-            .is_some_and(|(_, ns)| marked_ns.saturating_sub(ns) > MARKER_DELAY_NS)
+        || stat(LOG_START_CHECKPOINT).is_some_and(|(_, ns)| marked_ns.saturating_sub(ns) > MARKER_DELAY_NS)
 }

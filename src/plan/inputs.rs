@@ -44,10 +44,7 @@ pub enum OnLoss {
 
 /// The settings of a log that recovery and truncation depend on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "settings of Kafka's that are true or false"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "settings of Kafka's that are true or false")]
 pub struct LogConfig {
     /// The log's `index.interval.bytes`.
     pub index_interval_bytes: i32,
@@ -100,10 +97,7 @@ impl LogConfig {
 
     /// Returns the settings that a segment scan needs.
     pub fn limits(&self) -> SegmentLimits {
-        SegmentLimits {
-            index_interval_bytes: self.index_interval_bytes,
-            segment_index_bytes: self.segment_index_bytes,
-        }
+        SegmentLimits { index_interval_bytes: self.index_interval_bytes, segment_index_bytes: self.segment_index_bytes }
     }
 }
 

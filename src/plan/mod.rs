@@ -43,31 +43,27 @@ pub(crate) use crate::format::argument::{parse_duration_ms, parse_partition, par
 pub(crate) use crate::format::quantity::duration_text;
 pub use crate::format::quantity::{parse_rate, parse_size, size_text};
 pub use admin::{
-    AdminRequest, BrokerFreed, CORDONED_LOG_DIRS, FALLBACK_TIMEOUT_MS, FreeingProgress, GroupBelow,
-    GroupPosition, GroupPositions, KeyChange, LiveAction, LiveLoss, LiveMirrors, LivePlan,
-    MirrorBelow, QuotaLimit, RecordsTo, ReplicaSize, SavedCommit, freed_by_broker,
-    parse_topic_setting,
+    AdminRequest, BrokerFreed, CORDONED_LOG_DIRS, FALLBACK_TIMEOUT_MS, FreeingProgress, GroupBelow, GroupPosition,
+    GroupPositions, KeyChange, LiveAction, LiveLoss, LiveMirrors, LivePlan, MirrorBelow, QuotaLimit, RecordsTo,
+    ReplicaSize, SavedCommit, freed_by_broker, parse_topic_setting,
 };
 pub(crate) use admin::{
-    BrokerResult, ClusterAction, ClusterPlan, ClusterRequest, DeletionTimes, Election,
-    MOVE_THROTTLE, NothingFreed, Pace, Reassignment, ReplicaOrder, abort_arguments,
-    kafka_abort_command,
+    BrokerResult, ClusterAction, ClusterPlan, ClusterRequest, DeletionTimes, Election, MOVE_THROTTLE, NothingFreed,
+    Pace, Reassignment, ReplicaOrder, abort_arguments, kafka_abort_command,
 };
 pub use admin::{ReplicaMove, ReplicaMoves, TransactionAbort};
 pub use cold_start::{
-    ColdStartPlan, DownHost, HostVote, LaggingReplica, NewestLog, QuorumOutlook, ReplicaEnd,
-    StartupSlot, plan_cold_start,
+    ColdStartPlan, DownHost, HostVote, LaggingReplica, NewestLog, QuorumOutlook, ReplicaEnd, StartupSlot,
+    plan_cold_start,
 };
 pub use content::Content;
 pub(crate) use content::{hex, sha256};
-pub use follower::{
-    FollowerLog, LeaderAnswer, LeaderLog, TruncationCause, TruncationForecast, TruncationSearch,
-};
+pub use follower::{FollowerLog, LeaderAnswer, LeaderLog, TruncationCause, TruncationForecast, TruncationSearch};
 pub use inputs::{HandOver, LogConfig, OnLoss, RecoveryInputs};
 pub use policy::{Policy, PolicyRequest, Rule};
 pub use recovery_plan::{
-    CheckpointEntry, FileStamp, LogDirPlan, LoweredCheckpoints, MovedCheckpoints, PartitionPlan,
-    PlanKind, RecoveryPlan, SegmentSummary, StopState,
+    CheckpointEntry, FileStamp, LogDirPlan, LoweredCheckpoints, MovedCheckpoints, PartitionPlan, PlanKind,
+    RecoveryPlan, SegmentSummary, StopState,
 };
 pub use repair::Repair;
 pub use replicas::{EvidenceSource, ReplicaEvidence};

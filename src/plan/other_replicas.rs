@@ -23,10 +23,7 @@ fn help(finding: &Finding) -> Option<&'static str> {
             "you can copy the partition directory from another replica while that broker is stopped"
         }
         Code::DuplicatePartition => "compare both copies with the other replicas",
-        Code::OffsetsGoBack
-        | Code::OffsetOverflow
-        | Code::LeaderEpochsChanged
-        | Code::IndexCorrupt
+        Code::OffsetsGoBack | Code::OffsetOverflow | Code::LeaderEpochsChanged | Code::IndexCorrupt
             if is_segment && !finding.next.is_empty() =>
         {
             "compare this replica with the other replicas, and refetch it if it differs"

@@ -70,20 +70,11 @@ impl Policy {
     pub fn forbids(&self, request: PolicyRequest<'_>) -> Option<String> {
         self.forbids_changes()
             .or_else(|| self.forbids_yes_to_all().filter(|_| request.yes_to_all))
-            .or_else(|| {
-                self.forbids_like_kafka()
-                    .filter(|_| deletes_valid_records(request.plan))
-            })
+            .or_else(|| self.forbids_like_kafka().filter(|_| deletes_valid_records(request.plan)))
             .or_else(|| {
                 let class = request.plan.class();
-                let rule = self
-                    .no_classes
-                    .iter()
-                    .find(|rule| Some(rule.value) == class)?;
-                Some(format!(
-                    "class {:?} is forbidden ({})",
-                    rule.value, rule.place
-                ))
+                let rule = self.no_classes.iter().find(|rule| Some(rule.value) == class)?;
+                Some(format!("class {:?} is forbidden ({})", rule.value, rule.place))
             })
             .or_else(|| {
                 let rule = self.state_dir.as_ref()?;
@@ -94,8 +85,8 @@ impl Policy {
                 // what it has copied.
                 let rule = self.quarantine.as_ref()?;
                 let other = request.plan.quarantine.as_ref() != Some(&rule.value);
-                let only_moves = request.plan.act == PlanKind::Move
-                    || request.plan.has_move() && !request.plan.deletes_kept_data();
+                let only_moves =
+                    request.plan.act == PlanKind::Move || request.plan.has_move() && !request.plan.deletes_kept_data();
                 let keeps = request.plan.undoes.is_none() && !only_moves;
                 (other && keeps).then(|| only("quarantine", rule))
             })
@@ -103,14 +94,9 @@ impl Policy {
 }
 
 fn only(what: &str, rule: &Rule<PathBuf>) -> String {
-    format!(
-        "the {what} must be {} ({})",
-        rule.value.display(),
-        rule.place
-    )
+    format!("the {what} must be {} ({})", rule.value.display(), rule.place)
 }
 
 fn deletes_valid_records(plan: &RecoveryPlan) -> bool {
-    plan.partitions()
-        .any(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted))
+    plan.partitions().any(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted))
 }

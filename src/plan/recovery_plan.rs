@@ -294,9 +294,7 @@ impl RecoveryPlan {
 
     /// Checks whether the plan moves several partitions, as only `balance` does.
     pub(crate) fn is_balance(&self) -> bool {
-        let mut moves = self
-            .partitions()
-            .filter(|log| matches!(log.verdict, Verdict::Move(_)));
+        let mut moves = self.partitions().filter(|log| matches!(log.verdict, Verdict::Move(_)));
         self.act == PlanKind::Move && moves.nth(1).is_some() && self.evacuation().is_none()
     }
 
@@ -309,8 +307,7 @@ impl RecoveryPlan {
             matches!(&log.verdict, Verdict::Delete(deletion)
                 if matches!(deletion.cost, DeletionCost::PastRetention | DeletionCost::Records))
         };
-        self.undoes.is_none()
-            && (self.act.always_needs_kafka_version() || self.partitions().any(deletes_segments))
+        self.undoes.is_none() && (self.act.always_needs_kafka_version() || self.partitions().any(deletes_segments))
     }
 
     /// Returns the highest class of the steps that an apply runs; `None` if it runs none.
@@ -332,9 +329,7 @@ impl RecoveryPlan {
             // No records are deleted.
             Verdict::Ask(ask) if ask.decided == OnLoss::Leave => Some(Class::B),
             Verdict::Ask(ask) if ask.accepted => Some(Class::C),
-            Verdict::Truncate(cut) if cut.lost_bytes > 0 || cut.asked.uses_checkpoint() => {
-                Some(Class::C)
-            }
+            Verdict::Truncate(cut) if cut.lost_bytes > 0 || cut.asked.uses_checkpoint() => Some(Class::C),
             Verdict::Delete(_) if plan.purged_plan().is_some() => Some(Class::B),
             Verdict::Delete(deletion) => Some(deletion.cost.class()),
             Verdict::Salvage(salvage) if salvage.lost_records() > 0 => Some(Class::C),

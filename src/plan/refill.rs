@@ -42,15 +42,9 @@ pub(crate) struct StartSteps {
 
 impl StartSteps {
     /// `release` is the newest one that a host reports.
-    pub(crate) fn of(
-        hosts: &[DownHost],
-        plan: &ColdStartPlan,
-        release: Option<KafkaVersion>,
-    ) -> Self {
+    pub(crate) fn of(hosts: &[DownHost], plan: &ColdStartPlan, release: Option<KafkaVersion>) -> Self {
         let voters = plan.quorum.as_ref().map(|it| &it.voters);
-        let is_combined = |it: &DownHost| {
-            !it.ends.is_empty() && voters.is_some_and(|all| all.contains(&it.node_id))
-        };
+        let is_combined = |it: &DownHost| !it.ends.is_empty() && voters.is_some_and(|all| all.contains(&it.node_id));
         let mut lagging = plan.partitions.iter().flat_map(|it| &it.behind);
         let method = match release {
             _ if !lagging.any(|it| it.may_lead) => StartMethod::Order,
@@ -59,12 +53,7 @@ impl StartSteps {
             _ => StartMethod::Refill,
         };
         let logs = hosts.iter().flat_map(|host| {
-            (host.ends.iter()).map(|it| {
-                (
-                    (host.node_id, it.topic.as_str(), it.partition),
-                    it.dir.as_str(),
-                )
-            })
+            (host.ends.iter()).map(|it| ((host.node_id, it.topic.as_str(), it.partition), it.dir.as_str()))
         });
         let log_dirs: BTreeMap<_, _> = logs.collect();
         let place = |id: i32| plan.order.iter().position(|it| it.broker == id);
@@ -73,22 +62,13 @@ impl StartSteps {
             let name = format!("{}-{}", newest.topic, newest.partition);
             let dir_on = |id: i32| {
                 let host = hosts.iter().find(|it| it.node_id == id)?;
-                let own = log_dirs
-                    .get(&(id, newest.topic.as_str(), newest.partition))
-                    .copied();
+                let own = log_dirs.get(&(id, newest.topic.as_str(), newest.partition)).copied();
                 let log_dir = own.or(host.ends.first().map(|it| it.dir.as_str()));
                 let dir = Path::new(log_dir.unwrap_or("LOG_DIR")).join(&name);
                 Some((host.host.clone(), dir.display().to_string()))
             };
-            let short = newest
-                .behind
-                .iter()
-                .filter(|it| it.may_lead)
-                .map(|it| it.broker);
-            let first = short
-                .clone()
-                .chain(newest.newest_on.iter().copied())
-                .min_by_key(|id| place(*id));
+            let short = newest.behind.iter().filter(|it| it.may_lead).map(|it| it.broker);
+            let first = short.clone().chain(newest.newest_on.iter().copied()).min_by_key(|id| place(*id));
             let short = short.filter(|id| match method {
                 StartMethod::Order => Some(*id) == first,
                 StartMethod::HoldBack => false,
@@ -97,14 +77,7 @@ impl StartSteps {
             refills.extend(short.filter_map(|broker| {
                 let from_broker = *newest.newest_on.first()?;
                 let ((host, dir), (from_host, from_dir)) = (dir_on(broker)?, dir_on(from_broker)?);
-                Some(Refill {
-                    broker,
-                    host,
-                    dir,
-                    from_broker,
-                    from_host,
-                    from_dir,
-                })
+                Some(Refill { broker, host, dir, from_broker, from_host, from_dir })
             }));
         }
         Self { method, refills }

@@ -63,9 +63,7 @@ impl Repair {
     pub fn name(&self) -> &str {
         match self {
             Self::Write { file, .. } | Self::SetOwner { file, .. } => file,
-            Self::RemoveDir { name, .. }
-            | Self::CreateDir { name, .. }
-            | Self::RenameDir { name, .. } => name,
+            Self::RemoveDir { name, .. } | Self::CreateDir { name, .. } | Self::RenameDir { name, .. } => name,
         }
     }
 
@@ -85,28 +83,12 @@ impl Repair {
     pub fn inverse(&self) -> Option<Self> {
         match self.clone() {
             Self::Write { .. } => None,
-            Self::SetOwner {
-                file,
-                from,
-                to,
-                reason,
-            } => Some(Self::SetOwner {
-                file,
-                from: to,
-                to: from,
-                reason,
-            }),
+            Self::SetOwner { file, from, to, reason } => Some(Self::SetOwner { file, from: to, to: from, reason }),
             Self::RemoveDir { name, owner, .. } => Some(Self::CreateDir { name, owner }),
-            Self::CreateDir { name, owner } => Some(Self::RemoveDir {
-                name,
-                owner,
-                reason: "restore the original".to_owned(),
-            }),
-            Self::RenameDir { name, to, reason } => Some(Self::RenameDir {
-                name: to,
-                to: name,
-                reason,
-            }),
+            Self::CreateDir { name, owner } => {
+                Some(Self::RemoveDir { name, owner, reason: "restore the original".to_owned() })
+            }
+            Self::RenameDir { name, to, reason } => Some(Self::RenameDir { name: to, to: name, reason }),
         }
     }
 }

@@ -47,10 +47,7 @@ pub struct ReplicaEvidence {
 impl ReplicaEvidence {
     /// Returns the in-sync brokers other than this one.
     pub fn others(&self) -> impl Iterator<Item = i32> + '_ {
-        self.isr
-            .iter()
-            .copied()
-            .filter(|id| self.broker != Some(*id))
+        self.isr.iter().copied().filter(|id| self.broker != Some(*id))
     }
 
     /// Describes the source and the age of the evidence.
@@ -61,10 +58,7 @@ impl ReplicaEvidence {
             EvidenceSource::Cluster => "the running cluster",
             EvidenceSource::ZooKeeper => "ZooKeeper",
         };
-        format!(
-            "according to {source} ({} ago)",
-            duration_text(age.unsigned_abs())
-        )
+        format!("according to {source} ({} ago)", duration_text(age.unsigned_abs()))
     }
 
     /// Formats the other in-sync brokers, with their log end offsets if known. Returns `None` if there are none.
@@ -91,9 +85,7 @@ impl ReplicaEvidence {
         };
         let source = self.source(now);
         if self.others().next().is_none() {
-            return Some(format!(
-                "this may be the last copy: no other replica is in sync {source}"
-            ));
+            return Some(format!("this may be the last copy: no other replica is in sync {source}"));
         }
         if self.isr.contains(&broker) {
             let ask = match self.source {
@@ -111,9 +103,7 @@ impl ReplicaEvidence {
 
     /// Describes which other brokers are in sync, and how old that evidence is.
     pub fn elsewhere(&self, now: Timestamp) -> String {
-        let others = self
-            .others_text()
-            .map(|it| format!("{it}; their data was not verified"));
+        let others = self.others_text().map(|it| format!("{it}; their data was not verified"));
         let others = others.as_deref().unwrap_or("no other broker");
         format!("in sync {}: {others}", self.source(now))
     }
@@ -132,9 +122,7 @@ impl ReplicaEvidence {
             )
             .next("Keep the quarantine until the partition is healthy again.");
         };
-        let leader = self
-            .leader
-            .map_or_else(|| "none".to_owned(), |id| id.to_string());
+        let leader = self.leader.map_or_else(|| "none".to_owned(), |id| id.to_string());
         Finding::new(
             FindingCode::OtherReplicas,
             Severity::Warning,

@@ -49,10 +49,7 @@ impl<K: Ord + Clone, V> UndoMap<K, V> {
 
 impl<K, V> Default for UndoMap<K, V> {
     fn default() -> Self {
-        Self {
-            map: BTreeMap::new(),
-            replaced: Vec::new(),
-        }
+        Self { map: BTreeMap::new(), replaced: Vec::new() }
     }
 }
 

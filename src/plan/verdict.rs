@@ -69,9 +69,7 @@ impl LossDecision {
     /// regardless of their batches.
     pub fn can_cut_here(&self) -> bool {
         match self.reason {
-            LossReason::BatchesBehindCut
-            | LossReason::LaterSegments
-            | LossReason::SegmentEmptied => true,
+            LossReason::BatchesBehindCut | LossReason::LaterSegments | LossReason::SegmentEmptied => true,
             // These come first among several reasons only if no damaged batch preceded them.
             LossReason::LogStartBeyondEnd
             | LossReason::SwapIncomplete

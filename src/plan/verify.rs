@@ -48,9 +48,7 @@ pub fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
                     .file(file)
                     .offset(end)
                     .loses(0, None)
-                    .next(
-                        "A segment was deleted or truncated. Restore it from a backup, if you have one.",
-                    ),
+                    .next("A segment was deleted or truncated. Restore it from a backup, if you have one."),
             );
         }
     }
@@ -92,10 +90,7 @@ mod tests {
         });
         PartitionPlan {
             segments: segments.collect(),
-            config: LogConfig {
-                compact,
-                ..LogConfig::default()
-            },
+            config: LogConfig { compact, ..LogConfig::default() },
             ..PartitionPlan::of("t-0".to_owned(), None, Verdict::Nothing)
         }
     }
@@ -108,22 +103,13 @@ mod tests {
     #[test]
     fn gaps_and_overlaps_are_reported_except_compaction_gaps() {
         assert_eq!(codes(&log(&[(0, 10), (10, 20)], false), 1000), []);
-        assert_eq!(
-            codes(&log(&[(0, 10), (12, 20)], false), 1000),
-            [FindingCode::SegmentDropped]
-        );
+        assert_eq!(codes(&log(&[(0, 10), (12, 20)], false), 1000), [FindingCode::SegmentDropped]);
         assert_eq!(codes(&log(&[(0, 10), (12, 20)], true), 1000), []);
-        assert_eq!(
-            codes(&log(&[(0, 13), (12, 20)], true), 1000),
-            [FindingCode::OffsetsGoBack]
-        );
+        assert_eq!(codes(&log(&[(0, 13), (12, 20)], true), 1000), [FindingCode::OffsetsGoBack]);
     }
 
     #[test]
     fn a_future_timestamp_is_reported() {
-        assert_eq!(
-            codes(&log(&[(0, 10)], false), -4_000_000),
-            [FindingCode::FutureTimestamp]
-        );
+        assert_eq!(codes(&log(&[(0, 10)], false), -4_000_000), [FindingCode::FutureTimestamp]);
     }
 }

@@ -78,11 +78,7 @@ impl VirtualDir {
         for entry in listing {
             let name = entry.stamp.name.clone();
             if entry.kind == EntryKind::File {
-                let file = VirtualFile::OnDisk {
-                    source: name.clone(),
-                    start: 0,
-                    len: entry.stamp.len,
-                };
+                let file = VirtualFile::OnDisk { source: name.clone(), start: 0, len: entry.stamp.len };
                 dir.put(name, file);
             } else {
                 dir.taken.insert(name);
@@ -128,29 +124,19 @@ impl VirtualDir {
     }
 
     /// Returns the files that sort after `name`, or all files for `None`.
-    pub(super) fn iter_after(
-        &self,
-        name: Option<&str>,
-    ) -> impl Iterator<Item = (&str, &VirtualFile)> {
+    pub(super) fn iter_after(&self, name: Option<&str>) -> impl Iterator<Item = (&str, &VirtualFile)> {
         let from = name.map_or(Bound::Unbounded, Bound::Excluded);
-        self.files
-            .range::<str, _>((from, Bound::Unbounded))
-            .map(|(name, file)| (name.as_str(), file))
+        self.files.range::<str, _>((from, Bound::Unbounded)).map(|(name, file)| (name.as_str(), file))
     }
 
     /// Returns the offsets within `range` of the snapshots that are named as Kafka names them, ascending.
-    pub(super) fn snapshots(
-        &self,
-        range: impl RangeBounds<Offset>,
-    ) -> impl DoubleEndedIterator<Item = Offset> {
+    pub(super) fn snapshots(&self, range: impl RangeBounds<Offset>) -> impl DoubleEndedIterator<Item = Offset> {
         self.snapshots.range(range).map(|(offset, ())| *offset)
     }
 
     /// Returns the other names that end in `.snapshot`, each with its offset if the name has one.
     pub(super) fn odd_snapshots(&self) -> impl Iterator<Item = (&str, Option<Offset>)> {
-        self.odd_snapshots
-            .iter()
-            .map(|(name, offset)| (name.as_str(), *offset))
+        self.odd_snapshots.iter().map(|(name, offset)| (name.as_str(), *offset))
     }
 
     pub(super) fn remove(&mut self, name: &str) -> bool {
@@ -165,21 +151,13 @@ impl VirtualDir {
     /// Truncates `name` to `len` bytes if it is longer.
     pub(super) fn truncate(&mut self, name: &str, len: u64) {
         let cut = match self.files.get(name) {
-            Some(VirtualFile::OnDisk {
-                source,
-                start,
-                len: known,
-            }) if *known > len => VirtualFile::OnDisk {
-                source: source.clone(),
-                start: *start,
-                len,
-            },
+            Some(VirtualFile::OnDisk { source, start, len: known }) if *known > len => {
+                VirtualFile::OnDisk { source: source.clone(), start: *start, len }
+            }
             Some(VirtualFile::Zeros(known)) if *known > len => VirtualFile::Zeros(len),
             Some(VirtualFile::New(content)) if content.len > len => {
                 let bytes = content.bytes.as_deref().unwrap_or_default();
-                let cut = bytes
-                    .get(..usize::try_from(len).unwrap_or(0))
-                    .unwrap_or_default();
+                let cut = bytes.get(..usize::try_from(len).unwrap_or(0)).unwrap_or_default();
                 VirtualFile::New(Content::new(cut.to_vec()))
             }
             _ => return,
@@ -189,22 +167,12 @@ impl VirtualDir {
 
     /// Resets `name` to the `len` bytes that it has on disk.
     pub(super) fn restore(&mut self, name: &str, len: u64) {
-        let file = VirtualFile::OnDisk {
-            source: name.to_owned(),
-            start: 0,
-            len,
-        };
+        let file = VirtualFile::OnDisk { source: name.to_owned(), start: 0, len };
         self.put(name.to_owned(), file);
     }
 
     /// Sets the contents of `name` to `len` bytes of the on-disk file `source`, from position `start`.
-    pub(super) fn take_part(
-        &mut self,
-        name: &str,
-        source: &str,
-        start: u64,
-        len: u64,
-    ) -> Result<(), NotAFile> {
+    pub(super) fn take_part(&mut self, name: &str, source: &str, start: u64, len: u64) -> Result<(), NotAFile> {
         let source = source.to_owned();
         self.insert(name, VirtualFile::OnDisk { source, start, len })
     }
@@ -228,15 +196,12 @@ impl VirtualDir {
     /// would fit the new name: Kafka would fail to start on the whole file under that name.
     pub(super) fn can_rename(&self, source: &str) -> bool {
         let parts = self.iter().filter_map(|(name, file)| match file {
-            VirtualFile::OnDisk {
-                source: of, start, ..
-            } if of == source => Some((*start, leading_offset(name)?.0)),
+            VirtualFile::OnDisk { source: of, start, .. } if of == source => Some((*start, leading_offset(name)?.0)),
             _ => None,
         });
         let parts: Vec<(u64, i64)> = parts.collect();
         let ends = parts.iter().min().zip(parts.iter().max());
-        let overflows =
-            ends.is_some_and(|(first, last)| last.1.saturating_sub(first.1) > i32::MAX.into());
+        let overflows = ends.is_some_and(|(first, last)| last.1.saturating_sub(first.1) > i32::MAX.into());
         self.source(source) != Some(source) && (parts.is_sorted() || overflows)
     }
 
@@ -282,15 +247,8 @@ impl VirtualDir {
 /// that Kafka reads from it.
 fn snapshot_offset(name: &str) -> Result<Offset, Option<Offset>> {
     match PartitionFile::parse(name) {
-        PartitionFile::Segment {
-            offset,
-            kind: kind @ FileKind::Snapshot,
-        } => {
-            if name == segment_file_name(offset, kind) {
-                Ok(offset)
-            } else {
-                Err(Some(offset))
-            }
+        PartitionFile::Segment { offset, kind: kind @ FileKind::Snapshot } => {
+            if name == segment_file_name(offset, kind) { Ok(offset) } else { Err(Some(offset)) }
         }
         _ => Err(None),
     }

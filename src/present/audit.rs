@@ -13,34 +13,23 @@ use crate::terms::{Offset, Timestamp};
 
 /// Returns an entry in one line, with its time as it is stored.
 pub fn audit_sentence(entry: &AuditEntry) -> String {
-    format!(
-        "{} {}{}: {}",
-        entry.at,
-        who_text(&entry.who),
-        plan_text(entry),
-        action_text(&entry.act, true)
-    )
+    format!("{} {}{}: {}", entry.at, who_text(&entry.who), plan_text(entry), action_text(&entry.act, true))
 }
 
 /// Checks whether `next` continues the job that wrote `entry`.
 pub(crate) fn is_same_group(entry: &AuditEntry, next: &AuditEntry) -> bool {
-    let is_open = matches!(
-        entry.act,
-        AuditAction::Log { .. } | AuditAction::HandOver { .. }
-    );
-    let continues = matches!(
-        next.act,
-        AuditAction::Log { .. } | AuditAction::HandOver { .. } | AuditAction::End { .. }
-    );
+    let is_open = matches!(entry.act, AuditAction::Log { .. } | AuditAction::HandOver { .. });
+    let continues =
+        matches!(next.act, AuditAction::Log { .. } | AuditAction::HandOver { .. } | AuditAction::End { .. });
     is_open && continues && entry.plan == next.plan && entry.who == next.who
 }
 
 /// Returns the time in `zone`, the user and the plan of an entry.
 pub(crate) fn group_heading(entry: &AuditEntry, zone: &TimeZone) -> String {
-    let time = entry.at.parse::<jiff::Timestamp>().map_or_else(
-        |_| entry.at.clone(),
-        |at| text::date_time(Timestamp(at.as_millisecond()), zone),
-    );
+    let time = entry
+        .at
+        .parse::<jiff::Timestamp>()
+        .map_or_else(|_| entry.at.clone(), |at| text::date_time(Timestamp(at.as_millisecond()), zone));
     format!("{time}  {}{}", who_text(&entry.who), plan_text(entry))
 }
 
@@ -55,11 +44,7 @@ fn who_text(who: &AuditWho) -> String {
     if let Some(terminal) = &who.terminal {
         let _ = write!(text, " on {terminal}");
     }
-    if let Some(client) = who
-        .ssh_connection
-        .as_ref()
-        .and_then(|it| it.split(' ').next())
-    {
+    if let Some(client) = who.ssh_connection.as_ref().and_then(|it| it.split(' ').next()) {
         let _ = write!(text, " from {client}");
     }
     text
@@ -67,11 +52,7 @@ fn who_text(who: &AuditWho) -> String {
 
 fn plan_text(entry: &AuditEntry) -> String {
     match (&entry.plan, &entry.undoes) {
-        (Some(plan), Some(undone)) => format!(
-            ", plan {} (undoes {})",
-            short_hash(plan),
-            short_hash(undone)
-        ),
+        (Some(plan), Some(undone)) => format!(", plan {} (undoes {})", short_hash(plan), short_hash(undone)),
         (Some(plan), None) => format!(", plan {}", short_hash(plan)),
         _ => String::new(),
     }
@@ -80,13 +61,7 @@ fn plan_text(entry: &AuditEntry) -> String {
 /// Describes what was done, as a sentence.
 pub(crate) fn action_text(act: &AuditAction, verbose: bool) -> String {
     let text = match act {
-        AuditAction::Log {
-            dir,
-            partition,
-            steps,
-            lost_offsets,
-            ..
-        } => {
+        AuditAction::Log { dir, partition, steps, lost_offsets, .. } => {
             let steps = text::plural(steps.len() as u64, "step", "steps");
             let mut text = format!("Changed {} in {steps}", dir.join(partition).display());
             if !lost_offsets.is_empty() {
@@ -102,29 +77,18 @@ pub(crate) fn action_text(act: &AuditAction, verbose: bool) -> String {
                 HandOver::Verify => format!("Updated the recovery points of {dir}"),
                 HandOver::Clean => format!("Marked {dir} as shut down cleanly"),
             };
-            if verbose {
-                format!("{what} (--hand-over {})", hand_over_word(*hand_over))
-            } else {
-                what
-            }
+            if verbose { format!("{what} (--hand-over {})", hand_over_word(*hand_over)) } else { what }
         }
         AuditAction::End { outcome } => match outcome {
             JobOutcome::Done => "The job finished".to_owned(),
             JobOutcome::DoneButLeft { left } => {
-                format!(
-                    "The job finished, but left {} unchanged",
-                    text::plural(*left, "partition", "partitions")
-                )
+                format!("The job finished, but left {} unchanged", text::plural(*left, "partition", "partitions"))
             }
             JobOutcome::Refused { cause } => format!("The job was refused: {cause}"),
             JobOutcome::Stopped => "The job was stopped on request".to_owned(),
             JobOutcome::Failed { cause } => format!("The job failed: {cause}"),
         },
-        AuditAction::Purge { dir, bytes } => format!(
-            "Deleted the backup {} ({})",
-            dir.display(),
-            text::bytes(*bytes)
-        ),
+        AuditAction::Purge { dir, bytes } => format!("Deleted the backup {} ({})", dir.display(), text::bytes(*bytes)),
         AuditAction::Live { what, outcome, .. } => format!("{what}: {outcome}"),
         AuditAction::Refused { what, cause } => format!("Refused to run {what}: {cause}"),
     };
@@ -133,19 +97,8 @@ pub(crate) fn action_text(act: &AuditAction, verbose: bool) -> String {
 
 /// Describes the change of one file with exact lengths, and the checksum of the bytes that were removed.
 pub(crate) fn step_text(step: &AuditStep) -> String {
-    let len = |len: Option<u64>| {
-        len.map_or_else(
-            || "no file".to_owned(),
-            |len| text::plural(len, "byte", "bytes"),
-        )
-    };
-    let mut text = format!(
-        "{} {}: {} → {}",
-        step.action,
-        step.file,
-        len(step.before),
-        len(step.after)
-    );
+    let len = |len: Option<u64>| len.map_or_else(|| "no file".to_owned(), |len| text::plural(len, "byte", "bytes"));
+    let mut text = format!("{} {}: {} → {}", step.action, step.file, len(step.before), len(step.after));
     if let Some(sha256) = &step.cut_sha256 {
         let _ = write!(text, "\n  SHA-256 of the removed bytes: {sha256}");
     }

@@ -25,9 +25,7 @@ impl BalanceReport {
             bytes(balance.moved_bytes())
         );
         match (balance.moves.is_empty(), balance.ends_even()) {
-            _ if balance.dirs.len() < 2 => {
-                "Nothing to move: balancing needs at least two usable log dirs.".to_owned()
-            }
+            _ if balance.dirs.len() < 2 => "Nothing to move: balancing needs at least two usable log dirs.".to_owned(),
             (true, true) => format!("Nothing to move: each log dir is {within}."),
             (true, false) => {
                 "The log dirs are uneven, but no move helps: the partitions are too large or cannot be moved."
@@ -42,9 +40,7 @@ impl BalanceReport {
 
     /// Returns the headline and what was left out, as one text.
     pub(crate) fn explanation(&self) -> String {
-        [vec![self.headline()], self.left_out.clone()]
-            .concat()
-            .join(" ")
+        [vec![self.headline()], self.left_out.clone()].concat().join(" ")
     }
 }
 
@@ -56,7 +52,10 @@ pub(crate) fn pace_notes(planned: &ReplicaMoves) -> Vec<String> {
     );
     let size: u64 = planned.moves.iter().map(|it| it.bytes).sum();
     let throttle = planned.throttle.map_or_else(
-        || "This plan sets no throttle. To limit the disk load, add --throttle 50MiB/s, or press t in the dashboard.".to_owned(),
+        || {
+            "This plan sets no throttle. To limit the disk load, add --throttle 50MiB/s, or press t in the dashboard."
+                .to_owned()
+        },
         |limit| {
             format!(
                 "Throttle: {}, so the moves take about {}. krescue removes it afterwards, also if it is killed. \

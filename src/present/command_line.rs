@@ -40,10 +40,7 @@ pub(crate) fn subcommand_of(plan: &RecoveryPlan) -> String {
         return format!("undo {}", short_hash(undone));
     }
     if let Some(it) = plan.evacuation() {
-        return shell::join(crate::plan::evacuation::command_words(
-            &it.source.path,
-            it.targets(),
-        ));
+        return shell::join(crate::plan::evacuation::command_words(&it.source.path, it.targets()));
     }
     if plan.is_balance() {
         return "balance".to_owned();
@@ -61,9 +58,7 @@ pub(crate) fn subcommand_of(plan: &RecoveryPlan) -> String {
             let partition = log.topic_partition.as_ref()?.to_string();
             Some(format!("salvage {}", shell::quote(partition)))
         }
-        Verdict::Move(relocation) if plan.act == PlanKind::Move => {
-            Some(move_words(&log.dir_name, &relocation.to))
-        }
+        Verdict::Move(relocation) if plan.act == PlanKind::Move => Some(move_words(&log.dir_name, &relocation.to)),
         _ => None,
     });
     let fixed = match plan.act {
@@ -79,9 +74,5 @@ pub(crate) fn subcommand_of(plan: &RecoveryPlan) -> String {
 
 /// Returns the subcommand that moves a partition.
 pub(crate) fn move_words(partition: &str, to: &Path) -> String {
-    format!(
-        "move {partition} --to {}",
-        shell::quote(to.as_os_str()),
-        partition = shell::quote_display(&partition)
-    )
+    format!("move {partition} --to {}", shell::quote(to.as_os_str()), partition = shell::quote_display(&partition))
 }

@@ -53,23 +53,15 @@ impl PlanSummary {
     }
 
     /// Counts partitions that may come from several plans.
-    pub(crate) fn of_partitions<'a>(
-        partitions: impl Iterator<Item = &'a crate::plan::PartitionPlan>,
-    ) -> Self {
-        let mut sum = Self {
-            lost_records: Some(0),
-            ..Self::default()
-        };
+    pub(crate) fn of_partitions<'a>(partitions: impl Iterator<Item = &'a crate::plan::PartitionPlan>) -> Self {
+        let mut sum = Self { lost_records: Some(0), ..Self::default() };
         for log in partitions {
             sum.boot_reads += log.scan_bytes;
             match &log.verdict {
                 Verdict::Nothing => sum.unchanged += 1,
                 Verdict::Ask(ask) if ask.accepted => {
                     sum.lost_bytes += ask.lost_bytes;
-                    sum.lost_records = sum
-                        .lost_records
-                        .zip(ask.lost_records)
-                        .map(|(a, b)| a.saturating_add(b));
+                    sum.lost_records = sum.lost_records.zip(ask.lost_records).map(|(a, b)| a.saturating_add(b));
                 }
                 Verdict::Ask(ask) => {
                     sum.asks += 1;
@@ -77,18 +69,12 @@ impl PlanSummary {
                 }
                 Verdict::Truncate(cut) => {
                     sum.lost_bytes += cut.lost_bytes;
-                    sum.lost_records = sum
-                        .lost_records
-                        .zip(cut.lost_records)
-                        .map(|(a, b)| a.saturating_add(b));
+                    sum.lost_records = sum.lost_records.zip(cut.lost_records).map(|(a, b)| a.saturating_add(b));
                 }
                 Verdict::Delete(deletion) => {
                     sum.freed_bytes += deletion.freed;
                     sum.lost_bytes += deletion.lost_bytes;
-                    sum.lost_records = sum
-                        .lost_records
-                        .zip(deletion.lost_offsets)
-                        .map(|(a, b)| a.saturating_add(b));
+                    sum.lost_records = sum.lost_records.zip(deletion.lost_offsets).map(|(a, b)| a.saturating_add(b));
                 }
                 Verdict::Move(relocation) => {
                     sum.freed_bytes += relocation.freed;
@@ -96,9 +82,7 @@ impl PlanSummary {
                 }
                 Verdict::Salvage(salvage) => {
                     sum.lost_bytes += salvage.lost_bytes();
-                    sum.lost_records = sum
-                        .lost_records
-                        .map(|it| it.saturating_add(salvage.lost_records()));
+                    sum.lost_records = sum.lost_records.map(|it| it.saturating_add(salvage.lost_records()));
                 }
                 Verdict::Refused { .. } => sum.refused += 1,
                 Verdict::Unreadable { .. } => sum.unreadable += 1,
@@ -131,9 +115,9 @@ impl PlanSummary {
                     cut = true;
                     self.cut_bytes += step.removed_bytes();
                 }
-                StepAction::Write { .. }
-                | StepAction::CopyPart { .. }
-                | StepAction::Allocate { .. } => self.written_files += 1,
+                StepAction::Write { .. } | StepAction::CopyPart { .. } | StepAction::Allocate { .. } => {
+                    self.written_files += 1
+                }
                 _ => {}
             }
         }
@@ -218,16 +202,16 @@ impl Confirmation {
                 };
                 Some(format!("{} {amount}", object(&names)))
             }
-            Some(Class::B) => Some(changed_partitions(plan))
-                .filter(|names| !names.is_empty())
-                .map(|names| object(&names)),
+            Some(Class::B) => {
+                Some(changed_partitions(plan)).filter(|names| !names.is_empty()).map(|names| object(&names))
+            }
             _ => None,
         };
         let long = Self::new(text, Phrase::of(plan, host));
-        let loses_nothing = loss.entries.iter().all(|it| {
-            it.other_copies == Copies::Proved
-                || !matches!(it.cause, Cause::Plan | Cause::AlreadyLost)
-        });
+        let loses_nothing = loss
+            .entries
+            .iter()
+            .all(|it| it.other_copies == Copies::Proved || !matches!(it.cause, Cause::Plan | Cause::AlreadyLost));
         let count = Count::total(deleted).number();
         match (plan.act, plan.class(), names.as_slice(), count) {
             _ if plan.undoes.is_some() => long,
@@ -240,15 +224,11 @@ impl Confirmation {
                 long.shortened(Phrase::Exactly(format!("free {size}")), None)
             }
             // The operator has just chosen the partition, and the backup allows an undo.
-            (PlanKind::Truncate, Some(Class::C), [name], Some(count))
-                if plan.quarantine.is_some() =>
-            {
+            (PlanKind::Truncate, Some(Class::C), [name], Some(count)) if plan.quarantine.is_some() => {
                 let meaning = format!("the number of records that {name} loses");
                 long.shortened(Phrase::Exactly(count.to_string()), Some(meaning))
             }
-            (_, Some(Class::C), [name], Some(count @ 1..))
-                if name.len() > MAX_TYPED_NAME && !plan.accepts_losses() =>
-            {
+            (_, Some(Class::C), [name], Some(count @ 1..)) if name.len() > MAX_TYPED_NAME && !plan.accepts_losses() => {
                 long.shortened(Phrase::Exactly(records(count)), None)
             }
             _ => long,
@@ -256,8 +236,7 @@ impl Confirmation {
     }
 
     fn shortened(mut self, shown: Phrase, meaning: Option<String>) -> Self {
-        self.released
-            .push(std::mem::replace(&mut self.shown, shown));
+        self.released.push(std::mem::replace(&mut self.shown, shown));
         Self { meaning, ..self }
     }
 
@@ -269,18 +248,11 @@ impl Confirmation {
             (_, Some(count)) if size > 0 || count == 0 => Some(text::bytes(size)),
             _ => None,
         };
-        let text = (plan.class() == Class::C).then(|| {
-            format!(
-                "{} {}",
-                plan.object(),
-                amount.as_deref().unwrap_or("unknown loss")
-            )
-        });
+        let text = (plan.class() == Class::C)
+            .then(|| format!("{} {}", plan.object(), amount.as_deref().unwrap_or("unknown loss")));
         let long = Self::new(text, Phrase::of_live(plan, host));
         match Count::total(&loss.entries).number() {
-            Some(count @ 1..)
-                if plan.class() != Class::A && plan.object().len() > MAX_TYPED_NAME =>
-            {
+            Some(count @ 1..) if plan.class() != Class::A && plan.object().len() > MAX_TYPED_NAME => {
                 long.shortened(Phrase::Exactly(records(count)), None)
             }
             _ => long,
@@ -288,11 +260,7 @@ impl Confirmation {
     }
 
     pub(crate) fn new(text: Option<String>, released: Phrase) -> Self {
-        Self {
-            shown: text.map_or_else(|| released.clone(), Phrase::Exactly),
-            meaning: None,
-            released: vec![released],
-        }
+        Self { shown: text.map_or_else(|| released.clone(), Phrase::Exactly), meaning: None, released: vec![released] }
     }
 
     /// Checks whether `typed` confirms the plan. Numbers may be typed with commas, as the plan shows them.

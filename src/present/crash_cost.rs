@@ -17,11 +17,7 @@ pub(crate) struct RecoveryCost {
 
 impl RecoveryCost {
     pub(crate) fn text(self) -> String {
-        format!(
-            "{}, {}",
-            text::bytes(self.bytes),
-            text::duration(self.seconds)
-        )
+        format!("{}, {}", text::bytes(self.bytes), text::duration(self.seconds))
     }
 }
 

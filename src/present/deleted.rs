@@ -38,11 +38,7 @@ impl RemovedSegments {
         let (count, size) = (plural(self.count, "segment", "segments"), bytes(self.bytes));
         let what = format!("removed {count} ({size}) of {}", names(&self.partitions));
         let (but, first, step) = match &self.copies {
-            Copies::None => (
-                "Only the broker's open files keep them here.",
-                "",
-                "Save them",
-            ),
+            Copies::None => ("Only the broker's open files keep them here.", "", "Save them"),
             Copies::Outdated(_) if !self.is_replicated => (
                 "The broker has written to them since the save.",
                 "stop their producers, then ",
@@ -62,16 +58,8 @@ impl RemovedSegments {
             }
         };
         let reason = format!("Do not restart yet: someone {what}. {but}");
-        Diagnosis::new(
-            "segments_removed",
-            Harm::Loss,
-            reason,
-            format!("{step}: {}", self.command),
-        )
-        .on_screen(
-            Some(SAVE_KEY),
-            format!("{first}press {SAVE_KEY} to save them."),
-        )
+        Diagnosis::new("segments_removed", Harm::Loss, reason, format!("{step}: {}", self.command))
+            .on_screen(Some(SAVE_KEY), format!("{first}press {SAVE_KEY} to save them."))
     }
 }
 
@@ -91,16 +79,8 @@ pub(crate) struct DeletedTopics {
 impl DeletedTopics {
     fn reason(&self) -> String {
         let names = topic_list(self.names.iter().map(String::as_str));
-        let (noun, verb) = if self.names.len() == 1 {
-            ("Topic", "was")
-        } else {
-            ("Topics", "were")
-        };
-        let doubt = if self.may_have_moved {
-            " or reassigned"
-        } else {
-            ""
-        };
+        let (noun, verb) = if self.names.len() == 1 { ("Topic", "was") } else { ("Topics", "were") };
+        let doubt = if self.may_have_moved { " or reassigned" } else { "" };
         format!("{noun} {names} {verb} deleted{doubt}.")
     }
 
@@ -112,33 +92,18 @@ impl DeletedTopics {
     }
 
     pub(crate) fn text(&self) -> String {
-        format!(
-            "{} To export the records, run `{}` before a cleanup destroys them.",
-            self.reason(),
-            self.command
-        )
+        format!("{} To export the records, run `{}` before a cleanup destroys them.", self.reason(), self.command)
     }
 
     pub(crate) fn diagnosis(&self) -> Diagnosis {
-        let words = if self.has_stray {
-            self.step()
-        } else {
-            format!("Press {SAVE_KEY} to save the records.")
-        };
-        Diagnosis::new("topic_deleted", Harm::Note, self.reason(), self.step())
-            .on_screen(None, words)
+        let words = if self.has_stray { self.step() } else { format!("Press {SAVE_KEY} to save the records.") };
+        Diagnosis::new("topic_deleted", Harm::Note, self.reason(), self.step()).on_screen(None, words)
     }
 }
 
 /// Describes the `topics`, each with its new limit, whose deleted segments `command` saves.
-pub(crate) fn lowered_retention<'a>(
-    topics: impl Iterator<Item = &'a str>,
-    command: &str,
-) -> Diagnosis {
-    let reason = format!(
-        "A lowered retention is deleting records of {}.",
-        topic_list(topics)
-    );
+pub(crate) fn lowered_retention<'a>(topics: impl Iterator<Item = &'a str>, command: &str) -> Diagnosis {
+    let reason = format!("A lowered retention is deleting records of {}.", topic_list(topics));
     let step = format!("If that is a mistake, save them now, then correct the setting: {command}");
     Diagnosis::new("retention_lowered", Harm::Note, reason, step)
         .on_screen(None, format!("Press {SAVE_KEY} to save the records."))

@@ -142,10 +142,7 @@ pub(crate) struct Row {
 
 impl Row {
     pub(crate) fn new(kind: &'static str) -> Self {
-        Self {
-            kind,
-            fields: vec![],
-        }
+        Self { kind, fields: vec![] }
     }
 
     #[must_use]

@@ -43,12 +43,8 @@ impl Presence {
         match self {
             Self::Down => None,
             Self::Running { pid: Some(pid) } => Some(format!("the broker is running (pid {pid})")),
-            Self::Running { pid: None } => {
-                Some("the broker is running: its lock is held".to_owned())
-            }
-            Self::Unknown { why } => Some(format!(
-                "it is unknown whether the broker is running: {why}"
-            )),
+            Self::Running { pid: None } => Some("the broker is running: its lock is held".to_owned()),
+            Self::Unknown { why } => Some(format!("it is unknown whether the broker is running: {why}")),
         }
     }
 }

@@ -13,14 +13,8 @@ use crate::terms::Order;
 /// How many places a brief entry names.
 const MAX_PLACES: usize = 5;
 
-const IMPACTS: [Impact; 6] = [
-    Impact::Fatal,
-    Impact::DataLoss,
-    Impact::Damage,
-    Impact::Warning,
-    Impact::Unchecked,
-    Impact::Note,
-];
+const IMPACTS: [Impact; 6] =
+    [Impact::Fatal, Impact::DataLoss, Impact::Damage, Impact::Warning, Impact::Unchecked, Impact::Note];
 
 /// The event whose consequences the findings describe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -163,11 +157,7 @@ fn group<'a>(problems: &[&'a Problem]) -> Vec<Entry<'a>> {
         };
         match entries.get_mut(index) {
             Some(entry) => entry.repeats.push(problem),
-            None => entries.push(Entry {
-                first: problem,
-                repeats: Vec::new(),
-                dropped: Vec::new(),
-            }),
+            None => entries.push(Entry { first: problem, repeats: Vec::new(), dropped: Vec::new() }),
         }
     }
     entries
@@ -300,9 +290,7 @@ mod tests {
 
     fn rows(second: Problem) -> Vec<Row> {
         let problems = [loss(FindingCode::CrcMismatch, 10), second];
-        sections(&problems, Occasion::Startup, Layout::Brief)
-            .remove(0)
-            .rows
+        sections(&problems, Occasion::Startup, Layout::Brief).remove(0).rows
     }
 
     #[test]

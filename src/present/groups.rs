@@ -119,9 +119,7 @@ impl GroupRow {
                 "The log was cut at offset {} after this commit, so the group can skip the new records from there.",
                 offset(cut.offset)
             ),
-            (None, CommitState::Unknown) if self.log.is_none() => {
-                "The partition's log is not available.".to_owned()
-            }
+            (None, CommitState::Unknown) if self.log.is_none() => "The partition's log is not available.".to_owned(),
             (None, _) if let Some(at) = self.suspected_cut => format!(
                 "The commit's leader epoch points to a cut at offset {}, but some clients commit an old epoch. If the \
                  log was cut there, reset the group with kafka-consumer-groups.sh --reset-offsets --to-offset {at}.",
@@ -150,35 +148,27 @@ pub(crate) struct GroupReport {
 impl GroupReport {
     /// Checks whether a commit is beyond a cut, or may be.
     pub(crate) fn has_findings(&self) -> bool {
-        !self.unknown.is_empty()
-            || self
-                .rows
-                .iter()
-                .any(|it| it.state() <= CommitState::Unknown)
+        !self.unknown.is_empty() || self.rows.iter().any(|it| it.state() <= CommitState::Unknown)
     }
 
     /// Fails for a named group that is known to have no commit.
     pub(crate) fn check_named(&self, named: &[String]) -> Result<(), String> {
         let is_missing = |name: &&String| self.rows.iter().all(|it| it.group != **name);
         match named.iter().find(is_missing) {
-            Some(name) if self.unknown.is_empty() && self.share_groups.is_empty() => Err(format!(
-                "group {name} has no commits. List the groups with krescue groups"
-            )),
+            Some(name) if self.unknown.is_empty() && self.share_groups.is_empty() => {
+                Err(format!("group {name} has no commits. List the groups with krescue groups"))
+            }
             _ => Ok(()),
         }
     }
 
     /// Keeps the commits of these groups, topics and partitions. Fails if one is known to have none.
     pub(crate) fn narrow(&mut self, names: &[String]) -> Result<(), String> {
-        self.rows
-            .retain(|row| names.iter().any(|name| row.has_name(name)));
-        match names
-            .iter()
-            .find(|name| !self.rows.iter().any(|row| row.has_name(name)))
-        {
-            Some(name) if self.unknown.is_empty() => Err(format!(
-                "no group, topic or partition named {name} has commits"
-            )),
+        self.rows.retain(|row| names.iter().any(|name| row.has_name(name)));
+        match names.iter().find(|name| !self.rows.iter().any(|row| row.has_name(name))) {
+            Some(name) if self.unknown.is_empty() => {
+                Err(format!("no group, topic or partition named {name} has commits"))
+            }
             _ => Ok(()),
         }
     }
@@ -189,11 +179,7 @@ impl GroupReport {
             groups.collect::<BTreeSet<_>>().len() as u64
         };
         let all = plural(count(|_| true), "group", "groups");
-        let place = if self.is_from_disk {
-            " The broker is stopped, so this comes from its disk."
-        } else {
-            ""
-        };
+        let place = if self.is_from_disk { " The broker is stopped, so this comes from its disk." } else { "" };
         match count(|it| it.cut.is_some()) {
             0 if self.has_findings() => format!(
                 "UNKNOWN: no commit of {all} is known to be beyond a cut, but not everything could be checked.{place}"
@@ -211,7 +197,5 @@ impl GroupReport {
 pub(crate) fn members_text(groups: &BTreeSet<&str>) -> Option<String> {
     let names = groups.iter().copied().collect::<Vec<_>>().join(", ");
     let noun = if groups.len() == 1 { "group" } else { "groups" };
-    (!groups.is_empty()).then(|| {
-        format!("Stop the consumers of {noun} {names}, which cannot be reset while they run.")
-    })
+    (!groups.is_empty()).then(|| format!("Stop the consumers of {noun} {names}, which cannot be reset while they run."))
 }

@@ -16,9 +16,7 @@ use crate::plan::volumes::Pressure;
 /// Says how much the saved scan spared, if anything. `full_scan` says how to read it.
 pub(crate) fn skipped_text(skipped_bytes: u64, full_scan: &str) -> Option<String> {
     let skipped = (skipped_bytes > 0).then(|| bytes(skipped_bytes))?;
-    Some(format!(
-        "Skipped {skipped} that prescan had checked. For a full scan, {full_scan}"
-    ))
+    Some(format!("Skipped {skipped} that prescan had checked. For a full scan, {full_scan}"))
 }
 
 /// How far a check has come.
@@ -52,9 +50,7 @@ pub(crate) enum StartRisk {
 impl StartRisk {
     pub(crate) fn text(self) -> String {
         match self {
-            Self::Nothing => {
-                "Starting now risks nothing: the leaders have every record.".to_owned()
-            }
+            Self::Nothing => "Starting now risks nothing: the leaders have every record.".to_owned(),
             Self::Unproved(count) => format!(
                 "Starting now risks records of {} with no proved copy.",
                 plural(count, "partition", "partitions")
@@ -94,10 +90,8 @@ impl HostReport {
     /// Returns the verdict, or `None` while the scan can still change it.
     pub(crate) fn verdict(&self) -> Option<StartVerdict> {
         // Whether a lost tail forbids the start depends on who leads.
-        let forbids =
-            |it: &Problem| Impact::of(it) <= Impact::DataLoss && !has_lost_tail(&it.finding);
-        (self.stage > Stage::Rules || self.problems.iter().any(forbids))
-            .then_some(self.assessment.verdict)
+        let forbids = |it: &Problem| Impact::of(it) <= Impact::DataLoss && !has_lost_tail(&it.finding);
+        (self.stage > Stage::Rules || self.problems.iter().any(forbids)).then_some(self.assessment.verdict)
     }
 
     /// Returns the health, if it says more than that the broker is running.
@@ -107,19 +101,13 @@ impl HostReport {
 
     /// Returns the diagnoses that the verdict and the next step do not show.
     pub(crate) fn other_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
-        let shown = self
-            .health
-            .as_ref()
-            .and_then(Health::diagnosis)
-            .filter(|it| it.step == *self.next_step());
+        let shown = self.health.as_ref().and_then(Health::diagnosis).filter(|it| it.step == *self.next_step());
         self.diagnoses.iter().filter(move |it| Some(*it) != shown)
     }
 
     /// Returns a nearly full volume of a stopped broker. The health names that of a running one.
     pub(crate) fn filled_volume(&self) -> Option<&Pressure> {
-        self.pressure
-            .iter()
-            .find(|it| self.health.is_none() && it.is_nearly_full())
+        self.pressure.iter().find(|it| self.health.is_none() && it.is_nearly_full())
     }
 
     /// Returns the next step, which is to do nothing if none was chosen.
@@ -130,16 +118,14 @@ impl HostReport {
 
     /// Returns a log dir whose volume lacks space.
     pub(crate) fn full_dir(&self) -> Option<&Path> {
-        let is_full = |it: &&Problem| {
-            it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine
-        };
+        let is_full =
+            |it: &&Problem| it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine;
         self.problems.iter().find(is_full)?.dir.as_deref()
     }
 
     /// Checks whether `problem` only says that the broker is running, which matters only to someone who would start it.
     pub(crate) fn is_own_lock(&self, problem: &Problem) -> bool {
         matches!(self.broker, BrokerState::Starting | BrokerState::Running)
-            && (problem.finding.code, problem.finding.severity)
-                == (FindingCode::LockHeld, Severity::Warning)
+            && (problem.finding.code, problem.finding.severity) == (FindingCode::LockHeld, Severity::Warning)
     }
 }

@@ -23,7 +23,8 @@ pub(crate) const BETTER_HERE: &str = "waiting loses less, because this host's st
     preflight, and start it. If it cannot start, name the partition in krescue elect";
 pub(crate) const UNREGISTERED: &str = "Kafka cannot reorder its replicas, because one is on a broker that was unregistered. \
     With kafka-reassign-partitions.sh, leave that broker out and put this one first. Then elect again";
-pub(crate) const CANNOT_LEAD: &str = "This replica cannot become leader, so starting the broker makes no other replica lose records.";
+pub(crate) const CANNOT_LEAD: &str =
+    "This replica cannot become leader, so starting the broker makes no other replica lose records.";
 
 /// Returns `broker 3` or `brokers 1, 2`.
 pub(crate) fn brokers(all: impl IntoIterator<Item = i32>) -> String {
@@ -58,12 +59,8 @@ fn object(plan: &ClusterPlan) -> String {
         ClusterAction::Elect { elections, orders } if elections.is_empty() => {
             names_of(orders.iter().map(|it| &it.partition))
         }
-        ClusterAction::Elect { elections, .. } => {
-            names_of(elections.iter().map(|it| &it.partition))
-        }
-        ClusterAction::CancelReassignments { reassignments } => {
-            names_of(reassignments.iter().map(|it| &it.partition))
-        }
+        ClusterAction::Elect { elections, .. } => names_of(elections.iter().map(|it| &it.partition)),
+        ClusterAction::CancelReassignments { reassignments } => names_of(reassignments.iter().map(|it| &it.partition)),
         ClusterAction::ResetGroups { changes } => plural(changes.len() as u64, "commit", "commits"),
         ClusterAction::Keep { plans, .. } => plural(plans.len() as u64, "change", "changes"),
     }
@@ -74,9 +71,7 @@ pub(crate) fn action_text(plan: &ClusterPlan) -> String {
     let object = object(plan);
     match &plan.action {
         ClusterAction::Elect { elections, .. } if elections.is_empty() => {
-            format!(
-                "restore the replica order of {object}, which an interrupted election has changed"
-            )
+            format!("restore the replica order of {object}, which an interrupted election has changed")
         }
         ClusterAction::Elect { .. } => match plan.request.chosen_broker() {
             Some(id) => format!("elect broker {id} as the leader of {object}"),
@@ -98,9 +93,7 @@ pub(crate) fn nothing_text(plan: &ClusterPlan) -> &'static str {
     match plan.action {
         ClusterAction::Elect { .. } => "There is nothing to elect: the partitions have leaders.",
         ClusterAction::Keep { .. } => "There is nothing to keep: this host saved no such change.",
-        ClusterAction::ResetGroups { .. } => {
-            "There is nothing to reset: no commit is known to be beyond a cut."
-        }
+        ClusterAction::ResetGroups { .. } => "There is nothing to reset: no commit is known to be beyond a cut.",
         ClusterAction::CancelReassignments { .. } => {
             "There is nothing to cancel: the partitions are not being reassigned."
         }
@@ -110,9 +103,7 @@ pub(crate) fn nothing_text(plan: &ClusterPlan) -> &'static str {
 pub(crate) fn risk(plan: &ClusterPlan) -> (&'static str, Tone) {
     match plan.class {
         // The partition may have lost records with its last leader.
-        Class::A if matches!(plan.action, ClusterAction::Elect { .. }) => {
-            ("Adds no loss", Tone::Good)
-        }
+        Class::A if matches!(plan.action, ClusterAction::Elect { .. }) => ("Adds no loss", Tone::Good),
         Class::A => (class_word(Some(Class::A)), Tone::Good),
         Class::B => ("Overwrites offsets", Tone::Warn),
         Class::C => (class_word(Some(Class::C)), Tone::Danger),
@@ -123,12 +114,10 @@ pub(crate) fn risk(plan: &ClusterPlan) -> (&'static str, Tone) {
 pub(crate) fn phrase(plan: &ClusterPlan) -> Phrase {
     match (&plan.action, plan.class) {
         (_, Class::A) => Phrase::Yes,
-        (ClusterAction::Elect { elections, .. }, _) => {
-            Phrase::Exactly(match elections.as_slice() {
-                [only] => format!("elect {}", only.partition),
-                all => format!("elect {} partitions", all.len()),
-            })
-        }
+        (ClusterAction::Elect { elections, .. }, _) => Phrase::Exactly(match elections.as_slice() {
+            [only] => format!("elect {}", only.partition),
+            all => format!("elect {} partitions", all.len()),
+        }),
         _ => Phrase::Exactly(format!("reset {}", object(plan).replace(',', ""))),
     }
 }
@@ -141,10 +130,7 @@ pub(crate) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
             let elected = elections.iter().map(|it| row("Elects", election_text(it)));
             let orders = orders.iter().map(|it| {
                 let (temporary, original) = (ids(&it.temporary), ids(&it.original));
-                let text = format!(
-                    "{}: {temporary} for the election, then {original} again.",
-                    it.partition
-                );
+                let text = format!("{}: {temporary} for the election, then {original} again.", it.partition);
                 row("Order", text)
             });
             elected.chain(orders).collect()
@@ -158,17 +144,9 @@ pub(crate) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
             });
             changes.collect()
         }
-        ClusterAction::Keep { settings, .. } => settings
-            .iter()
-            .map(|it| row("Keeps", sentence(it)))
-            .collect(),
+        ClusterAction::Keep { settings, .. } => settings.iter().map(|it| row("Keeps", sentence(it))).collect(),
         ClusterAction::CancelReassignments { reassignments } => (reassignments.iter())
-            .map(|it| {
-                row(
-                    "Cancels",
-                    format!("{}: {}.", it.partition, reassignment_text(it)),
-                )
-            })
+            .map(|it| row("Cancels", format!("{}: {}.", it.partition, reassignment_text(it))))
             .collect(),
     }
 }
@@ -180,12 +158,7 @@ fn election_text(election: &Election) -> String {
         format!("{} (log end {end}{epoch})", it.broker)
     };
     let is_unknown = election.leader_log().is_none();
-    let unknown = is_unknown.then(|| {
-        format!(
-            "{}: broker {} (log unknown).",
-            election.partition, election.leader
-        )
-    });
+    let unknown = is_unknown.then(|| format!("{}: broker {} (log unknown).", election.partition, election.leader));
     let replicas = election.ranking.iter().map(|it| match it.truncates_to {
         _ if it.broker == election.leader => format!("{}: broker {}.", election.partition, log(it)),
         Some(cut) => format!("Broker {} truncates to {}.", log(it), offset(cut)),
@@ -194,10 +167,7 @@ fn election_text(election: &Election) -> String {
     });
     let mut down = election.unavailable.clone();
     down.retain(|id| !election.unanswered.contains(id));
-    let away = [
-        ("Not available", &down),
-        ("No answer", &election.unanswered),
-    ];
+    let away = [("Not available", &down), ("No answer", &election.unanswered)];
     let away = away.into_iter().filter(|(_, all)| !all.is_empty());
     let away = away.map(|(label, all)| format!("{label}: {}.", brokers(all.iter().copied())));
     let sentences = unknown.into_iter().chain(replicas).chain(away);
@@ -213,20 +183,13 @@ pub(crate) fn reassignment_text(it: &Reassignment) -> String {
     if it.down.is_empty() {
         return text;
     }
-    format!(
-        "{text}. It cannot end without {}",
-        brokers(it.down.iter().copied())
-    )
+    format!("{text}. It cannot end without {}", brokers(it.down.iter().copied()))
 }
 
 /// Returns a plan with all of its old and new values in one line.
 pub(crate) fn audit_text(plan: &ClusterPlan) -> String {
     let changes = change_lines(plan).into_iter().map(|it| it.text);
-    format!(
-        "{}: {}",
-        action_text(plan),
-        changes.collect::<Vec<_>>().join(" ")
-    )
+    format!("{}: {}", action_text(plan), changes.collect::<Vec<_>>().join(" "))
 }
 
 /// Returns how Kafka's own tools make the same change. `options` are the connection options.
@@ -247,10 +210,7 @@ pub(crate) fn kafka_command(plan: &ClusterPlan, options: &str) -> String {
 }
 
 pub(crate) fn no_replica_text(replicas: &[i32]) -> String {
-    format!(
-        "no replica is available. Bring back {}",
-        brokers(replicas.iter().copied())
-    )
+    format!("no replica is available. Bring back {}", brokers(replicas.iter().copied()))
 }
 
 /// Explains why running replicas that do not answer prevent an election. `best` is the best of the others.
@@ -269,9 +229,7 @@ pub(crate) fn not_running_text(chosen: i32) -> String {
 }
 
 pub(crate) fn not_best_text(chosen: i32, best: i32) -> String {
-    format!(
-        "broker {best} ranks above broker {chosen}. Use --broker {best}, or stop broker {best} first"
-    )
+    format!("broker {best} ranks above broker {chosen}. Use --broker {best}, or stop broker {best} first")
 }
 
 pub(crate) fn awaited_text(other: i32, planned: i32) -> String {
@@ -289,11 +247,7 @@ pub(crate) fn reassigning_text(other: i32, planned: i32) -> String {
 
 /// Returns the warning about running replicas that `elections` have not compared, if there are any.
 pub(crate) fn uncompared_note(elections: &[Election]) -> Option<String> {
-    let unanswered: BTreeSet<i32> = elections
-        .iter()
-        .flat_map(|it| &it.unanswered)
-        .copied()
-        .collect();
+    let unanswered: BTreeSet<i32> = elections.iter().flat_map(|it| &it.unanswered).copied().collect();
     (!unanswered.is_empty()).then(|| {
         format!(
             "Running, but not compared: {}. Every follower at once truncates the records that the new leader lacks, \
@@ -327,9 +281,7 @@ impl ClientReport {
 }
 
 pub(crate) fn no_epochs_text(error: &str) -> String {
-    format!(
-        "the replicas cannot be ranked, because {error}. Reading their epochs needs Read on the topic"
-    )
+    format!("the replicas cannot be ranked, because {error}. Reading their epochs needs Read on the topic")
 }
 
 /// Returns one note for each reason why partitions get no election.
@@ -339,16 +291,11 @@ pub(crate) fn skipped_notes(skipped: Vec<(String, String)>) -> Vec<String> {
         by_reason.entry(why).or_default().push(partition);
     }
     let notes = by_reason.iter();
-    notes
-        .map(|(why, all)| format!("No election for {}: {why}.", names(all)))
-        .collect()
+    notes.map(|(why, all)| format!("No election for {}: {why}.", names(all))).collect()
 }
 
 /// Returns the notes on what waiting for a stopped broker would keep.
-pub(crate) fn waiting_notes(
-    better: &BTreeMap<i32, Vec<String>>,
-    unseen: &BTreeSet<i32>,
-) -> Vec<String> {
+pub(crate) fn waiting_notes(better: &BTreeMap<i32, Vec<String>>, unseen: &BTreeSet<i32>) -> Vec<String> {
     let known = better.iter().map(|(id, partitions)| {
         format!(
             "Waiting loses less: this host's broker {id} has the best replica of {}. Run krescue preflight, and start it.",
@@ -372,9 +319,7 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
         let mut names = of_topic.map(|it| it.partition.to_string());
         names.any(|name| loss.entries.iter().any(|it| it.partition == name))
     };
-    let of_users = elections
-        .iter()
-        .filter(|it| !it.partition.topic.starts_with("__"));
+    let of_users = elections.iter().filter(|it| !it.partition.topic.starts_with("__"));
     let cuts = of_users.flat_map(|it| {
         let ranking = it.ranking.iter();
         ranking.filter_map(|replica| Some((replica.broker, &it.partition, replica.truncates_to?)))
@@ -409,10 +354,7 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
                 .to_owned()
         }),
     ];
-    exports
-        .take(MAX_EXPORT_NOTES)
-        .chain(others.into_iter().flatten())
-        .collect()
+    exports.take(MAX_EXPORT_NOTES).chain(others.into_iter().flatten()).collect()
 }
 
 /// Returns the command that saves a partition's records from `first`. `options` are the global options.
@@ -431,12 +373,7 @@ pub(crate) fn last_copy(options: &str, partition: &str, first: Offset) -> (Strin
         offset(first)
     );
     let command = export_command(options, partition, first);
-    (
-        text,
-        format!(
-            "Save the records that only this broker has, and then start it. For {partition}: {command}"
-        ),
-    )
+    (text, format!("Save the records that only this broker has, and then start it. For {partition}: {command}"))
 }
 
 /// Returns the finding and the step for a stopped replica that would lead although a running one is better.

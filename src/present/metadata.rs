@@ -47,11 +47,7 @@ pub fn lines(metadata: &NodeMetadata) -> Vec<String> {
             Err(error) => format!("unknown features ({}: {error})", bootstrap.file),
         },
     };
-    vec![
-        log,
-        format!("{leader}. Voters: {voters}."),
-        format!("The node was formatted with {formatted}."),
-    ]
+    vec![log, format!("{leader}. Voters: {voters}."), format!("The node was formatted with {formatted}.")]
 }
 
 /// Returns the quorum from a line of [`lines`] in a recording of the first release, which labelled that line.
@@ -63,18 +59,8 @@ pub(crate) fn recorded_quorum(line: &str) -> Option<&str> {
 pub fn features(levels: &BTreeMap<String, i16>) -> String {
     const FIRST: &str = "metadata.version";
     let describe = |(name, level): (&String, &i16)| format!("{name} {level}");
-    let first = levels
-        .iter()
-        .filter(|(name, _)| *name == FIRST)
-        .map(describe);
-    let rest = levels
-        .iter()
-        .filter(|(name, _)| *name != FIRST)
-        .map(describe);
+    let first = levels.iter().filter(|(name, _)| *name == FIRST).map(describe);
+    let rest = levels.iter().filter(|(name, _)| *name != FIRST).map(describe);
     let parts: Vec<String> = first.chain(rest).collect();
-    if parts.is_empty() {
-        "no features".to_owned()
-    } else {
-        parts.join(", ")
-    }
+    if parts.is_empty() { "no features".to_owned() } else { parts.join(", ") }
 }

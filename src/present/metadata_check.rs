@@ -20,15 +20,9 @@ pub(crate) fn headline(node: &LocalNode, advice: Advice, is_quiet: bool) -> &'st
              controller has lost its log."
         }
         MetadataStartup::Starts if is_quiet => "The metadata log is intact. No repair is needed.",
-        MetadataStartup::Starts if advice == Advice::None => {
-            "The node will start with all its metadata."
-        }
-        MetadataStartup::Starts => {
-            "The node will start, but some of its partitions are stray or will be."
-        }
-        MetadataStartup::Refetches => {
-            "The node will fetch the missing metadata from the quorum leader."
-        }
+        MetadataStartup::Starts if advice == Advice::None => "The node will start with all its metadata.",
+        MetadataStartup::Starts => "The node will start, but some of its partitions are stray or will be.",
+        MetadataStartup::Refetches => "The node will fetch the missing metadata from the quorum leader.",
         MetadataStartup::Unknown => "It is unknown what the node will do with its metadata log.",
         MetadataStartup::MayLoseMetadata => "START WITH CARE: the node may have lost metadata.",
         MetadataStartup::LosesMetadata => "DO NOT START: the node would lose metadata.",
@@ -48,42 +42,24 @@ pub(crate) fn rows(node: &LocalNode) -> Vec<(&'static str, String)> {
         Role::Unknown => "Unknown. Name server.properties with --config.".to_owned(),
     };
     let mut rows = vec![("Role", role)];
-    rows.extend(node.home().map(|home| {
-        (
-            "Directory",
-            home.path.join(METADATA_LOG_DIR).display().to_string(),
-        )
-    }));
+    rows.extend(node.home().map(|home| ("Directory", home.path.join(METADATA_LOG_DIR).display().to_string())));
     if let Some(log) = node.inspection() {
         let segments = log.segments.first().map_or_else(
             || "None".to_owned(),
             |first| {
                 let bytes = text::bytes(log.segments.iter().map(|it| it.bytes).sum());
-                format!(
-                    "{} ({bytes}), from offset {}",
-                    log.segments.len(),
-                    text::offset(first.base_offset)
-                )
+                format!("{} ({bytes}), from offset {}", log.segments.len(), text::offset(first.base_offset))
             },
         );
         let snapshots = log.snapshots.last().map_or_else(
             || "None".to_owned(),
-            |newest| {
-                format!(
-                    "{}, the newest up to offset {}",
-                    log.snapshots.len(),
-                    text::offset(newest.end_offset)
-                )
-            },
+            |newest| format!("{}, the newest up to offset {}", log.snapshots.len(), text::offset(newest.end_offset)),
         );
         rows.extend([("Segments", segments), ("Snapshots", snapshots)]);
     }
     if node.diagnosis.has_records {
         let end = node.records.end;
-        rows.push((
-            "End",
-            format!("Offset {} in epoch {}", text::offset(end.offset), end.epoch),
-        ));
+        rows.push(("End", format!("Offset {} in epoch {}", text::offset(end.offset), end.epoch)));
     }
     if node.check_understood().is_err() {
         let text = "Only those that write no records: krescue does not know this release or one of its records";
@@ -96,11 +72,7 @@ pub(crate) fn rows(node: &LocalNode) -> Vec<(&'static str, String)> {
 }
 
 /// Returns the explanation of the recommended repair, and the subcommand that plans it.
-pub(crate) fn advice_step(
-    node: &LocalNode,
-    advice: Advice,
-    backup: Option<&Path>,
-) -> Option<(&'static str, String)> {
+pub(crate) fn advice_step(node: &LocalNode, advice: Advice, backup: Option<&Path>) -> Option<(&'static str, String)> {
     match backup {
         Some(path) => Some((
             "Plan to restore the newest backup on this host:",
@@ -117,19 +89,10 @@ fn step_without_backup(node: &LocalNode, advice: Advice) -> Option<(&'static str
         Advice::Merge | Advice::Copy | Advice::Rebuild if node.check_understood().is_err() => {
             return None;
         }
-        Advice::RemoveFiles => (
-            "The other files hold all metadata. Plan the removal of the damaged ones:",
-            repair,
-        ),
-        Advice::RestoreStrays => (
-            "The metadata knows stray partitions. Plan to rename them back:",
-            repair,
-        ),
+        Advice::RemoveFiles => ("The other files hold all metadata. Plan the removal of the damaged ones:", repair),
+        Advice::RestoreStrays => ("The metadata knows stray partitions. Plan to rename them back:", repair),
         Advice::Refetch => ("Check the quorum, and plan to fetch the log again:", repair),
-        Advice::Merge => (
-            "Plan to merge the valid records into a new snapshot:",
-            repair,
-        ),
+        Advice::Merge => ("Plan to merge the valid records into a new snapshot:", repair),
         Advice::Copy => (
             "Stop all brokers, because they hold the other copies. Bring the longest one here with its meta.properties, then run:",
             "metadata repair --from DIR",
@@ -148,17 +111,11 @@ fn step_without_backup(node: &LocalNode, advice: Advice) -> Option<(&'static str
 /// Lists node ids.
 pub(crate) fn ids_text(ids: &[i32]) -> String {
     let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
-    if ids.is_empty() {
-        "none".to_owned()
-    } else {
-        ids.join(", ")
-    }
+    if ids.is_empty() { "none".to_owned() } else { ids.join(", ") }
 }
 
 /// Returns configs for display. A plugin can have a secret under any key, so only keys of known kinds show their value.
-pub(crate) fn shown_configs<'a>(
-    configs: impl Iterator<Item = (&'a str, &'a str)>,
-) -> BTreeMap<&'a str, &'a str> {
+pub(crate) fn shown_configs<'a>(configs: impl Iterator<Item = (&'a str, &'a str)>) -> BTreeMap<&'a str, &'a str> {
     const PREFIXES: [&str; 8] = [
         "log.",
         "num.",
@@ -171,12 +128,9 @@ pub(crate) fn shown_configs<'a>(
     ];
     const SECRET: [&str; 5] = ["password", "jaas", "secret", "token", "credential"];
     let is_public = |key: &str| {
-        let is_of_topic =
-            ConfigKey::why_not_a_topic_key(key).is_none() && !key.starts_with("confluent.");
+        let is_of_topic = ConfigKey::why_not_a_topic_key(key).is_none() && !key.starts_with("confluent.");
         let is_known = is_of_topic || PREFIXES.iter().any(|prefix| key.starts_with(prefix));
         is_known && !SECRET.iter().any(|word| key.contains(word))
     };
-    configs
-        .map(|(key, value)| (key, if is_public(key) { value } else { "[hidden]" }))
-        .collect()
+    configs.map(|(key, value)| (key, if is_public(key) { value } else { "[hidden]" })).collect()
 }

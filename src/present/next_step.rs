@@ -32,10 +32,7 @@ pub(crate) enum StepKind {
 
 /// The fields of a next step in a JSON summary.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
-#[expect(
-    clippy::struct_field_names,
-    reason = "they are flattened into a summary"
-)]
+#[expect(clippy::struct_field_names, reason = "they are flattened into a summary")]
 pub(crate) struct NextFields {
     next_command: Option<Vec<String>>,
     next_text: Option<String>,
@@ -55,16 +52,10 @@ impl NextStep {
     /// The code of the step that stops the producers and then starts the broker.
     pub(crate) const STOP_PRODUCERS: &str = "stop_producers";
 
-    pub(crate) const NOTHING: Self = Self {
-        kind: StepKind::Nothing,
-        code: None,
-    };
+    pub(crate) const NOTHING: Self = Self { kind: StepKind::Nothing, code: None };
 
     pub(crate) fn outside(code: Option<&str>, text: impl Into<String>) -> Self {
-        Self {
-            kind: StepKind::Outside(text.into()),
-            code: code.map(str::to_owned),
-        }
+        Self { kind: StepKind::Outside(text.into()), code: code.map(str::to_owned) }
     }
 
     /// Returns the step in full sentences.

@@ -25,11 +25,7 @@ pub struct PlanLine {
 }
 
 pub(crate) fn line(label: &'static str, tone: Tone, text: impl Into<String>) -> PlanLine {
-    PlanLine {
-        label,
-        text: text.into(),
-        tone,
-    }
+    PlanLine { label, text: text.into(), tone }
 }
 
 /// Joins the first few sentences, and says how many more the details have.

@@ -36,8 +36,7 @@ impl PassReport {
             bytes(self.scanned_bytes),
             plural(self.partitions, "partition", "partitions"),
             self.duration_ms,
-            self.unscanned_bytes
-                .map_or_else(|| "unknown".to_owned(), bytes),
+            self.unscanned_bytes.map_or_else(|| "unknown".to_owned(), bytes),
         )
     }
 }

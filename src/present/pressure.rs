@@ -10,10 +10,7 @@ use crate::plan::volumes::{Cause, Pressure, Share, VolumeRow};
 /// Returns the state of a volume that is being written, and its cause. `name` begins the first sentence.
 pub(crate) fn filling_text(name: &str, pressure: &Pressure) -> String {
     let state = match pressure.time_left().filter(|it| *it > 0) {
-        Some(left) => format!(
-            "{name} will be full in {} at the current rate.",
-            duration(left)
-        ),
+        Some(left) => format!("{name} will be full in {} at the current rate.", duration(left)),
         None => level_text(name, pressure),
     };
     with_cause(&state, pressure)
@@ -25,25 +22,16 @@ pub(crate) fn filled_text(pressure: &Pressure) -> String {
 }
 
 /// Returns the answer of `volumes` about the worst volume, unless all have room and keep it.
-pub(crate) fn worst_text(
-    rows: &[&VolumeRow],
-    volumes: &[Pressure],
-    loads: &BTreeMap<PathBuf, Load>,
-) -> Option<String> {
+pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure], loads: &BTreeMap<PathBuf, Load>) -> Option<String> {
     if let Some(dir) = rows.iter().find(|it| it.is_full()).map(|it| &it.facts.dir) {
         let state = format!("The volume of {} is full.", dir.display());
         return Some(with_cause(&state, volumes.iter().find(|it| it.holds(dir))?));
     }
     let current = volumes.iter().map(|it| Pressure {
-        full_in: it
-            .dirs
-            .first()
-            .and_then(|dir| loads.get(dir)?.forecast()?.full_in),
+        full_in: it.dirs.first().and_then(|dir| loads.get(dir)?.forecast()?.full_in),
         ..it.clone()
     });
-    let worst = current
-        .filter(|it| it.is_tight() || it.excess_limits.is_some())
-        .min_by_key(Pressure::rank)?;
+    let worst = current.filter(|it| it.is_tight() || it.excess_limits.is_some()).min_by_key(Pressure::rank)?;
     Some(filling_text(&volume_name(&worst), &worst))
 }
 
@@ -58,16 +46,13 @@ fn level_text(name: &str, pressure: &Pressure) -> String {
 
 /// Appends [`cause_text`] to a sentence.
 pub(crate) fn with_cause(sentence: &str, pressure: &Pressure) -> String {
-    format!("{sentence} {}", cause_text(pressure))
-        .trim_end()
-        .to_owned()
+    format!("{sentence} {}", cause_text(pressure)).trim_end().to_owned()
 }
 
 /// Returns what takes most of the space and what grows, in sentences. It is empty if neither is known.
 pub(crate) fn cause_text(pressure: &Pressure) -> String {
     let (fastest, used) = (pressure.fastest(), pressure.space.used());
-    let is_notable =
-        |it: &&Share| fastest.is_none_or(|fast| fast != *it && it.bytes > 2 * fast.bytes);
+    let is_notable = |it: &&Share| fastest.is_none_or(|fast| fast != *it && it.bytes > 2 * fast.bytes);
     let part = |it: &Share| percent(it.bytes.min(used), used).unwrap_or(0);
     let largest = pressure.largest().filter(is_notable).map(|it| {
         let (subject, s) = subject(&it.cause);
@@ -76,23 +61,14 @@ pub(crate) fn cause_text(pressure: &Pressure) -> String {
     let fastest = fastest.map(|it| {
         let ((subject, s), rate) = (subject(&it.cause), rate(it.bytes_per_s));
         if it.cause.is_copy() {
-            format!(
-                "{subject} need{s} {} more and will not fit.",
-                bytes(pressure.incoming)
-            )
+            format!("{subject} need{s} {} more and will not fit.", bytes(pressure.incoming))
         } else if largest.is_some() {
             format!("{subject} grow{s} by {rate}.")
         } else {
-            format!(
-                "{subject} grow{s} by {rate} and hold{s} {}% of the data.",
-                part(it)
-            )
+            format!("{subject} grow{s} by {rate} and hold{s} {}% of the data.", part(it))
         }
     });
-    let sentences: Vec<String> = [largest, fastest, limits_text(pressure)]
-        .into_iter()
-        .flatten()
-        .collect();
+    let sentences: Vec<String> = [largest, fastest, limits_text(pressure)].into_iter().flatten().collect();
     sentences.join(" ")
 }
 
@@ -109,10 +85,7 @@ fn limits_text(pressure: &Pressure) -> Option<String> {
 fn subject(cause: &Cause) -> (String, &'static str) {
     match cause {
         Cause::Topic(topic) => (format!("Topic {topic}"), "s"),
-        Cause::DeadCleaner(topic) => (
-            format!("The log cleaner no longer compacts topic {topic}, which"),
-            "s",
-        ),
+        Cause::DeadCleaner(topic) => (format!("The log cleaner no longer compacts topic {topic}, which"), "s"),
         Cause::CatchUp => ("Replicas that are catching up".to_owned(), ""),
         Cause::Move => ("A move between log dirs".to_owned(), "s"),
         Cause::StaleFiles => ("Kafka's stale files".to_owned(), ""),

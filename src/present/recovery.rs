@@ -1,9 +1,7 @@
 //! Describes findings and the steps of a recovery plan.
 
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::{
-    HandOver, LossDecision, LossReason, Quarantine, Repair, Step, StepAction, StopState,
-};
+use crate::plan::{HandOver, LossDecision, LossReason, Quarantine, Repair, Step, StepAction, StopState};
 use crate::present::text;
 use crate::present::text::capitalized;
 use crate::terms::Offset;
@@ -120,30 +118,19 @@ pub fn step(step: &Step) -> String {
             let verb = if to < from { "trim" } else { "extend" };
             format!("{verb} {file} to {}", text::bytes(*to))
         }
-        StepAction::SetLen { from, to } => format!(
-            "truncate {file} at byte {} (−{})",
-            text::count(*to),
-            text::bytes(from.saturating_sub(*to))
-        ),
+        StepAction::SetLen { from, to } => {
+            format!("truncate {file} at byte {} (−{})", text::count(*to), text::bytes(from.saturating_sub(*to)))
+        }
         StepAction::Write { content, replaces } => match replaces {
             Some(_) => format!("rewrite {file} ({})", text::bytes(content.len)),
             None => format!("write {file} ({})", text::bytes(content.len)),
         },
-        StepAction::CopyPart {
-            source,
-            start: 0,
-            len,
-            ..
-        } if source == file => {
+        StepAction::CopyPart { source, start: 0, len, .. } if source == file => {
             format!("rewrite {file} with its repairs ({})", text::bytes(*len))
         }
-        StepAction::CopyPart {
-            source, start, len, ..
-        } => format!(
-            "write {file} from {source}, starting at byte {} ({})",
-            text::count(*start),
-            text::bytes(*len)
-        ),
+        StepAction::CopyPart { source, start, len, .. } => {
+            format!("write {file} from {source}, starting at byte {} ({})", text::count(*start), text::bytes(*len))
+        }
         StepAction::Allocate { len, .. } => {
             format!("preallocate {file} (sparse, {} long)", text::bytes(*len))
         }
@@ -155,11 +142,9 @@ pub fn step(step: &Step) -> String {
         StepAction::Restore { kept, .. } => {
             format!("restore {file} ({})", text::bytes(kept.len))
         }
-        StepAction::Append { from, kept, .. } => format!(
-            "restore {} after byte {} of {file}",
-            text::bytes(kept.len),
-            text::count(*from)
-        ),
+        StepAction::Append { from, kept, .. } => {
+            format!("restore {} after byte {} of {file}", text::bytes(kept.len), text::count(*from))
+        }
         StepAction::CopyOut { to, len, .. } => {
             format!("copy {file} to {} ({})", to.display(), text::bytes(*len))
         }
@@ -189,11 +174,7 @@ pub fn mend(mend: &Repair) -> String {
     let name = mend.name();
     match mend {
         Repair::Write { text, replaces, .. } => {
-            let verb = if replaces.is_some() {
-                "rewrite"
-            } else {
-                "write"
-            };
+            let verb = if replaces.is_some() { "rewrite" } else { "write" };
             format!("{verb} {name} ({})", text::bytes(text.len() as u64))
         }
         Repair::SetOwner { to, .. } => {
@@ -227,9 +208,7 @@ pub fn stop(stop: Option<StopState>) -> &'static str {
 pub fn hand_over(hand_over: HandOver) -> &'static str {
     match hand_over {
         HandOver::None => "the checkpoints stay as they are, so Kafka repeats the whole recovery",
-        HandOver::Verify => {
-            "the recovery points are updated, so Kafka reads only each last segment again"
-        }
+        HandOver::Verify => "the recovery points are updated, so Kafka reads only each last segment again",
         HandOver::Clean => "a clean shutdown is marked, so Kafka skips recovery",
     }
 }

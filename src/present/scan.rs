@@ -30,21 +30,14 @@ pub(crate) fn scan_summary(
         }
     }
     let text = if skipped_batches && with_problems == 0 {
-        format!(
-            "Listed {} ({}).",
-            plural(partitions, "partition", "partitions"),
-            bytes(total_bytes)
-        )
+        format!("Listed {} ({}).", plural(partitions, "partition", "partitions"), bytes(total_bytes))
     } else {
         summary(with_problems, partitions, total_bytes)
     };
     let is_elsewhere = |it: &&Problem| it.partition.is_none() && Impact::of(it) <= Impact::Warning;
     match problems.iter().filter(is_elsewhere).count() as u64 {
         0 => text,
-        others => format!(
-            "Found {} with the log dirs or the settings. {text}",
-            plural(others, "problem", "problems")
-        ),
+        others => format!("Found {} with the log dirs or the settings. {text}", plural(others, "problem", "problems")),
     }
 }
 
@@ -55,10 +48,8 @@ pub(crate) fn unread_text(presence: &Presence, skipped_batches: bool) -> Option<
         Presence::Running { .. } => Some("The broker is running.".to_owned()),
         Presence::Unknown { why } => Some(format!("The broker may be running: {why}.")),
     };
-    let unread = skipped_batches.then(|| {
-        "Only names, sizes and checkpoints were read, so damaged batches were not looked for."
-            .to_owned()
-    });
+    let unread = skipped_batches
+        .then(|| "Only names, sizes and checkpoints were read, so damaged batches were not looked for.".to_owned());
     let parts: Vec<String> = state.into_iter().chain(unread).collect();
     (!parts.is_empty()).then(|| parts.join(" "))
 }

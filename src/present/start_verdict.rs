@@ -10,9 +10,7 @@ use super::text::{bytes, capitalized, count, plural};
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::LossDecision;
 use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
-pub(crate) use crate::plan::preflight::verdict::{
-    CONFIG_UNCHECKED, Impact, StartVerdict, is_unreadable,
-};
+pub(crate) use crate::plan::preflight::verdict::{CONFIG_UNCHECKED, Impact, StartVerdict, is_unreadable};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::terms::Order;
 
@@ -64,39 +62,26 @@ impl Assessment {
             .or_else(|| last_stop_reason(&warnings));
         let (reason, cause) = match main {
             Some((reason, cause)) => (reason, Some(cause)),
-            None => (
-                caution_reason(counted, unchecked.len()),
-                warnings.first().or(unchecked.first()).copied(),
-            ),
+            None => (caution_reason(counted, unchecked.len()), warnings.first().or(unchecked.first()).copied()),
         };
-        Self {
-            verdict: StartVerdict::of(problems),
-            reason,
-            cause: cause.cloned(),
-        }
+        Self { verdict: StartVerdict::of(problems), reason, cause: cause.cloned() }
     }
 
     /// Takes the statements about records from the loss account of a start. The verdict stays.
     pub(crate) fn with_account(mut self, loss: &LossAccount) -> Self {
         if self.verdict == StartVerdict::DoNotStart
-            && self
-                .cause
-                .as_ref()
-                .is_some_and(|it| it.rule == super::leaders::REMOVED_HEAD)
+            && self.cause.as_ref().is_some_and(|it| it.rule == super::leaders::REMOVED_HEAD)
         {
             self.reason = super::leaders::spreading_text(loss);
             return self;
         }
         let partition = self.cause.as_ref().and_then(|it| it.partition.as_deref());
         let mut statements = account::outlook(loss, partition);
-        let is_about_records = self.cause.as_ref().is_some_and(|cause| {
-            Impact::of(cause) == Impact::DataLoss && cause.at_boot != StartupEffect::MarksStray
-        });
-        if self
+        let is_about_records = self
             .cause
             .as_ref()
-            .is_some_and(|it| it.rule == super::leaders::OUTRANKED)
-        {
+            .is_some_and(|cause| Impact::of(cause) == Impact::DataLoss && cause.at_boot != StartupEffect::MarksStray);
+        if self.cause.as_ref().is_some_and(|it| it.rule == super::leaders::OUTRANKED) {
             statements.insert(0, account::outranked_text(loss));
         }
         let is_listed = is_about_records || loss.entries.iter().any(LossEntry::is_data_loss);
@@ -108,19 +93,12 @@ impl Assessment {
         if !is_about_records || statements.is_empty() {
             statements.insert(0, self.reason);
         }
-        if self.verdict != StartVerdict::DoNotStart
-            && loss.unchecked.contains(&Unchecked::LostWrites)
-        {
+        if self.verdict != StartVerdict::DoNotStart && loss.unchecked.contains(&Unchecked::LostWrites) {
             statements.insert(1, account::LOST_WRITES.to_owned());
         }
         let (first, rest) = statements.split_at(1);
         let rest = rest.iter().map(|it| capitalized(it));
-        self.reason = first
-            .iter()
-            .cloned()
-            .chain(rest)
-            .collect::<Vec<_>>()
-            .join(". ");
+        self.reason = first.iter().cloned().chain(rest).collect::<Vec<_>>().join(". ");
         self
     }
 
@@ -186,10 +164,7 @@ pub(crate) fn problem_of(finding: &Finding, log_dir: &Path) -> Problem {
 
 /// Wraps a finding that is about a log dir or, without one, about the host.
 pub(crate) fn host_problem(log_dir: Option<PathBuf>, finding: &Finding) -> Problem {
-    Problem {
-        dir: log_dir,
-        ..problem_of(finding, Path::new(""))
-    }
+    Problem { dir: log_dir, ..problem_of(finding, Path::new("")) }
 }
 
 /// Returns the partition of a problem, else its log dir.
@@ -209,9 +184,7 @@ pub(crate) fn failure_text(problem: &Problem) -> &'static str {
         StartupEffect::ServesSome => "Kafka would serve only some partitions",
         StartupEffect::CleanerDies => "Kafka's log cleaner would die",
         StartupEffect::FailsLater => "Kafka would fail after startup",
-        StartupEffect::Exits | StartupEffect::TakesLonger | StartupEffect::Nothing => {
-            "Kafka would fail to start"
-        }
+        StartupEffect::Exits | StartupEffect::TakesLonger | StartupEffect::Nothing => "Kafka would fail to start",
     }
 }
 
@@ -270,10 +243,7 @@ fn damage_reason<'a>(damage: &[&'a Problem]) -> Option<(String, &'a Problem)> {
 fn refill_reason<'a>(warnings: &[&'a Problem]) -> Option<(String, &'a Problem)> {
     let first = warnings.iter().find(|it| it.rule == REFILLS)?;
 
-    Some((
-        format!("the volume of {} may soon be full", subject(first)?),
-        first,
-    ))
+    Some((format!("the volume of {} may soon be full", subject(first)?), first))
 }
 
 fn last_stop_reason<'a>(warnings: &[&'a Problem]) -> Option<(String, &'a Problem)> {
@@ -287,13 +257,8 @@ pub(crate) fn known_damage(problems: &[Problem]) -> Option<String> {
     let all = problems.iter();
     let mut damaged = all.filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
     let Some((name, damage)) = damaged.next() else {
-        let short = problems
-            .iter()
-            .find(|it| it.rule == super::leaders::REMOVED_HEAD)?;
-        return Some(format!(
-            "The oldest segments of {} are missing",
-            short.partition.as_ref()?
-        ));
+        let short = problems.iter().find(|it| it.rule == super::leaders::REMOVED_HEAD)?;
+        return Some(format!("The oldest segments of {} are missing", short.partition.as_ref()?));
     };
     Some(damage_text(name, damage, damaged.count()))
 }
@@ -304,10 +269,7 @@ pub(crate) fn damage_text(partition: &str, damage: Damage, more: usize) -> Strin
         0 => String::new(),
         more => format!(" (and {})", plural(more, "more place", "more places")),
     };
-    format!(
-        "{partition} is damaged at {}{others}",
-        damage.offsets_text()
-    )
+    format!("{partition} is damaged at {}{others}", damage.offsets_text())
 }
 
 fn caution_reason(warnings: usize, unchecked: usize) -> String {
@@ -332,13 +294,7 @@ pub fn do_not_start(asks: &mut [(&str, &LossDecision)]) -> Option<String> {
     };
     let others = match asks.len() as u64 - 1 {
         0 => String::new(),
-        more => format!(
-            ", and more from {}",
-            plural(more, "other partition", "other partitions")
-        ),
+        more => format!(", and more from {}", plural(more, "other partition", "other partitions")),
     };
-    Some(format!(
-        "{}: Kafka would delete {what} ({size}) from {name}{others}",
-        StartVerdict::DoNotStart.label()
-    ))
+    Some(format!("{}: Kafka would delete {what} ({size}) from {name}{others}", StartVerdict::DoNotStart.label()))
 }

@@ -81,10 +81,8 @@ pub(crate) fn progress(percent: Option<u64>, seconds_left: Option<u64>) -> Strin
 
 /// Returns the time of day in `zone`: `14:02:31`.
 pub fn clock(at: Timestamp, zone: &TimeZone) -> String {
-    jiff::Timestamp::from_millisecond(at.0).map_or_else(
-        |_| UNKNOWN.to_owned(),
-        |at| at.to_zoned(zone.clone()).strftime("%H:%M:%S").to_string(),
-    )
+    jiff::Timestamp::from_millisecond(at.0)
+        .map_or_else(|_| UNKNOWN.to_owned(), |at| at.to_zoned(zone.clone()).strftime("%H:%M:%S").to_string())
 }
 
 /// A year of the Gregorian calendar in ms, on average.
@@ -98,11 +96,7 @@ pub fn date_time(at: Timestamp, zone: &TimeZone) -> String {
     }
     jiff::Timestamp::from_millisecond(at.0).map_or_else(
         |_| format!("year {}", 1970 + at.0 / YEAR_MS),
-        |at| {
-            at.to_zoned(zone.clone())
-                .strftime("%Y-%m-%d %H:%M:%S")
-                .to_string()
-        },
+        |at| at.to_zoned(zone.clone()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
     )
 }
 
@@ -140,22 +134,14 @@ pub(crate) fn with_period(text: &str) -> String {
 
 /// Turns a fragment into a sentence. A first word that is a name, a path or a setting keeps its spelling.
 pub(crate) fn sentence(fragment: &str) -> String {
-    let stop = if fragment.is_empty() || fragment.ends_with(['.', '!']) {
-        ""
-    } else {
-        "."
-    };
+    let stop = if fragment.is_empty() || fragment.ends_with(['.', '!']) { "" } else { "." };
     format!("{}{stop}", capitalized(fragment))
 }
 
 /// Like [`sentence`], for the text of a finding or a note. One that ends with a period is a sentence already, and a
 /// small first letter then belongs to a name.
 pub(crate) fn finding_sentence(text: &str) -> String {
-    if text.ends_with('.') {
-        text.to_owned()
-    } else {
-        sentence(text)
-    }
+    if text.ends_with('.') { text.to_owned() } else { sentence(text) }
 }
 
 /// Gives `text` a capital letter. A plain name cannot be told from a word, so no text starts with one: write `topic NAME`.

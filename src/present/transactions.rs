@@ -86,17 +86,14 @@ impl TransactionReport {
             let subject = plural(hanging, "transaction is", "transactions are");
             format!("HANGING: {subject} open and will never end. {BLOCKS_READERS}")
         } else if self.has_findings() {
-            format!(
-                "UNKNOWN: no transaction is known to hang in {checked}, but some could not be checked."
-            )
+            format!("UNKNOWN: no transaction is known to hang in {checked}, but some could not be checked.")
         } else {
             format!("No transaction hangs in {checked}.")
         }
     }
 }
 
-const BLOCKS_READERS: &str =
-    "Consumers with read_committed stop where a hanging transaction starts.";
+const BLOCKS_READERS: &str = "Consumers with read_committed stop where a hanging transaction starts.";
 
 /// Returns the time since `last_write`, such as `31 days`.
 pub(crate) fn idle_time(last_write: Timestamp, now: Timestamp) -> String {
@@ -106,11 +103,7 @@ pub(crate) fn idle_time(last_write: Timestamp, now: Timestamp) -> String {
 
 /// Describes a transaction that is older than the broker allows, and what it blocks.
 pub(crate) fn hanging_text(open: &OpenTransaction, is_compacted: bool, now: Timestamp) -> String {
-    let compaction = if is_compacted {
-        " Kafka compacts nothing after it."
-    } else {
-        ""
-    };
+    let compaction = if is_compacted { " Kafka compacts nothing after it." } else { "" };
     format!(
         "A transaction of producer {} may hang, which only its coordinator can tell. It is open since offset {}, and \
          its last record is dated {} ago. {BLOCKS_READERS}{compaction}",

@@ -43,12 +43,11 @@ pub struct VolumesFacts {
 }
 
 /// The headings of [`cells`].
-pub const TITLES: [&str; 8] = [
-    "BROKER", "DIR", "STATE", "SIZE", "FREE", "USED", "KAFKA", "REPLICAS",
-];
+pub const TITLES: [&str; 8] = ["BROKER", "DIR", "STATE", "SIZE", "FREE", "USED", "KAFKA", "REPLICAS"];
 
 /// The limits of the numbers in the table.
-pub const CAVEAT: &str = "As reported by the brokers. Log dirs on one file system show the same size. KAFKA counts only segments.";
+pub const CAVEAT: &str =
+    "As reported by the brokers. Log dirs on one file system show the same size. KAFKA counts only segments.";
 
 /// Returns the texts of a log dir's row.
 pub fn cells(volume: &BrokerVolume) -> [String; 8] {
@@ -92,9 +91,7 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
         usage_text(kind, files, &dirs)
     };
     let kinds = row.kinds.kinds();
-    kinds
-        .map(|(kind, usage)| (usage.allocated, describe(kind, usage.files)))
-        .collect()
+    kinds.map(|(kind, usage)| (usage.allocated, describe(kind, usage.files))).collect()
 }
 
 /// Returns the forecast of a volume and its long-term trend, a sentence each.
@@ -144,14 +141,9 @@ pub(crate) fn long_term(row: &VolumeRow) -> Option<u64> {
 pub(crate) fn details(row: &VolumeRow) -> Vec<String> {
     let balance = row.imbalance.map(|percent| {
         let side = if percent < 0 { "less" } else { "more" };
-        format!(
-            "This log dir holds {}% {side} data than the average.",
-            percent.unsigned_abs()
-        )
+        format!("This log dir holds {}% {side} data than the average.", percent.unsigned_abs())
     });
-    let next = row
-        .takes_next
-        .then(|| "Kafka will place the next new replica here.".to_owned());
+    let next = row.takes_next.then(|| "Kafka will place the next new replica here.".to_owned());
     let sparse = (row.sparse_indexes() > 0).then(|| {
         let size = text::bytes(row.sparse_indexes());
         format!("Preallocated indexes look {size} larger than their disk usage.")
@@ -167,9 +159,7 @@ pub(crate) fn headline(rows: &[&VolumeRow], troubled: &[&VolumeRow]) -> String {
     }
     let fullest = rows.iter().filter_map(|row| row.facts.space);
     let fullest = fullest.map(|space| space.used_percent()).max();
-    let usage = fullest.map_or_else(String::new, |used| {
-        format!(" The fullest volume is {used}% full.")
-    });
+    let usage = fullest.map_or_else(String::new, |used| format!(" The fullest volume is {used}% full."));
     match troubled.len() {
         0 => format!("No volume problems in {all}.{usage}"),
         1 => format!("1 of {all} needs attention.{usage}"),
@@ -180,10 +170,7 @@ pub(crate) fn headline(rows: &[&VolumeRow], troubled: &[&VolumeRow]) -> String {
 /// Returns the answer of `volumes --bootstrap`. `unanswered` is the number of brokers that did not answer.
 pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at: u8) -> String {
     let all = text::plural(dirs.len() as u64, "log dir", "log dirs");
-    let troubled = dirs
-        .iter()
-        .filter(|dir| dir.needs_attention(full_at))
-        .count();
+    let troubled = dirs.iter().filter(|dir| dir.needs_attention(full_at)).count();
     let brokers = text::plural(unanswered as u64, "broker", "brokers");
     let missing = (unanswered > 0).then(|| format!("The log dirs of {brokers} are unknown."));
     let nearly_full = dirs.iter().filter(|it| is_nearly_full(it)).count();
@@ -195,12 +182,8 @@ pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at
         1 => Some(format!("1 of {all} is offline or full.")),
         count => Some(format!("{count} of {all} are offline or full.")),
     };
-    let fullest = dirs
-        .iter()
-        .filter_map(|dir| Some((dir.used_percent?, dir.broker)))
-        .max();
-    let usage =
-        fullest.map(|(used, broker)| format!("The fullest is on broker {broker}, at {used}%."));
+    let fullest = dirs.iter().filter_map(|dir| Some((dir.used_percent?, dir.broker))).max();
+    let usage = fullest.map(|(used, broker)| format!("The fullest is on broker {broker}, at {used}%."));
     let sentences: Vec<String> = [state, missing, usage].into_iter().flatten().collect();
     sentences.join(" ")
 }

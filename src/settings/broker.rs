@@ -58,11 +58,7 @@ impl BrokerConfig {
     /// # Errors
     ///
     /// Fails if the file is missing or invalid, Kafka would reject a value, or no log dir is set.
-    pub fn read(
-        path: &Path,
-        overrides: &[(String, String)],
-        cwd: &Path,
-    ) -> Result<Self, SettingsError> {
+    pub fn read(path: &Path, overrides: &[(String, String)], cwd: &Path) -> Result<Self, SettingsError> {
         Self::read_in(path, overrides, cwd, &|_| None)
     }
 
@@ -114,10 +110,7 @@ impl BrokerConfig {
         let log_dirs = values.log_dirs(cwd)?;
         let metadata_log_dir = match values.text("metadata.log.dir") {
             Some(dir) => Some(dir.map(|dir| cwd.join(dir))),
-            None => log_dirs
-                .value
-                .first()
-                .map(|dir| Sourced::new(dir.clone(), log_dirs.source.clone())),
+            None => log_dirs.value.first().map(|dir| Sourced::new(dir.clone(), log_dirs.source.clone())),
         };
         let defaults = LogConfig::default();
         let mut log_config_keys = Vec::new();
@@ -129,16 +122,8 @@ impl BrokerConfig {
             }))
         };
         let mut log_config = LogConfig {
-            index_interval_bytes: number(
-                "log.index.interval.bytes",
-                0,
-                defaults.index_interval_bytes,
-            )?,
-            segment_index_bytes: number(
-                "log.index.size.max.bytes",
-                4,
-                defaults.segment_index_bytes,
-            )?,
+            index_interval_bytes: number("log.index.interval.bytes", 0, defaults.index_interval_bytes)?,
+            segment_index_bytes: number("log.index.size.max.bytes", 4, defaults.segment_index_bytes)?,
             segment_bytes: number("log.segment.bytes", 14, defaults.segment_bytes)?,
             preallocate: defaults.preallocate,
             compact: defaults.compact,
@@ -153,10 +138,7 @@ impl BrokerConfig {
         }
         let small = |key| -> Result<Option<Sourced<i32>>, SettingsError> {
             // Only the broker's config provider has the value. No plan depends on it.
-            if values
-                .text(key)
-                .is_some_and(|text| text.value.contains("${"))
-            {
+            if values.text(key).is_some_and(|text| text.value.contains("${")) {
                 return Ok(None);
             }
             let found = values.number(key, i64::from(i32::MIN), i64::from(i32::MAX))?;
@@ -212,11 +194,7 @@ fn default_expiration() -> Sourced<i64> {
 
 /// Splits a comma-separated list as Kafka does: entries are trimmed, and empty ones are dropped.
 pub(super) fn split_list(text: &str) -> Vec<PathBuf> {
-    text.split(',')
-        .map(trim)
-        .filter(|entry| !entry.is_empty())
-        .map(PathBuf::from)
-        .collect()
+    text.split(',').map(trim).filter(|entry| !entry.is_empty()).map(PathBuf::from).collect()
 }
 
 /// Trims as Java's `String.trim` does: it removes control characters but keeps Unicode spaces.
@@ -264,17 +242,10 @@ impl Values<'_> {
     fn written(&self, key: &str) -> Option<Sourced<String>> {
         if let Some((_, value)) = self.overrides.iter().rev().find(|(name, _)| name == key) {
             let how = format!("--override {key} of the broker's command line");
-            return Some(Sourced::new(
-                trim(value).to_owned(),
-                Source::Detected { how },
-            ));
+            return Some(Sourced::new(trim(value).to_owned(), Source::Detected { how }));
         }
         let found = self.file.property(key)?;
-        let source = Source::File {
-            path: self.path.to_owned(),
-            key: key.to_owned(),
-            line: found.line,
-        };
+        let source = Source::File { path: self.path.to_owned(), key: key.to_owned(), line: found.line };
         Some(Sourced::new(trim(&found.value).to_owned(), source))
     }
 
@@ -288,10 +259,7 @@ impl Values<'_> {
             .map(|(key, value)| {
                 let is_indirect = value.contains("${") && !may_hold_secret(key);
                 let resolved = is_indirect.then(|| self.text(key)).flatten();
-                (
-                    key.to_owned(),
-                    resolved.map_or_else(|| trim(value).to_owned(), |it| it.value),
-                )
+                (key.to_owned(), resolved.map_or_else(|| trim(value).to_owned(), |it| it.value))
             })
             .collect()
     }
@@ -299,14 +267,8 @@ impl Values<'_> {
     /// Returns the log dirs: `log.dirs` if the key is there at all, else `log.dir`, else Kafka's default.
     fn log_dirs(&self, cwd: &Path) -> Result<Sourced<Vec<PathBuf>>, SettingsError> {
         let found = self.text("log.dirs").or_else(|| self.text("log.dir"));
-        let list =
-            found.unwrap_or_else(|| Sourced::new(DEFAULT_LOG_DIR.to_owned(), Source::Default));
-        let mut dirs = list.map(|list| {
-            split_list(&list)
-                .iter()
-                .map(|dir| cwd.join(dir))
-                .collect::<Vec<_>>()
-        });
+        let list = found.unwrap_or_else(|| Sourced::new(DEFAULT_LOG_DIR.to_owned(), Source::Default));
+        let mut dirs = list.map(|list| split_list(&list).iter().map(|dir| cwd.join(dir)).collect::<Vec<_>>());
         if self.is_lenient {
             let mut seen = std::collections::BTreeSet::new();
             dirs.value.retain(|dir| seen.insert(dir.clone()));
@@ -314,32 +276,19 @@ impl Values<'_> {
                 dirs.source = Source::Default;
             }
         } else if dirs.value.is_empty() {
-            return Err(SettingsError::NoLogDir {
-                origin: dirs.source,
-            });
+            return Err(SettingsError::NoLogDir { origin: dirs.source });
         }
         Ok(dirs)
     }
 
-    fn number(
-        &self,
-        key: &str,
-        at_least: i64,
-        at_most: i64,
-    ) -> Result<Option<Sourced<i64>>, SettingsError> {
+    fn number(&self, key: &str, at_least: i64, at_most: i64) -> Result<Option<Sourced<i64>>, SettingsError> {
         let Some(text) = self.text(key) else {
             return Ok(None);
         };
         match text.value.parse() {
-            Ok(value) if (at_least..=at_most).contains(&value) => {
-                Ok(Some(Sourced::new(value, text.source)))
-            }
+            Ok(value) if (at_least..=at_most).contains(&value) => Ok(Some(Sourced::new(value, text.source))),
             _ if self.is_lenient => Ok(None),
-            _ => Err(self.invalid(
-                key,
-                text,
-                format!("expected a whole number from {at_least} to {at_most}"),
-            )),
+            _ => Err(self.invalid(key, text, format!("expected a whole number from {at_least} to {at_most}"))),
         }
     }
 
@@ -360,11 +309,7 @@ impl Values<'_> {
 fn invalid_value(key: &str, text: Sourced<String>, cause: String) -> SettingsError {
     SettingsError::Value {
         key: key.to_owned(),
-        value: if may_hold_secret(&text.value) {
-            "[hidden]".to_owned()
-        } else {
-            visible(&text.value)
-        },
+        value: if may_hold_secret(&text.value) { "[hidden]".to_owned() } else { visible(&text.value) },
         origin: Box::new(text.source),
         cause,
     }
@@ -384,35 +329,18 @@ mod tests {
     #[test]
     fn log_dirs_win_over_log_dir_and_are_split_as_kafka_does() {
         let config = read("log.dir=/x\nlog.dirs= /a , /b,, rel/c \nnode.id=3\n").unwrap();
-        let dirs: Vec<&str> = config
-            .log_dirs
-            .value
-            .iter()
-            .filter_map(|dir| dir.to_str())
-            .collect();
+        let dirs: Vec<&str> = config.log_dirs.value.iter().filter_map(|dir| dir.to_str()).collect();
         assert_eq!(dirs, ["/a", "/b", "/opt/kafka/rel/c"]);
         assert_eq!(config.node_id.unwrap().value, 3);
         assert_eq!(config.metadata_log_dir.unwrap().value, Path::new("/a"));
-        assert_eq!(
-            read("log.dir=/x").unwrap().log_dirs.value,
-            [Path::new("/x")]
-        );
-        assert_eq!(
-            read("").unwrap().log_dirs.value,
-            [Path::new("/tmp/kafka-logs")]
-        );
+        assert_eq!(read("log.dir=/x").unwrap().log_dirs.value, [Path::new("/x")]);
+        assert_eq!(read("").unwrap().log_dirs.value, [Path::new("/tmp/kafka-logs")]);
     }
 
     #[test]
     fn an_empty_list_is_an_error() {
-        assert!(matches!(
-            read("log.dirs=\n"),
-            Err(SettingsError::NoLogDir { .. })
-        ));
-        assert!(matches!(
-            read("log.dirs= , \n"),
-            Err(SettingsError::NoLogDir { .. })
-        ));
+        assert!(matches!(read("log.dirs=\n"), Err(SettingsError::NoLogDir { .. })));
+        assert!(matches!(read("log.dirs= , \n"), Err(SettingsError::NoLogDir { .. })));
     }
 
     #[test]
@@ -450,10 +378,7 @@ mod tests {
             "log.segment.bytes=99999999999",
         ] {
             let error = read(text).unwrap_err();
-            assert!(
-                matches!(error, SettingsError::Value { .. }),
-                "{text}: {error}"
-            );
+            assert!(matches!(error, SettingsError::Value { .. }), "{text}: {error}");
         }
     }
 

@@ -53,14 +53,8 @@ pub(crate) fn resolve_client_properties(
     let mut seen = std::collections::BTreeSet::new();
     // Only the last value of a key counts.
     for entry in resolved.entries.iter_mut().rev() {
-        if USED_KEYS.iter().any(|used| entry.key.starts_with(used))
-            && seen.insert(entry.key.clone())
-        {
-            let origin = Source::File {
-                path: path.to_owned(),
-                key: entry.key.clone(),
-                line: entry.line,
-            };
+        if USED_KEYS.iter().any(|used| entry.key.starts_with(used)) && seen.insert(entry.key.clone()) {
+            let origin = Source::File { path: path.to_owned(), key: entry.key.clone(), line: entry.line };
             entry.value = providers.resolve(&entry.key, &entry.value, &origin)?;
         }
     }
@@ -68,10 +62,8 @@ pub(crate) fn resolve_client_properties(
 }
 
 fn read_required(path: &Path) -> Result<Properties, SettingsError> {
-    read_properties(path)?.ok_or_else(|| SettingsError::Read {
-        path: path.to_owned(),
-        source: rustix::io::Errno::NOENT.into(),
-    })
+    read_properties(path)?
+        .ok_or_else(|| SettingsError::Read { path: path.to_owned(), source: rustix::io::Errno::NOENT.into() })
 }
 
 /// Returns the listeners in the broker configuration at `path`, except the controller listeners.
@@ -95,31 +87,20 @@ fn listeners<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> Vec<BrokerListen
     let list = |key: &str| {
         let text = value_of(key).unwrap_or_default();
         let entries = text.split(',').map(str::trim);
-        entries
-            .filter(|entry| !entry.is_empty())
-            .map(str::to_owned)
-            .collect::<Vec<_>>()
+        entries.filter(|entry| !entry.is_empty()).map(str::to_owned).collect::<Vec<_>>()
     };
     let named = |entry: &str| {
         let (name, address) = entry.split_once("://")?;
         Some((name.to_ascii_uppercase(), address.to_owned()))
     };
-    let controllers: Vec<_> = list("controller.listener.names")
-        .iter()
-        .map(|name| name.to_ascii_uppercase())
-        .collect();
+    let controllers: Vec<_> = list("controller.listener.names").iter().map(|name| name.to_ascii_uppercase()).collect();
     let protocols = list("listener.security.protocol.map");
     let protocol = |name: &str| {
         let mut pairs = protocols.iter().filter_map(|pair| pair.split_once(':'));
         let found = pairs.find(|(key, _)| key.trim().eq_ignore_ascii_case(name));
-        found
-            .map_or(name, |(_, protocol)| protocol.trim())
-            .to_ascii_uppercase()
+        found.map_or(name, |(_, protocol)| protocol.trim()).to_ascii_uppercase()
     };
-    let advertised: Vec<_> = list("advertised.listeners")
-        .iter()
-        .filter_map(|entry| named(entry))
-        .collect();
+    let advertised: Vec<_> = list("advertised.listeners").iter().filter_map(|entry| named(entry)).collect();
     let mut bound = list("listeners");
     if bound.is_empty() {
         // Kafka's default.
@@ -135,11 +116,7 @@ fn listeners<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> Vec<BrokerListen
             if !addresses.contains(&local) {
                 addresses.push(local);
             }
-            BrokerListener {
-                protocol: protocol(&name),
-                name,
-                addresses,
-            }
+            BrokerListener { protocol: protocol(&name), name, addresses }
         })
         .collect()
 }
@@ -160,15 +137,11 @@ mod tests {
     fn of(text: &str) -> Vec<(String, String, Vec<String>)> {
         let properties = Properties::parse(text.as_bytes()).unwrap();
         let all = listeners(|key| properties.get(key)).into_iter();
-        all.map(|listener| (listener.name, listener.protocol, listener.addresses))
-            .collect()
+        all.map(|listener| (listener.name, listener.protocol, listener.addresses)).collect()
     }
 
     fn one(name: &str, protocol: &str, addresses: &[&str]) -> (String, String, Vec<String>) {
-        let addresses = addresses
-            .iter()
-            .map(|address| (*address).to_owned())
-            .collect();
+        let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
         (name.to_owned(), protocol.to_owned(), addresses)
     }
 
@@ -179,10 +152,7 @@ mod tests {
             advertised.listeners=IN://kafka-1:9092\nlistener.security.protocol.map=IN:PLAINTEXT, OUT:SASL_SSL,CTL:PLAINTEXT\n";
         assert_eq!(
             of(text),
-            [
-                one("IN", "PLAINTEXT", &["kafka-1:9092", "127.0.0.1:9092"]),
-                one("OUT", "SASL_SSL", &["127.0.0.1:9093"]),
-            ]
+            [one("IN", "PLAINTEXT", &["kafka-1:9092", "127.0.0.1:9092"]), one("OUT", "SASL_SSL", &["127.0.0.1:9093"]),]
         );
     }
 }

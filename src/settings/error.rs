@@ -151,9 +151,7 @@ pub enum SettingsError {
         rule: String,
     },
     /// No state dir was given and no default location is usable.
-    #[error(
-        "no state dir: neither XDG_STATE_HOME nor HOME is set, and /var/lib/krescue is not writable"
-    )]
+    #[error("no state dir: neither XDG_STATE_HOME nor HOME is set, and /var/lib/krescue is not writable")]
     NoStateDir,
     /// A line of a `--topic-config` file is invalid.
     #[error("{} line {line}: {cause}", path.display())]

@@ -26,9 +26,7 @@ pub(crate) fn read_input(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
             return Err(too_large());
         }
         let bytes = read_one_more(file, limit)?;
-        return (bytes.len() <= limit)
-            .then_some(bytes)
-            .ok_or_else(too_large);
+        return (bytes.len() <= limit).then_some(bytes).ok_or_else(too_large);
     }
     let mut pipes = PIPES.lock().unwrap_or_else(PoisonError::into_inner);
     let bytes = match pipes.remove(path) {
@@ -38,9 +36,7 @@ pub(crate) fn read_input(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
     };
     // An input past the limit is kept too, so that a second read fails alike instead of returning the rest.
     let bytes = pipes.entry(path.to_owned()).or_insert(bytes);
-    (bytes.len() <= limit)
-        .then(|| bytes.clone())
-        .ok_or_else(too_large)
+    (bytes.len() <= limit).then(|| bytes.clone()).ok_or_else(too_large)
 }
 
 fn read_one_more(input: impl Read, limit: usize) -> io::Result<Vec<u8>> {

@@ -13,8 +13,7 @@ pub(crate) fn jvm_properties() -> Properties {
         value: value.trim_matches(['"', '\'']).to_owned(),
         line: 0,
     };
-    let mut entries =
-        Vec::from_iter(own_variable("HOME").map(|home| property("-Duser.home", &home)));
+    let mut entries = Vec::from_iter(own_variable("HOME").map(|home| property("-Duser.home", &home)));
     for options in VARIABLES.into_iter().filter_map(own_variable) {
         let options = options.split_whitespace().filter(|it| it.starts_with("-D"));
         let pairs = options.filter_map(|option| option.split_once('='));

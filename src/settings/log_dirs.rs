@@ -30,10 +30,7 @@ pub struct CheckedLogDirs {
 ///
 /// Fails on duplicate or nested log dirs, or on a partition directory, because no plan could be correct.
 pub fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
-    let mut checked = CheckedLogDirs {
-        usable: Vec::new(),
-        broken: Vec::new(),
-    };
+    let mut checked = CheckedLogDirs { usable: Vec::new(), broken: Vec::new() };
     let mut seen: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
     for dir in &log_dirs.value {
         let real = match check_one(dir, log_dirs) {
@@ -61,11 +58,7 @@ pub fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs
             }
         };
         if let Some((inner, outer)) = seen.iter().find_map(nested) {
-            return Err(SettingsError::LogDirNested {
-                inner,
-                outer,
-                origin: log_dirs.source.clone(),
-            });
+            return Err(SettingsError::LogDirNested { inner, outer, origin: log_dirs.source.clone() });
         }
         seen.insert(real, dir.clone());
         let inside = log_dirs_inside(dir);
@@ -81,9 +74,7 @@ pub fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs
     }
     // An empty list without a source is from a lenient read, and the check of the configuration reports it.
     if log_dirs.value.is_empty() && log_dirs.source != Source::Default {
-        return Err(SettingsError::NoLogDir {
-            origin: log_dirs.source.clone(),
-        });
+        return Err(SettingsError::NoLogDir { origin: log_dirs.source.clone() });
     }
     Ok(checked)
 }
@@ -91,40 +82,24 @@ pub fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs
 /// Checks one log dir and returns its canonical path.
 fn check_one(dir: &Path, log_dirs: &Sourced<Vec<PathBuf>>) -> Result<PathBuf, SettingsError> {
     let origin = || log_dirs.source.clone();
-    let unreadable = |source: io::Error| SettingsError::LogDirUnreadable {
-        path: dir.to_owned(),
-        origin: origin(),
-        source,
-    };
+    let unreadable =
+        |source: io::Error| SettingsError::LogDirUnreadable { path: dir.to_owned(), origin: origin(), source };
     let meta = match fs::metadata(dir) {
         Ok(meta) => meta,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return Err(match fs::read_link(dir) {
-                Ok(target) => SettingsError::LogDirDangling {
-                    path: dir.to_owned(),
-                    target,
-                    origin: origin(),
-                },
-                Err(_) => SettingsError::LogDirMissing {
-                    path: dir.to_owned(),
-                    origin: origin(),
-                },
+                Ok(target) => SettingsError::LogDirDangling { path: dir.to_owned(), target, origin: origin() },
+                Err(_) => SettingsError::LogDirMissing { path: dir.to_owned(), origin: origin() },
             });
         }
         Err(error) => return Err(unreadable(error)),
     };
     if !meta.is_dir() {
-        return Err(SettingsError::LogDirNoDirectory {
-            path: dir.to_owned(),
-            origin: origin(),
-        });
+        return Err(SettingsError::LogDirNoDirectory { path: dir.to_owned(), origin: origin() });
     }
     fs::read_dir(dir).map_err(unreadable)?;
     if is_partition_dir(dir) {
-        return Err(SettingsError::LogDirIsPartition {
-            path: dir.to_owned(),
-            origin: origin(),
-        });
+        return Err(SettingsError::LogDirIsPartition { path: dir.to_owned(), origin: origin() });
     }
     canonical_path(dir).map_err(unreadable)
 }
@@ -160,10 +135,7 @@ fn log_dirs_inside(dir: &Path) -> Vec<PathBuf> {
 fn subdirs(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let paths = entries.map(|entry| entry.path());
-    let mut subdirs: Vec<PathBuf> = paths
-        .filter(|path| path.is_dir())
-        .take(MAX_SUBDIRS)
-        .collect();
+    let mut subdirs: Vec<PathBuf> = paths.filter(|path| path.is_dir()).take(MAX_SUBDIRS).collect();
     subdirs.sort();
     subdirs
 }
@@ -211,10 +183,7 @@ mod tests {
         let inner = real.join("inner");
         fs::create_dir(&inner).unwrap();
         let error = check_log_dirs(&named(&[&inner, &real])).unwrap_err();
-        assert!(
-            matches!(error, SettingsError::LogDirNested { .. }),
-            "{error}"
-        );
+        assert!(matches!(error, SettingsError::LogDirNested { .. }), "{error}");
     }
 
     #[test]
@@ -242,9 +211,6 @@ mod tests {
                 SettingsError::LogDirNoDirectory { .. }
             ]
         ));
-        assert!(matches!(
-            check_log_dirs(&named(&[])),
-            Err(SettingsError::NoLogDir { .. })
-        ));
+        assert!(matches!(check_log_dirs(&named(&[])), Err(SettingsError::NoLogDir { .. })));
     }
 }

@@ -63,9 +63,7 @@ pub(crate) fn record_view_ban() -> Option<String> {
 
 /// Returns why the dashboard may not start or stop the broker on this host.
 pub(crate) fn start_stop_ban() -> Option<String> {
-    ban("starting and stopping the broker", |rules| {
-        rules.no_start_stop
-    })
+    ban("starting and stopping the broker", |rules| rules.no_start_stop)
 }
 
 /// Returns why `what` is forbidden. A policy that cannot be read may forbid it.
@@ -74,10 +72,7 @@ fn ban(what: &str, rule: fn(Rules) -> Option<Rule<()>>) -> Option<String> {
     if let Some(why) = &rules.policy.broken {
         return Some(format!("the host's policy is unknown: {why}"));
     }
-    Some(format!(
-        "the host's policy forbids {what} ({})",
-        rule(rules)?.place
-    ))
+    Some(format!("the host's policy forbids {what} ({})", rule(rules)?.place))
 }
 
 fn read_files(dir: &Path, rules: &mut Rules) -> Result<(), String> {
@@ -113,10 +108,7 @@ fn read_error(path: &Path, error: &io::Error) -> String {
 /// Adds the rules of one file to `rules`.
 fn add(rules: &mut Rules, path: &Path, text: &str) -> Result<(), String> {
     let policy = &mut rules.policy;
-    let line = |at: usize| {
-        text.get(..at)
-            .map_or(1, |before| before.matches('\n').count() + 1)
-    };
+    let line = |at: usize| text.get(..at).map_or(1, |before| before.matches('\n').count() + 1);
     let file: PolicyFile = toml::from_str(text).map_err(|error| {
         let at = error.span().map_or(1, |span| line(span.start));
         format!("{} line {at}: {}", path.display(), error.message())
@@ -124,10 +116,7 @@ fn add(rules: &mut Rules, path: &Path, text: &str) -> Result<(), String> {
     let place = |key: &str, at: usize| format!("{key} in {} line {}", path.display(), line(at));
     let on = |key: &str, setting: Option<Spanned<bool>>| {
         let setting = setting.filter(|setting| *setting.get_ref())?;
-        Some(Rule {
-            value: (),
-            place: place(key, setting.span().start),
-        })
+        Some(Rule { value: (), place: place(key, setting.span().start) })
     };
     let first = |known: &mut Option<Rule<()>>, setting| {
         if known.is_none() {
@@ -143,25 +132,17 @@ fn add(rules: &mut Rules, path: &Path, text: &str) -> Result<(), String> {
     first(&mut policy.no_yes_to_all, yes_to_all);
     let like_kafka = on("forbid_like_kafka", file.forbid_like_kafka);
     first(&mut policy.no_like_kafka, like_kafka);
-    policy
-        .no_classes
-        .extend(file.forbid_classes.iter().map(|class| Rule {
-            value: *class.get_ref(),
-            place: place("forbid_classes", class.span().start),
-        }));
+    policy.no_classes.extend(
+        file.forbid_classes
+            .iter()
+            .map(|class| Rule { value: *class.get_ref(), place: place("forbid_classes", class.span().start) }),
+    );
     for (key, setting, known) in [
         ("state_dir", file.state_dir, &mut policy.state_dir),
-        (
-            "quarantine_dir",
-            file.quarantine_dir,
-            &mut policy.quarantine,
-        ),
+        ("quarantine_dir", file.quarantine_dir, &mut policy.quarantine),
     ] {
         let Some(setting) = setting else { continue };
-        let rule = Rule {
-            place: place(key, setting.span().start),
-            value: setting.into_inner(),
-        };
+        let rule = Rule { place: place(key, setting.span().start), value: setting.into_inner() };
         if !rule.value.is_absolute() {
             return Err(format!("{}: not an absolute path", rule.place));
         }
@@ -197,14 +178,8 @@ mod tests {
     #[test]
     fn all_files_apply_and_rules_record_their_line() {
         let policy = policy(&[
-            (
-                "policy.toml",
-                "# ours\nforbid_classes = [\n  \"B\",\n  \"C\"]\n",
-            ),
-            (
-                "policy.d/10-fleet.toml",
-                "forbid_yes_to_all = true\nread_only = false\n",
-            ),
+            ("policy.toml", "# ours\nforbid_classes = [\n  \"B\",\n  \"C\"]\n"),
+            ("policy.d/10-fleet.toml", "forbid_yes_to_all = true\nread_only = false\n"),
             ("policy.d/note.txt", "nothing of this"),
             ("policy.d/20.toml", "state_dir = \"/var/lib/krescue\""),
         ]);
@@ -215,52 +190,27 @@ mod tests {
         let second = &policy.no_classes[1].place;
         assert_eq!(second, "forbid_classes in D/policy.toml line 4");
         assert!(policy.forbids_yes_to_all().unwrap().contains("line 1"));
-        assert_eq!(
-            policy.state_dir.unwrap().value,
-            Path::new("/var/lib/krescue")
-        );
+        assert_eq!(policy.state_dir.unwrap().value, Path::new("/var/lib/krescue"));
     }
 
     #[test]
     fn an_invalid_file_forbids_changes_and_names_its_line() {
         for (text, want) in [
-            (
-                "read_only = true\nforbid_all = true\n",
-                "D/policy.toml line 2: unknown field",
-            ),
-            (
-                "\nread_only = \"yes\"\n",
-                "D/policy.toml line 2: invalid type",
-            ),
-            (
-                "forbid_classes = [\"D\"]\n",
-                "D/policy.toml line 1: unknown variant",
-            ),
+            ("read_only = true\nforbid_all = true\n", "D/policy.toml line 2: unknown field"),
+            ("\nread_only = \"yes\"\n", "D/policy.toml line 2: invalid type"),
+            ("forbid_classes = [\"D\"]\n", "D/policy.toml line 1: unknown variant"),
             ("read_only = ", "D/policy.toml line 1:"),
             ("state_dir = \"here\"", "line 1: not an absolute path"),
         ] {
             let broken = policy(&[("policy.toml", text)]).broken.unwrap();
             assert!(broken.contains(want), "{broken}");
         }
-        let contradicts = policy(&[
-            ("policy.toml", "state_dir = \"/a\""),
-            ("policy.d/1.toml", "state_dir = \"/b\""),
-        ]);
-        assert!(
-            contradicts
-                .forbids_changes()
-                .unwrap()
-                .contains("contradicts")
-        );
+        let contradicts = policy(&[("policy.toml", "state_dir = \"/a\""), ("policy.d/1.toml", "state_dir = \"/b\"")]);
+        assert!(contradicts.forbids_changes().unwrap().contains("contradicts"));
         assert_eq!(policy(&[]), Policy::default());
         let dir = tempfile::tempdir().unwrap();
         std::fs::create_dir(dir.path().join("policy.toml")).unwrap();
-        assert!(
-            read_policy(dir.path())
-                .broken
-                .unwrap()
-                .contains("cannot be read")
-        );
+        assert!(read_policy(dir.path()).broken.unwrap().contains("cannot be read"));
         assert_eq!(read_policy(Path::new("/nowhere")), Policy::default());
     }
 }

@@ -15,9 +15,7 @@ use crate::terms::limits;
 /// Fails if the file is unreadable, too large or invalid.
 pub(super) fn read_properties(path: &Path) -> Result<Option<Properties>, SettingsError> {
     let bytes = read_bytes(path)?;
-    bytes
-        .map(|bytes| decode_properties(path, &bytes))
-        .transpose()
+    bytes.map(|bytes| decode_properties(path, &bytes)).transpose()
 }
 
 /// Reads a MirrorMaker 2 properties file, and returns the parsed properties and the raw bytes.
@@ -32,10 +30,8 @@ pub fn read_mm2_properties(path: &Path) -> Result<(Properties, Vec<u8>), Setting
 
 /// Reads a configuration file that must exist.
 pub(super) fn read_existing(path: &Path) -> Result<Vec<u8>, SettingsError> {
-    read_bytes(path)?.ok_or_else(|| SettingsError::Read {
-        path: path.to_owned(),
-        source: rustix::io::Errno::NOENT.into(),
-    })
+    read_bytes(path)?
+        .ok_or_else(|| SettingsError::Read { path: path.to_owned(), source: rustix::io::Errno::NOENT.into() })
 }
 
 /// Parses a file even if Java refuses it because of a malformed `\u` escape. Returns the line of that escape too.
@@ -57,17 +53,12 @@ fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, SettingsError> {
     match read_input(path, limits::PROPERTIES_FILE.len()) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(source) => Err(SettingsError::Read {
-            path: path.to_owned(),
-            source,
-        }),
+        Err(source) => Err(SettingsError::Read { path: path.to_owned(), source }),
     }
 }
 
 /// Parses the bytes of the properties file `path`, and fails if Java would not load them.
 pub(super) fn decode_properties(path: &Path, bytes: &[u8]) -> Result<Properties, SettingsError> {
-    Properties::parse(bytes).map_err(|error| SettingsError::Properties {
-        path: path.to_owned(),
-        cause: error.to_string(),
-    })
+    Properties::parse(bytes)
+        .map_err(|error| SettingsError::Properties { path: path.to_owned(), cause: error.to_string() })
 }

@@ -9,10 +9,8 @@ use crate::format::properties::Properties;
 
 const FILE: &str = "org.apache.kafka.common.config.provider.FileConfigProvider";
 const DIRECTORY: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
-const ENVIRONMENT: [&str; 2] = [
-    "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
-    "io.strimzi.kafka.EnvVarConfigProvider",
-];
+const ENVIRONMENT: [&str; 2] =
+    ["org.apache.kafka.common.config.provider.EnvVarConfigProvider", "io.strimzi.kafka.EnvVarConfigProvider"];
 
 /// The reason why a placeholder has no value.
 #[derive(Debug, thiserror::Error)]
@@ -43,18 +41,11 @@ pub(super) struct Providers<'a> {
 
 /// Returns a variable of krescue's own environment.
 pub(super) fn own_variable(name: &str) -> Option<String> {
-    std::env::vars_os()
-        .find(|(key, _)| key == name)?
-        .1
-        .into_string()
-        .ok()
+    std::env::vars_os().find(|(key, _)| key == name)?.1.into_string().ok()
 }
 
 /// Replaces each placeholder by what `look_up` returns for its provider's name and the rest. With `None` it stays.
-pub(super) fn replace<E>(
-    value: &str,
-    look_up: impl Fn(&str, &str) -> Result<Option<String>, E>,
-) -> Result<String, E> {
+pub(super) fn replace<E>(value: &str, look_up: impl Fn(&str, &str) -> Result<Option<String>, E>) -> Result<String, E> {
     let mut resolved = String::new();
     let mut rest = value;
     while let Some((before, opened)) = rest.split_once("${")
@@ -75,18 +66,9 @@ impl Providers<'_> {
     /// Returns `value`, which `origin` gives to `key`, with all placeholders replaced.
     ///
     /// Kafka keeps a placeholder that has no value. Here that is an error, so that it is never used as a password.
-    pub(super) fn resolve(
-        self,
-        key: &str,
-        value: &str,
-        origin: &Source,
-    ) -> Result<String, SettingsError> {
-        let is_name = |name: &str| {
-            !name.is_empty()
-                && name
-                    .chars()
-                    .all(|it| it.is_ascii_alphanumeric() || "._-".contains(it))
-        };
+    pub(super) fn resolve(self, key: &str, value: &str, origin: &Source) -> Result<String, SettingsError> {
+        let is_name =
+            |name: &str| !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
         replace(value, |name, address| match self.look_up(name, address) {
             Ok(found) => Ok(Some(found)),
             // A password may contain such characters by chance.
@@ -127,17 +109,13 @@ impl Providers<'_> {
             _ if path.is_absolute() => path.to_owned(),
             Some(cwd) => cwd.join(path),
             None => {
-                return Err(Unresolved::OutOfReach(format!(
-                    "has the relative path {written}"
-                )));
+                return Err(Unresolved::OutOfReach(format!("has the relative path {written}")));
             }
         };
         let found = if class == FILE {
             let bytes = read(&path)?.ok_or_else(|| Unresolved::MissingFile(written.to_owned()))?;
             let properties = parse_utf8(&bytes).ok_or_else(|| {
-                Unresolved::OutOfReach(format!(
-                    "cannot read {written}, which is not a valid properties file"
-                ))
+                Unresolved::OutOfReach(format!("cannot read {written}, which is not a valid properties file"))
             })?;
             properties.get(key).map(str::to_owned)
         } else if key.contains('/') {
@@ -145,10 +123,7 @@ impl Providers<'_> {
         } else {
             read(&path.join(key))?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
         };
-        found.ok_or_else(|| Unresolved::MissingKey {
-            path: written.to_owned(),
-            key: key.to_owned(),
-        })
+        found.ok_or_else(|| Unresolved::MissingKey { path: written.to_owned(), key: key.to_owned() })
     }
 
     fn variable(self, name: &str, allowlist: Option<String>) -> Result<String, Unresolved> {
@@ -202,8 +177,5 @@ fn read(path: &Path) -> Result<Option<Vec<u8>>, Unresolved> {
             Err(error) => error.to_string(),
         }
     };
-    Err(Unresolved::OutOfReach(format!(
-        "cannot read {}: {cause}",
-        path.display()
-    )))
+    Err(Unresolved::OutOfReach(format!("cannot read {}: {cause}", path.display())))
 }

@@ -142,12 +142,7 @@ impl Settings {
                     asked: asked.clone(),
                     rule: format!("{} ({})", rule.value.display(), rule.place),
                 }),
-                _ => Ok(Some(Sourced::new(
-                    rule.value.clone(),
-                    Source::Policy {
-                        place: rule.place.clone(),
-                    },
-                ))),
+                _ => Ok(Some(Sourced::new(rule.value.clone(), Source::Policy { place: rule.place.clone() }))),
             }
         };
         let policy_state_dir = from_policy(&policy.state_dir, flags.state_dir.as_ref())?;
@@ -163,14 +158,8 @@ impl Settings {
         };
         layers.required("mouse", parse_bool)?;
         let path = |key: &str| layers.text(key).map(|text| text.map(PathBuf::from));
-        let version = |text: &str| {
-            text.parse()
-                .map_err(|_| "expected a Kafka version such as 4.1.2".to_owned())
-        };
-        let threads = |text: &str| {
-            text.parse()
-                .map_err(|_| "expected a whole number of at least 1".to_owned())
-        };
+        let version = |text: &str| text.parse().map_err(|_| "expected a Kafka version such as 4.1.2".to_owned());
+        let threads = |text: &str| text.parse().map_err(|_| "expected a whole number of at least 1".to_owned());
         Ok(Self {
             config: flag("--config", flags.config.as_ref()).or_else(|| path("config")),
             log_dirs: flag("--log-dirs", flags.log_dirs.as_ref()).or_else(|| {
@@ -181,16 +170,12 @@ impl Settings {
                 None => layers.parsed("kafka.version", version)?,
                 given => given,
             },
-            topic_config: flag("--topic-config", flags.topic_config.as_ref())
-                .or_else(|| path("topic.config")),
+            topic_config: flag("--topic-config", flags.topic_config.as_ref()).or_else(|| path("topic.config")),
             state_dir: policy_state_dir
                 .or_else(|| flag("--state-dir", flags.state_dir.as_ref()))
                 .or_else(|| path("state.dir"))
                 .or_else(|| super::state_dir::default_dir(&env)),
-            quarantine: match (
-                policy_quarantine,
-                flag("--quarantine", flags.quarantine.as_ref()),
-            ) {
+            quarantine: match (policy_quarantine, flag("--quarantine", flags.quarantine.as_ref())) {
                 (Some(required), _) => Some(required.map(Quarantine::Dir)),
                 (None, None) => layers.parsed("quarantine", str::parse)?,
                 (None, given) => given,
@@ -225,9 +210,7 @@ fn flag<T: Clone>(name: &'static str, value: Option<&T>) -> Option<Sourced<T>> {
 fn first_set(env: &BTreeMap<OsString, OsString>, names: &[&str]) -> Option<Sourced<String>> {
     names.iter().find_map(|name| {
         let value = env.get(&OsString::from(name))?.to_string_lossy();
-        let source = Source::Env {
-            name: (*name).to_owned(),
-        };
+        let source = Source::Env { name: (*name).to_owned() };
         (!value.is_empty()).then(|| Sourced::new(value.into_owned(), source))
     })
 }
@@ -299,10 +282,7 @@ impl Layers {
 
     /// Returns all valid keys.
     fn keys(&self) -> impl Iterator<Item = &String> {
-        self.0
-            .first()
-            .into_iter()
-            .flat_map(|layer| layer.values.keys())
+        self.0.first().into_iter().flat_map(|layer| layer.values.keys())
     }
 
     /// Adds a file, if it exists.
@@ -318,16 +298,9 @@ impl Layers {
                 continue;
             }
             if !self.keys().any(|known| *known == key) {
-                return Err(SettingsError::UnknownKey {
-                    path: path.to_owned(),
-                    key,
-                });
+                return Err(SettingsError::UnknownKey { path: path.to_owned(), key });
             }
-            let source = Source::File {
-                path: path.to_owned(),
-                key: key.clone(),
-                line,
-            };
+            let source = Source::File { path: path.to_owned(), key: key.clone(), line };
             values.insert(key, Sourced::new(value, source));
         }
         self.0.push(Layer { values });
@@ -371,14 +344,8 @@ impl Layers {
     }
 
     /// Parses the effective value of a `key` that has a default.
-    fn required<T>(
-        &self,
-        key: &str,
-        parse: impl Fn(&str) -> Result<T, String>,
-    ) -> Result<Sourced<T>, SettingsError> {
-        let text = self
-            .text(key)
-            .unwrap_or_else(|| Sourced::new(String::new(), Source::Default));
+    fn required<T>(&self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Sourced<T>, SettingsError> {
+        let text = self.text(key).unwrap_or_else(|| Sourced::new(String::new(), Source::Default));
         parse_value(key, &text, parse)
     }
 
@@ -427,10 +394,7 @@ mod tests {
     use super::*;
 
     fn env(pairs: &[(&str, &str)]) -> Vec<(OsString, OsString)> {
-        pairs
-            .iter()
-            .map(|(name, value)| (OsString::from(name), OsString::from(value)))
-            .collect()
+        pairs.iter().map(|(name, value)| (OsString::from(name), OsString::from(value))).collect()
     }
 
     fn file(text: &str) -> (tempfile::TempDir, PathBuf) {
@@ -453,25 +417,15 @@ mod tests {
     #[test]
     fn later_layers_win_and_keep_their_source() {
         let (_dir, path) = file("threads = 3\ntheme=light\nstate.dir=/a\n");
-        let flags = Flags {
-            threads: NonZeroUsize::new(7),
-            ..Flags::default()
-        };
+        let flags = Flags { threads: NonZeroUsize::new(7), ..Flags::default() };
         let settings = Settings::read(
             &path,
-            env(&[
-                ("KRESCUE_STATE_DIR", "/b"),
-                ("KRESCUE_THREADS", "5"),
-                ("NO_COLOR", "1"),
-            ]),
+            env(&[("KRESCUE_STATE_DIR", "/b"), ("KRESCUE_THREADS", "5"), ("NO_COLOR", "1")]),
             &flags,
         )
         .unwrap();
         let threads = settings.threads.unwrap();
-        assert_eq!(
-            (threads.value.get(), threads.source.to_string()),
-            (7, "--threads".to_owned())
-        );
+        assert_eq!((threads.value.get(), threads.source.to_string()), (7, "--threads".to_owned()));
         let state = settings.state_dir.unwrap();
         assert_eq!(state.value, Path::new("/b"));
         assert_eq!(state.source.to_string(), "$KRESCUE_STATE_DIR");
@@ -482,27 +436,15 @@ mod tests {
     #[test]
     fn no_layer_undoes_read_only() {
         let (_dir, path) = file("read.only=true\n");
-        let settings = Settings::read(
-            &path,
-            env(&[("KRESCUE_READ_ONLY", "false")]),
-            &Flags::default(),
-        )
-        .unwrap();
+        let settings = Settings::read(&path, env(&[("KRESCUE_READ_ONLY", "false")]), &Flags::default()).unwrap();
         assert!(settings.read_only.value);
-        assert!(
-            settings
-                .read_only
-                .source
-                .to_string()
-                .starts_with("read.only in ")
-        );
+        assert!(settings.read_only.source.to_string().starts_with("read.only in "));
     }
 
     #[test]
     fn the_locale_decides_the_characters_unless_a_setting_does() {
         let ascii = |pairs: &[(&str, &str)]| {
-            let settings =
-                Settings::read(Path::new("/nowhere"), env(pairs), &Flags::default()).unwrap();
+            let settings = Settings::read(Path::new("/nowhere"), env(pairs), &Flags::default()).unwrap();
             settings.ascii.value
         };
         assert!(!ascii(&[]));

@@ -71,9 +71,6 @@ impl<T> Sourced<T> {
 
     /// Applies `f` to the value and keeps the source.
     pub fn map<U>(self, f: impl FnOnce(T) -> U) -> Sourced<U> {
-        Sourced {
-            value: f(self.value),
-            source: self.source,
-        }
+        Sourced { value: f(self.value), source: self.source }
     }
 }

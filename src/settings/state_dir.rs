@@ -17,15 +17,9 @@ const OVERLAYFS_MAGIC: i64 = 0x794c_7630;
 
 /// Returns the default state dir: below `XDG_STATE_HOME`, else the host-wide one if it is writable, else below `HOME`.
 pub(super) fn default_dir(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<PathBuf>> {
-    let var = |name: &str| {
-        env.get(&OsString::from(name))
-            .filter(|value| !value.is_empty())
-            .map(PathBuf::from)
-    };
+    let var = |name: &str| env.get(&OsString::from(name)).filter(|value| !value.is_empty()).map(PathBuf::from);
     if let Some(xdg) = var("XDG_STATE_HOME") {
-        let source = Source::Env {
-            name: "XDG_STATE_HOME".to_owned(),
-        };
+        let source = Source::Env { name: "XDG_STATE_HOME".to_owned() };
         return Some(Sourced::new(xdg.join("krescue"), source));
     }
     let system = Path::new(SYSTEM_STATE);
@@ -33,9 +27,7 @@ pub(super) fn default_dir(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<
         return Some(Sourced::new(system.to_owned(), Source::Default));
     }
     let home = var("HOME")?;
-    let source = Source::Env {
-        name: "HOME".to_owned(),
-    };
+    let source = Source::Env { name: "HOME".to_owned() };
     Some(Sourced::new(home.join(".local/state/krescue"), source))
 }
 
@@ -53,10 +45,7 @@ pub fn is_writable(dir: &Path) -> bool {
 /// # Errors
 ///
 /// Returns [`SettingsError::StateInLogDir`].
-pub fn check_state_dir(
-    state: &Sourced<PathBuf>,
-    log_dirs: &[PathBuf],
-) -> Result<(), SettingsError> {
+pub fn check_state_dir(state: &Sourced<PathBuf>, log_dirs: &[PathBuf]) -> Result<(), SettingsError> {
     let resolved = resolve(&state.value);
     for log_dir in log_dirs {
         if resolved.starts_with(resolve(log_dir)) {
@@ -81,10 +70,7 @@ pub fn state_dir_warning(state: &Path) -> Option<String> {
         }
         _ => return None,
     };
-    Some(format!(
-        "the state dir {} is on {place}. Choose a persistent directory with --state-dir DIR",
-        state.display()
-    ))
+    Some(format!("the state dir {} is on {place}. Choose a persistent directory with --state-dir DIR", state.display()))
 }
 
 /// Returns whether `dir` is on a tmpfs.
@@ -94,10 +80,7 @@ pub fn is_tmpfs(dir: &Path) -> bool {
 
 /// Returns the magic number of a dir's file system.
 fn file_system(dir: &Path) -> Option<i64> {
-    #[expect(
-        clippy::useless_conversion,
-        reason = "the field's width depends on the target"
-    )]
+    #[expect(clippy::useless_conversion, reason = "the field's width depends on the target")]
     let kind = i64::try_from(statfs(dir).ok()?.f_type).ok();
     kind
 }

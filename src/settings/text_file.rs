@@ -9,14 +9,9 @@ use crate::terms::limits;
 /// Returns the text of a file, or an error that names the limit.
 pub(crate) fn read_short_text(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
-    File::open(path)?
-        .take(limits::POLICY_OR_THEME.bytes() + 1)
-        .read_to_end(&mut bytes)?;
+    File::open(path)?.take(limits::POLICY_OR_THEME.bytes() + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > limits::POLICY_OR_THEME.bytes() {
-        return Err(io::Error::other(format!(
-            "the file is larger than the limit of {}",
-            limits::POLICY_OR_THEME
-        )));
+        return Err(io::Error::other(format!("the file is larger than the limit of {}", limits::POLICY_OR_THEME)));
     }
     String::from_utf8(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
@@ -32,9 +27,6 @@ mod tests {
         assert_eq!(read_short_text(file.path()).unwrap().len(), 1 << 20);
         file.as_file().set_len(1 << 31).unwrap();
         let error = read_short_text(file.path()).unwrap_err();
-        assert_eq!(
-            error.to_string(),
-            "the file is larger than the limit of 1 MiB"
-        );
+        assert_eq!(error.to_string(), "the file is larger than the limit of 1 MiB");
     }
 }

@@ -40,11 +40,7 @@ impl IoFailure {
 
     /// Returns the failure that `text` carries, and `text` up to the end of the error.
     fn decode(text: &str) -> Option<(Self, &str)> {
-        let lead_ins = [
-            lead_in::METADATA_UNCHECKED,
-            lead_in::INDEX,
-            lead_in::DENIED_READ,
-        ];
+        let lead_ins = [lead_in::METADATA_UNCHECKED, lead_in::INDEX, lead_in::DENIED_READ];
         let error = lead_ins.iter().find_map(|it| text.strip_prefix(it));
         let error = error.unwrap_or(text).strip_prefix("cannot ")?;
         let (cause, rest) = error.rsplit_once(": ")?.1.split_once(')')?;

@@ -12,10 +12,7 @@ const ONE_STALL_MS: i64 = 2000;
 pub(crate) struct IsrExits(BTreeMap<i32, Stalls>);
 
 #[derive(Debug, Clone, Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "the bools are independent facts"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "the bools are independent facts")]
 struct Stalls {
     times: Recurrence,
     /// The first partition of the newest stall.
@@ -34,14 +31,7 @@ impl PartialEq for IsrExits {
 
 impl IsrExits {
     /// Takes a change of the ISR of one partition.
-    pub(crate) fn change(
-        &mut self,
-        topic: &str,
-        number: i32,
-        before: &[i32],
-        after: &[i32],
-        at: Timestamp,
-    ) {
+    pub(crate) fn change(&mut self, topic: &str, number: i32, before: &[i32], after: &[i32], at: Timestamp) {
         for follower in after.iter().filter(|it| !before.contains(it)) {
             if let Some(stalls) = self.0.get_mut(follower) {
                 stalls.has_rejoined = true;
@@ -61,11 +51,7 @@ impl IsrExits {
 
     /// Forgets the stalls of a broker that has restarted.
     pub(crate) fn forget(&mut self, broker: i32) {
-        let none = Stalls {
-            has_rejoined: true,
-            has_restarted: true,
-            ..Stalls::default()
-        };
+        let none = Stalls { has_rejoined: true, has_restarted: true, ..Stalls::default() };
         self.0.insert(broker, none);
     }
 

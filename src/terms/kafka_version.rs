@@ -24,11 +24,7 @@ impl KafkaVersion {
 
     /// Returns release `major.minor.patch`.
     pub const fn new(major: u16, minor: u16, patch: u16) -> Self {
-        Self {
-            major,
-            minor,
-            patch,
-        }
+        Self { major, minor, patch }
     }
 
     /// Returns whether this version is in the range whose recovery was compared byte by byte with a real broker's.
@@ -82,11 +78,8 @@ impl FromStr for KafkaVersion {
     /// The name of a download (`2.13-3.9.1`) and a version of Confluent Platform (`7.9.1-ccs`) give Apache's release.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let error = || ParseVersionError(text.to_owned());
-        let numbers: Vec<u16> = without_prefix(text)
-            .split(['.', '-'])
-            .map_while(|part| part.parse().ok())
-            .take(3)
-            .collect();
+        let numbers: Vec<u16> =
+            without_prefix(text).split(['.', '-']).map_while(|part| part.parse().ok()).take(3).collect();
         let version = match numbers.as_slice() {
             [major, minor] => Self::new(*major, *minor, 0),
             [major, minor, patch, ..] => Self::new(*major, *minor, *patch),
@@ -107,9 +100,7 @@ impl Serialize for KafkaVersion {
 
 impl<'de> Deserialize<'de> for KafkaVersion {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?
-            .parse()
-            .map_err(serde::de::Error::custom)
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
     }
 }
 

@@ -18,10 +18,7 @@ pub struct TopicPartition {
 impl TopicPartition {
     /// Returns the partition `partition` of `topic`.
     pub fn new(topic: impl Into<String>, partition: i32) -> Self {
-        Self {
-            topic: topic.into(),
-            partition,
-        }
+        Self { topic: topic.into(), partition }
     }
 }
 
@@ -67,8 +64,7 @@ impl Serialize for Uuid {
 impl<'de> Deserialize<'de> for Uuid {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        Self::parse(&text)
-            .ok_or_else(|| serde::de::Error::custom("not 22 characters of URL-safe base64"))
+        Self::parse(&text).ok_or_else(|| serde::de::Error::custom("not 22 characters of URL-safe base64"))
     }
 }
 

@@ -65,10 +65,7 @@ mod tests {
 
     #[test]
     fn controls_are_escaped_and_letters_are_kept() {
-        assert_eq!(
-            printable("a\x1b]0;T\x07\r\n\u{9b}\u{202e}日本\\"),
-            r"a\x1b]0;T\x07\r\n\u{9b}\u{202e}日本\"
-        );
+        assert_eq!(printable("a\x1b]0;T\x07\r\n\u{9b}\u{202e}日本\\"), r"a\x1b]0;T\x07\r\n\u{9b}\u{202e}日本\");
     }
 
     #[test]

@@ -27,10 +27,7 @@ impl Recurrence {
     pub(crate) fn add(&mut self, at: Timestamp) {
         let pause = at.0.saturating_sub(self.last_ms);
         if self.count == 0 || pause > SERIES_PAUSE_MS {
-            *self = Self {
-                first_ms: at.0,
-                ..Self::default()
-            };
+            *self = Self { first_ms: at.0, ..Self::default() };
         } else if pause >= MIN_PAUSE_MS {
             self.pauses.push_front(pause);
             self.pauses.truncate(KEPT_PAUSES);
@@ -54,11 +51,7 @@ impl Recurrence {
 
     /// Checks whether the silence before `now` fits the rhythm of the series, and is at most `max_silence_ms` long.
     pub(crate) fn is_ongoing(&self, now: Timestamp, max_silence_ms: i64) -> bool {
-        let usual = self
-            .pauses
-            .iter()
-            .max()
-            .map(|it| it * MISSED_PAUSES + SLACK_MS);
+        let usual = self.pauses.iter().max().map(|it| it * MISSED_PAUSES + SLACK_MS);
         now.0.saturating_sub(self.last_ms) <= usual.unwrap_or(i64::MAX).min(max_silence_ms)
     }
 
@@ -101,11 +94,8 @@ mod tests {
 
     #[test]
     fn one_long_pause_sets_no_rhythm_but_two_do() {
-        let lasts = |times: &[i64]| {
-            at_seconds(times)
-                .without_longest_pause()
-                .is_ongoing(Timestamp(1_100_000), 1_800_000)
-        };
+        let lasts =
+            |times: &[i64]| at_seconds(times).without_longest_pause().is_ongoing(Timestamp(1_100_000), 1_800_000);
         assert!(!lasts(&[0, 980, 990, 1000]));
         assert!(lasts(&[0, 500, 990, 1000]));
         assert!(lasts(&[0, 990, 1000]));

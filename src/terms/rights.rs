@@ -11,19 +11,12 @@ pub(crate) fn set_root(is_root: bool) {
 
 /// Returns the advice that fits the reader.
 pub(crate) fn by_user(ordinary: &'static str, root: &'static str) -> &'static str {
-    if IS_ROOT.load(Ordering::Relaxed) {
-        root
-    } else {
-        ordinary
-    }
+    if IS_ROOT.load(Ordering::Relaxed) { root } else { ordinary }
 }
 
 /// Returns `advice`, or for root what else can deny access. Neither has a final period.
 pub(crate) fn unless_root(advice: &'static str) -> &'static str {
-    by_user(
-        advice,
-        "Check what denies root the access (the disk, NFS, SELinux, a container)",
-    )
+    by_user(advice, "Check what denies root the access (the disk, NFS, SELinux, a container)")
 }
 
 /// Returns the sentence for a file that cannot be read.

@@ -45,11 +45,7 @@ pub(crate) fn quote_display(word: &(impl Display + ?Sized)) -> String {
 /// Like [`quote`], for a path. One that looks like an option starts with `./`.
 pub(crate) fn quote_path(path: impl AsRef<Path>) -> String {
     let path = path.as_ref();
-    if path.as_os_str().as_bytes().starts_with(b"-") {
-        quote(Path::new(".").join(path))
-    } else {
-        quote(path)
-    }
+    if path.as_os_str().as_bytes().starts_with(b"-") { quote(Path::new(".").join(path)) } else { quote(path) }
 }
 
 /// Quotes each word and joins the words with blanks.
@@ -83,11 +79,7 @@ pub(crate) fn has_name_form(word: &str) -> bool {
 
 /// Returns the argument of krescue for a topic or a partition. A topic that looks like an option gets a colon.
 pub(crate) fn name_argument(name: &str) -> String {
-    if name.starts_with('-') && !has_name_form(name) {
-        format!("{name}:")
-    } else {
-        name.to_owned()
-    }
+    if name.starts_with('-') && !has_name_form(name) { format!("{name}:") } else { name.to_owned() }
 }
 
 /// Checks whether no shell gives `word` a special meaning. `shlex` alone would also quote `,`, `=` and `%`.

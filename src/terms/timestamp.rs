@@ -16,17 +16,14 @@ impl Timestamp {
     /// Formats the time as RFC 3339 in UTC with milliseconds, or as the plain number if it is out of the calendar's
     /// range.
     pub fn rfc3339(self) -> String {
-        jiff::Timestamp::from_millisecond(self.0)
-            .map_or_else(|_| self.0.to_string(), |t| format!("{t:.3}"))
+        jiff::Timestamp::from_millisecond(self.0).map_or_else(|_| self.0.to_string(), |t| format!("{t:.3}"))
     }
 
     /// Formats the time for a message, such as `2026-11-30 12:17:56 UTC`, or as the plain number if it is out of the
     /// calendar's range.
     pub(crate) fn utc_text(self) -> String {
-        jiff::Timestamp::from_millisecond(self.0).map_or_else(
-            |_| self.0.to_string(),
-            |at| at.strftime("%Y-%m-%d %H:%M:%S UTC").to_string(),
-        )
+        jiff::Timestamp::from_millisecond(self.0)
+            .map_or_else(|_| self.0.to_string(), |at| at.strftime("%Y-%m-%d %H:%M:%S UTC").to_string())
     }
 }
 

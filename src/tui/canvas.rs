@@ -34,13 +34,7 @@ impl Pen<'_> {
 /// Writes `text` at column `x` of row `y` of `area`, both counted from its corner; what does not fit is cut.
 ///
 /// Returns the column after the text.
-pub(super) fn put(
-    buf: &mut Buffer,
-    area: Rect,
-    (x, y): (u16, u16),
-    text: &str,
-    style: Style,
-) -> u16 {
+pub(super) fn put(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), text: &str, style: Style) -> u16 {
     let area = area.intersection(buf.area);
     if y >= area.height || x >= area.width {
         return x;
@@ -51,13 +45,7 @@ pub(super) fn put(
 }
 
 /// Writes `text` so that it ends at the right edge of row `y`, if all of it fits after column `after`.
-pub(super) fn put_right(
-    buf: &mut Buffer,
-    area: Rect,
-    (after, y): (u16, u16),
-    text: &str,
-    style: Style,
-) {
+pub(super) fn put_right(buf: &mut Buffer, area: Rect, (after, y): (u16, u16), text: &str, style: Style) {
     let width = width(text);
     if let Some(x) = area.width.checked_sub(width).filter(|&x| x >= after) {
         put(buf, area, (x, y), text, style);
@@ -274,13 +262,7 @@ mod tests {
     #[test]
     fn the_ascii_pass_leaves_ascii_only() {
         let mut buf = Buffer::empty(Rect::new(0, 0, 8, 1));
-        put(
-            &mut buf,
-            Rect::new(0, 0, 8, 1),
-            (0, 0),
-            "█░…−│日x",
-            Style::new(),
-        );
+        put(&mut buf, Rect::new(0, 0, 8, 1), (0, 0), "█░…−│日x", Style::new());
         to_ascii(&mut buf);
         assert!(buf.content.iter().all(|cell| cell.symbol().is_ascii()));
     }

@@ -78,10 +78,7 @@ impl Drawn {
 
 /// Draws a frame, and returns what it has recorded.
 pub(crate) fn record(resorts: Vec<Resort>, draw: impl FnOnce()) -> Drawn {
-    FRAME.set(Some(Drawn {
-        resorts,
-        ..Drawn::default()
-    }));
+    FRAME.set(Some(Drawn { resorts, ..Drawn::default() }));
     draw();
     FRAME.take().unwrap_or_default()
 }

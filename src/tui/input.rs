@@ -14,9 +14,7 @@ impl Root {
     pub fn on_key(&self, state: &State, key: KeyEvent) -> Action {
         let mut drawn = self.drawn.borrow_mut();
         let action = match state.view.top() {
-            Some(overlay) => {
-                dialogs::on_key(overlay, state, key).map(|it| drawn.page(it, key.code))
-            }
+            Some(overlay) => dialogs::on_key(overlay, state, key).map(|it| drawn.page(it, key.code)),
             None => self.in_pane(state, key, &mut drawn),
         };
         drawn.outdate(action.unwrap_or(Action::Nothing))
@@ -26,13 +24,7 @@ impl Root {
         if keymap::is_interrupt(key) {
             return Some(Action::Quit);
         }
-        if state
-            .view
-            .dialogs
-            .viewer
-            .as_ref()
-            .is_some_and(|it| it.input.is_some())
-        {
+        if state.view.dialogs.viewer.as_ref().is_some_and(|it| it.input.is_some()) {
             return keymap::edit(key);
         }
         let key = keymap::level_key(key);
@@ -52,12 +44,7 @@ impl Root {
     }
 
     /// Returns the event of a click or of the wheel. A click never confirms a plan.
-    pub(crate) fn on_mouse(
-        &self,
-        state: &State,
-        mouse: MouseEvent,
-        at: Timestamp,
-    ) -> Option<AppEvent> {
+    pub(crate) fn on_mouse(&self, state: &State, mouse: MouseEvent, at: Timestamp) -> Option<AppEvent> {
         let cell = Position::new(mouse.column, mouse.row);
         let event = |action| Some(AppEvent::from(Event::Action { action, at }));
         let target = match mouse.kind {
@@ -65,19 +52,10 @@ impl Root {
             MouseEventKind::ScrollDown => Target::Key(KeyCode::Down),
             MouseEventKind::Down(MouseButton::Left) => {
                 let target = self.drawn.borrow().target_at(cell)?;
-                let is_harmless = matches!(
-                    target,
-                    Target::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown)
-                );
+                let is_harmless = matches!(target, Target::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown));
                 if state.view.top().is_some_and(Overlay::has_prompt) && !is_harmless {
                     let text = "A click never confirms a plan. Use the keyboard.".to_owned();
-                    return Some(
-                        Event::Notice {
-                            level: Level::Note,
-                            text,
-                        }
-                        .into(),
-                    );
+                    return Some(Event::Notice { level: Level::Note, text }.into());
                 }
                 target
             }
@@ -100,11 +78,7 @@ impl Root {
                 drawn.resorts.push(Resort::By(index));
                 Action::Nothing
             }
-            (Target::Column(index, _), Some(DrawnTable::Ordered(Some(sorted))))
-                if index == sorted =>
-            {
-                Action::TurnOrder
-            }
+            (Target::Column(index, _), Some(DrawnTable::Ordered(Some(sorted)))) if index == sorted => Action::TurnOrder,
             (Target::Column(_, title), _) if state.view.dialogs.viewer.is_none() => {
                 command::sort_by_title(state, &title)?
             }

@@ -40,12 +40,7 @@ pub(super) fn shorten(text: &str, room: u16, neighbors: &[String]) -> String {
     let middle = end..name.len().saturating_sub(end);
     let mut words = parts(name, |it| !it.is_alphanumeric());
     words.retain(|it| it.end >= middle.start && it.start < middle.end);
-    let short = if words.iter().any(|it| {
-        places
-            .range(it.start.max(middle.start)..=it.end)
-            .next()
-            .is_some()
-    }) {
+    let short = if words.iter().any(|it| places.range(it.start.max(middle.start)..=it.end).next().is_some()) {
         keep(name, &places, name_room)
     } else {
         cut_in_half(name, name_room)
@@ -69,27 +64,16 @@ fn differences(name: &str, mut others: &[String]) -> BTreeSet<usize> {
 fn keep(name: &str, places: &BTreeSet<usize>, room: u16) -> String {
     let words = parts(name, |it| !it.is_alphanumeric());
     let dotted = parts(name, |it| matches!(it, '.' | '/'));
-    let letters: Vec<_> = name
-        .char_indices()
-        .map(|(at, it)| at..at + it.len_utf8())
-        .collect();
+    let letters: Vec<_> = name.char_indices().map(|(at, it)| at..at + it.len_utf8()).collect();
     // The last word is the number of a partition, or the state of its dir. The latest difference is that from the most similar name.
-    let mut wanted = Vec::from_iter(
-        words
-            .last()
-            .filter(|it| it.len() <= "delete".len())
-            .cloned(),
-    );
+    let mut wanted = Vec::from_iter(words.last().filter(|it| it.len() <= "delete".len()).cloned());
     for units in [&letters, &words, &dotted] {
         let holder = |at: &usize| units.iter().find(|it| it.end > *at).cloned();
         wanted.extend(places.iter().rev().filter_map(holder));
     }
     // A first word that does not fit is kept as far as possible.
     let first_end = words.first().map_or(0, |it| it.end);
-    let starts = letters
-        .iter()
-        .take_while(|it| it.end < first_end)
-        .chain(&words);
+    let starts = letters.iter().take_while(|it| it.end < first_end).chain(&words);
     wanted.extend(starts.map(|it| 0..it.end));
     wanted.extend(words.iter().rev().map(|it| it.start..name.len()));
     let mut kept = vec![false; name.len()];

@@ -25,8 +25,8 @@ use super::drawn::{self, Drawn};
 use super::kit::Prose;
 use super::pane::{Pane, PaneId};
 use super::panes::{
-    ClusterVolumesPane, LogPane, MirrorPane, OverviewPane, RecoveryPane, ReplicasPane,
-    SegmentsPane, ViewerPane, VolumesPane,
+    ClusterVolumesPane, LogPane, MirrorPane, OverviewPane, RecoveryPane, ReplicasPane, SegmentsPane, ViewerPane,
+    VolumesPane,
 };
 use super::theme::Theme;
 
@@ -100,8 +100,7 @@ impl Root {
             self.drawn.take();
             let theme = &self.appearance.theme;
             let rest = Banner::new(state, theme, area).render(area, buf);
-            let hint =
-                format!("Enlarge the terminal to {MIN_WIDTH}x{MIN_HEIGHT} to see the panes.");
+            let hint = format!("Enlarge the terminal to {MIN_WIDTH}x{MIN_HEIGHT} to see the panes.");
             Prose::default().text(hint, theme.warn).render(rest, buf);
         } else {
             let resorts = self.drawn.take().resorts;
@@ -192,8 +191,5 @@ impl Root {
 
 /// Checks whether a dialog is shown alone. The others act on the pane, or show their effect in it.
 fn hides_pane(overlay: &Overlay) -> bool {
-    !matches!(
-        overlay,
-        Overlay::Command(_) | Overlay::Filter { .. } | Overlay::Acts { .. } | Overlay::WhatIf
-    )
+    !matches!(overlay, Overlay::Command(_) | Overlay::Filter { .. } | Overlay::Acts { .. } | Overlay::WhatIf)
 }

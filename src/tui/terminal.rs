@@ -46,10 +46,7 @@ impl Screen {
         execute!(io::stdout(), EnterAlternateScreen, Hide)?;
         let terminal = Terminal::new(CrosstermBackend::new(io::stdout()))?;
         std::mem::forget(guard);
-        Ok(Self {
-            terminal,
-            uses_mouse: false,
-        })
+        Ok(Self { terminal, uses_mouse: false })
     }
 
     /// Takes the mouse, or leaves it to the terminal.
@@ -90,13 +87,7 @@ fn restore() {
     if taken.is_some() {
         // Errors are ignored: a disconnected terminal cannot show them. Clearing removes stale content from a terminal
         // that was resized.
-        let _ = execute!(
-            io::stdout(),
-            Print(MOUSE_OFF),
-            Clear(ClearType::All),
-            LeaveAlternateScreen,
-            Show
-        );
+        let _ = execute!(io::stdout(), Print(MOUSE_OFF), Clear(ClearType::All), LeaveAlternateScreen, Show);
         let _ = disable_raw_mode();
     }
 }

@@ -196,8 +196,7 @@ impl Theme {
     /// Returns the style for the value of [`LogRow::word`](crate::app::state::LogRow::word).
     pub fn word(&self, word: &str) -> Style {
         match word {
-            "ASK" | "REFUSED" | "UNREADABLE" | "LOST" | "EMPTIED" | "FAILED" | "STRAY"
-            | "RE-CREATED" => self.danger,
+            "ASK" | "REFUSED" | "UNREADABLE" | "LOST" | "EMPTIED" | "FAILED" | "STRAY" | "RE-CREATED" => self.danger,
             "ASK: left" | "would cut" | "cut" | "set aside" | "aside" => self.warn,
             "scanning" | "applying" => self.busy,
             "no change" | "done" => self.good,
@@ -222,15 +221,8 @@ fn style(role: &'static str, words: &str) -> Result<Style, ThemeError> {
             "underline" => Modifier::UNDERLINED,
             "reverse" => Modifier::REVERSED,
             _ => {
-                let color: Color = word.parse().map_err(|_| ThemeError::Word {
-                    role,
-                    word: word.to_owned(),
-                })?;
-                style = if std::mem::take(&mut on) {
-                    style.bg(color)
-                } else {
-                    style.fg(color)
-                };
+                let color: Color = word.parse().map_err(|_| ThemeError::Word { role, word: word.to_owned() })?;
+                style = if std::mem::take(&mut on) { style.bg(color) } else { style.fg(color) };
                 continue;
             }
         };
@@ -246,13 +238,7 @@ mod tests {
     #[test]
     fn the_built_in_themes_parse() {
         let theme = Theme::parse(TERMINAL).unwrap();
-        assert_eq!(
-            theme.armed,
-            Style::new()
-                .fg(Color::White)
-                .bg(Color::Red)
-                .add_modifier(Modifier::BOLD)
-        );
+        assert_eq!(theme.armed, Style::new().fg(Color::White).bg(Color::Red).add_modifier(Modifier::BOLD));
         assert!(Theme::parse(MONO).is_ok());
     }
 
@@ -268,9 +254,6 @@ mod tests {
     fn a_bad_word_names_its_role() {
         let text = MONO.replace("danger = \"bold\"", "danger = \"crimson-ish\"");
         let error = Theme::parse(&text).unwrap_err().to_string();
-        assert_eq!(
-            error,
-            "danger: \"crimson-ish\" is not a color or an attribute"
-        );
+        assert_eq!(error, "danger: \"crimson-ish\" is not a color or an attribute");
     }
 }

@@ -61,20 +61,14 @@ fn survive(version: &str, name: &str, format: &[&str]) {
     boot(&mut brokers);
     let acknowledged = folder.join("acknowledged");
     let mut command = kafka.attached("256m", "Acknowledged");
-    command
-        .arg(bootstrap(&brokers))
-        .arg(&acknowledged)
-        .args([TOPICS, PARTITIONS]);
+    command.arg(bootstrap(&brokers)).arg(&acknowledged).args([TOPICS, PARTITIONS]);
     let mut producer = Process::spawn(&mut command, &folder.join("producer.log"));
     producer.wait_for("READY", STARTUP_TIMEOUT);
     brokers[1].kill();
     replicas(&kafka, &brokers, "1,3");
     let (begin, before) = (Instant::now(), lines(&acknowledged).len());
     while lines(&acknowledged).len() < before + 2000 {
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "the producer stands still"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "the producer stands still");
         std::thread::sleep(Duration::from_millis(20));
     }
     producer.stop(nix::sys::signal::Signal::SIGKILL);
@@ -93,11 +87,7 @@ fn survive(version: &str, name: &str, format: &[&str]) {
         let mut brokers = seat(&kafka, &side_folder);
         if side == "krescue" {
             for broker in &brokers {
-                let target = Target {
-                    folder: broker.folder(),
-                    version,
-                    now,
-                };
+                let target = Target { folder: broker.folder(), version, now };
                 let answer = target.recover("clean");
                 assert_eq!(answer.exit, 0, "{}", answer.tail());
             }
@@ -110,10 +100,7 @@ fn survive(version: &str, name: &str, format: &[&str]) {
             }
         }
         for state in &states {
-            assert_ne!(
-                state.leader, "2",
-                "{side}: {state:?} led by the one that had fallen behind"
-            );
+            assert_ne!(state.leader, "2", "{side}: {state:?} led by the one that had fallen behind");
         }
         let file = side_folder.join("records");
         let mut read = kafka.program("ReadAll");
@@ -121,10 +108,7 @@ fn survive(version: &str, name: &str, format: &[&str]) {
         read.run("reading every record");
         let served: BTreeSet<String> = lines(&file).into_iter().collect();
         let expected = lines(&acknowledged);
-        let lost: Vec<_> = expected
-            .iter()
-            .filter(|line| !served.contains(*line))
-            .collect();
+        let lost: Vec<_> = expected.iter().filter(|line| !served.contains(*line)).collect();
         assert!(
             lost.is_empty(),
             "{side}: {} of {} acknowledged records are lost, first {:?}",
@@ -140,10 +124,7 @@ fn survive(version: &str, name: &str, format: &[&str]) {
         assert_eq!(logs[0], logs[2], "{side}: brokers 1 and 3");
         seen.insert(side, (served, logs[0].len()));
     }
-    assert_eq!(
-        seen["kafka"], seen["krescue"],
-        "what a plain boot serves as well"
-    );
+    assert_eq!(seen["kafka"], seen["krescue"], "what a plain boot serves as well");
     eprintln!(
         "{version}, {name}: {} records of {} partitions are served by three brokers after a clean hand-over, {} logs of one had lost their tail",
         seen["krescue"].0.len(),
@@ -155,11 +136,7 @@ fn survive(version: &str, name: &str, format: &[&str]) {
 
 /// Checks that `status --merge` names the brokers with the newest logs: 1 and 3, which died last. Kafka's
 /// `DumpLogSegments` is the reference.
-fn newest_logs_are_told(
-    kafka: &Kafka,
-    brokers: &[Broker],
-    damaged: &BTreeMap<String, Vec<String>>,
-) {
+fn newest_logs_are_told(kafka: &Kafka, brokers: &[Broker], damaged: &BTreeMap<String, Vec<String>>) {
     let status = |broker: &Broker| {
         let words = ["status", "--json"];
         let output = krescue(broker, &words).output().unwrap();
@@ -184,10 +161,7 @@ fn newest_logs_are_told(
         assert_eq!(line["newest_on"], serde_json::json!(newest), "{line}");
         if is_behind {
             let of = &line["behind"][0];
-            assert_eq!(
-                (&of["broker"], &of["log_end_offset"]),
-                (&2.into(), &(*old).into())
-            );
+            assert_eq!((&of["broker"], &of["log_end_offset"]), (&2.into(), &(*old).into()));
             // Broker 2 had left the ISR; its own metadata does not know that.
             assert_eq!(of["may_lead"], false, "{line}");
         }
@@ -195,10 +169,7 @@ fn newest_logs_are_told(
     assert!(behind > 0, "broker 2 had fallen behind");
     let quorum = |told: &[Value]| {
         let mut lines = told.iter();
-        lines
-            .find(|line| line["kind"] == "quorum_outlook")
-            .unwrap()
-            .clone()
+        lines.find(|line| line["kind"] == "quorum_outlook").unwrap().clone()
     };
     let of = quorum(&told);
     assert_eq!(of["voters"], serde_json::json!([1, 2, 3]), "{of}");
@@ -211,20 +182,13 @@ fn newest_logs_are_told(
     assert_eq!(of["can_form"], true, "{of}");
     let strange = lines[1].replace("\"node_id\":2,", "\"node_id\":9,");
     let of = quorum(&merged(&brokers[0], &format!("{}{strange}", lines[0])));
-    assert_eq!(
-        (&of["present"], &of["can_form"]),
-        (&serde_json::json!([1]), &false.into())
-    );
+    assert_eq!((&of["present"], &of["can_form"]), (&serde_json::json!([1]), &false.into()));
 }
 
 /// Returns a krescue command with the arguments `words`, set up for this broker.
 fn krescue(broker: &Broker, words: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-    command
-        .env("XDG_STATE_HOME", broker.folder().join("state"))
-        .arg("--config")
-        .arg(broker.properties())
-        .args(words);
+    command.env("XDG_STATE_HOME", broker.folder().join("state")).arg("--config").arg(broker.properties()).args(words);
     command
 }
 
@@ -235,17 +199,11 @@ fn merged(broker: &Broker, lines: &str) -> Vec<Value> {
     let words = ["status", "--merge", file.to_str().unwrap(), "--json"];
     let output = krescue(broker, &words).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
-    text.lines()
-        .map(|line| serde_json::from_str(line).unwrap())
-        .collect()
+    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 /// Returns the log end offset of each log of a broker whose name is `wanted`, by Kafka's `DumpLogSegments`.
-fn ends_on_disk(
-    kafka: &Kafka,
-    broker: &Broker,
-    wanted: &dyn Fn(&str) -> bool,
-) -> BTreeMap<String, i64> {
+fn ends_on_disk(kafka: &Kafka, broker: &Broker, wanted: &dyn Fn(&str) -> bool) -> BTreeMap<String, i64> {
     let mut files = Vec::new();
     for dir in ["data1", "data2"] {
         for name in crate::hand_over::partition_dirs(&broker.folder().join(dir)) {
@@ -269,11 +227,7 @@ fn ends_on_disk(
     for line in text.lines() {
         if let Some(file) = line.strip_prefix("Dumping ") {
             let dir = Path::new(file.trim()).parent().unwrap();
-            dir.file_name()
-                .unwrap()
-                .to_str()
-                .unwrap()
-                .clone_into(&mut name);
+            dir.file_name().unwrap().to_str().unwrap().clone_into(&mut name);
         }
         if let Some(offset) = line.split("lastOffset: ").nth(1) {
             let offset: i64 = offset.split(' ').next().unwrap().parse().unwrap();
@@ -290,10 +244,7 @@ fn become_equal(one: &Broker, other: &Broker) {
     while equal < 10 {
         let same = batches(one.folder()) == batches(other.folder());
         equal = if same { equal + 1 } else { 0 };
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "two replicas stay different"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "two replicas stay different");
         std::thread::sleep(Duration::from_millis(100));
     }
 }
@@ -338,10 +289,7 @@ pub(crate) fn replicas(kafka: &Kafka, brokers: &[Broker], in_sync: &str) -> Vec<
     assert!(!lines.is_empty());
     let states = lines.iter().map(|line| {
         let words: Vec<_> = line.split(' ').collect();
-        State {
-            name: format!("{}-{}", words[1], words[2]),
-            leader: words[3].to_owned(),
-        }
+        State { name: format!("{}-{}", words[1], words[2]), leader: words[3].to_owned() }
     });
     states.collect()
 }

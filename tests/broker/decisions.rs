@@ -37,31 +37,20 @@ fn logs_truncated_only_at_the_damage_or_left_unchanged_are_served_as_promised_4_
     assert!(bad.len() > 3, "{} logs", bad.len());
     let before = served_to(&source.kafka, &whole, "true", |_| {});
     let mut compared = 0;
-    for (way, hand_over) in [
-        ("cut-here", "none"),
-        ("cut-here", "verify"),
-        ("cut-here", "clean"),
-        ("leave", "verify"),
-        ("leave", "clean"),
-    ] {
+    for (way, hand_over) in
+        [("cut-here", "none"), ("cut-here", "verify"), ("cut-here", "clean"), ("leave", "verify"), ("leave", "clean")]
+    {
         let side = folder.join(format!("{way}-{hand_over}"));
         tree::copy(&hurt, &side);
-        let target = Target {
-            folder: &side,
-            version,
-            now: source.now,
-        };
+        let target = Target { folder: &side, version, now: source.now };
         let decisions: Vec<String> = bad.keys().map(|name| format!("{name}={way}")).collect();
         let mut words = vec!["recover", "--json", "--hand-over", hand_over];
         words.extend(["--quarantine", "none", "--apply", "--yes-to-all"]);
         words.extend(decisions.iter().flat_map(|decision| ["--decide", decision]));
         let answer = target.run(&words);
         assert_eq!(answer.exit, 0, "{way} {hand_over}: {}", answer.tail());
-        let left = |side: &Path| -> Vec<Vec<u8>> {
-            bad.values()
-                .map(|bad| fs::read(side.join(&bad.log)).unwrap())
-                .collect()
-        };
+        let left =
+            |side: &Path| -> Vec<Vec<u8>> { bad.values().map(|bad| fs::read(side.join(&bad.log)).unwrap()).collect() };
         let kept = left(&side);
         // A consumer that verifies checksums would stop at the corrupt batch that was left in place.
         let checks = if way == "leave" { "false" } else { "true" };
@@ -69,10 +58,7 @@ fn logs_truncated_only_at_the_damage_or_left_unchanged_are_served_as_promised_4_
             if hand_over == "clean" {
                 nothing_recovered(log);
             }
-            assert!(
-                !log.contains("Corruption found"),
-                "{way} {hand_over}: {log}"
-            );
+            assert!(!log.contains("Corruption found"), "{way} {hand_over}: {log}");
         });
         assert!(left(&side) == kept, "{way} {hand_over}: a boot cut more");
         assert!(way != "leave" || left(&hurt) == kept, "krescue cut");
@@ -92,10 +78,7 @@ fn logs_truncated_only_at_the_damage_or_left_unchanged_are_served_as_promised_4_
             compared += records.len();
         }
     }
-    eprintln!(
-        "{version}: {compared} records served as promised in 5 boots over {} logs with a bad batch",
-        bad.len()
-    );
+    eprintln!("{version}: {compared} records served as promised in 5 boots over {} logs with a bad batch", bad.len());
     fs::remove_dir_all(&folder).unwrap();
 }
 
@@ -131,10 +114,7 @@ fn spoil(folder: &Path) -> BTreeMap<String, Bad> {
             let first = found[1].base_offset;
             bytes[found[1].position + 17] ^= 0xff;
             fs::write(folder.join(&log), &bytes).unwrap();
-            let bad = Bad {
-                log,
-                lost: first..next,
-            };
+            let bad = Bad { log, lost: first..next };
             done.insert(name, bad);
         }
     }

@@ -14,22 +14,15 @@ use crate::support::source::{Recipe, Source};
 use crate::support::topics::DEMO;
 use crate::support::tree;
 
-const SETTINGS: [&str; 3] = [
-    "offsets.topic.num.partitions=2",
-    "transaction.state.log.num.partitions=2",
-    "log.cleaner.backoff.ms=1000",
-];
+const SETTINGS: [&str; 3] =
+    ["offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2", "log.cleaner.backoff.ms=1000"];
 const VERSION: &str = "4.4.0";
 
 #[test]
 #[ignore = "writes demo-data/crashed.tar.zst; needs GNU tar and zstd"]
 fn makes_the_demo_data() {
     let folder = work_folder("demo");
-    let recipe = Recipe {
-        topics: &DEMO,
-        rounds: [5, 5, 5, 12],
-        settings: &SETTINGS,
-    };
+    let recipe = Recipe { topics: &DEMO, rounds: [5, 5, 5, 12], settings: &SETTINGS };
     let source = Source::make(Kafka::resolve(VERSION), &folder.join("broker"), recipe);
     let demo = folder.join("demo");
     source.copy_to(&demo);
@@ -40,9 +33,7 @@ fn makes_the_demo_data() {
     let properties: String = properties.lines().fold(String::new(), |mut text, line| {
         let line = match line.split_once('=') {
             Some(("log.dirs", _)) => "log.dirs=/var/lib/kafka/data1,/var/lib/kafka/data2",
-            Some(("listeners", _)) => {
-                "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"
-            }
+            Some(("listeners", _)) => "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
             Some(("advertised.listeners", _)) => "advertised.listeners=PLAINTEXT://127.0.0.1:9092",
             Some(("controller.quorum.voters", _)) => "controller.quorum.voters=1@127.0.0.1:9093",
             _ => line,
@@ -79,8 +70,7 @@ pub(crate) fn hurt(demo: &Path) {
     change(&zeroed, &base, |file, length, batches| {
         // The last page that holds more than one batch's worth never reached the disk.
         let page = (length - batches[0].length as u64) / 4096 * 4096;
-        file.write_all_at(&vec![0; usize::try_from(length - page).unwrap()], page)
-            .unwrap();
+        file.write_all_at(&vec![0; usize::try_from(length - page).unwrap()], page).unwrap();
         eprintln!("orders-2: zeros from {page} of {base}.log, {length} bytes");
     });
 
@@ -101,19 +91,12 @@ pub(crate) fn hurt(demo: &Path) {
 }
 
 fn victim(demo: &Path, name: &str) -> Victim {
-    let dir = ["data1", "data2"]
-        .map(|dir| demo.join(dir))
-        .into_iter()
-        .find(|dir| dir.join(name).is_dir())
-        .unwrap();
+    let dir = ["data1", "data2"].map(|dir| demo.join(dir)).into_iter().find(|dir| dir.join(name).is_dir()).unwrap();
     let (topic, number) = name.rsplit_once('-').unwrap();
-    let points =
-        crate::support::checkpoint::read(&dir.join(crate::support::checkpoint::RECOVERY_POINT));
+    let points = crate::support::checkpoint::read(&dir.join(crate::support::checkpoint::RECOVERY_POINT));
     Victim {
         path: dir.join(name),
-        recovery_point: points
-            .get(&(topic.to_owned(), number.parse().unwrap()))
-            .copied(),
+        recovery_point: points.get(&(topic.to_owned(), number.parse().unwrap())).copied(),
         log_start: None,
         only_last: true,
     }

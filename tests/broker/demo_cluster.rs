@@ -46,12 +46,7 @@ struct Dashboard {
 
 impl Dashboard {
     fn open(trio: &mut Trio, folder: &Path, recording: &Path) -> Self {
-        let size = PtySize {
-            rows: 50,
-            cols: 200,
-            pixel_width: 0,
-            pixel_height: 0,
-        };
+        let size = PtySize { rows: 50, cols: 200, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
         let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
         command.arg("--config");
@@ -67,11 +62,7 @@ impl Dashboard {
             let mut bytes = [0; 8192];
             while reader.read(&mut bytes).is_ok_and(|len| len > 0) {}
         });
-        Self {
-            _master: pair.master,
-            keys,
-            child,
-        }
+        Self { _master: pair.master, keys, child }
     }
 
     fn type_keys(&mut self, keys: &str) {
@@ -111,28 +102,19 @@ fn makes_the_cluster_demo() {
     let begin = Instant::now();
     write_until(&mut trio, &recording, |looks| {
         begin.elapsed() > Duration::from_secs(25)
-            && looks.last().is_some_and(|look| {
-                look["forecasts"]
-                    .as_array()
-                    .is_some_and(|told| !told.is_empty())
-            })
+            && looks.last().is_some_and(|look| look["forecasts"].as_array().is_some_and(|told| !told.is_empty()))
     });
 
     for topic in ["orders", "payments", "clicks", "telemetry"] {
-        trio.admin.run(&format!(
-            "set topic {topic} follower.replication.throttled.replicas *"
-        ));
+        trio.admin.run(&format!("set topic {topic} follower.replication.throttled.replicas *"));
     }
-    trio.admin
-        .run("set broker - follower.replication.throttled.rate 3145728");
+    trio.admin.run("set broker - follower.replication.throttled.rate 3145728");
     trio.broker(3).kill();
     trio.broker(3).launch();
     let before = looks(&recording).len();
     write_until(&mut trio, &recording, |looks| {
         let last = looks.last().unwrap();
-        looks.len() > before + 5
-            && is_whole(last)
-            && last["forecasts"].as_array().is_some_and(Vec::is_empty)
+        looks.len() > before + 5 && is_whole(last) && last["forecasts"].as_array().is_some_and(Vec::is_empty)
     });
     let whole = looks(&recording).len();
     trio.admin.run("elect orders 2");
@@ -145,10 +127,7 @@ fn makes_the_cluster_demo() {
     fs::write(&recording, renamed(text, &folder, &mut trio)).unwrap();
     let packed = Path::new(env!("CARGO_MANIFEST_DIR")).join("demo-data/cluster.jsonl.zst");
     let mut zstd = Command::new("zstd");
-    zstd.args(["-19", "-f", "-q"])
-        .arg(&recording)
-        .arg("-o")
-        .arg(&packed);
+    zstd.args(["-19", "-f", "-q"]).arg(&recording).arg("-o").arg(&packed);
     run(&mut zstd, "zstd");
     let length = fs::metadata(&packed).unwrap().len();
     eprintln!("{}: {length} bytes", packed.display());
@@ -160,8 +139,7 @@ fn makes_the_cluster_demo() {
 /// Writes to all partitions that broker 3 does not lead.
 fn write(trio: &mut Trio, records: u32) {
     for partition in WRITTEN {
-        trio.admin
-            .run(&format!("produce {partition} {records} 1000"));
+        trio.admin.run(&format!("produce {partition} {records} 1000"));
     }
 }
 
@@ -169,10 +147,7 @@ fn write(trio: &mut Trio, records: u32) {
 fn write_until(trio: &mut Trio, recording: &Path, fits: impl Fn(&[Value]) -> bool) {
     let begin = Instant::now();
     while !fits(&looks(recording)) {
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "what is waited for is not recorded"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "what is waited for is not recorded");
         write(trio, 200);
         std::thread::sleep(Duration::from_millis(700));
     }
@@ -181,9 +156,7 @@ fn write_until(trio: &mut Trio, recording: &Path, fits: impl Fn(&[Value]) -> boo
 /// Returns the cluster samples recorded so far.
 fn looks(recording: &Path) -> Vec<Value> {
     let text = fs::read_to_string(recording).unwrap_or_default();
-    let lines = text
-        .lines()
-        .filter_map(|line| serde_json::from_str(line).ok());
+    let lines = text.lines().filter_map(|line| serde_json::from_str(line).ok());
     let looks = lines.map(|mut line: Value| line["cluster"].take());
     looks.filter(|look| !look.is_null()).collect()
 }
@@ -205,10 +178,7 @@ fn renamed(mut text: String, folder: &Path, trio: &mut Trio) -> String {
         text = text.replace(&node, "/var/lib/kafka");
         let (port, controller) = trio.broker(id).seat.ports();
         text = text.replace(&format!("127.0.0.1:{port}"), &format!("kafka-0{id}:9092"));
-        text = text.replace(
-            &format!("127.0.0.1:{controller}"),
-            &format!("kafka-0{id}:9093"),
-        );
+        text = text.replace(&format!("127.0.0.1:{controller}"), &format!("kafka-0{id}:9093"));
     }
     assert!(!text.contains(&folder.display().to_string()));
     text

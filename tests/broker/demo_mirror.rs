@@ -16,18 +16,11 @@ use crate::support::kafka::Kafka;
 use crate::support::process::Process;
 use crate::support::trio::RunOutput;
 
-const SETTINGS: [&str; 2] = [
-    "offsets.topic.num.partitions=2",
-    "auto.create.topics.enable=false",
-];
+const SETTINGS: [&str; 2] = ["offsets.topic.num.partitions=2", "auto.create.topics.enable=false"];
 const FLOWS: &str = "primary->secondary.topics = orders, payments\n";
 
 /// Each partition, with the records that were copied and those that were written after MirrorMaker 2 died.
-const PARTITIONS: [(&str, u32, u32); 3] = [
-    ("orders 0", 1240, 86),
-    ("orders 1", 1185, 79),
-    ("payments 0", 960, 44),
-];
+const PARTITIONS: [(&str, u32, u32); 3] = [("orders 0", 1240, 86), ("orders 1", 1185, 79), ("payments 0", 960, 44)];
 
 /// Each group and partition, with its last commit before MirrorMaker 2 died and its last commit of all.
 const COMMITS: [(&str, u32, u32); 7] = [
@@ -48,10 +41,7 @@ fn makes_the_mirror_demo() {
         return isolation::run_current_test();
     }
     let folder = work_folder("mirror-demo");
-    let ids = [
-        ("primary", "q1Sh-9_ISia_zwGINzRvyQ"),
-        ("secondary", "Wb3tN0sXRUmYh5c2kPd7Lg"),
-    ];
+    let ids = [("primary", "q1Sh-9_ISia_zwGINzRvyQ"), ("secondary", "Wb3tN0sXRUmYh5c2kPd7Lg")];
     let [mut primary, mut secondary] = ids.map(|(name, id)| {
         fs::create_dir_all(folder.join(name)).unwrap();
         let mut broker = Broker::at(Arc::clone(&kafka), &folder.join(name), &SETTINGS);
@@ -105,22 +95,13 @@ fn wait_until_mirrored(primary: &Broker, secondary: &Broker) {
             lines.filter(|it| it["kind"] == kind && is_done(it)).count()
         };
         let is_data = |topic: &serde_json::Value| *topic != "heartbeats";
-        let copied = count("mirrored_partition", &|it| {
-            is_data(&it["topic"]) && it["behind"] == 0
-        });
-        let beats = count("mirrored_partition", &|it| {
-            !is_data(&it["topic"]) && it["copied_offset"].is_i64()
-        });
+        let copied = count("mirrored_partition", &|it| is_data(&it["topic"]) && it["behind"] == 0);
+        let beats = count("mirrored_partition", &|it| !is_data(&it["topic"]) && it["copied_offset"].is_i64());
         let synced = count("position", &|it| it["target_commit"].is_i64());
         if (copied, beats, synced) == (PARTITIONS.len(), 1, COMMITS.len() - 1) {
             return;
         }
-        assert!(
-            begin.elapsed() < 2 * STARTUP_TIMEOUT,
-            "{}{}",
-            ran.out,
-            ran.err
-        );
+        assert!(begin.elapsed() < 2 * STARTUP_TIMEOUT, "{}{}", ran.out, ran.err);
         std::thread::sleep(Duration::from_secs(2));
     }
 }

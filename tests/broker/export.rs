@@ -41,20 +41,11 @@ fn round_trip(version: &str) {
     let mut broker = Broker::create(Arc::clone(&kafka), &folder.join("node"), &SETTINGS);
     broker.start();
     let traffic = |mode: &str| {
-        let mut program =
-            kafka.program_from("ExportTraffic", include_str!("java/ExportTraffic.java"));
-        program
-            .arg(broker.bootstrap())
-            .arg(&folder)
-            .arg(mode)
-            .run("the traffic");
+        let mut program = kafka.program_from("ExportTraffic", include_str!("java/ExportTraffic.java"));
+        program.arg(broker.bootstrap()).arg(&folder).arg(mode).run("the traffic");
     };
     let consumed = |name: &str| -> Vec<String> {
-        fs::read_to_string(folder.join(name))
-            .unwrap()
-            .lines()
-            .map(str::to_owned)
-            .collect()
+        fs::read_to_string(folder.join(name)).unwrap().lines().map(str::to_owned).collect()
     };
     traffic("write");
     wait_for_log_start(broker.folder());
@@ -70,26 +61,15 @@ fn round_trip(version: &str) {
         for level in ["read_committed", "read_uncommitted"] {
             let exported = export(&dead, &[topic, "--isolation-level", level]);
             let exported: Vec<String> = exported.lines.iter().map(as_consumed).collect();
-            assert_same(
-                &exported,
-                &consumed(&format!("{topic}.{level}")),
-                &format!("{topic}, {level}"),
-            );
+            assert_same(&exported, &consumed(&format!("{topic}.{level}")), &format!("{topic}, {level}"));
             compared += exported.len();
         }
     }
     let orders = consumed("orders.read_committed");
     assert!(orders.len() > 4000 && orders.len() < consumed("orders.read_uncommitted").len());
-    let running = export(
-        &format!("{0}/data1,{0}/data2", broker.folder().display()),
-        &["orders"],
-    );
+    let running = export(&format!("{0}/data1,{0}/data2", broker.folder().display()), &["orders"]);
     assert!(running.text.contains("--rate") && running.lines.len() == orders.len());
-    assert_same(
-        &export(&dead, &["text"]).lines,
-        &kcat(&broker.bootstrap()),
-        "kcat",
-    );
+    assert_same(&export(&dead, &["text"]).lines, &kcat(&broker.bootstrap()), "kcat");
 
     run_recipe(&folder, &dead, &broker.bootstrap());
     traffic("read");
@@ -101,15 +81,8 @@ fn round_trip(version: &str) {
         lines.iter().map(without).collect()
     };
     let restored = consumed("orders-restored.read_committed");
-    assert_same(
-        &without_offsets(&restored),
-        &without_offsets(&orders),
-        "the recipe",
-    );
-    eprintln!(
-        "{version}: {compared} exported records equal the consumer's, {} were produced back",
-        restored.len()
-    );
+    assert_same(&without_offsets(&restored), &without_offsets(&orders), "the recipe");
+    eprintln!("{version}: {compared} exported records equal the consumer's, {} were produced back", restored.len());
     broker.kill();
     fs::remove_dir_all(&folder).unwrap();
 }
@@ -130,37 +103,22 @@ fn wait_for_log_start(node: &Path) {
         text.is_ok_and(|text| text.contains("orders 1 17"))
     };
     while !["data1", "data2"].iter().any(has_entry) {
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "the log start offset was not checkpointed"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "the log start offset was not checkpointed");
         std::thread::sleep(Duration::from_millis(50));
     }
 }
 
 fn export(log_dirs: &str, arguments: &[&str]) -> Answer {
     let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-    command
-        .args(["--log-dirs", log_dirs, "export"])
-        .args(arguments);
+    command.args(["--log-dirs", log_dirs, "export"]).args(arguments);
     Answer::new(&run(&mut command, "krescue export"))
 }
 
 /// Returns an exported record as a line of `ExportTraffic.java`.
 fn as_consumed(record: &Value) -> String {
-    let mut line = format!(
-        "{} {} {}",
-        record["partition"], record["offset"], record["ts"]
-    );
-    let headers = record["headers"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|item| (item, "headers_encoding"));
-    let fields = [
-        (&record["key"], "key_encoding"),
-        (&record["payload"], "payload_encoding"),
-    ];
+    let mut line = format!("{} {} {}", record["partition"], record["offset"], record["ts"]);
+    let headers = record["headers"].as_array().unwrap().iter().map(|item| (item, "headers_encoding"));
+    let fields = [(&record["key"], "key_encoding"), (&record["payload"], "payload_encoding")];
     for (value, encoding) in fields.into_iter().chain(headers) {
         match value.as_str() {
             None => write!(line, " null"),
@@ -188,28 +146,15 @@ fn kcat(bootstrap: &str) -> Vec<Value> {
 
 /// Runs the program and the command of the page's recipe.
 fn run_recipe(folder: &Path, log_dirs: &str, bootstrap: &str) {
-    let program = PAGE
-        .split("```")
-        .find_map(|block| block.strip_prefix("python\n"));
+    let program = PAGE.split("```").find_map(|block| block.strip_prefix("python\n"));
     fs::write(folder.join("produce.py"), program.unwrap()).unwrap();
-    let line = PAGE
-        .lines()
-        .find(|line| line.contains("| python3 produce.py"))
-        .unwrap();
+    let line = PAGE.lines().find(|line| line.contains("| python3 produce.py")).unwrap();
     let bin = Path::new(env!("CARGO_BIN_EXE_krescue")).parent().unwrap();
     let mut shell = Command::new("bash");
     shell
-        .args([
-            "-o",
-            "pipefail",
-            "-c",
-            &line.replace("kafka-1:9092", bootstrap),
-        ])
+        .args(["-o", "pipefail", "-c", &line.replace("kafka-1:9092", bootstrap)])
         .env("PATH", format!("{}:/usr/bin:/bin", bin.display()))
         .env("KRESCUE_LOG_DIRS", log_dirs)
         .current_dir(folder);
-    run(
-        &mut shell,
-        "the recipe, which needs the Debian package python3-confluent-kafka",
-    );
+    run(&mut shell, "the recipe, which needs the Debian package python3-confluent-kafka");
 }

@@ -27,11 +27,7 @@ const PARTITIONS: usize = 6;
 /// keep a file mapped.
 const RECORDS: i64 = 63;
 /// The messages with which a broker fails on a full disk.
-const FAILURES: [&str; 3] = [
-    "InternalError",
-    "No space left on device",
-    "Shutdown broker because",
-];
+const FAILURES: [&str; 3] = ["InternalError", "No space left on device", "Shutdown broker because"];
 
 #[test]
 fn a_full_disk_is_freed_and_the_broker_boots_whole_3_9_1() {
@@ -72,12 +68,7 @@ fn full_disks(version: &str) {
     broker.kill();
     save(&node, &folder.join("killed"));
 
-    let mut host = Host {
-        version,
-        broker,
-        shell,
-        node,
-    };
+    let mut host = Host { version, broker, shell, node };
     host.killed(&folder.join("killed"));
     host.stopped(&folder.join("clean"));
     drop(host);
@@ -127,9 +118,7 @@ impl Host<'_> {
         assert!(!healthy.is_empty() && !lost.is_empty());
         // The result of the append does not matter: the record may be in the log although the client gets an error. If
         // it does not arrive, the next high watermark checkpoint takes the dir offline.
-        let _ = self
-            .shell
-            .try_run(&format!("attempt t {} 3 10000", lost[0]));
+        let _ = self.shell.try_run(&format!("attempt t {} 3 10000", lost[0]));
         let limit = Instant::now() + STARTUP_TIMEOUT;
         // Each garbage collection costs the start of a JVM, and none helps before the dir is offline.
         while matches!(lock_state(&full), Ok(LockState::Held { .. })) {
@@ -188,16 +177,8 @@ impl Host<'_> {
 
     /// `preflight` reports the full volume before the startup, and `watch` after it.
     fn fails_to_start(&mut self) {
-        let before = krescue(
-            &self.node,
-            self.version,
-            &["preflight", "--structure", "--json"],
-        );
-        assert!(
-            before.lines.iter().any(|line| line["rule"] == "blocks"),
-            "{}",
-            before.tail()
-        );
+        let before = krescue(&self.node, self.version, &["preflight", "--structure", "--json"]);
+        assert!(before.lines.iter().any(|line| line["rule"] == "blocks"), "{}", before.tail());
         self.broker.launch();
         self.broker.wait_for_failure(&FAILURES);
         // The log is passed on standard input, which ends. krescue would wait for a file to grow.
@@ -205,9 +186,7 @@ impl Host<'_> {
         let mut watch = watch_command(&self.node, &[]);
         let after = Answer::new(&watch.args(["--log", "-"]).stdin(log).output().unwrap());
         // If the broker dies before it names a log dir, only its last message shows the cause.
-        let names_it = |line: &Value| {
-            line["rule"] == "blocks" || line["next"].to_string().contains("cleanup --free")
-        };
+        let names_it = |line: &Value| line["rule"] == "blocks" || line["next"].to_string().contains("cleanup --free");
         assert!(after.lines.iter().any(names_it), "{}", after.tail());
     }
 
@@ -215,25 +194,14 @@ impl Host<'_> {
     fn free(&self, dir: &str, more: &[&str]) -> BTreeMap<usize, i64> {
         let place = self.node.join(dir);
         let on = place.to_str().unwrap();
-        let words = [
-            "cleanup",
-            "--free",
-            "1MiB",
-            "--quarantine",
-            "none",
-            "--on",
-            on,
-        ];
+        let words = ["cleanup", "--free", "1MiB", "--quarantine", "none", "--on", on];
         let answer: Answer = done(&self.node, self.version, &[&words[..], more].concat());
         let space = rustix::fs::statvfs(&place).unwrap();
-        assert!(
-            space.f_bfree * space.f_frsize >= 1 << 20,
-            "{}",
-            answer.tail()
-        );
-        let went = answer.lines.iter().filter(|line| {
-            line["kind"] == "partition" && line["verdict"] == "delete" && line["applied"] == true
-        });
+        assert!(space.f_bfree * space.f_frsize >= 1 << 20, "{}", answer.tail());
+        let went = answer
+            .lines
+            .iter()
+            .filter(|line| line["kind"] == "partition" && line["verdict"] == "delete" && line["applied"] == true);
         let starts: BTreeMap<usize, i64> = went
             .map(|line| {
                 assert_eq!(line["topic"], "t");
@@ -289,12 +257,7 @@ fn save(node: &Path, to: &Path) {
 
 /// Copies the contents of a dir into another one.
 fn copy(from: &Path, to: &Path) {
-    let status = Command::new("cp")
-        .args(["-a", "--sparse=always"])
-        .arg(from.join("."))
-        .arg(to)
-        .status()
-        .unwrap();
+    let status = Command::new("cp").args(["-a", "--sparse=always"]).arg(from.join(".")).arg(to).status().unwrap();
     assert!(status.success());
 }
 

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use krescue::format::file_name::PartitionFile;
-use krescue::plan::{
-    EvidenceSource, OnLoss, RecoveryInputs, ReplicaEvidence, StopState, TruncationTarget, Verdict,
-};
+use krescue::plan::{EvidenceSource, OnLoss, RecoveryInputs, ReplicaEvidence, StopState, TruncationTarget, Verdict};
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
 use crate::partial_plans::{HalfDone, boot, configs, memory};
@@ -37,10 +35,7 @@ fn every_prefix(version: &str) {
     source.copy_to(&clean);
     kafka(&source, &clean, &Asked::new());
     let asked = targets(&clean, &mut Random::new(number("KRESCUE_SEED", 1)));
-    for (from, stop) in [
-        (&clean, StopState::Clean),
-        (&source.folder, StopState::Unclean),
-    ] {
+    for (from, stop) in [(&clean, StopState::Clean), (&source.folder, StopState::Unclean)] {
         let place = folder.join(format!("half-{stop:?}").to_lowercase());
         let mut half = HalfDone::make(&source, place);
         let mut halves: Vec<Halves> = Vec::new();
@@ -52,10 +47,8 @@ fn every_prefix(version: &str) {
                 continue;
             };
             // What Kafka's startup finds once the recovery point has been lowered.
-            let lowered = RecoveryInputs {
-                recovery_point: inputs.recovery_point.map(|at| at.min(truncation.offset)),
-                ..inputs
-            };
+            let lowered =
+                RecoveryInputs { recovery_point: inputs.recovery_point.map(|at| at.min(truncation.offset)), ..inputs };
             let is_log = |file: &str| PartitionFile::parse(file).is_log();
             let first_cut = plan.steps.iter().position(|step| is_log(&step.file));
             let paths = (0..=plan.steps.len()).map(|done| {
@@ -71,10 +64,7 @@ fn every_prefix(version: &str) {
                 // If the target is in an offset gap after a segment, no batch is removed from it, so nothing can be
                 // torn.
                 is_whole: truncation.lost_segments == 0
-                    || plan
-                        .steps
-                        .iter()
-                        .any(|step| step.file == format!("{:020}.log", truncation.active_base.0)),
+                    || plan.steps.iter().any(|step| step.file == format!("{:020}.log", truncation.active_base.0)),
             });
         }
         half.write_checkpoints();
@@ -117,12 +107,7 @@ fn every_prefix(version: &str) {
             halves.len(),
             wrong.len()
         );
-        assert!(
-            wrong.is_empty(),
-            "trees in {}\n{}",
-            half.folder.display(),
-            wrong.join("\n")
-        );
+        assert!(wrong.is_empty(), "trees in {}\n{}", half.folder.display(), wrong.join("\n"));
         assert!(halves.len() > 20 && new > old && between < new / 5);
     }
     fs::remove_dir_all(&folder).unwrap();
@@ -153,11 +138,7 @@ struct Halves {
     is_whole: bool,
 }
 
-fn inputs(
-    source: &Source,
-    from: &std::path::Path,
-    (path, target, stop): (&str, &str, StopState),
-) -> RecoveryInputs {
+fn inputs(source: &Source, from: &std::path::Path, (path, target, stop): (&str, &str, StopState)) -> RecoveryInputs {
     let (dir, name) = path.split_once('/').unwrap();
     let (topic, number) = name.rsplit_once('-').unwrap();
     let key = (topic.to_owned(), number.parse().unwrap());

@@ -54,20 +54,12 @@ fn clean(version: &str) {
     source.copy_to(&whole);
     source.copy_to(&hurt);
     let damaged = cut_tails(&hurt);
-    let target = Target {
-        folder: &hurt,
-        version,
-        now: source.now,
-    };
+    let target = Target { folder: &hurt, version, now: source.now };
     let answer = target.recover("clean");
     assert_eq!(answer.exit, 0, "{}", answer.tail());
     for dir in ["data1", "data2"] {
         let marker = fs::read(hurt.join(dir).join(".kafka_cleanshutdown"));
-        assert_eq!(
-            marker.ok(),
-            Some(Vec::new()),
-            "the marker of {dir} is there and empty"
-        );
+        assert_eq!(marker.ok(), Some(Vec::new()), "the marker of {dir} is there and empty");
     }
     let planned = answer.ends();
 
@@ -80,17 +72,9 @@ fn clean(version: &str) {
             continue;
         }
         let end = planned[partition];
-        let expected: Vec<_> = before[partition]
-            .iter()
-            .filter(|record| record.0 < end)
-            .collect();
+        let expected: Vec<_> = before[partition].iter().filter(|record| record.0 < end).collect();
         let found: Vec<_> = records.iter().collect();
-        assert_eq!(
-            expected,
-            found,
-            "{partition}, end {end}, damage {:?}",
-            damaged.get(partition)
-        );
+        assert_eq!(expected, found, "{partition}, end {end}, damage {:?}", damaged.get(partition));
         compared += found.len();
     }
     eprintln!(
@@ -104,10 +88,8 @@ fn clean(version: &str) {
 
 /// Checks in a broker's server log that the startup recovered no log except the metadata log.
 pub(crate) fn nothing_recovered(log: &str) {
-    let recovering: Vec<_> = log
-        .lines()
-        .filter(|line| line.contains("Recovering") && !line.contains("__cluster_metadata-0"))
-        .collect();
+    let recovering: Vec<_> =
+        log.lines().filter(|line| line.contains("Recovering") && !line.contains("__cluster_metadata-0")).collect();
     assert!(recovering.is_empty(), "{}", recovering.join("\n"));
     assert!(log.contains("Skipping recovery of"), "{log}");
 }
@@ -159,11 +141,7 @@ pub(crate) type Record = (i64, String);
 
 /// Starts a broker on the log dirs in `folder`, passes its server log to `look`, and stops it. Returns all records by
 /// partition.
-fn served(
-    kafka: &Arc<Kafka>,
-    folder: &Path,
-    look: impl FnOnce(&str),
-) -> BTreeMap<String, Vec<Record>> {
+fn served(kafka: &Arc<Kafka>, folder: &Path, look: impl FnOnce(&str)) -> BTreeMap<String, Vec<Record>> {
     served_to(kafka, folder, "true", look)
 }
 
@@ -187,9 +165,7 @@ pub(crate) fn served_to(
     let mut records: BTreeMap<String, Vec<Record>> = BTreeMap::new();
     for line in fs::read_to_string(file).unwrap().lines() {
         let words: Vec<_> = line.splitn(4, ' ').collect();
-        let of = records
-            .entry(format!("{}-{}", words[0], words[1]))
-            .or_default();
+        let of = records.entry(format!("{}-{}", words[0], words[1])).or_default();
         if let Ok(offset) = words[2].parse() {
             of.push((offset, words[3].to_owned()));
         }
@@ -203,11 +179,7 @@ fn verify(version: &str) {
     let hurt = folder.join("hurt");
     source.copy_to(&hurt);
     cut_tails(&hurt);
-    let target = Target {
-        folder: &hurt,
-        version,
-        now: source.now,
-    };
+    let target = Target { folder: &hurt, version, now: source.now };
     let answer = target.recover("verify");
     assert_eq!(answer.exit, 0, "{}", answer.tail());
     let mut expected = Vec::new();
@@ -223,10 +195,7 @@ fn verify(version: &str) {
     expected.sort();
     assert_eq!(read, expected, "one line for the last segment of each log");
     assert!(!log.contains("Corruption found"), "{log}");
-    eprintln!(
-        "{version}: a boot reads {} last segments after a verify hand-over, and nothing else",
-        read.len()
-    );
+    eprintln!("{version}: a boot reads {} last segments after a verify hand-over, and nothing else", read.len());
     fs::remove_dir_all(&folder).unwrap();
 }
 
@@ -248,8 +217,7 @@ pub(crate) fn scanned_segments(log: &str) -> Vec<(i64, String)> {
 fn last_segment(partition: &Path) -> i64 {
     let bases = fs::read_dir(partition).unwrap().filter_map(|entry| {
         let name = entry.unwrap().file_name().into_string().unwrap();
-        name.strip_suffix(".log")
-            .map(|base| base.parse::<i64>().unwrap())
+        name.strip_suffix(".log").map(|base| base.parse::<i64>().unwrap())
     });
     bases.max().unwrap()
 }
@@ -266,52 +234,22 @@ fn live(version: &str) {
     let mut producers = Process::spawn(&mut command, &folder.join("go-on.log"));
     producers.wait_for("READY", STARTUP_TIMEOUT);
 
-    let target = Target {
-        folder: &node,
-        version,
-        now: now_ms(),
-    };
+    let target = Target { folder: &node, version, now: now_ms() };
     let identities = || identities(&node);
     let before = identities();
     let scan = target.run(&["scan", "--json"]);
-    assert!(
-        matches!(scan.exit, 0 | 3),
-        "exit {}\n{}",
-        scan.exit,
-        scan.tail()
-    );
-    let torn: Vec<_> = scan
-        .lines
-        .iter()
-        .filter(|line| line["code"] == "torn_tail" || line["code"] == "crc_mismatch")
-        .collect();
-    assert!(
-        torn.is_empty(),
-        "a last batch in the making is no finding: {torn:?}"
-    );
+    assert!(matches!(scan.exit, 0 | 3), "exit {}\n{}", scan.exit, scan.tail());
+    let torn: Vec<_> =
+        scan.lines.iter().filter(|line| line["code"] == "torn_tail" || line["code"] == "crc_mismatch").collect();
+    assert!(torn.is_empty(), "a last batch in the making is no finding: {torn:?}");
     for hand_over in ["none", "verify", "clean"] {
-        let answer = target.run(&[
-            "recover",
-            "--hand-over",
-            hand_over,
-            "--quarantine",
-            "none",
-            "--apply",
-            "--yes-to-all",
-        ]);
+        let answer =
+            target.run(&["recover", "--hand-over", hand_over, "--quarantine", "none", "--apply", "--yes-to-all"]);
         assert_eq!(answer.exit, 4, "{}", answer.tail());
         let id = broker.process_id().unwrap().to_string();
-        assert!(
-            answer.text.contains(&id),
-            "names process {id}: {}",
-            answer.tail()
-        );
+        assert!(answer.text.contains(&id), "names process {id}: {}", answer.tail());
     }
-    assert_eq!(
-        before,
-        identities(),
-        "no file was replaced, none came, none went"
-    );
+    assert_eq!(before, identities(), "no file was replaced, none came, none went");
 
     broker.kill();
     fs::write(&death, "").unwrap();
@@ -319,40 +257,24 @@ fn live(version: &str) {
     assert_eq!(answer.exit, 0, "{}", answer.tail());
     broker.start();
     let log = broker.output();
-    assert!(
-        log.contains("Skipping recovery of") && !log.contains("Recovering 2 logs"),
-        "{log}"
-    );
+    assert!(log.contains("Skipping recovery of") && !log.contains("Recovering 2 logs"), "{log}");
     let status = producers.wait(STARTUP_TIMEOUT);
-    assert!(
-        status.success() && producers.output().contains("WENT ON"),
-        "{status}\n{}",
-        producers.output()
-    );
+    assert!(status.success() && producers.output().contains("WENT ON"), "{status}\n{}", producers.output());
     broker.stop();
-    eprintln!(
-        "{version}: an idempotent and a transactional producer went on after kill, clean hand-over and boot"
-    );
+    eprintln!("{version}: an idempotent and a transactional producer went on after kill, clean hand-over and boot");
     fs::remove_dir_all(&folder).unwrap();
 }
 
 /// Returns name, inode and mode of each file that a broker neither rolls nor rewrites in a few seconds.
 fn identities(node: &Path) -> Vec<String> {
-    let stable = |line: &&String| {
-        line.contains("/go-on-") || line.contains(".kafka_cleanshutdown") || line.contains(".lock")
-    };
+    let stable =
+        |line: &&String| line.contains("/go-on-") || line.contains(".kafka_cleanshutdown") || line.contains(".lock");
     let mut lines = Vec::new();
     for dir in ["data1", "data2"] {
         let stamps = tree::stamps(&node.join(dir));
         let cut = |line: &String| line.split(" length ").next().unwrap_or(line).to_owned();
         lines.extend(
-            stamps
-                .iter()
-                .map(|line| format!("{dir}/{line}"))
-                .collect::<Vec<_>>()
-                .iter()
-                .filter(stable)
-                .map(cut),
+            stamps.iter().map(|line| format!("{dir}/{line}")).collect::<Vec<_>>().iter().filter(stable).map(cut),
         );
     }
     lines

@@ -5,9 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::engine::{
-    Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, apply_here, start_plan,
-};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, apply_here, start_plan};
 use krescue::plan::HandOver;
 use krescue::terms::Timestamp;
 
@@ -44,12 +42,8 @@ fn kill_everywhere(version: &str) {
         .filter(|(partition, done)| !done.is_empty() && trees.outcome[*partition] == Loaded::Yes)
         .map(|(partition, _)| partition)
         .collect();
-    let mut copies = Copies {
-        source: &source,
-        trees: &trees,
-        folder: folder.join("copies"),
-        expected: BTreeMap::new(),
-    };
+    let mut copies =
+        Copies { source: &source, trees: &trees, folder: folder.join("copies"), expected: BTreeMap::new() };
     let mut logs = 0;
     for partition in chosen.iter().step_by(chosen.len() / LOGS) {
         for hand_over in [HandOver::Verify, HandOver::Clean] {
@@ -62,16 +56,9 @@ fn kill_everywhere(version: &str) {
                 break;
             }
             for stop in 0..storage.changes() {
-                let outcome = copies.apply(
-                    partition,
-                    hand_over,
-                    &format!("at change {stop}"),
-                    &StoppingStorage::after(stop),
-                );
-                assert!(
-                    outcome != JobOutcome::Done,
-                    "{partition}, {hand_over:?}, {stop}"
-                );
+                let outcome =
+                    copies.apply(partition, hand_over, &format!("at change {stop}"), &StoppingStorage::after(stop));
+                assert!(outcome != JobOutcome::Done, "{partition}, {hand_over:?}, {stop}");
             }
             logs += 1;
         }
@@ -80,11 +67,7 @@ fn kill_everywhere(version: &str) {
         properties: &trees.before.join("server.properties"),
         topics: &trees.before.join("topics"),
         now: source.now,
-        log_dirs: copies
-            .expected
-            .values()
-            .map(|copy| copy.log_dir.clone())
-            .collect(),
+        log_dirs: copies.expected.values().map(|copy| copy.log_dir.clone()).collect(),
     };
     let mut wrong = Vec::new();
     let loaded = load(&source.kafka, &node);
@@ -92,19 +75,14 @@ fn kill_everywhere(version: &str) {
     for (path, loaded) in loaded {
         let copy = &copies.expected[&path];
         match loaded {
-            Loaded::Refused(cause) => wrong.push(format!(
-                "{}, {}: refused, {cause}",
-                copy.partition, copy.what
-            )),
+            Loaded::Refused(cause) => wrong.push(format!("{}, {}: refused, {cause}", copy.partition, copy.what)),
             Loaded::Yes => {
                 let mut found = tree::read(&path, is_compared);
                 found.extend(copy.strays.clone());
                 if copy.hand_over == HandOver::Clean {
                     // Loading a clean log that has no snapshot starts with empty snapshots. This one has no records.
                     found.retain(|name, content| {
-                        !name.ends_with(".snapshot")
-                            || content.length > 10
-                            || trees.has(&copy.partition, name)
+                        !name.ends_with(".snapshot") || content.length > 10 || trees.has(&copy.partition, name)
                     });
                 }
                 wrong.extend(trees.compare_booted(&source, &copy.partition, &found, &copy.what));
@@ -113,13 +91,7 @@ fn kill_everywhere(version: &str) {
     }
     let halves = copies.expected.len();
     eprintln!("{version}: {logs} applies, killed {halves} times and booted");
-    assert!(
-        wrong.is_empty(),
-        "{} of {halves} wrong; trees in {}\n{}",
-        wrong.len(),
-        folder.display(),
-        wrong.join("\n")
-    );
+    assert!(wrong.is_empty(), "{} of {halves} wrong; trees in {}\n{}", wrong.len(), folder.display(), wrong.join("\n"));
     assert!(halves > 100);
     fs::remove_dir_all(&folder).unwrap();
 }
@@ -157,13 +129,7 @@ struct Copies<'a> {
 
 impl Copies<'_> {
     /// Copies the damaged `partition` into a log dir of its own and applies its plan there with `storage`.
-    fn apply(
-        &mut self,
-        partition: &str,
-        hand_over: HandOver,
-        kill: &str,
-        storage: &StoppingStorage,
-    ) -> JobOutcome {
+    fn apply(&mut self, partition: &str, hand_over: HandOver, kill: &str, storage: &StoppingStorage) -> JobOutcome {
         let inputs = self.trees.inputs(self.source, partition);
         // Each copy gets its own partition number, because all are loaded together.
         let tp = &inputs.topic_partition;
@@ -173,20 +139,11 @@ impl Copies<'_> {
         let log_dir = self.folder.join(number.to_string());
         fs::create_dir_all(&log_dir).unwrap();
         tree::copy(&self.trees.before.join(partition), &log_dir.join(&name));
-        for (file, offset) in [
-            (RECOVERY_POINT, inputs.recovery_point),
-            (LOG_START, inputs.log_start_offset),
-        ] {
+        for (file, offset) in [(RECOVERY_POINT, inputs.recovery_point), (LOG_START, inputs.log_start_offset)] {
             let offset = offset.map(|offset| ((tp.topic.clone(), number), offset.0));
             checkpoint::write(&log_dir.join(file), &offset.into_iter().collect());
         }
-        let outcome = apply(
-            &log_dir,
-            hand_over,
-            storage,
-            self.source,
-            &self.trees.configs,
-        );
+        let outcome = apply(&log_dir, hand_over, storage, self.source, &self.trees.configs);
         let what = format!("hand-over {hand_over:?}, killed {kill}");
         let copy = Copy {
             log_dir: log_dir.clone(),
@@ -214,11 +171,8 @@ fn apply(
     spec.decisions.others = krescue::plan::OnLoss::LikeKafka;
     spec.state_dir = Some(state.clone());
     let configs = configs.clone();
-    spec.topic_configs =
-        Arc::new(move |topic: &str| configs.get(topic).copied().unwrap_or_default());
-    let plan = PlanStore::new(&state)
-        .save(start_plan(spec).unwrap().join().unwrap())
-        .unwrap();
+    spec.topic_configs = Arc::new(move |topic: &str| configs.get(topic).copied().unwrap_or_default());
+    let plan = PlanStore::new(&state).save(start_plan(spec).unwrap().join().unwrap()).unwrap();
     let who = Who::named("a test");
     let job = JobSpec::of(&plan, Timestamp(source.now), who, Confirmed::YesToAll);
     apply_here(storage, &state, &plan, &job, |_| ())

@@ -22,9 +22,7 @@ fn produce(mut admin: Admin) -> mpsc::Sender<()> {
     let (running, stopped) = mpsc::channel();
     std::thread::spawn(move || {
         let (mut due, mut count) = (Instant::now(), 1500);
-        while stopped.recv_timeout(due.saturating_duration_since(Instant::now()))
-            == Err(RecvTimeoutError::Timeout)
-        {
+        while stopped.recv_timeout(due.saturating_duration_since(Instant::now())) == Err(RecvTimeoutError::Timeout) {
             for partition in 0..4 {
                 admin.run(&format!("produce busy {partition} {count} 1000"));
             }
@@ -36,23 +34,15 @@ fn produce(mut admin: Admin) -> mpsc::Sender<()> {
 
 #[test]
 fn more_tasks_end_the_lag() {
-    let (kafka, folder) = (
-        Kafka::resolve_with_mirror("3.9.1"),
-        work_folder("lagging-mirror"),
-    );
+    let (kafka, folder) = (Kafka::resolve_with_mirror("3.9.1"), work_folder("lagging-mirror"));
     let settings = ["offsets.topic.num.partitions=1", "quota.window.num=2"];
-    let [mut primary, mut secondary] = ["primary", "secondary"]
-        .map(|it| Broker::create(Arc::clone(&kafka), &folder.join(it), &settings));
+    let [mut primary, mut secondary] =
+        ["primary", "secondary"].map(|it| Broker::create(Arc::clone(&kafka), &folder.join(it), &settings));
     primary.launch();
     secondary.start();
     primary.wait_until_up();
     // Each task has a client id of its own, so this limits a task as a distant link would.
-    krescue(
-        &kafka,
-        &secondary,
-        "quota --producer-rate 100KiB/s --apply --yes-to-all",
-    )
-    .exits(0);
+    krescue(&kafka, &secondary, "quota --producer-rate 100KiB/s --apply --yes-to-all").exits(0);
     let mut admin = Admin::start(&kafka, &primary.bootstrap());
     admin.run("create busy 1/1/1/1");
     let load = produce(admin);
@@ -68,43 +58,25 @@ fn more_tasks_end_the_lag() {
     };
     let ask = |words: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-        command
-            .env("XDG_STATE_HOME", &folder)
-            .arg("mirror")
-            .args(words);
+        command.env("XDG_STATE_HOME", &folder).arg("mirror").args(words);
         command.arg(format!("--cluster=primary={}", primary.bootstrap()));
         command.arg(format!("--cluster=secondary={}", secondary.bootstrap()));
         RunOutput::of(command.output().unwrap())
     };
     let flow = || {
         let ran = ask(&["flows", "--json"]);
-        let found = lines(&ran, "flow")
-            .into_iter()
-            .find(|it| it["source"] == "primary");
+        let found = lines(&ran, "flow").into_iter().find(|it| it["source"] == "primary");
         found.cloned().unwrap_or_default()
     };
     let mut mirror = start("");
     let slow = eventually(flow, |it| {
-        matches!(
-            (it["written_per_s"].as_u64(), it["copied_per_s"].as_u64()),
-            (Some(170..230), Some(70..140))
-        )
+        matches!((it["written_per_s"].as_u64(), it["copied_per_s"].as_u64()), (Some(170..230), Some(70..140)))
     });
     assert_eq!(slow["lag_trend"], "growing");
     eprintln!("{}", ask(&["flows"]).out);
-    let advice = || {
-        ask(&["lint", "--json"])
-            .lines
-            .into_iter()
-            .find(|it| it["code"] == "W-TASKS")
-    };
+    let advice = || ask(&["lint", "--json"]).lines.into_iter().find(|it| it["code"] == "W-TASKS");
     let advice = eventually(advice, Option::is_some).unwrap();
-    let step = advice["next"]
-        .as_str()
-        .unwrap()
-        .split_once("Set ")
-        .unwrap()
-        .1;
+    let step = advice["next"].as_str().unwrap().split_once("Set ").unwrap().1;
     mirror.stop(Signal::SIGTERM);
     let mut mirror = start(step.split_once(',').unwrap().0);
     eventually(flow, |it| it["lag_trend"] == "shrinking");

@@ -31,26 +31,17 @@ fn offset(trio: &mut Trio, topic: &str, which: &str) -> i64 {
 fn stopped_follower(version: &str) -> Trio {
     let mut trio = Trio::start(version, &work_folder(&format!("least-loss-{version}")));
     // The sole copy has the oldest records.
-    for (topic, replicas) in [("audit", "1")]
-        .into_iter()
-        .chain(REPLICATED.map(|it| (it, "1,2,3")))
-    {
-        trio.admin
-            .run(&format!("create {topic} {replicas} retention.ms=-1"));
+    for (topic, replicas) in [("audit", "1")].into_iter().chain(REPLICATED.map(|it| (it, "1,2,3"))) {
+        trio.admin.run(&format!("create {topic} {replicas} retention.ms=-1"));
         trio.admin.run(&format!("produce {topic} 0 {RECORDS} 1000"));
     }
-    trio.admin
-        .run(&format!("commit billing consumed 0 {RECORDS}"));
+    trio.admin.run(&format!("commit billing consumed 0 {RECORDS}"));
     trio.broker(1).stop();
     trio.admin.run("set topic trimmed retention.bytes 1500000");
     trio.admin.run("set topic emptied retention.ms 1");
-    trio.admin
-        .wait_for("offset emptied 0 earliest", &RECORDS.to_string());
+    trio.admin.wait_for("offset emptied 0 earliest", &RECORDS.to_string());
     trio.admin.run("set topic emptied retention.ms -1");
-    trio.admin.wait_for(
-        "config topic emptied retention.ms",
-        "DYNAMIC_TOPIC_CONFIG -1",
-    );
+    trio.admin.wait_for("config topic emptied retention.ms", "DYNAMIC_TOPIC_CONFIG -1");
     assert!(offset(&mut trio, "trimmed", "earliest") > 0);
     trio.admin.run("set topic trimmed retention.bytes -1");
     trio.admin.run("produce emptied 0 10 1000");
@@ -80,26 +71,17 @@ fn run(version: &str) {
     let listed = cleanup(&mut trio, &["--free", "1"]);
     let text = &listed.text;
     let trimmed = row(&listed, 3, "segments:trimmed-0").unwrap_or_else(|| panic!("{text}"));
-    assert!(
-        trimmed["log_start_offset"].as_i64().unwrap() <= start,
-        "{trimmed}"
-    );
+    assert!(trimmed["log_start_offset"].as_i64().unwrap() <= start, "{trimmed}");
     assert!(row(&listed, 5, "replica:emptied-0").is_some(), "{text}");
     // Kafka would fetch the same bytes into the same log dir again.
     assert!(row(&listed, 5, "replica:consumed-0").is_none(), "{text}");
     assert!(row(&listed, 5, "replica:audit-0").is_none(), "{text}");
 
     let all = cleanup(&mut trio, &["--free", "1TiB"]);
-    let given_up = all
-        .lines
-        .iter()
-        .filter(|it| it["order"] == 1 || it["order"] == 3);
+    let given_up = all.lines.iter().filter(|it| it["order"] == 1 || it["order"] == 3);
     let given_up: u64 = given_up.map(|it| it["allocated"].as_u64().unwrap()).sum();
     let lossy = cleanup(&mut trio, &["--free", &(given_up + 1).to_string()]);
-    let chosen = lossy
-        .lines
-        .iter()
-        .filter(|it| it["order"] == 6 && it["chosen"] == true);
+    let chosen = lossy.lines.iter().filter(|it| it["order"] == 6 && it["chosen"] == true);
     let chosen: Vec<_> = chosen.map(|it| &it["row"]).collect();
     assert_eq!(chosen, ["segments:consumed-0:1"], "{}", lossy.text);
     let better = lossy.lines.last().unwrap()["next_command"].to_string();
@@ -107,26 +89,14 @@ fn run(version: &str) {
 
     let name = trimmed["row"].as_str().unwrap();
     let rows = ["--select", name, "--select", "replica:emptied-0"];
-    let applied = cleanup(
-        &mut trio,
-        &[&rows[..], &["--apply", "--yes-to-all"]].concat(),
-    );
+    let applied = cleanup(&mut trio, &[&rows[..], &["--apply", "--yes-to-all"]].concat());
     assert_eq!(applied.exit, 0, "{}", applied.text);
     let entries = &applied.lines.last().unwrap()["loss_account"]["entries"];
-    let by_plan = entries
-        .as_array()
-        .unwrap()
-        .iter()
-        .filter(|it| it["cause"] == "plan");
+    let by_plan = entries.as_array().unwrap().iter().filter(|it| it["cause"] == "plan");
     let by_plan: Vec<_> = by_plan
-        .map(|it| {
-            format!("{} {} {}", it["partition"], it["state"], it["other_copies"]).replace('"', "")
-        })
+        .map(|it| format!("{} {} {}", it["partition"], it["state"], it["other_copies"]).replace('"', ""))
         .collect();
-    assert_eq!(
-        by_plan,
-        ["emptied-0 replica proved", "trimmed-0 expired none"]
-    );
+    assert_eq!(by_plan, ["emptied-0 replica proved", "trimmed-0 expired none"]);
 
     trio.broker(1).start();
     for (topic, records) in REPLICATED.into_iter().zip([RECORDS - start, 10, RECORDS]) {

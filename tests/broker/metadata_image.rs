@@ -34,30 +34,15 @@ const SOURCES: [&str; 5] = [
 
 /// Changes made after the topics exist, each with the line of the broker's answer that shows it has taken effect.
 const CHANGES: [(&str, &str); 6] = [
-    (
-        "set broker - log.retention.ms 99000000",
-        "config t1 retention.ms DYNAMIC_DEFAULT_BROKER_CONFIG 99000000",
-    ),
+    ("set broker - log.retention.ms 99000000", "config t1 retention.ms DYNAMIC_DEFAULT_BROKER_CONFIG 99000000"),
     (
         "set broker - log.cleaner.delete.retention.ms 7000000",
         "config t1 delete.retention.ms DYNAMIC_DEFAULT_BROKER_CONFIG 7000000",
     ),
-    (
-        "set broker 1 log.retention.bytes 55000000",
-        "config t2 retention.bytes DYNAMIC_BROKER_CONFIG 55000000",
-    ),
-    (
-        "set broker 1 log.segment.bytes 44000000",
-        "config t1 segment.bytes DYNAMIC_BROKER_CONFIG 44000000",
-    ),
-    (
-        "set topic t4 retention.ms",
-        "config t4 retention.ms DYNAMIC_DEFAULT_BROKER_CONFIG 99000000",
-    ),
-    (
-        "set topic t1 retention.bytes 77",
-        "config t1 retention.bytes DYNAMIC_TOPIC_CONFIG 77",
-    ),
+    ("set broker 1 log.retention.bytes 55000000", "config t2 retention.bytes DYNAMIC_BROKER_CONFIG 55000000"),
+    ("set broker 1 log.segment.bytes 44000000", "config t1 segment.bytes DYNAMIC_BROKER_CONFIG 44000000"),
+    ("set topic t4 retention.ms", "config t4 retention.ms DYNAMIC_DEFAULT_BROKER_CONFIG 99000000"),
+    ("set topic t1 retention.bytes 77", "config t1 retention.bytes DYNAMIC_TOPIC_CONFIG 77"),
 ];
 
 #[test]
@@ -78,10 +63,7 @@ fn the_image_of_200_topics_is_what_the_broker_answers_4_4_0() {
 fn image_and_answer(version: &str) {
     let kafka = Kafka::resolve(version);
     let folder = work_folder(&format!("imaging-{version}"));
-    let of_its_own = [
-        "log.retention.bytes=123456789",
-        "log.index.interval.bytes=5000",
-    ];
+    let of_its_own = ["log.retention.bytes=123456789", "log.index.interval.bytes=5000"];
     let settings = [&SETTINGS[..], &of_its_own].concat();
     let mut broker = Broker::create(Arc::clone(&kafka), &folder, &settings);
     broker.start();
@@ -142,9 +124,7 @@ fn image_of_a_plain_broker(kafka: &Arc<Kafka>, controller: &Broker) -> MetadataI
     plain.start();
     plain.kill();
     let dir = folder.join("data1/__cluster_metadata-0");
-    let read = read_metadata_dir(&RealStorage, &dir, None)
-        .unwrap()
-        .unwrap();
+    let read = read_metadata_dir(&RealStorage, &dir, None).unwrap().unwrap();
     assert_eq!(read.findings, []);
     read.image
 }
@@ -191,21 +171,14 @@ fn compare_settings(
 
 /// Returns a line for each partition.
 fn partitions_of(image: &MetadataImage) -> BTreeSet<String> {
-    let ids = |ids: &[i32]| {
-        ids.iter()
-            .map(ToString::to_string)
-            .collect::<Vec<_>>()
-            .join(",")
-    };
+    let ids = |ids: &[i32]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
     let mut ours = BTreeSet::new();
     for (name, topic) in image.topics() {
         for (number, of) in topic.partitions.numbered() {
             let leader = of.leader.unwrap();
             let (replicas, isr) = (ids(&of.replicas), ids(&of.isr));
             let id = topic.topic_id;
-            ours.insert(format!(
-                "partition {name} {id} {number} {leader} {replicas} {isr}"
-            ));
+            ours.insert(format!("partition {name} {id} {number} {leader} {replicas} {isr}"));
         }
     }
     ours
@@ -219,17 +192,13 @@ fn places_of(image: &MetadataImage, folder: &Path) -> BTreeSet<String> {
         let path = folder.join(dir);
         let meta = fs::read_to_string(path.join("meta.properties")).unwrap();
         let mut lines = meta.lines();
-        let id = lines
-            .find_map(|line| line.strip_prefix("directory.id="))
-            .unwrap();
+        let id = lines.find_map(|line| line.strip_prefix("directory.id=")).unwrap();
         dirs.insert(id.replace('\\', ""), path);
     }
     let mut here = BTreeSet::new();
     for (name, topic) in image.topics() {
         for (number, _) in topic.partitions.numbered() {
-            let of = image
-                .partition(&TopicPartition::new(name, *number))
-                .unwrap();
+            let of = image.partition(&TopicPartition::new(name, *number)).unwrap();
             let dir = &dirs[&of.directories[0].to_string()];
             here.insert(format!("place {name} {number} {}", dir.display()));
         }
@@ -242,20 +211,13 @@ fn places_of(image: &MetadataImage, folder: &Path) -> BTreeSet<String> {
 /// Retries until the broker has applied every change (it lags behind its own metadata log), nothing changes between the
 /// reads, and each replica has reported its log dir.
 fn settled(shell: &mut Admin, metadata: &Path) -> (BTreeSet<String>, MetadataImage) {
-    let read = || {
-        read_metadata_dir(&RealStorage, metadata, None)
-            .unwrap()
-            .unwrap()
-            .image
-    };
+    let read = || read_metadata_dir(&RealStorage, metadata, None).unwrap().unwrap().image;
     let has_place = |image: &MetadataImage| {
         let mut topics = image.topics();
         topics.all(|(_, topic)| {
             let mut partitions = topic.partitions.values();
             partitions.all(|of| {
-                of.directories
-                    .iter()
-                    .all(|id| id.to_string().len() == 22 && *id != krescue::terms::Uuid::default())
+                of.directories.iter().all(|id| id.to_string().len() == 22 && *id != krescue::terms::Uuid::default())
             })
         })
     };
@@ -264,44 +226,25 @@ fn settled(shell: &mut Admin, metadata: &Path) -> (BTreeSet<String>, MetadataIma
         let before = read();
         let mut lines = || {
             let told = shell.run("told");
-            told.split(';')
-                .map(str::to_owned)
-                .collect::<BTreeSet<String>>()
+            told.split(';').map(str::to_owned).collect::<BTreeSet<String>>()
         };
         // A change can reach the broker between two topics of one answer.
         let (first, told) = (lines(), lines());
         let image = read();
         let words = |image: &MetadataImage| -> Vec<String> {
-            let topics = image
-                .topics()
-                .map(|(name, topic)| format!("{name} {topic:?}"));
-            let brokers = [None, Some(1)].into_iter().flat_map(|id| {
-                image
-                    .broker_configs(id)
-                    .map(|it| format!("{it:?}"))
-                    .collect::<Vec<_>>()
-            });
+            let topics = image.topics().map(|(name, topic)| format!("{name} {topic:?}"));
+            let brokers = [None, Some(1)]
+                .into_iter()
+                .flat_map(|id| image.broker_configs(id).map(|it| format!("{it:?}")).collect::<Vec<_>>());
             topics.chain(brokers).collect()
         };
         let places = told.iter().filter(|line| line.starts_with("place "));
-        let unassigned = places.count()
-            < image
-                .topics()
-                .map(|(_, topic)| topic.partitions.numbered().len())
-                .sum();
+        let unassigned = places.count() < image.topics().map(|(_, topic)| topic.partitions.numbered().len()).sum();
         let heard = CHANGES.iter().all(|(_, line)| first.contains(*line));
-        if heard
-            && first == told
-            && words(&before) == words(&image)
-            && has_place(&image)
-            && !unassigned
-        {
+        if heard && first == told && words(&before) == words(&image) && has_place(&image) && !unassigned {
             return (told, image);
         }
-        assert!(
-            std::time::Instant::now() < limit,
-            "the metadata does not come to rest"
-        );
+        assert!(std::time::Instant::now() < limit, "the metadata does not come to rest");
         std::thread::sleep(std::time::Duration::from_millis(100));
     }
 }

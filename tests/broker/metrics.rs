@@ -46,9 +46,7 @@ fn jmx_exporter_and_jolokia_report_loaded_partitions() {
     fs::remove_file(&pipe).unwrap();
     nix::unistd::mkfifo(&pipe, Mode::S_IRUSR | Mode::S_IWUSR).unwrap();
     let mut command = source.kafka.attached("512m", "kafka.Kafka");
-    command
-        .arg(node.join("server.properties"))
-        .env("JAVA_TOOL_OPTIONS", agents);
+    command.arg(node.join("server.properties")).env("JAVA_TOOL_OPTIONS", agents);
     let mut broker = Process::spawn(&mut command, &folder.join("broker"));
     let writer = open_when_read(&pipe, &mut broker);
     let said = broker.output();
@@ -60,10 +58,7 @@ fn jmx_exporter_and_jolokia_report_loaded_partitions() {
         broker.wait_for(&text, STARTUP_TIMEOUT);
     }
 
-    let urls = [
-        format!("http://127.0.0.1:{}/metrics", ports[0]),
-        format!("http://127.0.0.1:{}/jolokia", ports[1]),
-    ];
+    let urls = [format!("http://127.0.0.1:{}/metrics", ports[0]), format!("http://127.0.0.1:{}/jolokia", ports[1])];
     let mut told = Vec::new();
     for (at, url) in urls.iter().enumerate() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
@@ -86,11 +81,7 @@ fn jmx_exporter_and_jolokia_report_loaded_partitions() {
             told.push(done(path));
         }
         drop(input);
-        assert_eq!(
-            watch.wait(STARTUP_TIMEOUT).code(),
-            Some(1),
-            "the log broke off"
-        );
+        assert_eq!(watch.wait(STARTUP_TIMEOUT).code(), Some(1), "the log broke off");
     }
     assert!(told.iter().any(|done| *done > 0), "{told:?}");
     assert_eq!(told[..2], told[2..]);
@@ -108,12 +99,7 @@ fn jmx_exporter_and_jolokia_report_loaded_partitions() {
     (&writer).write_all(b"0\n0\n").unwrap();
     drop(writer);
     broker.wait_for("Kafka Server started", STARTUP_TIMEOUT);
-    assert_eq!(
-        watch.wait(STARTUP_TIMEOUT).code(),
-        Some(0),
-        "{}",
-        watch.output()
-    );
+    assert_eq!(watch.wait(STARTUP_TIMEOUT).code(), Some(0), "{}", watch.output());
     broker.stop(Signal::SIGKILL);
     eprintln!("4.4.0: {told:?} logs done, told by both agents");
     fs::remove_dir_all(&folder).unwrap();
@@ -146,9 +132,7 @@ pub(crate) fn open_when_read(pipe: &Path, broker: &mut Process) -> File {
 
 /// Returns how many partitions a startup recovers in a log dir.
 pub(crate) fn logs_of(log: &str, dir: &str) -> u64 {
-    let line = log
-        .lines()
-        .find(|line| line.contains(&format!(" logs from {dir} since no clean")));
+    let line = log.lines().find(|line| line.contains(&format!(" logs from {dir} since no clean")));
     let (front, _) = line.unwrap().split_once(" logs from ").unwrap();
     front.rsplit(' ').next().unwrap().parse().unwrap()
 }
@@ -161,9 +145,7 @@ fn end_of_dirs(log: &str) -> usize {
 
 /// Returns the first line whose count of loaded partitions comes from the metrics.
 fn with_metrics(output: &str) -> Value {
-    let lines = output
-        .lines()
-        .filter_map(|line| serde_json::from_str(line).ok());
+    let lines = output.lines().filter_map(|line| serde_json::from_str(line).ok());
     let mut lines = lines.filter(|line: &Value| {
         let mut dirs = line["dirs"].as_array().into_iter().flatten();
         dirs.any(|dir| dir["logs_source"] == "metrics")

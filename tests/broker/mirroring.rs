@@ -58,28 +58,16 @@ pub(crate) fn pack_clusters(work: &Path, brokers: [&Broker; 2], archive: &str) {
         let address = broker.bootstrap();
         properties = properties.replace(&address, &format!("127.0.0.1:{port}"));
         let name = broker.folder().file_name().unwrap();
-        run(
-            Command::new("cp")
-                .args(["-a", "--sparse=always"])
-                .arg(broker.folder())
-                .arg(&demo),
-            "cp",
-        );
+        run(Command::new("cp").args(["-a", "--sparse=always"]).arg(broker.folder()).arg(&demo), "cp");
         let folder = demo.join(name);
         let text = fs::read_to_string(folder.join("server.properties")).unwrap();
         let text: Vec<&str> = text
             .lines()
             .map(|line| {
-                if line.starts_with("log.dirs=") {
-                    "log.dirs=/var/lib/kafka/data1,/var/lib/kafka/data2"
-                } else {
-                    line
-                }
+                if line.starts_with("log.dirs=") { "log.dirs=/var/lib/kafka/data1,/var/lib/kafka/data2" } else { line }
             })
             .collect();
-        let text = text
-            .join("\n")
-            .replace(&address, &format!("127.0.0.1:{port}"));
+        let text = text.join("\n").replace(&address, &format!("127.0.0.1:{port}"));
         fs::write(folder.join("server.properties"), text + "\n").unwrap();
         for entry in fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
@@ -185,10 +173,7 @@ fn mirrored(version: &str) {
     let live = pair.facts(Sources::Live);
     pair.primary.kill();
 
-    assert_eq!(
-        pair.same_translations(version, &told, Sources::OnDisk),
-        compared
-    );
+    assert_eq!(pair.same_translations(version, &told, Sources::OnDisk), compared);
     let kept = pair.nothing_is_missed(&source, &target, Sources::OnDisk);
     pair.nothing_is_behind(&source, Sources::OnDisk);
     let facts = same_facts(&live, &pair.facts(Sources::OnDisk));
@@ -226,11 +211,7 @@ impl Pair {
 
     /// Waits until everything is copied and a full checkpoint pass has followed.
     fn settle(&self) {
-        self.ask(&[
-            "settle",
-            &self.primary.bootstrap(),
-            &self.secondary.bootstrap(),
-        ]);
+        self.ask(&["settle", &self.primary.bootstrap(), &self.secondary.bootstrap()]);
     }
 
     fn ask(&self, arguments: &[&str]) {
@@ -250,14 +231,9 @@ impl Pair {
         let flows = format!("primary->secondary.topics = .*\n{reverse}");
         let text = mirror_properties(&self.primary, &self.secondary, &flows);
         fs::write(&file, text).unwrap();
-        let mut command = self
-            .kafka
-            .attached("384m", "org.apache.kafka.connect.mirror.MirrorMaker");
+        let mut command = self.kafka.attached("384m", "org.apache.kafka.connect.mirror.MirrorMaker");
         command.arg(&file);
-        Process::spawn(
-            &mut command,
-            &self.folder.join(format!("mm2-{}.log", self.starts)),
-        )
+        Process::spawn(&mut command, &self.folder.join(format!("mm2-{}.log", self.starts)))
     }
 
     fn ask_all(&self, commands: &[&[&str]]) {
@@ -327,14 +303,8 @@ impl Pair {
         }
         let output = command.output().unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
-        assert!(
-            matches!(output.status.code(), Some(0 | 3)),
-            "{text}{}",
-            String::from_utf8_lossy(&output.stderr)
-        );
-        text.lines()
-            .map(|line| serde_json::from_str(line).unwrap())
-            .collect()
+        assert!(matches!(output.status.code(), Some(0 | 3)), "{text}{}", String::from_utf8_lossy(&output.stderr));
+        text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     }
 
     /// Returns the output of `mirror facts` for both clusters.
@@ -344,17 +314,10 @@ impl Pair {
 
     /// With MirrorMaker 2 stopped, deleting a topic's records is data loss, and the plan's figures about the copy are
     /// right.
-    fn check_uncopied_records_are_data_loss(
-        &self,
-        version: &str,
-        source: &Records,
-        target: &Records,
-    ) {
+    fn check_uncopied_records_are_data_loss(&self, version: &str, source: &Records, target: &Records) {
         let behind = self.lag_is_what_was_counted(source, target);
         let kept = self.nothing_is_missed(source, target, Sources::Live);
-        eprintln!(
-            "{version}: {behind} offsets behind as counted, {kept} positions then miss nothing"
-        );
+        eprintln!("{version}: {behind} offsets behind as counted, {kept} positions then miss nothing");
         assert!(behind > 100 && kept > 60);
         let ask = |words: &[&str]| {
             let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
@@ -372,17 +335,10 @@ impl Pair {
             &["retention", "plain", "--set", "retention.ms=1"],
         ] {
             let told = ask(words);
-            let plan = told
-                .lines
-                .iter()
-                .find(|line| line["kind"] == "live_plan")
-                .unwrap();
+            let plan = told.lines.iter().find(|line| line["kind"] == "live_plan").unwrap();
             assert_eq!(plan["class"], "C", "{version}: {plan}");
             let mirrors = plan["mirrors"].as_array().unwrap();
-            let below = mirrors
-                .iter()
-                .find(|it| it["partition"]["partition"] == 0)
-                .unwrap();
+            let below = mirrors.iter().find(|it| it["partition"]["partition"] == 0).unwrap();
             assert_eq!(below["mirror"], "secondary", "{below}");
             let copied = below["copied"].as_i64().unwrap();
             let uncopied = below["uncopied"].as_i64().unwrap();
@@ -398,12 +354,7 @@ impl Pair {
         // The plan for a topic that is not mirrored lists no mirrors.
         let told = ask(&["retention", "left.replica", "--set", "retention.ms=1"]);
         let plan = told.lines.iter().find(|line| line["kind"] == "live_plan");
-        assert_eq!(
-            plan.unwrap()["mirrors"],
-            serde_json::json!([]),
-            "{}",
-            told.out
-        );
+        assert_eq!(plan.unwrap()["mirrors"], serde_json::json!([]), "{}", told.out);
     }
 
     /// Sets the resume offsets on the target, where one group is active and the others are new. Kafka's consumers must
@@ -420,16 +371,10 @@ impl Pair {
 
         let flow = "primary->secondary";
         let shown = self.krescue(&["failover", flow, "--set"], Sources::TargetLive);
-        let plan = shown
-            .iter()
-            .find(|line| line["act"] == "group_positions")
-            .unwrap();
+        let plan = shown.iter().find(|line| line["act"] == "group_positions").unwrap();
         assert_eq!(plan["class"], "B", "{plan}");
         let hash = plan["plan"].as_str().unwrap();
-        let done = self.krescue(
-            &["failover", flow, "--apply", "--yes", hash],
-            Sources::TargetLive,
-        );
+        let done = self.krescue(&["failover", flow, "--apply", "--yes", hash], Sources::TargetLive);
         let end = done.last().unwrap();
         assert_eq!(end["exit"], 0, "{end}");
         let again = self.krescue(&["failover", flow, "--set"], Sources::TargetLive);
@@ -445,10 +390,7 @@ impl Pair {
         let read = self.resume_consumers(&positions);
         let count = missed_nothing(&positions, &read, source, target);
         // The overwritten offsets are restored.
-        let back = self.krescue(
-            &["failover", flow, "--restore", "--apply", "--yes-to-all"],
-            Sources::TargetLive,
-        );
+        let back = self.krescue(&["failover", flow, "--restore", "--apply", "--yes-to-all"], Sources::TargetLive);
         assert_eq!(back.last().unwrap()["exit"], 0);
         let restored = target_commits(&self.krescue(&["failover", flow], Sources::TargetLive));
         assert_ne!(restored, target_commits(&again));
@@ -490,35 +432,21 @@ impl Pair {
     fn check_kafka_tool_applies_the_csv(&self) {
         let bootstrap = self.secondary.bootstrap();
         let csv = self.folder.join("csv");
-        let words = [
-            "failover",
-            "primary->secondary",
-            "--csv",
-            csv.to_str().unwrap(),
-        ];
+        let words = ["failover", "primary->secondary", "--csv", csv.to_str().unwrap()];
         let lines = self.krescue(&words, Sources::TargetLive);
         let groups = ["everything", "g-plain-0-7"];
         for group in groups {
-            let mut tool = self
-                .kafka
-                .program("org.apache.kafka.tools.consumer.group.ConsumerGroupCommand");
+            let mut tool = self.kafka.program("org.apache.kafka.tools.consumer.group.ConsumerGroupCommand");
             tool.args(["--bootstrap-server", &bootstrap, "--group", group]);
             tool.args(["--reset-offsets", "--execute", "--from-file"]);
             tool.arg(csv.join(format!("{group}.csv")));
             tool.run(group);
         }
         let file = self.folder.join("commits.txt");
-        self.ask(&[
-            "commits",
-            &bootstrap,
-            file.to_str().unwrap(),
-            groups[0],
-            groups[1],
-        ]);
+        self.ask(&["commits", &bootstrap, file.to_str().unwrap(), groups[0], groups[1]]);
         let set = answers_of(&file);
-        let of_groups = |line: &&Value| {
-            line["kind"] == "position" && groups.iter().any(|group| line["group"] == *group)
-        };
+        let of_groups =
+            |line: &&Value| line["kind"] == "position" && groups.iter().any(|group| line["group"] == *group);
         let planned: BTreeMap<(String, String, i64), i64> = lines
             .iter()
             .filter(of_groups)
@@ -542,30 +470,16 @@ impl Pair {
             .iter()
             .map(|line| {
                 let word = |key: &str| line[key].as_str().unwrap();
-                format!(
-                    "{} {} {}\n",
-                    word("group"),
-                    word("remote_topic"),
-                    line["partition"]
-                )
+                format!("{} {} {}\n", word("group"), word("remote_topic"), line["partition"])
             })
             .collect();
         fs::write(&wanted, lines.concat()).unwrap();
         let file = self.folder.join("went-on.txt");
-        self.ask(&[
-            "resume",
-            &bootstrap,
-            wanted.to_str().unwrap(),
-            file.to_str().unwrap(),
-        ]);
+        self.ask(&["resume", &bootstrap, wanted.to_str().unwrap(), file.to_str().unwrap()]);
         let mut read = ReadValues::new();
         for line in fs::read_to_string(&file).unwrap().lines() {
             let words: Vec<&str> = line.split(' ').collect();
-            let key = (
-                words[0].to_owned(),
-                words[1].to_owned(),
-                words[2].to_owned(),
-            );
+            let key = (words[0].to_owned(), words[1].to_owned(), words[2].to_owned());
             let values = read.entry(key).or_default();
             values.extend(words.get(3).map(|value| (*value).to_owned()));
         }
@@ -573,12 +487,7 @@ impl Pair {
     }
 
     /// Compares each commit's translation with `RemoteClusterUtils`; returns how many there were.
-    fn same_translations(
-        &self,
-        version: &str,
-        told: &BTreeMap<(String, String, i64), i64>,
-        seen: Sources,
-    ) -> usize {
+    fn same_translations(&self, version: &str, told: &BTreeMap<(String, String, i64), i64>, seen: Sources) -> usize {
         let lines = self.krescue(&["translate", "--all"], seen);
         let mut left = told.clone();
         let mut wrong = vec![];
@@ -587,29 +496,14 @@ impl Pair {
             let flow = line["flow"].as_str().unwrap();
             let (alias, _) = flow.split_once("->").unwrap();
             let topic = format!("{alias}.{}", line["topic"].as_str().unwrap());
-            let key = (
-                line["group"].as_str().unwrap().to_owned(),
-                topic,
-                line["partition"].as_i64().unwrap(),
-            );
+            let key = (line["group"].as_str().unwrap().to_owned(), topic, line["partition"].as_i64().unwrap());
             if left.remove(&key) != line["downstream"].as_i64() {
-                wrong.push(format!(
-                    "{line}: RemoteClusterUtils says {:?}",
-                    told.get(&key)
-                ));
+                wrong.push(format!("{line}: RemoteClusterUtils says {:?}", told.get(&key)));
             }
             compared += 1;
         }
-        assert!(
-            wrong.is_empty(),
-            "{version}: {} of {compared} differ:\n{}",
-            wrong.len(),
-            wrong.join("\n")
-        );
-        assert!(
-            left.is_empty(),
-            "{version}: without a translation: {left:?}"
-        );
+        assert!(wrong.is_empty(), "{version}: {} of {compared} differ:\n{}", wrong.len(), wrong.join("\n"));
+        assert!(left.is_empty(), "{version}: without a translation: {left:?}");
         compared
     }
 
@@ -619,46 +513,26 @@ impl Pair {
         let lines = self.krescue(&["failover", "primary->secondary"], seen);
         let mut kept = 0;
         for line in lines.iter().filter(|line| line["kind"] == "position") {
-            let place = (
-                line["topic"].as_str().unwrap(),
-                line["partition"].to_string(),
-            );
-            let remote = (
-                line["remote_topic"].as_str().unwrap().to_owned(),
-                place.1.clone(),
-            );
-            let (Some(position), Some(commit)) =
-                (line["position"].as_i64(), line["upstream"].as_i64())
-            else {
+            let place = (line["topic"].as_str().unwrap(), line["partition"].to_string());
+            let remote = (line["remote_topic"].as_str().unwrap().to_owned(), place.1.clone());
+            let (Some(position), Some(commit)) = (line["position"].as_i64(), line["upstream"].as_i64()) else {
                 continue;
             };
             // Groups of the reverse flow read the target's own topics.
             let Some(records) = source.get(&(place.0.to_owned(), place.1.clone())) else {
                 continue;
             };
-            let offsets: BTreeMap<&str, i64> = records
-                .iter()
-                .map(|(offset, value)| (value.as_str(), *offset))
-                .collect();
+            let offsets: BTreeMap<&str, i64> =
+                records.iter().map(|(offset, value)| (value.as_str(), *offset)).collect();
             let copied = &target[&remote];
-            let from_there: BTreeSet<&str> = copied
-                .iter()
-                .filter(|(offset, _)| *offset >= position)
-                .map(|(_, value)| value.as_str())
-                .collect();
+            let from_there: BTreeSet<&str> =
+                copied.iter().filter(|(offset, _)| *offset >= position).map(|(_, value)| value.as_str()).collect();
             for (_, value) in copied {
                 // A record that the source compacted away meanwhile has no offset there any more.
-                let unread = offsets
-                    .get(value.as_str())
-                    .is_some_and(|offset| *offset >= commit);
-                assert!(
-                    !unread || from_there.contains(value.as_str()),
-                    "{value} is missed: {line}"
-                );
+                let unread = offsets.get(value.as_str()).is_some_and(|offset| *offset >= commit);
+                assert!(!unread || from_there.contains(value.as_str()), "{value} is missed: {line}");
             }
-            let again = from_there
-                .iter()
-                .filter(|value| offsets.get(**value).is_some_and(|offset| *offset < commit));
+            let again = from_there.iter().filter(|value| offsets.get(**value).is_some_and(|offset| *offset < commit));
             let told = line["read_again"].as_u64().unwrap_or(u64::MAX);
             let again = again.count() as u64;
             assert!(again <= told, "{again} records are read again: {line}");
@@ -677,16 +551,12 @@ impl Pair {
                 continue;
             };
             let copies: BTreeSet<&str> = copies.iter().map(|(_, value)| value.as_str()).collect();
-            let arrived = records
-                .iter()
-                .filter(|(_, it)| copies.contains(it.as_str()));
+            let arrived = records.iter().filter(|(_, it)| copies.contains(it.as_str()));
             let last = arrived.map(|(offset, _)| *offset).max().unwrap();
             let (end, _) = records.last().unwrap();
             let number: i64 = partition.parse().unwrap();
             let is_it = |line: &&Value| {
-                line["kind"] == "mirrored_partition"
-                    && line["topic"] == **topic
-                    && line["partition"] == number
+                line["kind"] == "mirrored_partition" && line["topic"] == **topic && line["partition"] == number
             };
             let line = lines.iter().find(is_it).unwrap();
             assert_eq!(line["behind"], end - last, "{line}");
@@ -702,14 +572,8 @@ impl Pair {
         assert_eq!(flow["flow"], "primary->secondary");
         assert_eq!(flow["state"], "active");
         let mut seen = 0;
-        for line in lines
-            .iter()
-            .filter(|line| line["kind"] == "mirrored_partition")
-        {
-            let place = (
-                line["topic"].as_str().unwrap().to_owned(),
-                line["partition"].to_string(),
-            );
+        for line in lines.iter().filter(|line| line["kind"] == "mirrored_partition") {
+            let place = (line["topic"].as_str().unwrap().to_owned(), line["partition"].to_string());
             let Some(records) = source.get(&place) else {
                 continue;
             };
@@ -752,26 +616,16 @@ fn same_facts(live: &Value, disk: &Value) -> usize {
             }
         }
         let mut groups: BTreeMap<String, Value> = BTreeMap::new();
-        for there in disk["logs"]["__consumer_offsets"]
-            .as_object()
-            .unwrap()
-            .values()
-        {
+        for there in disk["logs"]["__consumer_offsets"].as_object().unwrap().values() {
             let here = there["content"]["folded"]["groups"].as_object().unwrap();
-            groups.extend(
-                here.iter()
-                    .map(|(name, it)| (name.clone(), it["commits"].clone())),
-            );
+            groups.extend(here.iter().map(|(name, it)| (name.clone(), it["commits"].clone())));
         }
         for (group, commits) in groups {
             for (topic, partitions) in commits.as_object().unwrap() {
                 for (partition, commit) in partitions.as_object().unwrap() {
                     let told = &live["live_groups"][&group]["commits"][topic][partition];
                     for key in ["offset", "metadata", "leader_epoch"] {
-                        assert_eq!(
-                            told[key], commit[key],
-                            "{alias} {group} {topic}-{partition}"
-                        );
+                        assert_eq!(told[key], commit[key], "{alias} {group} {topic}-{partition}");
                     }
                     equal += 1;
                 }
@@ -797,11 +651,7 @@ fn answers_of(file: &Path) -> BTreeMap<(String, String, i64), i64> {
         .lines()
         .map(|line| {
             let words: Vec<&str> = line.split(' ').collect();
-            let key = (
-                words[0].to_owned(),
-                words[1].to_owned(),
-                words[2].parse().unwrap(),
-            );
+            let key = (words[0].to_owned(), words[1].to_owned(), words[2].parse().unwrap());
             (key, words[3].parse().unwrap())
         })
         .collect()
@@ -812,42 +662,23 @@ type ReadValues = BTreeMap<(String, String, String), BTreeSet<String>>;
 
 /// Checks that each group read every copied record after its commit, and reread no more than reported. Returns the
 /// number of offsets checked.
-fn missed_nothing(
-    positions: &[&Value],
-    read: &ReadValues,
-    source: &Records,
-    target: &Records,
-) -> usize {
+fn missed_nothing(positions: &[&Value], read: &ReadValues, source: &Records, target: &Records) -> usize {
     let mut count = 0;
     for line in positions {
         let word = |key: &str| line[key].as_str().unwrap().to_owned();
         let partition = line["partition"].to_string();
         let key = (word("group"), word("remote_topic"), partition.clone());
-        let values = read
-            .get(&key)
-            .unwrap_or_else(|| panic!("never started: {line}"));
+        let values = read.get(&key).unwrap_or_else(|| panic!("never started: {line}"));
         let Some(commit) = line["upstream"].as_i64() else {
             continue;
         };
         let offsets = &source[&(word("topic"), partition.clone())];
-        let offsets: BTreeMap<&str, i64> = offsets
-            .iter()
-            .map(|(offset, value)| (value.as_str(), *offset))
-            .collect();
+        let offsets: BTreeMap<&str, i64> = offsets.iter().map(|(offset, value)| (value.as_str(), *offset)).collect();
         for (_, value) in &target[&(word("remote_topic"), partition)] {
-            let unread = offsets
-                .get(value.as_str())
-                .is_some_and(|offset| *offset >= commit);
-            assert!(
-                !unread || values.contains(value),
-                "{value} is missed: {line}"
-            );
+            let unread = offsets.get(value.as_str()).is_some_and(|offset| *offset >= commit);
+            assert!(!unread || values.contains(value), "{value} is missed: {line}");
         }
-        let again = values.iter().filter(|value| {
-            offsets
-                .get(value.as_str())
-                .is_some_and(|offset| *offset < commit)
-        });
+        let again = values.iter().filter(|value| offsets.get(value.as_str()).is_some_and(|offset| *offset < commit));
         let told = line["read_again"].as_u64().unwrap_or(u64::MAX);
         assert!(again.count() as u64 <= told, "more is read again: {line}");
         count += 1;

@@ -12,9 +12,7 @@ use crate::memory_dir::MemoryDir;
 use crate::recovery_equivalence::each_seed;
 use crate::reference_loader::work_folder;
 use crate::support::checkpoint::{self, LOG_START, Offsets, RECOVERY_POINT};
-use crate::support::compare::{
-    EXPIRATION_MS, differences, differences_after_interruption, is_compared, order,
-};
+use crate::support::compare::{EXPIRATION_MS, differences, differences_after_interruption, is_compared, order};
 use crate::support::damage::{chosen, common, extended};
 use crate::support::loader::{Loaded, Node, load};
 use crate::support::multiply::{Damaged, Plan, multiply};
@@ -40,11 +38,7 @@ fn write_the_committed_crashed_brokers() {
         Source::shared(version).copy_to(&folder);
         let file = folder.join("server.properties");
         let text = fs::read_to_string(&file).unwrap();
-        fs::write(
-            file,
-            text.replace(folder.to_str().unwrap(), "/var/lib/kafka"),
-        )
-        .unwrap();
+        fs::write(file, text.replace(folder.to_str().unwrap(), "/var/lib/kafka")).unwrap();
         let names = ["data1", "data2", "now", "server.properties", "topics"];
         pack(&folder, &names, &committed_archive(version));
     }
@@ -67,9 +61,7 @@ fn every_prefix(version: &str, seed: u64) {
             Verdict::Nothing | Verdict::Recover | Verdict::Ask(_) if !refused => planned += 1,
             verdict => {
                 let (kafka, damage) = (&trees.outcome[partition], &trees.damaged[partition]);
-                wrong.push(format!(
-                    "{partition}: Kafka {kafka:?}, the plan says {verdict:?}; damage {damage:?}"
-                ));
+                wrong.push(format!("{partition}: Kafka {kafka:?}, the plan says {verdict:?}; damage {damage:?}"));
                 continue;
             }
         }
@@ -82,10 +74,7 @@ fn every_prefix(version: &str, seed: u64) {
         wrong.extend(trees.compare(version, partition, &content(&memory), "the whole plan"));
     }
     half.write_checkpoints();
-    eprintln!(
-        "{version}: {planned} plans made and done in {:?}",
-        begin.elapsed()
-    );
+    eprintln!("{version}: {planned} plans made and done in {:?}", begin.elapsed());
 
     let begin = Instant::now();
     for (path, loaded) in boot(&source, &half.folder) {
@@ -93,9 +82,7 @@ fn every_prefix(version: &str, seed: u64) {
         match loaded {
             Loaded::Refused(cause) => {
                 let damage = &trees.damaged[partition];
-                wrong.push(format!(
-                    "{partition}, {what}: refused, {cause}; damage {damage:?}"
-                ));
+                wrong.push(format!("{partition}, {what}: refused, {cause}; damage {damage:?}"));
             }
             Loaded::Yes => {
                 let found = tree::read(&half.folder.join(&path), is_compared);
@@ -104,10 +91,7 @@ fn every_prefix(version: &str, seed: u64) {
         }
     }
     let halves = half.expected.len();
-    eprintln!(
-        "{version}: {halves} half-done logs booted in {:?}",
-        begin.elapsed()
-    );
+    eprintln!("{version}: {halves} half-done logs booted in {:?}", begin.elapsed());
     assert!(
         wrong.is_empty(),
         "{} of {} wrong with KRESCUE_SEED={seed}; trees in {}\n{}",
@@ -134,11 +118,7 @@ pub(crate) struct Trees {
 impl Trees {
     pub(crate) fn make(source: &Source, folder: &Path, seed: u64) -> Self {
         let [before, kafka, again] = ["before", "kafka", "again"].map(|side| folder.join(side));
-        let plan = Plan {
-            seed,
-            copies: 2,
-            kinds: &chosen(&[common(), extended()].concat()),
-        };
+        let plan = Plan { seed, copies: 2, kinds: &chosen(&[common(), extended()].concat()) };
         let damaged = multiply(source, &before, plan);
         tree::copy(&before, &kafka);
         source.write_properties(&kafka);
@@ -147,14 +127,7 @@ impl Trees {
         source.write_properties(&again);
         boot(source, &again);
         let configs = configs(&before.join("topics"));
-        Self {
-            before,
-            kafka,
-            again,
-            damaged,
-            outcome,
-            configs,
-        }
+        Self { before, kafka, again, damaged, outcome, configs }
     }
 
     pub(crate) fn inputs(&self, source: &Source, partition: &str) -> RecoveryInputs {
@@ -191,33 +164,16 @@ impl Trees {
     }
 
     /// Compares `found` with Kafka's result for the partition. Returns the differences, labeled with `what`.
-    pub(crate) fn compare(
-        &self,
-        version: &str,
-        partition: &str,
-        found: &Tree,
-        what: &str,
-    ) -> Option<String> {
+    pub(crate) fn compare(&self, version: &str, partition: &str, found: &Tree, what: &str) -> Option<String> {
         let kafka = tree::read(&self.kafka.join(partition), is_compared);
         let lines = differences(order(version), &kafka, found);
         let damage = &self.damaged[partition];
-        (!lines.is_empty()).then(|| {
-            format!(
-                "{partition}, {what}; damage {damage:?}\n    {}",
-                lines.join("\n    ")
-            )
-        })
+        (!lines.is_empty()).then(|| format!("{partition}, {what}; damage {damage:?}\n    {}", lines.join("\n    ")))
     }
 
     /// Like `compare`, for a partly recovered log after a startup. The result of Kafka's second startup is accepted
     /// too.
-    pub(crate) fn compare_booted(
-        &self,
-        source: &Source,
-        partition: &str,
-        found: &Tree,
-        what: &str,
-    ) -> Option<String> {
+    pub(crate) fn compare_booted(&self, source: &Source, partition: &str, found: &Tree, what: &str) -> Option<String> {
         let wrong = self.compare(&source.kafka.version, partition, found, what)?;
         let differs = |end: &PathBuf| {
             let end = tree::read(&end.join(partition), is_compared);
@@ -243,12 +199,7 @@ impl HalfDone {
         }
         tree::copy_file(&source.folder.join("topics"), &folder.join("topics"));
         source.write_properties(&folder);
-        Self {
-            folder,
-            points: Offsets::new(),
-            starts: Offsets::new(),
-            expected: BTreeMap::new(),
-        }
+        Self { folder, points: Offsets::new(), starts: Offsets::new(), expected: BTreeMap::new() }
     }
 
     /// Adds the partly recovered log in `memory` as another partition of the same topic. Returns its path.
@@ -262,19 +213,15 @@ impl HalfDone {
         let tp = &inputs.topic_partition;
         let (done, steps) = steps;
         let number = tp.partition.cast_unsigned() + 1000 * u32::try_from(done).unwrap();
-        let name = memory
-            .name
-            .replacen(&format!("-{}", tp.partition), &format!("-{number}"), 1);
+        let name = memory.name.replacen(&format!("-{}", tp.partition), &format!("-{number}"), 1);
         let path = format!("data1/{name}");
         fs::create_dir(self.folder.join(&path)).unwrap();
         for (name, content) in content(memory) {
             content.write(&self.folder.join(&path).join(name));
         }
         let key = (tp.topic.clone(), number);
-        self.points
-            .extend(inputs.recovery_point.map(|point| (key.clone(), point.0)));
-        self.starts
-            .extend(inputs.log_start_offset.map(|start| (key, start.0)));
+        self.points.extend(inputs.recovery_point.map(|point| (key.clone(), point.0)));
+        self.starts.extend(inputs.log_start_offset.map(|start| (key, start.0)));
         let what = format!("{done} of the steps {}", listed(steps));
         let known = (partition.to_owned(), what);
         self.expected.insert(path.clone(), known);
@@ -298,15 +245,7 @@ pub(crate) fn boot(source: &Source, folder: &Path) -> BTreeMap<String, Loaded> {
     };
     load(&source.kafka, &node)
         .into_iter()
-        .map(|(path, loaded)| {
-            (
-                path.strip_prefix(folder)
-                    .unwrap()
-                    .to_string_lossy()
-                    .into_owned(),
-                loaded,
-            )
-        })
+        .map(|(path, loaded)| (path.strip_prefix(folder).unwrap().to_string_lossy().into_owned(), loaded))
         .collect()
 }
 
@@ -335,26 +274,13 @@ pub(crate) fn configs(file: &Path) -> BTreeMap<String, LogConfig> {
 }
 
 pub(crate) fn memory(path: &Path) -> MemoryDir {
-    let files = tree::read(path, |_| true)
-        .into_iter()
-        .map(|(name, content)| (name, Some(content.whole())))
-        .collect();
-    MemoryDir {
-        name: path.file_name().unwrap().to_string_lossy().into_owned(),
-        files,
-    }
+    let files = tree::read(path, |_| true).into_iter().map(|(name, content)| (name, Some(content.whole()))).collect();
+    MemoryDir { name: path.file_name().unwrap().to_string_lossy().into_owned(), files }
 }
 
 fn content(memory: &MemoryDir) -> Tree {
-    let file = |(name, bytes): (&String, &Option<Vec<u8>>)| {
-        Some((name.clone(), Content::of(bytes.as_deref()?)))
-    };
-    memory
-        .files
-        .iter()
-        .filter_map(file)
-        .filter(|(name, _)| is_compared(name))
-        .collect()
+    let file = |(name, bytes): (&String, &Option<Vec<u8>>)| Some((name.clone(), Content::of(bytes.as_deref()?)));
+    memory.files.iter().filter_map(file).filter(|(name, _)| is_compared(name)).collect()
 }
 
 fn listed(steps: &[Step]) -> String {
@@ -368,9 +294,7 @@ fn listed(steps: &[Step]) -> String {
         StepAction::MoveDir { .. } => "move ",
         StepAction::Restore { .. } | StepAction::Append { .. } => "put back ",
     };
-    let words: Vec<_> = steps
-        .iter()
-        .map(|step| format!("{}{}", verb(step), step.file.trim_start_matches('0')))
-        .collect();
+    let words: Vec<_> =
+        steps.iter().map(|step| format!("{}{}", verb(step), step.file.trim_start_matches('0'))).collect();
     words.join(", ")
 }

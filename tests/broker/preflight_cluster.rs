@@ -115,10 +115,7 @@ impl Nodes {
         let told = self.krescue(&["preflight", "--failed", dead.to_str().unwrap()]);
         let count = format!("The disk held {lost} partitions, 0 without");
         assert!(told.out.contains(&count), "{}", told.out);
-        self.set(&format!(
-            "log.dirs={}",
-            text_after(&told.lines, "next", ": log.dirs=")
-        ));
+        self.set(&format!("log.dirs={}", text_after(&told.lines, "next", ": log.dirs=")));
         let process = self.comes_up();
         self.is_in_sync();
         drop(process);
@@ -137,10 +134,7 @@ impl Nodes {
     /// Waits until the broker has the same batches as the other one.
     fn is_in_sync(&self) {
         self.krescue(&["replicas", "--wait-in-sync", "3m"]).exits(0);
-        assert_eq!(
-            batches(self.broker.folder()),
-            batches(self.controller.folder())
-        );
+        assert_eq!(batches(self.broker.folder()), batches(self.controller.folder()));
     }
 
     /// Checks that `rule` predicts the failed startup, and that `watch` then gives the `remedy`. Returns the finding.
@@ -186,13 +180,7 @@ impl Nodes {
         command
             .env("KAFKA_HEAP_OPTS", format!("-Xmx{}", self.heap))
             .current_dir(&self.folder)
-            .args([
-                "--state-dir",
-                "state",
-                "--kafka-version",
-                &self.kafka.version,
-                "--config",
-            ])
+            .args(["--state-dir", "state", "--kafka-version", &self.kafka.version, "--config"])
             .arg(self.broker.properties())
             .args(words)
             .arg("--json")
@@ -203,11 +191,6 @@ impl Nodes {
 
 /// Returns the text after `words` in the `field` of one of `lines`.
 fn text_after(lines: &[Value], field: &str, words: &str) -> String {
-    let found = lines
-        .iter()
-        .find_map(|line| line[field].as_str()?.split_once(words));
-    found
-        .unwrap_or_else(|| panic!("no {words} in {lines:#?}"))
-        .1
-        .to_owned()
+    let found = lines.iter().find_map(|line| line[field].as_str()?.split_once(words));
+    found.unwrap_or_else(|| panic!("no {words} in {lines:#?}")).1.to_owned()
 }

@@ -23,10 +23,7 @@ fn an_unwritable_dir_is_named_and_repaired_4_4_0() {
     let victim = bench.victim();
     if needs_root() {
         let mut give = Command::new("chown");
-        run(
-            give.args(["-R", "65534:65534"]).arg(bench.path(".")),
-            "chown",
-        );
+        run(give.args(["-R", "65534:65534"]).arg(bench.path(".")), "chown");
         bench.under = AS_NOBODY.split(' ').collect();
     }
     let set_mode = |mode| fs::set_permissions(&victim, fs::Permissions::from_mode(mode)).unwrap();
@@ -54,20 +51,14 @@ fn no_inodes_and_a_read_only_volume_are_named_4_4_0() {
     }
     let mut bench = Bench::named(VERSION, "preflight-inodes");
     let (metadata_dir, victim) = (bench.path("data1"), bench.victim());
-    mount(
-        &["--bind", "-o", "ro", metadata_dir.to_str().unwrap()],
-        &metadata_dir,
-    );
+    mount(&["--bind", "-o", "ro", metadata_dir.to_str().unwrap()], &metadata_dir);
     bench.dies("read_only", "Read-only file system");
     mount(&["-o", "remount,bind,rw"], &metadata_dir);
 
     let volume = bench.path("volume");
     mount_tmpfs(&volume, "size=200m,nr_inodes=3000");
     tree::copy(&bench.path("data2"), &volume.join("data"));
-    mount(
-        &["--bind", volume.join("data").to_str().unwrap()],
-        &bench.path("data2"),
-    );
+    mount(&["--bind", volume.join("data").to_str().unwrap()], &bench.path("data2"));
     bench.is_safe();
     starts_with_the_predicted_mappings(&mut bench);
     // Startup would reuse the inodes of the snapshots and stale files that it deletes.
@@ -80,9 +71,7 @@ fn no_inodes_and_a_read_only_volume_are_named_4_4_0() {
     }
     let filler = volume.join("filler");
     fs::create_dir(&filler).unwrap();
-    (0..3000)
-        .find(|name| fs::write(filler.join(name.to_string()), "").is_err())
-        .unwrap();
+    (0..3000).find(|name| fs::write(filler.join(name.to_string()), "").is_err()).unwrap();
     loses_a_segment(&mut bench, "inodes", &victim);
 }
 
@@ -93,40 +82,25 @@ fn starts_with_the_predicted_mappings(bench: &mut Bench) {
     reads_all(bench);
     let limit = bench.path("max_map_count");
     fs::write(&limit, "").unwrap();
-    mount(
-        &["--bind", limit.to_str().unwrap()],
-        Path::new("/proc/sys/vm/max_map_count"),
-    );
+    mount(&["--bind", limit.to_str().unwrap()], Path::new("/proc/sys/vm/max_map_count"));
     for (maps, is_fatal) in [(bench.maps * 4 / 5, true), (bench.maps * 2, false)] {
         fs::write(&limit, maps.to_string()).unwrap();
         let found = bench.found("map_count");
         let exits = found.iter().any(|line| line["at_boot"] == "exits");
-        assert_eq!(
-            exits, is_fatal,
-            "startup used {} mappings: {found:#?}",
-            bench.maps
-        );
+        assert_eq!(exits, is_fatal, "startup used {} mappings: {found:#?}", bench.maps);
     }
 }
 
 /// Makes the next startup scan every segment of the second log dir.
 fn reads_all(bench: &Bench) {
-    fs::write(
-        bench.path("data2/recovery-point-offset-checkpoint"),
-        "0\n0\n",
-    )
-    .unwrap();
+    fs::write(bench.path("data2/recovery-point-offset-checkpoint"), "0\n0\n").unwrap();
 }
 
 /// Checks that `rule` predicts an emptied segment, that startup empties the victim's first segment, and that `watch`
 /// gives the cause. The node is not repaired afterwards, because 4.4.0 also recreates the failed log dir's partitions
 /// in the others.
 fn loses_a_segment(bench: &mut Bench, rule: &str, victim: &Path) {
-    let first = || {
-        fs::metadata(victim.join("00000000000000000000.log"))
-            .unwrap()
-            .len()
-    };
+    let first = || fs::metadata(victim.join("00000000000000000000.log")).unwrap().len();
     assert!(first() > 0);
     reads_all(bench);
     let found = bench.found(rule);

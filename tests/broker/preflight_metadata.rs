@@ -22,34 +22,22 @@ fn loses_its_metadata_log(bench: &mut Bench) {
     fs::rename(&log, &aside).unwrap();
     let found = bench.found("metadata_log");
     assert_eq!(found.len(), 1, "{found:#?}");
-    assert_eq!(
-        (&found[0]["at_boot"], &found[0]["severity"]),
-        (&"marks_stray".into(), &"fatal".into())
-    );
-    let logs: usize = ["data1", "data2"]
-        .iter()
-        .map(|dir| partition_dirs(&bench.path(dir)).len())
-        .sum();
+    assert_eq!((&found[0]["at_boot"], &found[0]["severity"]), (&"marks_stray".into(), &"fatal".into()));
+    let logs: usize = ["data1", "data2"].iter().map(|dir| partition_dirs(&bench.path(dir)).len()).sum();
     bench.boot_until(&[STARTED]);
     let lines = bench.watched(3);
     let strays = lines.iter().filter(|line| line["code"] == "stray");
     assert_eq!(strays.count(), logs, "{lines:#?}");
     // Follow the finding: restore the log, and rename the -stray directories back.
     let next = found[0]["next"].as_str().unwrap();
-    assert!(
-        next.contains("restore it, rename the -stray dirs back"),
-        "{next}"
-    );
+    assert!(next.contains("restore it, rename the -stray dirs back"), "{next}");
     fs::remove_dir_all(&log).unwrap();
     fs::rename(&aside, &log).unwrap();
     let mut back = 0;
     for dir in ["data1", "data2"] {
         for path in partition_dirs(&bench.path(dir)) {
             let name = path.file_name().unwrap().to_str().unwrap();
-            if let Some((of, _)) = name
-                .strip_suffix("-stray")
-                .and_then(|of| of.rsplit_once('.'))
-            {
+            if let Some((of, _)) = name.strip_suffix("-stray").and_then(|of| of.rsplit_once('.')) {
                 fs::rename(&path, path.with_file_name(of)).unwrap();
                 back += 1;
             }

@@ -30,10 +30,7 @@ fn quickstart(version: &str, (major, minor): (u8, u8), config: &str) {
     let kafka = Kafka::resolve(version);
     if !isolation::is_inside() {
         let thread = std::thread::current();
-        let output = run(
-            &mut isolation::test_command(thread.name().unwrap()),
-            "the quickstart",
-        );
+        let output = run(&mut isolation::test_command(thread.name().unwrap()), "the quickstart");
         return assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"));
     }
     let home = target().join(format!("kafka/quickstart-{version}"));
@@ -46,22 +43,9 @@ fn quickstart(version: &str, (major, minor): (u8, u8), config: &str) {
     for (file, settings) in shipped(major, minor) {
         fs::write(unpacked.join(file), settings).unwrap();
     }
-    run(
-        Command::new("mount")
-            .arg("--bind")
-            .arg(home.join("data"))
-            .arg(LOG_DIR),
-        "mounting",
-    );
+    run(Command::new("mount").arg("--bind").arg(home.join("data")).arg(LOG_DIR), "mounting");
     let mut format = kafka.java("256m", "kafka.tools.StorageTool");
-    format.args([
-        "format",
-        "--standalone",
-        "-t",
-        "MkU3OEVBNTcwNTJENDM2Qg",
-        "-c",
-        config,
-    ]);
+    format.args(["format", "--standalone", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", config]);
     run(format.current_dir(&unpacked), "formatting");
 
     let check = |command: &str| {
@@ -79,19 +63,11 @@ fn quickstart(version: &str, (major, minor): (u8, u8), config: &str) {
         let mut broker = Process::spawn(command.arg(config).current_dir(&unpacked), &log);
         let deadline = std::time::Instant::now() + STARTUP_TIMEOUT;
         while !broker.output().contains("Kafka Server started") {
-            assert!(
-                std::time::Instant::now() < deadline && !broker.has_ended(),
-                "{}",
-                broker.output()
-            );
+            assert!(std::time::Instant::now() < deadline && !broker.has_ended(), "{}", broker.output());
             check("status");
         }
         assert_eq!(check("status")["broker"], "running");
-        kill(
-            Pid::from_raw(broker.id().try_into().unwrap()),
-            Signal::SIGTERM,
-        )
-        .unwrap();
+        kill(Pid::from_raw(broker.id().try_into().unwrap()), Signal::SIGTERM).unwrap();
         while !broker.has_ended() {
             assert!(std::time::Instant::now() < deadline, "{}", broker.output());
             check("status");
@@ -104,15 +80,6 @@ fn quickstart(version: &str, (major, minor): (u8, u8), config: &str) {
 
 fn krescue(home: &Path, command: &str) -> Answer {
     let mut krescue = Command::new(env!("CARGO_BIN_EXE_krescue"));
-    krescue
-        .args([command, "--json"])
-        .env_clear()
-        .env("XDG_STATE_HOME", home.join("state"));
-    Answer::new(
-        &krescue
-            .current_dir(home)
-            .stdin(Stdio::null())
-            .output()
-            .unwrap(),
-    )
+    krescue.args([command, "--json"]).env_clear().env("XDG_STATE_HOME", home.join("state"));
+    Answer::new(&krescue.current_dir(home).stdin(Stdio::null()).output().unwrap())
 }

@@ -19,29 +19,17 @@ use crate::support::tree::{self, Content, Tree};
 
 #[test]
 fn damaged_logs_come_out_as_from_kafka_3_9_1() {
-    rounds(
-        "damaged_logs_come_out_as_from_kafka_3_9_1",
-        "3.9.1",
-        &common(),
-    );
+    rounds("damaged_logs_come_out_as_from_kafka_3_9_1", "3.9.1", &common());
 }
 
 #[test]
 fn damaged_logs_come_out_as_from_kafka_4_0_2() {
-    rounds(
-        "damaged_logs_come_out_as_from_kafka_4_0_2",
-        "4.0.2",
-        &common(),
-    );
+    rounds("damaged_logs_come_out_as_from_kafka_4_0_2", "4.0.2", &common());
 }
 
 #[test]
 fn damaged_logs_come_out_as_from_kafka_4_4_0() {
-    rounds(
-        "damaged_logs_come_out_as_from_kafka_4_4_0",
-        "4.4.0",
-        &common(),
-    );
+    rounds("damaged_logs_come_out_as_from_kafka_4_4_0", "4.4.0", &common());
 }
 
 #[test]
@@ -62,18 +50,12 @@ fn forged_logs_come_out_as_from_kafka_4_4_0() {
 /// The log dirs' own checkpoints are damaged too, so what remains of them decides how each log is loaded or rejected.
 #[test]
 fn logs_beside_damaged_checkpoints_come_out_as_from_kafka_3_9_1() {
-    spoiled(
-        "logs_beside_damaged_checkpoints_come_out_as_from_kafka_3_9_1",
-        "3.9.1",
-    );
+    spoiled("logs_beside_damaged_checkpoints_come_out_as_from_kafka_3_9_1", "3.9.1");
 }
 
 #[test]
 fn logs_beside_damaged_checkpoints_come_out_as_from_kafka_4_4_0() {
-    spoiled(
-        "logs_beside_damaged_checkpoints_come_out_as_from_kafka_4_4_0",
-        "4.4.0",
-    );
+    spoiled("logs_beside_damaged_checkpoints_come_out_as_from_kafka_4_4_0", "4.4.0");
 }
 
 /// Tests another release than those above, for example `KRESCUE_KAFKA=4.2.1`.
@@ -81,11 +63,7 @@ fn logs_beside_damaged_checkpoints_come_out_as_from_kafka_4_4_0() {
 #[ignore = "names its release in KRESCUE_KAFKA"]
 fn logs_come_out_as_from_a_kafka_named_by_hand() {
     let version = std::env::var("KRESCUE_KAFKA").expect("KRESCUE_KAFKA names no release of Kafka");
-    rounds(
-        "logs_come_out_as_from_a_kafka_named_by_hand",
-        &version,
-        &all(),
-    );
+    rounds("logs_come_out_as_from_a_kafka_named_by_hand", &version, &all());
 }
 
 fn all() -> Vec<Kind> {
@@ -99,10 +77,7 @@ const DAMAGED: usize = 150;
 
 /// Returns the number in the environment variable `name`.
 pub(crate) fn number(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(default, |text| {
-        text.parse()
-            .unwrap_or_else(|_| panic!("{name}={text} is no number"))
-    })
+    std::env::var(name).map_or(default, |text| text.parse().unwrap_or_else(|_| panic!("{name}={text} is no number")))
 }
 
 /// Runs a round for each seed. A failed round does not stop the others, so a long search reports everything it finds.
@@ -122,11 +97,7 @@ fn spoiled(test: &str, version: &str) {
     let seed = number("KRESCUE_SEED", 1);
     for round in 0..SPOILED {
         let folder = work_folder(&format!("{test}-{round}"));
-        let plan = Plan {
-            seed: seed + round as u64,
-            copies: 1,
-            kinds: &common(),
-        };
+        let plan = Plan { seed: seed + round as u64, copies: 1, kinds: &common() };
         let ran = Round::run(&source, &folder, plan, Some(round));
         let report = ran.judge();
         eprintln!("{version}, round {round}: {}", report.summary);
@@ -148,29 +119,15 @@ fn rounds(test: &str, version: &str, kinds: &[Kind]) {
     let (source, kinds) = (Source::shared(version), &chosen(kinds));
     each_seed(|seed| {
         let folder = work_folder(&format!("{test}-{seed}"));
-        let plan = Plan {
-            seed,
-            copies: COPIES,
-            kinds,
-        };
+        let plan = Plan { seed, copies: COPIES, kinds };
         let round = Round::run(&source, &folder, plan, None);
         let report = round.judge();
         eprintln!("{version}, seed {seed}: {}", report.summary);
-        assert!(
-            report.hurt >= DAMAGED,
-            "only {} logs are damaged",
-            report.hurt
-        );
-        let missing: Vec<&str> = kinds
-            .iter()
-            .map(|(name, _)| *name)
-            .filter(|name| !report.tally.contains_key(*name))
-            .collect();
+        assert!(report.hurt >= DAMAGED, "only {} logs are damaged", report.hurt);
+        let missing: Vec<&str> =
+            kinds.iter().map(|(name, _)| *name).filter(|name| !report.tally.contains_key(*name)).collect();
         // Some kinds of damage apply to few logs, so the random choice may miss them.
-        assert!(
-            missing.len() * 5 <= kinds.len(),
-            "damage that does not occur: {missing:?}"
-        );
+        assert!(missing.len() * 5 <= kinds.len(), "damage that does not occur: {missing:?}");
         let repeat = format!(
             "KRESCUE_SOURCE={} KRESCUE_SEED={seed} cargo test --test broker {test} -- --nocapture",
             source.folder.parent().unwrap_or(&source.folder).display()
@@ -214,10 +171,7 @@ impl<'a> Round<'a> {
         let damaged = multiply(source, &before, plan);
         if let Some(round) = spoiled {
             let mut random = Random::new(plan.seed);
-            eprintln!(
-                "  {}",
-                damage_checkpoints(&before, round, &mut random).join(", ")
-            );
+            eprintln!("  {}", damage_checkpoints(&before, round, &mut random).join(", "));
         }
         for side in [&kafka, &krescue] {
             tree::copy(&before, side);
@@ -236,36 +190,14 @@ impl<'a> Round<'a> {
         };
         let loaded = load(&source.kafka, &node)
             .into_iter()
-            .map(|(path, loaded)| {
-                (
-                    path.strip_prefix(&kafka)
-                        .unwrap()
-                        .to_string_lossy()
-                        .into_owned(),
-                    loaded,
-                )
-            })
+            .map(|(path, loaded)| (path.strip_prefix(&kafka).unwrap().to_string_lossy().into_owned(), loaded))
             .collect();
         let kafka_took = begin.elapsed();
         let begin = Instant::now();
-        let target = Target {
-            folder: &krescue,
-            version: &source.kafka.version,
-            now: source.now,
-        };
+        let target = Target { folder: &krescue, version: &source.kafka.version, now: source.now };
         let answer = target.recover("none");
-        eprintln!(
-            "{}: Kafka's classes took {kafka_took:?}, krescue {:?}",
-            source.kafka.version,
-            begin.elapsed()
-        );
-        Self {
-            version: &source.kafka.version,
-            folder,
-            damaged,
-            kafka: loaded,
-            krescue: answer,
-        }
+        eprintln!("{}: Kafka's classes took {kafka_took:?}, krescue {:?}", source.kafka.version, begin.elapsed());
+        Self { version: &source.kafka.version, folder, damaged, kafka: loaded, krescue: answer }
     }
 
     fn judge(&self) -> Report {
@@ -274,18 +206,12 @@ impl<'a> Round<'a> {
         let (mut refused, mut equal) = (BTreeMap::<&str, usize>::new(), 0);
         let mut wrong = Vec::new();
         for (partition, done) in &self.damaged {
-            let [before, kafka, krescue] =
-                ["before", "kafka", "krescue"].map(|side| self.read(side, partition));
-            let loaded = self
-                .kafka
-                .get(partition)
-                .unwrap_or_else(|| panic!("Kafka says nothing of {partition}"));
+            let [before, kafka, krescue] = ["before", "kafka", "krescue"].map(|side| self.read(side, partition));
+            let loaded = self.kafka.get(partition).unwrap_or_else(|| panic!("Kafka says nothing of {partition}"));
             let said: &[(String, String)] = findings.get(partition).map_or(&[], Vec::as_slice);
             let mut lines = match loaded {
                 Loaded::Refused(cause) => {
-                    *refused
-                        .entry(cause.split(':').next().unwrap_or(cause))
-                        .or_default() += 1;
+                    *refused.entry(cause.split(':').next().unwrap_or(cause)).or_default() += 1;
                     untouched(&before, &krescue)
                 }
                 Loaded::Yes => differences(order, &kafka, &krescue),
@@ -304,11 +230,7 @@ impl<'a> Round<'a> {
             wrong.push(text);
         }
         wrong.extend(self.beside());
-        let hurt = self
-            .damaged
-            .values()
-            .filter(|done| !done.is_empty())
-            .count();
+        let hurt = self.damaged.values().filter(|done| !done.is_empty()).count();
         let mut summary = format!(
             "{} logs, {hurt} of them damaged, {} refused by Kafka, {equal} as they must be, {} not",
             self.damaged.len(),
@@ -317,21 +239,12 @@ impl<'a> Round<'a> {
         );
         let tally = tally(self.damaged.values().flatten());
         let _ = write!(summary, "\n  refused: {refused:?}\n  damage: {tally:?}");
-        Report {
-            summary,
-            hurt,
-            tally,
-            wrong,
-        }
+        Report { summary, hurt, tally, wrong }
     }
 
     fn read(&self, side: &str, partition: &str) -> Tree {
         let path = self.folder.join(side).join(partition);
-        if path.is_dir() {
-            tree::read(&path, |_| true)
-        } else {
-            Tree::new()
-        }
+        if path.is_dir() { tree::read(&path, |_| true) } else { Tree::new() }
     }
 
     /// Checks that with `--hand-over none` neither the files outside the partition dirs nor the metadata log change.
@@ -342,37 +255,26 @@ impl<'a> Round<'a> {
                 && rest != ".lock"
                 && (!rest.contains('/') || rest.starts_with("__cluster_metadata-0/"))
         };
-        let [before, after] =
-            ["before", "krescue"].map(|side| tree::read(&self.folder.join(side), wanted));
+        let [before, after] = ["before", "krescue"].map(|side| tree::read(&self.folder.join(side), wanted));
         untouched(&before, &after)
     }
 }
 
 /// Returns a line for each file that changed.
 fn untouched(before: &Tree, after: &Tree) -> Vec<String> {
-    let names = before
-        .keys()
-        .chain(after.keys().filter(|name| !before.contains_key(*name)));
+    let names = before.keys().chain(after.keys().filter(|name| !before.contains_key(*name)));
     names
         .filter(|name| before.get(*name) != after.get(*name))
         .map(|name| {
             let length = |tree: &Tree| tree.get(name).map(|content| content.length);
-            format!(
-                "{name}: must be untouched, was {:?} bytes, is {:?}",
-                length(before),
-                length(after)
-            )
+            format!("{name}: must be untouched, was {:?} bytes, is {:?}", length(before), length(after))
         })
         .collect()
 }
 
 /// Returns a line for each index of the active segment that is longer than its entries.
 fn untrimmed(tree: &Tree) -> Vec<String> {
-    let Some(base) = tree
-        .keys()
-        .filter_map(|name| name.strip_suffix(".log"))
-        .max()
-    else {
+    let Some(base) = tree.keys().filter_map(|name| name.strip_suffix(".log")).max() else {
         return Vec::new();
     };
     [("index", 8), ("timeindex", 12)]
@@ -384,8 +286,7 @@ fn untrimmed(tree: &Tree) -> Vec<String> {
             if *suffix == "timeindex" && begins_at_time_zero(tree.get(&format!("{base}.log"))) {
                 used = used.max(*entry);
             }
-            (content.length > used)
-                .then(|| format!("{name}: {} bytes for {used} in use", content.length))
+            (content.length > used).then(|| format!("{name}: {} bytes for {used} in use", content.length))
         })
         .collect()
 }

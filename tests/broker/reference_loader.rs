@@ -53,10 +53,7 @@ fn golden(version: &str) {
     let folder = work_folder(&format!("golden-{version}"));
     let packed = include_bytes!("../golden/recovery/cases.tar.zst");
     let mut archive = Vec::new();
-    ruzstd::decoding::StreamingDecoder::new(packed.as_slice())
-        .unwrap()
-        .read_to_end(&mut archive)
-        .unwrap();
+    ruzstd::decoding::StreamingDecoder::new(packed.as_slice()).unwrap().read_to_end(&mut archive).unwrap();
     let mut cases: BTreeMap<String, Tree> = BTreeMap::new();
     for entry in entries(&archive).map(Result::unwrap) {
         let path = entry.path.trim_start_matches("./");
@@ -87,38 +84,19 @@ fn golden(version: &str) {
                 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\nlog.index.size.max.bytes=16384\n";
     fs::write(&properties, text).unwrap();
     fs::write(folder.join("topics"), "").unwrap();
-    let log_dirs: Vec<_> = fs::read_dir(&folder)
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .filter(|path| path.is_dir())
-        .collect();
+    let log_dirs: Vec<_> =
+        fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_dir()).collect();
     assert_eq!(log_dirs.len(), 52);
-    let outcome = load(
-        &kafka,
-        &Node {
-            properties: &properties,
-            topics: &folder.join("topics"),
-            now: GOLDEN_NOW,
-            log_dirs,
-        },
-    );
+    let outcome =
+        load(&kafka, &Node { properties: &properties, topics: &folder.join("topics"), now: GOLDEN_NOW, log_dirs });
     let mut wrong = Vec::new();
     for (path, loaded) in &outcome {
-        let case = path
-            .parent()
-            .and_then(Path::file_name)
-            .unwrap()
-            .to_string_lossy()
-            .into_owned();
+        let case = path.parent().and_then(Path::file_name).unwrap().to_string_lossy().into_owned();
         match (loaded, cases.get(&case)) {
             (Loaded::Yes, Some(kafka)) => {
-                let found = tree::read(&folder.join(&case), |path| {
-                    path.contains('/') && is_compared(path)
-                });
+                let found = tree::read(&folder.join(&case), |path| path.contains('/') && is_compared(path));
                 wrong.extend(
-                    differences(SnapshotOrder::Counts, kafka, &found)
-                        .iter()
-                        .map(|line| format!("{case}: {line}")),
+                    differences(SnapshotOrder::Counts, kafka, &found).iter().map(|line| format!("{case}: {line}")),
                 );
             }
             (Loaded::Refused(_), None) => {}
@@ -145,10 +123,7 @@ fn boot(version: &str) {
     broker.wait(STARTUP_TIMEOUT);
     let after = now_ms();
     assert!(broker.output().contains(" logs in "), "{}", broker.output());
-    eprintln!(
-        "{version}: a broker had its logs loaded after {:?}",
-        begin.elapsed()
-    );
+    eprintln!("{version}: a broker had its logs loaded after {:?}", begin.elapsed());
     let load_at = |side: &Path, now: i64| {
         load(
             &source.kafka,
@@ -163,28 +138,18 @@ fn boot(version: &str) {
     let begin = Instant::now();
     let outcome = load_at(&loaded, before);
     load_at(&later, after);
-    eprintln!(
-        "{version}: the loader loaded {} logs twice in {:?}",
-        outcome.len(),
-        begin.elapsed()
-    );
+    eprintln!("{version}: the loader loaded {} logs twice in {:?}", outcome.len(), begin.elapsed());
     let mut compared = 0;
     for (path, result) in &outcome {
         assert_eq!(*result, Loaded::Yes, "{}", path.display());
         let relative = path.strip_prefix(&loaded).unwrap();
-        let [left, right, later] =
-            [&booted, &loaded, &later].map(|side| tree::read(&side.join(relative), is_compared));
+        let [left, right, later] = [&booted, &loaded, &later].map(|side| tree::read(&side.join(relative), is_compared));
         let mut wrong = differences(SnapshotOrder::Counts, &left, &right);
         // A producer may have expired while the broker was starting.
         if differences(SnapshotOrder::Counts, &left, &later).is_empty() {
             wrong.clear();
         }
-        assert!(
-            wrong.is_empty(),
-            "{}:\n{}",
-            relative.display(),
-            wrong.join("\n")
-        );
+        assert!(wrong.is_empty(), "{}:\n{}", relative.display(), wrong.join("\n"));
         compared += 1;
     }
     eprintln!("{version}: {compared} logs are equal after a boot and after the loader");

@@ -18,13 +18,7 @@ use crate::support::source::SETTINGS;
 
 const DIRS: [&str; 2] = ["data1", "data2"];
 const EPOCHS: &str = "past-0/leader-epoch-checkpoint";
-const CLEANUP: [&str; 5] = [
-    "cleanup",
-    "--past-retention",
-    "past",
-    "--quarantine",
-    "none",
-];
+const CLEANUP: [&str; 5] = ["cleanup", "--past-retention", "past", "--quarantine", "none"];
 
 #[test]
 fn a_broker_serves_moved_and_cleaned_partitions_3_9_1() {
@@ -83,9 +77,7 @@ fn start_of(answer: &Answer, topic: &str) -> i64 {
     let line = lines.find(is_it);
     let line = line.unwrap_or_else(|| panic!("no {topic} in {}", answer.tail()));
     // The consumer group has not reached the new start offset.
-    let [group] = line["groups"].as_array().unwrap().as_slice() else {
-        panic!("{line}")
-    };
+    let [group] = line["groups"].as_array().unwrap().as_slice() else { panic!("{line}") };
     assert_eq!(group["group"], format!("readers-{topic}"));
     let start = line["log_start_offset"].as_i64().unwrap();
     assert!((10..start).contains(&group["committed"].as_i64().unwrap()));
@@ -98,11 +90,7 @@ fn start_of(answer: &Answer, topic: &str) -> i64 {
 /// Returns the topic config key for the segment size, and the factor that scales all sizes so that six records fill the
 /// smallest segment that this release accepts.
 fn segment_key_and_scale(kafka: &Kafka) -> (&'static str, u32) {
-    if kafka.knows_segment_key() {
-        (kafka.segment_key(), 1)
-    } else {
-        ("segment.bytes", 16)
-    }
+    if kafka.knows_segment_key() { (kafka.segment_key(), 1) } else { ("segment.bytes", 16) }
 }
 
 /// Appends ten segments of six records.
@@ -115,11 +103,7 @@ fn produce(shell: &mut Admin, kafka: &Kafka, topic: &str) {
 fn create_topics(shell: &mut Admin, kafka: &Kafka) {
     let (key, scale) = segment_key_and_scale(kafka);
     let by_size = format!("retention.bytes={}", 150_000 * scale);
-    for (topic, more) in [
-        ("oldest", "retention.ms=-1"),
-        ("past", by_size.as_str()),
-        ("moved", "retention.ms=-1"),
-    ] {
+    for (topic, more) in [("oldest", "retention.ms=-1"), ("past", by_size.as_str()), ("moved", "retention.ms=-1")] {
         shell.run(&format!("create {topic} 1 {key}={} {more}", 65_536 * scale));
         produce(shell, kafka, topic);
         assert_eq!(shell.run(&format!("consume readers {topic} 10")), "0 9");
@@ -148,11 +132,7 @@ fn moved_and_cleaned(version: &str) {
     let mut went = Vec::new();
     for partition in ["moved-0", "go-on-idempotent-0", "go-on-transactions-0"] {
         let (from, to) = place(&node, partition);
-        let answer = done(
-            &node,
-            version,
-            &["move", partition, "--to", to.to_str().unwrap()],
-        );
+        let answer = done(&node, version, &["move", partition, "--to", to.to_str().unwrap()]);
         let mut lines = answer.lines.iter();
         assert!(lines.any(|line| line["verdict"] == "move" && line["applied"] == true));
         assert!(!from.join(partition).exists() && to.join(partition).is_dir());
@@ -164,11 +144,7 @@ fn moved_and_cleaned(version: &str) {
     let (on, _) = place(&node, "oldest-0");
     let size = format!("{}KiB", 150 * segment_key_and_scale(&kafka).1);
     let words = ["cleanup", "--free", &size, "--quarantine", "none", "--on"];
-    let freed = done(
-        &node,
-        version,
-        &[&words[..], &[on.to_str().unwrap()]].concat(),
-    );
+    let freed = done(&node, version, &[&words[..], &[on.to_str().unwrap()]].concat());
     let oldest = start_of(&freed, "oldest");
     assert!(oldest > 0);
 
@@ -181,20 +157,13 @@ fn moved_and_cleaned(version: &str) {
     broker.launch();
     broker.wait_for("Duplicate log directories", STARTUP_TIMEOUT);
     broker.wait_for_end(STARTUP_TIMEOUT);
-    done(
-        &node,
-        version,
-        &["move", partition, "--to", to.to_str().unwrap()],
-    );
+    done(&node, version, &["move", partition, "--to", to.to_str().unwrap()]);
     assert!(!from.join(partition).exists());
 
     broker.start();
     let status = producers.wait(STARTUP_TIMEOUT);
     let said = producers.output();
-    assert!(
-        status.success() && said.contains("WENT ON"),
-        "{status}\n{said}"
-    );
+    assert!(status.success() && said.contains("WENT ON"), "{status}\n{said}");
     for (topic, start) in [("past", past), ("oldest", oldest), ("moved", 0)] {
         is_served(&mut shell, topic, start);
     }
@@ -218,30 +187,18 @@ fn moved_and_cleaned(version: &str) {
 fn is_served(shell: &mut Admin, topic: &str, start: i64) {
     let earliest = shell.run(&format!("offset {topic} 0 earliest"));
     assert_eq!(earliest, start.to_string(), "{topic}");
-    assert_eq!(
-        shell.run(&format!("offset {topic} 0 latest")),
-        "60",
-        "{topic}"
-    );
+    assert_eq!(shell.run(&format!("offset {topic} 0 latest")), "60", "{topic}");
     // A group resumes at its committed offset, or at the new log start offset.
     let first = start.max(10);
     let read = shell.run(&format!("consume readers {topic} 5"));
     assert_eq!(read, format!("{first} {}", first + 4), "{topic}");
     shell.run(&format!("produce {topic} 0 3 1000"));
-    assert_eq!(
-        shell.run(&format!("offset {topic} 0 latest")),
-        "63",
-        "{topic}"
-    );
+    assert_eq!(shell.run(&format!("offset {topic} 0 latest")), "63", "{topic}");
 }
 
 /// Cleans a log with two leader epochs after a clean shutdown, while a twin broker deletes the same segments itself.
 /// Both must leave the same checkpoints. Returns the new log start offset.
-fn cleaned_once_more(
-    (broker, shell): (&mut Broker, &mut Admin),
-    kafka: &Arc<Kafka>,
-    node: &Path,
-) -> i64 {
+fn cleaned_once_more((broker, shell): (&mut Broker, &mut Admin), kafka: &Arc<Kafka>, node: &Path) -> i64 {
     produce(shell, kafka, "past");
     broker.stop();
     let twin = node.with_extension("twin");
@@ -263,10 +220,7 @@ fn cleaned_once_more(
     let ours = lines(node, EPOCHS);
     deletes_by_itself(kafka, &twin, &place, past);
     // The twin's startup added the epoch in which it was the leader.
-    let twins: Vec<String> = lines(&twin, EPOCHS)
-        .into_iter()
-        .filter(|line| !line.ends_with(" 123"))
-        .collect();
+    let twins: Vec<String> = lines(&twin, EPOCHS).into_iter().filter(|line| !line.ends_with(" 123")).collect();
     assert_eq!(ours[1..], twins[1..]);
     broker.start();
     assert_eq!(shell.run("offset past 0 earliest"), past.to_string());
@@ -284,11 +238,7 @@ fn cleaned_once_more(
 fn deletes_by_itself(kafka: &Arc<Kafka>, twin: &Path, place: &OsStr, start: i64) {
     let settings = [
         &SETTINGS[..],
-        &[
-            "log.initial.task.delay.ms=100",
-            "log.retention.check.interval.ms=200",
-            "log.segment.delete.delay.ms=0",
-        ],
+        &["log.initial.task.delay.ms=100", "log.retention.check.interval.ms=200", "log.segment.delete.delay.ms=0"],
     ]
     .concat();
     let mut broker = Broker::at(Arc::clone(kafka), twin, &settings);
@@ -310,11 +260,6 @@ fn deletes_by_itself(kafka: &Arc<Kafka>, twin: &Path, place: &OsStr, start: i64)
 }
 
 fn copy(from: &Path, to: &Path) {
-    let status = Command::new("cp")
-        .arg("-a")
-        .arg(from)
-        .arg(to)
-        .status()
-        .unwrap();
+    let status = Command::new("cp").arg("-a").arg(from).arg(to).status().unwrap();
     assert!(status.success());
 }

@@ -34,8 +34,5 @@ fn a_forbidden_startup_and_its_restart_are_stopped() {
 
     host.run(stop);
     let summary = host.krescue("preflight").lines.pop().unwrap();
-    assert!(
-        summary["next_command"].to_string().contains("--fix"),
-        "{summary}"
-    );
+    assert!(summary["next_command"].to_string().contains("--fix"), "{summary}");
 }

@@ -20,16 +20,10 @@ const DAY_MS: i64 = 24 * HOUR_MS;
 /// Two records of this size do not fit in a segment.
 const LARGE: u32 = 600_000;
 /// The first start deletes and compacts nothing, so that krescue sees what the producers wrote.
-const IDLE: [&str; 3] = [
-    "log.initial.task.delay.ms=3600000",
-    "log.retention.check.interval.ms=3600000",
-    "log.cleaner.backoff.ms=3600000",
-];
-const BUSY: [&str; 3] = [
-    "log.initial.task.delay.ms=200",
-    "log.retention.check.interval.ms=200",
-    "log.cleaner.backoff.ms=200",
-];
+const IDLE: [&str; 3] =
+    ["log.initial.task.delay.ms=3600000", "log.retention.check.interval.ms=3600000", "log.cleaner.backoff.ms=3600000"];
+const BUSY: [&str; 3] =
+    ["log.initial.task.delay.ms=200", "log.retention.check.interval.ms=200", "log.cleaner.backoff.ms=200"];
 
 #[test]
 fn each_advised_step_works_on_kafka_4_4_0() {
@@ -57,12 +51,7 @@ fn each_advised_step_works(version: &str, config_tool: &'static str) {
     let folder = work_folder(&format!("retention-advice-{version}"));
     let mut broker = Broker::create(Arc::clone(&kafka), &folder, &IDLE);
     broker.start();
-    let mut scene = Scene {
-        admin: Admin::start(&kafka, &broker.bootstrap()),
-        kafka,
-        config_tool,
-        broker,
-    };
+    let mut scene = Scene { admin: Admin::start(&kafka, &broker.bootstrap()), kafka, config_tool, broker };
     scene.write_topics();
     scene.take_steps();
 
@@ -81,8 +70,7 @@ impl Scene {
     /// Writes `count` records with one key, each with a timestamp that is `ahead_ms` after the present.
     fn write(&mut self, topic: &str, ahead_ms: i64, count: u32, size: u32) {
         let at = now_ms() + ahead_ms;
-        self.admin
-            .run(&format!("produce-at {topic} {at} {count} {size}"));
+        self.admin.run(&format!("produce-at {topic} {at} {count} {size}"));
     }
 
     fn write_topics(&mut self) {
@@ -91,39 +79,25 @@ impl Scene {
             self.write(topic, -30 * DAY_MS, 5, 10);
         }
         for topic in ["ahead", "ahead-freed"] {
-            let settings = format!(
-                "segment.bytes=1048576 message.timestamp.after.max.ms={}",
-                i64::MAX
-            );
+            let settings = format!("segment.bytes=1048576 message.timestamp.after.max.ms={}", i64::MAX);
             self.admin.run(&format!("create {topic} 1 {settings}"));
             for days in [400, -10, 400, -9, 0] {
                 self.write(topic, days * DAY_MS, 1, LARGE);
             }
         }
         for (topic, hours) in [("keyed", -2), ("keyed-sooner", -2), ("keyed-due", -200)] {
-            self.admin
-                .run(&format!("create {topic} 1 cleanup.policy=compact"));
+            self.admin.run(&format!("create {topic} 1 cleanup.policy=compact"));
             self.write(topic, hours * HOUR_MS, 5, 10);
         }
         // krescue counts a write only if the broker wrote its checkpoint then, which it does every 5 s.
-        let written = |dir: &str| {
-            self.broker
-                .folder()
-                .join(dir)
-                .join("replication-offset-checkpoint")
-                .exists()
-        };
+        let written = |dir: &str| self.broker.folder().join(dir).join("replication-offset-checkpoint").exists();
         self.wait_until(|| written("data1") && written("data2"));
     }
 
     fn wait_until(&self, is_done: impl Fn() -> bool) {
         let begin = std::time::Instant::now();
         while !is_done() {
-            assert!(
-                begin.elapsed() < crate::support::broker::STARTUP_TIMEOUT,
-                "{}",
-                self.broker.output()
-            );
+            assert!(begin.elapsed() < crate::support::broker::STARTUP_TIMEOUT, "{}", self.broker.output());
             std::thread::sleep(std::time::Duration::from_millis(100));
         }
     }
@@ -132,15 +106,12 @@ impl Scene {
     fn ask(&self, arguments: &[&str], kind: &str) -> Value {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
         command.arg("--config").arg(self.broker.properties());
-        command
-            .arg("--state-dir")
-            .arg(self.broker.folder().join("state"));
+        command.arg("--state-dir").arg(self.broker.folder().join("state"));
         command.args(["--bootstrap", &self.broker.bootstrap()]);
         command.args(arguments).arg("--json");
         let ran = RunOutput::of(command.output().unwrap());
         let line = ran.lines.iter().find(|line| line["kind"] == kind);
-        line.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err))
-            .clone()
+        line.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err)).clone()
     }
 
     fn explanation(&self, topic: &str) -> Value {
@@ -174,10 +145,7 @@ impl Scene {
         self.take_step("late-kept", "old_timestamps", 0);
         self.take_step("late-stamped", "old_timestamps", 1);
         self.take_step("ahead-freed", "future_timestamp", 1);
-        let plan = self.ask(
-            &["delete-records", "ahead-0", "--delete-before", "1"],
-            "summary",
-        );
+        let plan = self.ask(&["delete-records", "ahead-0", "--delete-before", "1"], "summary");
         assert_eq!(plan["loss_account"]["unchecked"][0], "retention", "{plan}");
         // The step names all records that are gone after it, also those that retention would delete.
         let step = self.explanation("ahead-freed")["steps"][0].to_string();
@@ -189,8 +157,7 @@ impl Scene {
         for topic in ["keyed-sooner", "keyed-due"] {
             self.wait_until(|| {
                 let explanation = self.explanation(topic);
-                explanation["cause"] == "active_segment"
-                    && explanation["steps"][0]["command"].is_null()
+                explanation["cause"] == "active_segment" && explanation["steps"][0]["command"].is_null()
             });
         }
     }

@@ -63,40 +63,22 @@ fn cleaned(version: &str) {
     let [kafkas, ours] = ["kafkas", "ours"].map(|side| folder.join(side));
     for side in [&kafkas, &ours] {
         fs::create_dir_all(side).unwrap();
-        generate(
-            side,
-            &kafka,
-            now,
-            &mut Random::new(number("KRESCUE_SEED", 1)),
-        );
+        generate(side, &kafka, now, &mut Random::new(number("KRESCUE_SEED", 1)));
     }
     let expected = by_kafka(&kafkas, &kafka, now);
     let output = Command::new(env!("CARGO_BIN_EXE_krescue"))
         .env_remove("XDG_STATE_HOME")
-        .args([
-            "--log-dirs",
-            &format!("{0}/data1,{0}/data2", ours.display()),
-        ])
+        .args(["--log-dirs", &format!("{0}/data1,{0}/data2", ours.display())])
         .args(["--kafka-version", version, "--topic-config"])
         .arg(ours.join("topic-config"))
         .arg("--state-dir")
         .arg(folder.join("state"))
-        .args([
-            "cleanup",
-            "--past-retention",
-            "--json",
-            "--apply",
-            "--yes-to-all",
-        ])
+        .args(["cleanup", "--past-retention", "--json", "--apply", "--yes-to-all"])
         .args(["--quarantine", "none"])
         .output()
         .unwrap();
     let said = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        output.status.success(),
-        "{said}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
     let planned: BTreeMap<String, i64> = said
         .lines()
         .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap())
@@ -108,11 +90,7 @@ fn cleaned(version: &str) {
         .collect();
     assert!(planned.len() > LOGS / 6, "{}", planned.len());
     for (name, start) in &planned {
-        let dir = if ours.join("data1").join(name).is_dir() {
-            "data1"
-        } else {
-            "data2"
-        };
+        let dir = if ours.join("data1").join(name).is_dir() { "data1" } else { "data2" };
         let mut bases: Vec<i64> = fs::read_dir(ours.join(dir).join(name))
             .unwrap()
             .filter_map(|entry| {
@@ -129,26 +107,13 @@ fn cleaned(version: &str) {
     for (name, expected) in &expected {
         let left = &left[name];
         let all_went = expected.deleted.last();
-        let only_active =
-            left.deleted.is_empty() || left.deleted.last() == all_went && left.deleted.len() == 1;
+        let only_active = left.deleted.is_empty() || left.deleted.last() == all_went && left.deleted.len() == 1;
         if left.log_start != expected.log_start || !only_active {
-            wrong.push(format!(
-                "{name}: without krescue {expected:?}, behind it {left:?}"
-            ));
+            wrong.push(format!("{name}: without krescue {expected:?}, behind it {left:?}"));
         }
     }
-    assert!(
-        wrong.is_empty(),
-        "{} wrong in {}\n{}",
-        wrong.len(),
-        folder.display(),
-        wrong.join("\n")
-    );
-    eprintln!(
-        "{version}: {} logs cleaned of {}",
-        planned.len(),
-        expected.len()
-    );
+    assert!(wrong.is_empty(), "{} wrong in {}\n{}", wrong.len(), folder.display(), wrong.join("\n"));
+    eprintln!("{version}: {} logs cleaned of {}", planned.len(), expected.len());
     fs::remove_dir_all(&folder).unwrap();
 }
 
@@ -172,9 +137,7 @@ fn rounds(version: &str) {
         let wrong: Vec<String> = told
             .iter()
             .filter(|(name, outcome)| ours.get(*name) != Some(outcome))
-            .map(|(name, outcome)| {
-                format!("{name}: Kafka {outcome:?}, krescue {:?}", ours.get(name))
-            })
+            .map(|(name, outcome)| format!("{name}: Kafka {outcome:?}, krescue {:?}", ours.get(name)))
             .collect();
         assert!(
             wrong.is_empty(),
@@ -191,10 +154,7 @@ fn rounds(version: &str) {
             let (_, reason) = line.split_once(' ').unwrap();
             *reasons.entry(reason.to_owned()).or_default() += 1;
         }
-        eprintln!(
-            "{version}, seed {seed}: {} logs, deleted {reasons:?}",
-            told.len()
-        );
+        eprintln!("{version}, seed {seed}: {} logs, deleted {reasons:?}", told.len());
         assert!(reasons.len() >= 4, "{reasons:?}");
         fs::remove_dir_all(&folder).unwrap();
     }
@@ -216,10 +176,7 @@ fn generate(folder: &Path, kafka: &Kafka, now: i64, random: &mut Random) {
         for (lines, offset) in [(&mut starts, log.start), (&mut marks, Some(log.mark))] {
             let lines: &mut BTreeMap<&str, Vec<String>> = lines;
             if let Some(offset) = offset {
-                lines
-                    .entry(dir)
-                    .or_default()
-                    .push(format!("t{number} 0 {offset}"));
+                lines.entry(dir).or_default().push(format!("t{number} 0 {offset}"));
             }
         }
         let cleaned: &mut BTreeMap<&str, Vec<String>> = &mut cleaned;
@@ -298,51 +255,22 @@ impl Log {
             oldest,
             start: random.one_in(4).then(|| inside(random)),
             // A stopped high watermark.
-            mark: if random.one_in(3) {
-                inside(random)
-            } else {
-                offset
-            },
+            mark: if random.one_in(3) { inside(random) } else { offset },
         }
     }
 
     /// Adds the topic's settings, in the format of the loader's file.
     fn describe(&self, kafka: &Kafka, random: &mut Random, topics: &mut String) {
-        let with_empty = [
-            "delete",
-            "delete",
-            "delete",
-            "compact",
-            "compact,delete",
-            "",
-        ];
+        let with_empty = ["delete", "delete", "delete", "compact", "compact,delete", ""];
         // An empty policy is taken from 4.2 on.
-        let known = if kafka.version.starts_with("4.4") {
-            6
-        } else {
-            5
-        };
+        let known = if kafka.version.starts_with("4.4") { 6 } else { 5 };
         let policy = *random.pick(&with_empty[..known]);
         let ms = *random.pick(&[-1, 0, HOUR, 3 * HOUR, DAY, 7 * DAY, i64::MAX]);
         let sum = i64::try_from(self.bytes).unwrap();
         let oldest = i64::try_from(self.oldest).unwrap();
         let half = i64::try_from(random.between(0, self.bytes)).unwrap();
-        let bytes = *random.pick(&[
-            -1,
-            -1,
-            -7,
-            0,
-            sum,
-            sum + 1,
-            sum - oldest,
-            sum - oldest + 1,
-            half,
-        ]);
-        let _ = writeln!(
-            topics,
-            "{} cleanup.policy={policy} retention.ms={ms} retention.bytes={bytes}",
-            self.topic
-        );
+        let bytes = *random.pick(&[-1, -1, -7, 0, sum, sum + 1, sum - oldest, sum - oldest + 1, half]);
+        let _ = writeln!(topics, "{} cleanup.policy={policy} retention.ms={ms} retention.bytes={bytes}", self.topic);
     }
 }
 
@@ -372,12 +300,7 @@ impl Segment {
             end += i64::from(records);
             largest = largest.max(timestamp);
         }
-        Self {
-            base,
-            end,
-            log,
-            largest,
-        }
+        Self { base, end, log, largest }
     }
 
     /// Writes the segment with indexes as a clean stop leaves them, or not at all.
@@ -404,8 +327,7 @@ impl Segment {
         let hours = u64::try_from(random.between(0, 300)).unwrap();
         let at = u64::try_from(now).unwrap() - hours * 3_600_000 - 1_800_000;
         let log = fs::File::options().write(true).open(name("log")).unwrap();
-        log.set_modified(SystemTime::UNIX_EPOCH + Duration::from_millis(at))
-            .unwrap();
+        log.set_modified(SystemTime::UNIX_EPOCH + Duration::from_millis(at)).unwrap();
     }
 }
 
@@ -450,11 +372,7 @@ fn varint(out: &mut Vec<u8>, value: i64) {
 
 /// Returns what `segments` says, by partition.
 fn by_krescue(folder: &Path, version: &str) -> BTreeMap<String, Outcome> {
-    let target = Target {
-        folder,
-        version,
-        now: NOW,
-    };
+    let target = Target { folder, version, now: NOW };
     let answer = target.run(&["segments", "--json"]);
     assert!(matches!(answer.exit, 0 | 3), "{}", answer.tail());
     let mut outcomes: BTreeMap<String, Outcome> = BTreeMap::new();
@@ -462,8 +380,7 @@ fn by_krescue(folder: &Path, version: &str) -> BTreeMap<String, Outcome> {
         let name = || format!("{}-{}", line["topic"].as_str().unwrap(), line["partition"]);
         match line["kind"].as_str() {
             Some("retention") => {
-                outcomes.entry(name()).or_default().log_start =
-                    line["log_start_offset_after"].as_i64().unwrap();
+                outcomes.entry(name()).or_default().log_start = line["log_start_offset_after"].as_i64().unwrap();
             }
             Some("segment") if line["verdict"] == "delete" => {
                 let source = match (&line["reason"], &line["timestamp_source"]) {
@@ -484,10 +401,7 @@ fn by_krescue(folder: &Path, version: &str) -> BTreeMap<String, Outcome> {
 /// Lets Kafka's own logs run one pass, and returns what they logged, by partition.
 fn by_kafka(folder: &Path, kafka: &Kafka, now: i64) -> BTreeMap<String, Outcome> {
     let mut command = kafka.program("RetainLogs");
-    command
-        .arg(folder.join("server.properties"))
-        .arg(folder.join("topics"))
-        .arg(now.to_string());
+    command.arg(folder.join("server.properties")).arg(folder.join("topics")).arg(now.to_string());
     let output = command.run("a pass of retention by Kafka's own logs");
     fs::write(folder.join("kafka.log"), &output).unwrap();
     assert!(output.ends_with("DONE\n"), "{output}");
@@ -505,11 +419,7 @@ fn by_kafka(folder: &Path, kafka: &Kafka, now: i64) -> BTreeMap<String, Outcome>
             _ => {
                 let deleted = deleted(line);
                 if let (Some(name), false) = (&now, deleted.is_empty()) {
-                    outcomes
-                        .entry(name.clone())
-                        .or_default()
-                        .deleted
-                        .extend(deleted);
+                    outcomes.entry(name.clone()).or_default().deleted.extend(deleted);
                 }
             }
         }

@@ -37,10 +37,7 @@ fn fetched_again(version: &str) {
     boot(&mut brokers);
     let acknowledged = folder.join("acknowledged");
     let mut command = kafka.attached("256m", "Acknowledged");
-    command
-        .arg(bootstrap(&brokers))
-        .arg(&acknowledged)
-        .args(["2", "3"]);
+    command.arg(bootstrap(&brokers)).arg(&acknowledged).args(["2", "3"]);
     let mut producer = Process::spawn(&mut command, &folder.join("producer.log"));
     producer.wait_for("READY", STARTUP_TIMEOUT);
     replicas(&kafka, &brokers, "1,2,3");
@@ -96,11 +93,7 @@ fn damage(broker: &Broker, name: &str) {
 
 /// Checks that krescue refuses when it has only this host's metadata, which lists this broker in the ISR.
 fn refused(broker: &Broker, version: &str, name: &str) {
-    let target = Target {
-        folder: broker.folder(),
-        version,
-        now: now_ms(),
-    };
+    let target = Target { folder: broker.folder(), version, now: now_ms() };
     let decision = format!("{name}=set-aside");
     let answer = target.run(&["recover", "--json", "--decide", &decision]);
     assert_eq!(answer.exit, 3, "{}", answer.text);
@@ -110,42 +103,21 @@ fn refused(broker: &Broker, version: &str, name: &str) {
     assert_eq!(line["verdict"], "ask");
     assert_eq!(line["in_sync_elsewhere"].as_array().unwrap().len(), 2);
     let mut lines = answer.lines.iter();
-    let finding = lines
-        .find(|line| line["code"] == "decision_refused")
-        .unwrap();
+    let finding = lines.find(|line| line["code"] == "decision_refused").unwrap();
     let text = finding["text"].as_str().unwrap();
-    assert!(
-        text.contains("could become leader with an empty log"),
-        "{text}"
-    );
+    assert!(text.contains("could become leader with an empty log"), "{text}");
 }
 
 /// Moves a replica to the quarantine, based on the answers of the running cluster. Returns its size in bytes.
 fn set_aside(broker: &Broker, bootstrap: &str, version: &str, name: &str) -> u64 {
     let dir = partition_dir(broker.folder(), name);
-    let target = Target {
-        folder: broker.folder(),
-        version,
-        now: now_ms(),
-    };
+    let target = Target { folder: broker.folder(), version, now: now_ms() };
     let decision = format!("{name}=set-aside");
-    let words = [
-        "--bootstrap",
-        bootstrap,
-        "recover",
-        "--json",
-        "--partition",
-        name,
-        "--decide",
-        &decision,
-    ];
+    let words = ["--bootstrap", bootstrap, "recover", "--json", "--partition", name, "--decide", &decision];
     // The queried broker may learn of the shrunk ISR later than the one that reported it.
     let begin = Instant::now();
     while (target.run(&words).lines.iter()).any(|line| line["code"] == "decision_refused") {
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "{bootstrap} stays behind"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "{bootstrap} stays behind");
     }
     let answer = target.run(&[&words[..], &["--apply", "--yes-to-all"]].concat());
     assert_eq!(answer.exit, 0, "{}", answer.tail());
@@ -167,10 +139,7 @@ fn partition_dir(folder: &Path, name: &str) -> PathBuf {
 fn more(acknowledged: &Path) {
     let (begin, before) = (Instant::now(), lines(acknowledged).len());
     while lines(acknowledged).len() < before + 1000 {
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "the producer stands still"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "the producer stands still");
         std::thread::sleep(std::time::Duration::from_millis(20));
     }
 }

@@ -5,9 +5,7 @@ use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex};
 
 use krescue::disk::DiskAction;
-use krescue::engine::{
-    Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, apply_here, start_plan,
-};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, apply_here, start_plan};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::Timestamp;
 
@@ -40,9 +38,7 @@ fn in_the_middle(version: &str) {
     spec.hand_over = HandOver::Clean;
     spec.decisions.others = OnLoss::LikeKafka;
     spec.state_dir = Some(state.clone());
-    let plan = PlanStore::new(&state)
-        .save(start_plan(spec).unwrap().join().unwrap())
-        .unwrap();
+    let plan = PlanStore::new(&state).save(start_plan(spec).unwrap().join().unwrap()).unwrap();
 
     let (reached, middle) = channel();
     let (go_on, may_go_on) = channel::<()>();
@@ -74,9 +70,6 @@ fn in_the_middle(version: &str) {
     let log = broker.output();
     assert!(log.contains("Skipping recovery of"), "{log}");
     broker.kill();
-    eprintln!(
-        "{version}: {} damaged logs, a broker in the middle",
-        damaged.len()
-    );
+    eprintln!("{version}: {} damaged logs, a broker in the middle", damaged.len());
     fs::remove_dir_all(&folder).unwrap();
 }

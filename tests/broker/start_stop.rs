@@ -9,19 +9,10 @@ use crate::support::terminal::{Terminal, confirm};
 fn start_and_stop(host: &Systemd, start: &str, stop: &str) {
     assert_eq!(host.printed("preflight", "Start the broker: "), start);
     let mut command = CommandBuilder::new("nsenter");
-    command.args([
-        "--all",
-        "--target",
-        &host.init,
-        env!("CARGO_BIN_EXE_krescue"),
-    ]);
+    command.args(["--all", "--target", &host.init, env!("CARGO_BIN_EXE_krescue")]);
     command.env("KRESCUE_STATE_DIR", host.home.join("state"));
     let mut terminal = Terminal::open(command, (80, 24));
-    assert!(
-        terminal
-            .see_wrapped("press B to start the broker")
-            .contains("STOPPED")
-    );
+    assert!(terminal.see_wrapped("press B to start the broker").contains("STOPPED"));
     terminal.type_keys("B");
     terminal.see_wrapped(&format!("$ {start}"));
     confirm(&mut terminal);
@@ -42,11 +33,7 @@ fn start_and_stop(host: &Systemd, start: &str, stop: &str) {
 
     let audit = host.krescue("audit").lines;
     let done = audit.iter().filter(|it| it["outcome"] == "done");
-    assert_eq!(
-        done.map(|it| it["line"].as_str().unwrap())
-            .collect::<Vec<_>>(),
-        [start, stop]
-    );
+    assert_eq!(done.map(|it| it["line"].as_str().unwrap()).collect::<Vec<_>>(), [start, stop]);
 }
 
 #[test]
@@ -77,10 +64,6 @@ fn a_program_of_supervisord_is_stopped_and_not_the_unit_of_supervisord() {
           systemctl daemon-reload; systemctl start supervisor",
     );
     host.wait_until("supervisorctl pid");
-    start_and_stop(
-        &host,
-        "supervisorctl start kafka",
-        "supervisorctl stop kafka",
-    );
+    start_and_stop(&host, "supervisorctl start kafka", "supervisorctl stop kafka");
     host.run("systemctl is-active supervisor");
 }

@@ -24,12 +24,7 @@ fn held_and_explained(name: &str, unit_dir: &str) {
     host.run(&host.printed("preflight", "Start the broker: "));
     host.wait_for_startup(1);
     let status = host.krescue("status");
-    assert_eq!(
-        (status.exit, &status.lines[0]["broker"]),
-        (0, &"running".into()),
-        "{}",
-        status.tail()
-    );
+    assert_eq!((status.exit, &status.lines[0]["broker"]), (0, &"running".into()), "{}", status.tail());
 
     host.run(&host.printed("preflight --fix", "Stop the broker first: "));
     assert!(!host.shell("systemctl start kafka").status.success());
@@ -37,28 +32,16 @@ fn held_and_explained(name: &str, unit_dir: &str) {
     let stopped = host.krescue("preflight");
     let summary = stopped.lines.last().unwrap();
     assert_eq!(summary["verdict"], "safe_to_start", "{}", stopped.tail());
-    assert!(
-        summary["last_stop"].to_string().contains("SIGTERM"),
-        "{summary}"
-    );
+    assert!(summary["last_stop"].to_string().contains("SIGTERM"), "{summary}");
 
     // The JVM refuses this option before Kafka logs anything.
     let start = host.printed("preflight", "Start the broker: ");
-    host.run(&format!(
-        "systemctl set-environment JAVA_TOOL_OPTIONS=-XX:+NoSuchOption && {start}"
-    ));
+    host.run(&format!("systemctl set-environment JAVA_TOOL_OPTIONS=-XX:+NoSuchOption && {start}"));
     host.wait_until("journalctl -u kafka | grep -q status=1/FAILURE");
     let failed = host.krescue("preflight");
     let summary = failed.lines.last().unwrap();
-    assert_eq!(
-        (failed.exit, &summary["verdict"]),
-        (3, &"start_with_care".into()),
-        "{summary}"
-    );
-    assert!(
-        summary["last_stop"].to_string().contains("NoSuchOption"),
-        "{summary}"
-    );
+    assert_eq!((failed.exit, &summary["verdict"]), (3, &"start_with_care".into()), "{summary}");
+    assert!(summary["last_stop"].to_string().contains("NoSuchOption"), "{summary}");
 
     host.run("systemctl unset-environment JAVA_TOOL_OPTIONS && systemctl start kafka");
     host.wait_for_startup(2);
@@ -77,9 +60,7 @@ fn without_jvm(name: &str, lines: &str) -> Systemd {
     let home = target().join(format!("kafka/systemd-{name}"));
     let _ = fs::remove_dir_all(&home);
     fs::create_dir_all(&home).unwrap();
-    let files = unpack(include_bytes!(
-        "../golden/retention/node-4.4.0-clean.tar.zst"
-    ));
+    let files = unpack(include_bytes!("../golden/retention/node-4.4.0-clean.tar.zst"));
     for (name, bytes) in files.iter().filter(|(name, _)| name.starts_with("data")) {
         if name.ends_with('/') {
             fs::create_dir_all(home.join(name)).unwrap();
@@ -99,16 +80,14 @@ fn without_jvm(name: &str, lines: &str) -> Systemd {
          && printf '#!/bin/sh\ntest ! -e /run/crash && exec sleep infinity\n' > bin/kafka-server-start.sh && chmod +x bin/*"
     ));
     let command = "/etc/kafka/bin/kafka-server-start.sh /etc/kafka/server.properties";
-    install(
-        &host,
-        "kafka.service",
-        &format!("[Service]\nExecStart={command}\n{lines}"),
-    );
+    install(&host, "kafka.service", &format!("[Service]\nExecStart={command}\n{lines}"));
     host
 }
 
 fn install(host: &Systemd, file: &str, text: &str) {
-    host.run(&format!("cd /etc/systemd/system && mkdir -p kafka.service.d && echo '{text}' > {file} && systemctl daemon-reload"));
+    host.run(&format!(
+        "cd /etc/systemd/system && mkdir -p kafka.service.d && echo '{text}' > {file} && systemctl daemon-reload"
+    ));
 }
 
 /// Asserts the verdict and a part of the next step. Returns the summary.
@@ -117,24 +96,14 @@ fn expect(host: &Systemd, verdict: &str, step: &str) -> Value {
     let answer = host.krescue("preflight");
     let summary = answer.lines.last().unwrap();
     assert_eq!(summary["verdict"], verdict, "{}", answer.tail());
-    assert!(
-        summary["next_text"].as_str().unwrap().contains(step),
-        "{summary}"
-    );
+    assert!(summary["next_text"].as_str().unwrap().contains(step), "{summary}");
     summary.clone()
 }
 
 /// Runs the command with which the next step ends.
 #[track_caller]
 fn follow(host: &Systemd, summary: &Value) {
-    host.run(
-        summary["next_text"]
-            .as_str()
-            .unwrap()
-            .rsplit_once(": ")
-            .unwrap()
-            .1,
-    );
+    host.run(summary["next_text"].as_str().unwrap().rsplit_once(": ").unwrap().1);
     host.run("journalctl --sync");
 }
 
@@ -142,11 +111,7 @@ fn follow(host: &Systemd, summary: &Value) {
 fn raise_timeout(host: &Systemd, summary: &Value) {
     let mut words = summary["next_text"].as_str().unwrap().split(' ');
     let setting = words.find(|it| it.contains("Sec=")).unwrap();
-    install(
-        host,
-        "kafka.service.d/override.conf",
-        &format!("[Service]\n{setting}"),
-    );
+    install(host, "kafka.service.d/override.conf", &format!("[Service]\n{setting}"));
 }
 
 #[track_caller]
@@ -163,10 +128,7 @@ fn assert_cured(host: &Systemd) {
 
 #[test]
 fn a_missing_environment_file_forbids_the_start() {
-    let host = without_jvm(
-        "environment",
-        "EnvironmentFile=-/etc/optional\nEnvironmentFile=/etc/%p.env",
-    );
+    let host = without_jvm("environment", "EnvironmentFile=-/etc/optional\nEnvironmentFile=/etc/%p.env");
     expect(&host, FORBIDDEN, "/etc/kafka.env");
     assert_start_fails(&host);
     expect(&host, FORBIDDEN, "/etc/kafka.env");
@@ -190,36 +152,18 @@ fn a_missing_environment_file_that_names_the_configuration_forbids_the_start() {
 
 #[test]
 fn an_environment_file_that_a_dependency_writes_allows_the_start() {
-    let host = without_jvm(
-        "provider",
-        "EnvironmentFile=/run/env\n[Unit]\nWants=env.service\nAfter=env.service",
-    );
-    install(
-        &host,
-        "env.service",
-        "[Service]\nType=oneshot\nExecStart=touch /run/env",
-    );
+    let host = without_jvm("provider", "EnvironmentFile=/run/env\n[Unit]\nWants=env.service\nAfter=env.service");
+    install(&host, "env.service", "[Service]\nType=oneshot\nExecStart=touch /run/env");
     follow(&host, &expect(&host, CARE, "systemctl start kafka"));
 }
 
 #[test]
 fn a_failed_dependency_is_named_through_the_units_between() {
-    let host = without_jvm(
-        "dependency",
-        "[Unit]\nRequires=disks.target\nAfter=disks.target",
-    );
+    let host = without_jvm("dependency", "[Unit]\nRequires=disks.target\nAfter=disks.target");
     assert_start_fails(&host);
     expect(&host, FORBIDDEN, "disks.target");
-    install(
-        &host,
-        "disks.target",
-        "[Unit]\nRequires=un\\x2dlock.service\nAfter=un\\x2dlock.service",
-    );
-    install(
-        &host,
-        r"'un\x2dlock.service'",
-        "[Service]\nType=oneshot\nExecStart=test -e /run/key",
-    );
+    install(&host, "disks.target", "[Unit]\nRequires=un\\x2dlock.service\nAfter=un\\x2dlock.service");
+    install(&host, r"'un\x2dlock.service'", "[Service]\nType=oneshot\nExecStart=test -e /run/key");
     assert_start_fails(&host);
     let summary = expect(&host, FORBIDDEN, "lock.service");
     host.run("touch /run/key");
@@ -229,15 +173,8 @@ fn a_failed_dependency_is_named_through_the_units_between() {
 
 #[test]
 fn a_masked_dependency_forbids_the_start_and_a_killed_one_does_not() {
-    let host = without_jvm(
-        "masked",
-        "[Unit]\nRequires=other.service\nAfter=other.service",
-    );
-    install(
-        &host,
-        "/lib/systemd/system/other.service",
-        "[Service]\nExecStart=sleep infinity",
-    );
+    let host = without_jvm("masked", "[Unit]\nRequires=other.service\nAfter=other.service");
+    install(&host, "/lib/systemd/system/other.service", "[Service]\nExecStart=sleep infinity");
     host.run("systemctl mask --runtime other");
     assert_start_fails(&host);
     follow(&host, &expect(&host, FORBIDDEN, "unmask"));
@@ -258,20 +195,12 @@ fn a_timeout_in_exec_start_pre_warns_until_it_is_raised() {
 
 #[test]
 fn a_reached_start_limit_is_reset_by_the_start_command() {
-    let host = without_jvm(
-        "limit",
-        "Restart=always\n[Unit]\nStartLimitBurst=2\nStartLimitIntervalSec=1h",
-    );
+    let host = without_jvm("limit", "Restart=always\n[Unit]\nStartLimitBurst=2\nStartLimitIntervalSec=1h");
     host.run("touch /run/crash && systemctl start kafka");
     host.wait_until("journalctl -u kafka | grep -q 'too quickly'");
     host.run("rm /run/crash");
     assert_start_fails(&host);
-    assert!(
-        host.krescue("preflight")
-            .lines
-            .iter()
-            .any(|it| it["rule"] == "systemd_start_limit")
-    );
+    assert!(host.krescue("preflight").lines.iter().any(|it| it["rule"] == "systemd_start_limit"));
     follow(&host, &expect(&host, CARE, "reset-failed"));
     host.run("systemctl is-active kafka && systemctl stop kafka && journalctl --sync");
     expect(&host, SAFE, ": systemctl start kafka");
@@ -281,11 +210,7 @@ fn a_reached_start_limit_is_reset_by_the_start_command() {
 fn a_kill_by_the_stop_timeout_warns_until_it_is_raised() {
     let host = Systemd::with_broker("stop", "/etc/systemd/system");
     // The JVM ignores this signal, so the stop is too slow on any machine.
-    install(
-        &host,
-        "kafka.service.d/override.conf",
-        "[Service]\nTimeoutStopSec=1\nKillSignal=SIGWINCH",
-    );
+    install(&host, "kafka.service.d/override.conf", "[Service]\nTimeoutStopSec=1\nKillSignal=SIGWINCH");
     host.run("systemctl start kafka");
     host.wait_for_startup(1);
     host.run("systemctl stop kafka && journalctl --sync");
@@ -302,10 +227,7 @@ fn a_kill_by_the_stop_timeout_warns_until_it_is_raised() {
 
 #[test]
 fn a_mask_hides_no_obstacle() {
-    let host = without_jvm(
-        "held",
-        "EnvironmentFile=/run/env\n[Unit]\nRequires=disks.target",
-    );
+    let host = without_jvm("held", "EnvironmentFile=/run/env\n[Unit]\nRequires=disks.target");
     host.run("mv /etc/systemd/system/kafka.service /lib/systemd/system && systemctl mask --runtime kafka");
     expect(&host, FORBIDDEN, "disks.target");
     install(&host, "disks.target", "[Unit]");

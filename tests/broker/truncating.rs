@@ -10,12 +10,10 @@ use std::path::{Path, PathBuf};
 
 use krescue::disk::RealStorage;
 use krescue::engine::{
-    Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, TruncationSpec, Who, apply_here,
-    start_plan,
+    Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, TruncationSpec, Who, apply_here, start_plan,
 };
 use krescue::plan::{
-    EvidenceSource, HandOver, LogConfig, PartitionPlan, ReplicaEvidence, StopState,
-    TruncationTarget, Verdict,
+    EvidenceSource, HandOver, LogConfig, PartitionPlan, ReplicaEvidence, StopState, TruncationTarget, Verdict,
 };
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
@@ -23,9 +21,7 @@ use crate::partial_plans::configs;
 use crate::recovery_equivalence::number;
 use crate::reference_loader::work_folder;
 use crate::support::batches::batches;
-use crate::support::checkpoint::{
-    self, CLEANER, HIGH_WATERMARK, LOG_START, Offsets, RECOVERY_POINT,
-};
+use crate::support::checkpoint::{self, CLEANER, HIGH_WATERMARK, LOG_START, Offsets, RECOVERY_POINT};
 use crate::support::compare::{differences, is_compared, order};
 use crate::support::random::Random;
 use crate::support::source::Source;
@@ -62,10 +58,7 @@ fn rounds(version: &str) {
     let [mut cut, mut in_batch, mut same, mut refused] = [0; 4];
     let first = number("KRESCUE_SEED", 1);
     for seed in first..first + number("KRESCUE_ROUNDS", 2) {
-        for (from, stop) in [
-            (clean.as_path(), StopState::Clean),
-            (source.folder.as_path(), StopState::Unclean),
-        ] {
+        for (from, stop) in [(clean.as_path(), StopState::Clean), (source.folder.as_path(), StopState::Unclean)] {
             let place = folder.join(format!("{stop:?}-{seed}").to_lowercase());
             let round = Round::run(&source, from, &place, (stop, seed));
             let report = round.judge();
@@ -133,8 +126,7 @@ impl<'a> Round<'a> {
             // A compaction that was killed early leaves this file, which Kafka deletes at startup.
             for partition in DIRS.map(|dir| side.join(dir).join("compacted-0")) {
                 if partition.is_dir() {
-                    fs::write(partition.join("00000000000000000000.log.cleaned"), [0; 100])
-                        .unwrap();
+                    fs::write(partition.join("00000000000000000000.log.cleaned"), [0; 100]).unwrap();
                 }
             }
         }
@@ -142,14 +134,7 @@ impl<'a> Round<'a> {
         let asked = targets(before, &mut Random::new(seed));
         let told = kafka(source, by_kafka, &asked);
         let plans = krescue(source, ours, &asked);
-        Self {
-            source,
-            place: place.to_owned(),
-            stop,
-            asked,
-            told,
-            plans,
-        }
+        Self { source, place: place.to_owned(), stop, asked, told, plans }
     }
 
     fn judge(&self) -> Report {
@@ -157,18 +142,13 @@ impl<'a> Round<'a> {
         let [mut cut, mut same, mut refused, mut in_batch] = [0; 4];
         for (path, asked) in &self.asked {
             let (told, plan) = (self.told[path], &self.plans[path]);
-            let mut say =
-                |text: String| wrong.push(format!("{path} to {asked}: {text}; Kafka: {told:?}"));
+            let mut say = |text: String| wrong.push(format!("{path} to {asked}: {text}; Kafka: {told:?}"));
             let untouched = self.tree("before", path) == self.tree("ours", path);
             match (&plan.verdict, told.offset) {
-                (Verdict::Truncate(truncation), Some(offset))
-                    if (told.log_start..told.log_end).contains(&offset) =>
-                {
+                (Verdict::Truncate(truncation), Some(offset)) if (told.log_start..told.log_end).contains(&offset) => {
                     cut += 1;
                     in_batch += usize::from(plan.log_end_offset != Some(Offset(offset)));
-                    if truncation.offset != Offset(offset)
-                        || truncation.end_before != Offset(told.log_end)
-                    {
+                    if truncation.offset != Offset(offset) || truncation.end_before != Offset(told.log_end) {
                         say(format!("{truncation:?}"));
                     }
                     let lines = differences(
@@ -196,13 +176,7 @@ impl<'a> Round<'a> {
         }
         wrong.extend(self.checkpoints());
         wrong.extend(self.boots());
-        Report {
-            cut,
-            in_batch,
-            same,
-            refused,
-            wrong,
-        }
+        Report { cut, in_batch, same, refused, wrong }
     }
 
     fn tree(&self, side: &str, path: &str) -> Tree {
@@ -212,10 +186,7 @@ impl<'a> Round<'a> {
     /// Compares the checkpoints. Entries of truncated logs must equal Kafka's, and all others must be unchanged.
     fn checkpoints(&self) -> Vec<String> {
         let mut wrong = Vec::new();
-        for (dir, name) in DIRS
-            .iter()
-            .flat_map(|dir| CHECKPOINTS.map(|name| (dir, name)))
-        {
+        for (dir, name) in DIRS.iter().flat_map(|dir| CHECKPOINTS.map(|name| (dir, name))) {
             let read = |side: &str| checkpoint::read(&self.place.join(side).join(dir).join(name));
             let [before, by_kafka, ours] = ["before", "kafka", "ours"].map(read);
             let mut expected = before;
@@ -234,9 +205,7 @@ impl<'a> Round<'a> {
             wrong.extend((expected != ours).then(|| {
                 let differing = |a: &Offsets, b: &Offsets| {
                     let lines = a.iter().filter(|(key, offset)| b.get(key) != Some(offset));
-                    lines
-                        .map(|(key, offset)| format!("{key:?} {offset}"))
-                        .collect::<Vec<_>>()
+                    lines.map(|(key, offset)| format!("{key:?} {offset}")).collect::<Vec<_>>()
                 };
                 format!(
                     "{dir}/{name}: expected {:?}, found {:?}",
@@ -257,18 +226,14 @@ impl<'a> Round<'a> {
     /// Loads both results with Kafka. They must be the same log, with the planned start and end offsets.
     fn boots(&self) -> Vec<String> {
         let beyond = |(path, _): (&String, &PartitionPlan)| (path.clone(), i64::MAX.to_string());
-        let truncated = self
-            .plans
-            .iter()
-            .filter(|(_, plan)| matches!(plan.verdict, Verdict::Truncate(_)));
+        let truncated = self.plans.iter().filter(|(_, plan)| matches!(plan.verdict, Verdict::Truncate(_)));
         let asked: Asked = truncated.map(beyond).collect();
         if self.stop == StopState::Clean {
             for dir in DIRS {
                 fs::write(self.place.join("kafka").join(dir).join(MARKER), "").unwrap();
             }
         }
-        let [by_kafka, ours] =
-            ["kafka", "ours"].map(|side| kafka(self.source, &self.place.join(side), &asked));
+        let [by_kafka, ours] = ["kafka", "ours"].map(|side| kafka(self.source, &self.place.join(side), &asked));
         let mut wrong = Vec::new();
         for path in asked.keys() {
             let end = self.plans[path].log_end_offset.unwrap().0;
@@ -278,11 +243,8 @@ impl<'a> Round<'a> {
                     ours[path], by_kafka[path]
                 ));
             }
-            let lines = differences(
-                order(&self.source.kafka.version),
-                &self.tree("kafka", path),
-                &self.tree("ours", path),
-            );
+            let lines =
+                differences(order(&self.source.kafka.version), &self.tree("kafka", path), &self.tree("ours", path));
             if !lines.is_empty() {
                 wrong.push(format!("{path}, booted:\n    {}", lines.join("\n    ")));
             }
@@ -332,10 +294,7 @@ pub(crate) fn targets(folder: &Path, random: &mut Random) -> Asked {
 }
 
 fn target(partition: &Path, start: Option<i64>, random: &mut Random) -> String {
-    let tree = tree::read(partition, |name| {
-        name.rsplit_once('.')
-            .is_some_and(|(_, suffix)| suffix == "log")
-    });
+    let tree = tree::read(partition, |name| name.rsplit_once('.').is_some_and(|(_, suffix)| suffix == "log"));
     let segments: Vec<(i64, Vec<_>)> = tree
         .iter()
         .map(|(name, content)| {
@@ -344,16 +303,11 @@ fn target(partition: &Path, start: Option<i64>, random: &mut Random) -> String {
         })
         .collect();
     let all: Vec<_> = segments.iter().flat_map(|(_, batches)| batches).collect();
-    let end = all
-        .last()
-        .map_or(segments[0].0, |batch| batch.last_offset + 1);
+    let end = all.last().map_or(segments[0].0, |batch| batch.last_offset + 1);
     let start = start.unwrap_or(0).max(segments[0].0);
     let epochs = fs::read_to_string(partition.join("leader-epoch-checkpoint")).unwrap();
-    let epochs: Vec<i32> = epochs
-        .lines()
-        .skip(2)
-        .map(|line| line.split(' ').next().unwrap().parse().unwrap())
-        .collect();
+    let epochs: Vec<i32> =
+        epochs.lines().skip(2).map(|line| line.split(' ').next().unwrap().parse().unwrap()).collect();
     let transactional: Vec<_> = all.windows(2).filter(|pair| pair[1].control).collect();
     match random.below(12) {
         0 | 1 if !all.is_empty() => {
@@ -369,10 +323,7 @@ fn target(partition: &Path, start: Option<i64>, random: &mut Random) -> String {
         7 => "hw".to_owned(),
         8 => "lso".to_owned(),
         9 if !epochs.is_empty() => {
-            format!(
-                "epoch:{}",
-                random.pick(&epochs) + i32::from(random.one_in(3))
-            )
+            format!("epoch:{}", random.pick(&epochs) + i32::from(random.one_in(3)))
         }
         // Between data and the marker that ends its transaction.
         10 if !transactional.is_empty() => random.pick(&transactional)[1].base_offset.to_string(),
@@ -392,11 +343,7 @@ pub(crate) fn kafka(source: &Source, folder: &Path, asked: &Asked) -> BTreeMap<S
     let targets = folder.join("targets");
     fs::write(&targets, lines).unwrap();
     let mut command = source.kafka.program("TruncateLogs");
-    command
-        .arg(folder.join("server.properties"))
-        .arg(folder.join("topics"))
-        .arg(source.now.to_string())
-        .arg(targets);
+    command.arg(folder.join("server.properties")).arg(folder.join("topics")).arg(source.now.to_string()).arg(targets);
     let output = command.run("truncating the logs with Kafka's own LogManager");
     assert!(output.ends_with("DONE\n"), "{output}");
     let relative = |path: &str| {
@@ -409,22 +356,10 @@ pub(crate) fn kafka(source: &Source, folder: &Path, asked: &Asked) -> BTreeMap<S
             let words: Vec<_> = line.split('\t').collect();
             let number = |at: usize| words[at].parse().unwrap();
             match words[..] {
-                ["TRUNCATED", path, ..] => Some((
-                    relative(path),
-                    Told {
-                        offset: Some(number(3)),
-                        log_start: number(4),
-                        log_end: number(5),
-                    },
-                )),
-                ["UNKNOWN", path, _] => Some((
-                    relative(path),
-                    Told {
-                        offset: None,
-                        log_start: 0,
-                        log_end: 0,
-                    },
-                )),
+                ["TRUNCATED", path, ..] => {
+                    Some((relative(path), Told { offset: Some(number(3)), log_start: number(4), log_end: number(5) }))
+                }
+                ["UNKNOWN", path, _] => Some((relative(path), Told { offset: None, log_start: 0, log_end: 0 })),
                 ["REFUSED", path, cause] => panic!("{path}: {cause}"),
                 _ => None,
             }
@@ -459,32 +394,19 @@ fn krescue(source: &Source, folder: &Path, asked: &Asked) -> BTreeMap<String, Pa
     };
     let topics: BTreeMap<String, LogConfig> = configs(&folder.join("topics"));
     let version = source.kafka.version.parse().unwrap();
-    let mut spec = PlanSpec::new(
-        DIRS.map(|dir| folder.join(dir)).to_vec(),
-        version,
-        Timestamp(source.now),
-    );
+    let mut spec = PlanSpec::new(DIRS.map(|dir| folder.join(dir)).to_vec(), version, Timestamp(source.now));
     spec.replicas = std::sync::Arc::new(move |_| Some(alone.clone()));
     spec.truncation = Some(truncation);
     spec.hand_over = HandOver::Clean;
-    spec.topic_configs =
-        std::sync::Arc::new(move |topic| topics.get(topic).copied().unwrap_or_default());
+    spec.topic_configs = std::sync::Arc::new(move |topic| topics.get(topic).copied().unwrap_or_default());
     let state = folder.with_extension("state");
     spec.quarantine = Some(folder.with_extension("quarantine"));
     let made = start_plan(spec).unwrap().join().unwrap();
     let stored = PlanStore::new(&state).save(made).unwrap();
-    let mut job = JobSpec::of(
-        &stored,
-        Timestamp(source.now),
-        Who::named("a test"),
-        Confirmed::YesToAll,
-    );
+    let mut job = JobSpec::of(&stored, Timestamp(source.now), Who::named("a test"), Confirmed::YesToAll);
     job.threads = Some(2);
     let outcome = apply_here(&RealStorage, &state, &stored, &job, |_| ());
-    assert!(
-        matches!(outcome, JobOutcome::Done | JobOutcome::DoneButLeft { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, JobOutcome::Done | JobOutcome::DoneButLeft { .. }), "{outcome:?}");
     let plans = stored.plan.log_dirs.into_iter().flat_map(|dir| {
         let name = dir.path.file_name().unwrap().to_string_lossy().into_owned();
         let logs = dir.partitions.into_iter();

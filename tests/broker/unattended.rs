@@ -35,10 +35,7 @@ fn install(name: &str) -> Systemd {
 /// Returns the command line of one of Kafka's tools.
 fn tool(class: &str) -> String {
     let java = Kafka::resolve("4.4.0").java("256m", &format!("org.apache.kafka.tools.{class}"));
-    let words: Vec<_> = java
-        .get_args()
-        .map(|it| format!("'{}'", it.display()))
-        .collect();
+    let words: Vec<_> = java.get_args().map(|it| format!("'{}'", it.display())).collect();
     format!(
         "{} -XX:-UseContainerSupport {} --bootstrap-server localhost:9092 --topic orders",
         java.get_program().display(),
@@ -69,7 +66,9 @@ fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
     host.wait_for_startup(1);
     produce(&host);
     host.run("! systemctl is-enabled krescue-prescan && systemctl enable --now krescue-prescan");
-    host.wait_until(r#""$KRESCUE" status --prometheus /run/metrics; grep 'prescan_unscanned_bytes{.* 0$' /run/metrics"#);
+    host.wait_until(
+        r#""$KRESCUE" status --prometheus /run/metrics; grep 'prescan_unscanned_bytes{.* 0$' /run/metrics"#,
+    );
     produce(&host);
 
     host.run(KILL);
@@ -77,10 +76,7 @@ fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
     let journal = output(&host, "journalctl -o cat -u 'krescue-*'");
     assert_eq!(recovered_by_kafka(&host), "", "{journal}");
     // Root has used the scan of the broker's user.
-    assert!(
-        journal.contains("MiB that prescan had checked"),
-        "{journal}"
-    );
+    assert!(journal.contains("MiB that prescan had checked"), "{journal}");
     assert!(!journal.contains("systemctl"), "{journal}");
     host.wait_until(&format!(
         "{} | awk -F: '/^orders:/ {{ sum += $3 }} END {{ exit sum != 4000 }}'",
@@ -91,9 +87,7 @@ fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
     let jobs = output(&host, "ls /var/lib/krescue/jobs");
     assert_ne!(jobs, "");
     for verb in ["start", "restart"] {
-        host.run(&format!(
-            "systemctl {verb} kafka && ! systemctl is-failed krescue-recover"
-        ));
+        host.run(&format!("systemctl {verb} kafka && ! systemctl is-failed krescue-recover"));
     }
     host.wait_for_startup(3);
     assert_eq!(output(&host, "ls /var/lib/krescue/jobs"), jobs);
@@ -115,10 +109,7 @@ fn kafka_starts_after_an_open_decision_a_hang_and_a_missing_program() {
     drop(file);
     let damaged = fs::read(&segment).unwrap();
     host.run("! systemctl start krescue-recover");
-    assert!(
-        fs::read(&segment).unwrap() == damaged,
-        "the undecided partition has changed"
-    );
+    assert!(fs::read(&segment).unwrap() == damaged, "the undecided partition has changed");
     host.run("systemctl start kafka && systemctl is-failed krescue-recover");
     host.wait_for_startup(2);
     assert!(recovered_by_kafka(&host).contains("orders-0"));

@@ -34,18 +34,10 @@ fn only_the_undecided(version: &str) {
     let dir = corrupt(&source, &alone);
     tree::copy(&alone, &ours);
     source.write_properties(&ours);
-    let target = Target {
-        folder: &ours,
-        version,
-        now: source.now,
-    };
+    let target = Target { folder: &ours, version, now: source.now };
     let mut words = String::from("recover --json --hand-over clean --apply --yes-to-all");
     for line in target.run(&["recover", "--json"]).lines {
-        let name = format!(
-            "{}-{}",
-            line["topic"].as_str().unwrap_or(""),
-            line["partition"]
-        );
+        let name = format!("{}-{}", line["topic"].as_str().unwrap_or(""), line["partition"]);
         if line["kind"] == "partition"
             && line["verdict"] != "nothing"
             && line["verdict"] != "recover"
@@ -83,9 +75,7 @@ fn only_the_undecided(version: &str) {
 /// Corrupts the second batch of [`UNDECIDED`], and returns its log dir.
 fn corrupt(source: &Source, node: &Path) -> &'static str {
     let mut dirs = ["data1", "data2"].into_iter();
-    let dir = dirs
-        .find(|it| node.join(it).join(UNDECIDED).exists())
-        .unwrap();
+    let dir = dirs.find(|it| node.join(it).join(UNDECIDED).exists()).unwrap();
     let log = format!("{dir}/{UNDECIDED}/{:020}.log", 0);
     let mut bytes = fs::read(source.folder.join(&log)).unwrap();
     let position = batches(&bytes)[1].position;
@@ -97,14 +87,13 @@ fn corrupt(source: &Source, node: &Path) -> &'static str {
 /// Lets Kafka load the finished log dir, and each subset of the new files under the old recovery points. Records,
 /// indexes, transactions, producers and epochs must be those of Kafka's own recovery.
 fn check_interruptions(source: &Source, folder: &Path, dir: &str) {
-    let [before, after] =
-        ["alone", "ours"].map(|it| tree::read(&folder.join(it).join(dir), is_compared));
+    let [before, after] = ["alone", "ours"].map(|it| tree::read(&folder.join(it).join(dir), is_compared));
     let new = after.keys().filter(|it| !before.contains_key(*it));
     let new: Vec<&str> = new.filter_map(|it| it.strip_suffix("log")).collect();
     assert!(new.len() > 10, "{new:?}");
-    let mut finished = after.iter().filter(|(name, _)| {
-        name.ends_with("index") && !name.starts_with(UNDECIDED) && !name.starts_with("__cluster")
-    });
+    let mut finished = after
+        .iter()
+        .filter(|(name, _)| name.ends_with("index") && !name.starts_with(UNDECIDED) && !name.starts_with("__cluster"));
     let padded = finished.find(|(_, it)| it.length > it.bytes.len() as u64 + 12);
     assert_eq!(padded, None);
     let loaded = |side: &str, change: &dyn Fn(&Path)| -> Tree {
@@ -118,9 +107,7 @@ fn check_interruptions(source: &Source, folder: &Path, dir: &str) {
         for (_, index) in files.iter_mut().filter(|(name, _)| name.ends_with("index")) {
             index.length = index.bytes.len() as u64;
         }
-        files.retain(|name, it| {
-            !(new.iter().any(|stem| name.starts_with(stem)) && it.whole().is_empty())
-        });
+        files.retain(|name, it| !(new.iter().any(|stem| name.starts_with(stem)) && it.whole().is_empty()));
         fs::remove_dir_all(copy).unwrap();
         files
     };

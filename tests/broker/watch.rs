@@ -66,20 +66,11 @@ fn watch_to_the_end(mut broker: Broker, folder: &Path) {
     broker.wait_until_up();
     let lines = lines(&watch.output());
     assert_eq!(status.code(), Some(0), "{}", watch.output());
-    let progress: Vec<_> = lines
-        .iter()
-        .filter(|line| line["kind"] == "progress")
-        .collect();
+    let progress: Vec<_> = lines.iter().filter(|line| line["kind"] == "progress").collect();
     let of = |line: &Value, name: &str| line[name].as_u64().unwrap_or(0);
     for pair in progress.windows(2) {
-        assert!(
-            of(pair[0], "bytes_done") <= of(pair[1], "bytes_done"),
-            "{pair:?}"
-        );
-        assert!(
-            of(pair[0], "logs_done") <= of(pair[1], "logs_done"),
-            "{pair:?}"
-        );
+        assert!(of(pair[0], "bytes_done") <= of(pair[1], "bytes_done"), "{pair:?}");
+        assert!(of(pair[0], "logs_done") <= of(pair[1], "logs_done"), "{pair:?}");
     }
     let last = progress.last().unwrap();
     assert_eq!(of(last, "bytes_total"), structure.0, "what this boot reads");
@@ -97,31 +88,16 @@ fn watch_truncations(mut broker: Broker, folder: &Path) {
     broker.kill();
     assert!(!cut_tails(&node).is_empty());
     let before = log_sizes(&node);
-    let mut watch = Process::spawn(
-        &mut watch_command(&node, &[]),
-        &folder.join("watch-damaged"),
-    );
+    let mut watch = Process::spawn(&mut watch_command(&node, &[]), &folder.join("watch-damaged"));
     broker.start();
     let status = watch.wait(STARTUP_TIMEOUT);
     let log = broker.output();
-    let losing = [
-        "Record is corrupt",
-        "Deleting segments as part of log recovery",
-        "Found invalid offset",
-    ]
-    .iter()
-    .any(|words| log.contains(words));
-    assert_eq!(
-        status.code(),
-        Some(if losing { 3 } else { 0 }),
-        "{}",
-        watch.output()
-    );
-    let cuts = log.matches("Corruption found in segment").count();
-    let told = lines(&watch.output())
+    let losing = ["Record is corrupt", "Deleting segments as part of log recovery", "Found invalid offset"]
         .iter()
-        .filter(|line| line["code"] == "cut")
-        .count();
+        .any(|words| log.contains(words));
+    assert_eq!(status.code(), Some(if losing { 3 } else { 0 }), "{}", watch.output());
+    let cuts = log.matches("Corruption found in segment").count();
+    let told = lines(&watch.output()).iter().filter(|line| line["code"] == "cut").count();
     assert_eq!(told, cuts);
     assert!(cuts > 5, "{log}");
     broker.kill();
@@ -138,22 +114,14 @@ fn watch_a_kill(mut broker: Broker, folder: &Path) {
     watch.wait_for("\"phase\":\"starting\"", STARTUP_TIMEOUT);
     assert_eq!(broker.process_id(), Some(id));
     broker.kill();
-    assert_eq!(
-        watch.wait(STARTUP_TIMEOUT).code(),
-        Some(1),
-        "{}",
-        watch.output()
-    );
+    assert_eq!(watch.wait(STARTUP_TIMEOUT).code(), Some(1), "{}", watch.output());
 }
 
 /// Returns the length of each segment, by its path.
 fn log_sizes(node: &Path) -> BTreeMap<String, u64> {
     let mut sizes = BTreeMap::new();
     for dir in ["data1", "data2"].map(|dir| node.join(dir)) {
-        for log in fs::read_dir(dir)
-            .unwrap()
-            .map(|entry| entry.unwrap().path())
-        {
+        for log in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
             let files = fs::read_dir(&log).into_iter().flatten().flatten();
             for file in files.filter(|file| file.path().extension().is_some_and(|of| of == "log")) {
                 let len = file.metadata().unwrap().len();
@@ -214,7 +182,5 @@ pub(crate) fn bytes_that_are_read(node: &Path) -> BTreeMap<String, u64> {
 }
 
 pub(crate) fn lines(text: &str) -> Vec<Value> {
-    text.lines()
-        .filter_map(|line| serde_json::from_str(line).ok())
-        .collect()
+    text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
 }

@@ -64,14 +64,9 @@ fn measured(version: &str, threads: u32) {
     assert_eq!(last["bytes_done"].as_u64(), Some(total));
     // The counters are independent of recovery points. The total is the planned bytes plus one header for each batch.
     let read = truth.last().unwrap().bytes as f64 / total as f64;
-    assert!(
-        (1.0..1.0 + OFF / 100.0).contains(&read),
-        "{read} of what was planned was read"
-    );
+    assert!((1.0..1.0 + OFF / 100.0).contains(&read), "{read} of what was planned was read");
     let checked = compare(&lines, &truth, total);
-    eprintln!(
-        "{version}, {threads} threads: {total} bytes, {checked} progress lines within {OFF} %"
-    );
+    eprintln!("{version}, {threads} threads: {total} bytes, {checked} progress lines within {OFF} %");
     replayed(&folder);
     fs::remove_dir_all(&folder).unwrap();
 }
@@ -121,11 +116,7 @@ fn replayed(folder: &Path) {
     let output = command.env_clear().stdin(Stdio::null()).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success(), "{text}");
-    assert_eq!(
-        text.lines().nth(1),
-        Some("Result: The broker is up."),
-        "{text}"
-    );
+    assert_eq!(text.lines().nth(1), Some("Result: The broker is up."), "{text}");
     assert!(text.contains("LOSS"), "{text}");
 }
 
@@ -138,14 +129,7 @@ const BATCHES: i64 = 128;
 fn write_points(node: &Path) -> BTreeMap<(String, i64), u64> {
     let mut random = Random::new(11);
     let end = SEGMENTS * BATCHES;
-    let points = [
-        None,
-        Some(0),
-        Some(BATCHES + 40),
-        Some(2 * BATCHES),
-        Some(end),
-        Some(end + 1000),
-    ];
+    let points = [None, Some(0), Some(BATCHES + 40), Some(2 * BATCHES), Some(end), Some(end + 1000)];
     let mut sizes = BTreeMap::new();
     let mut lines = Vec::new();
     for (number, point) in points.iter().enumerate() {
@@ -153,9 +137,7 @@ fn write_points(node: &Path) -> BTreeMap<(String, i64), u64> {
         let dir = node.join("data1").join(&name);
         fs::create_dir(&dir).unwrap();
         for first in (0..SEGMENTS).map(|segment| segment * BATCHES) {
-            let log: Vec<u8> = (first..first + BATCHES)
-                .flat_map(|base| batch(base, &random.bytes(BATCH)))
-                .collect();
+            let log: Vec<u8> = (first..first + BATCHES).flat_map(|base| batch(base, &random.bytes(BATCH))).collect();
             let file = |ending: &str| dir.join(format!("{first:020}.{ending}"));
             fs::write(file("log"), &log).unwrap();
             fs::write(file("index"), []).unwrap();

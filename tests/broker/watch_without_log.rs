@@ -38,24 +38,12 @@ fn a_startup_without_a_log_is_inferred_from_threads_and_files() {
     let said = broker.output();
     for (dir, left) in dirs.iter().zip([0, 1]) {
         let logs = logs_of(&said, dir);
-        broker.wait_for(
-            &format!("({}/{logs} completed in {dir})", logs - left),
-            STARTUP_TIMEOUT,
-        );
+        broker.wait_for(&format!("({}/{logs} completed in {dir})", logs - left), STARTUP_TIMEOUT);
     }
     let all = dirs.iter().map(|dir| logs_of(&said, dir)).sum::<u64>();
-    watch.wait_for(
-        &format!("\"logs_done\":{},\"logs_total\":{all},", all - 1),
-        STARTUP_TIMEOUT,
-    );
+    watch.wait_for(&format!("\"logs_done\":{},\"logs_total\":{all},", all - 1), STARTUP_TIMEOUT);
     let line = lines(&watch.output()).pop().unwrap();
-    let waits = pipe
-        .parent()
-        .unwrap()
-        .file_name()
-        .unwrap()
-        .to_str()
-        .unwrap();
+    let waits = pipe.parent().unwrap().file_name().unwrap().to_str().unwrap();
     let done: u64 = reads.values().sum::<u64>() - reads[waits];
     assert_eq!(line["bytes_done"], done, "{line:#}");
     assert_eq!(line["bytes_total"], reads.values().sum::<u64>());
@@ -78,10 +66,7 @@ fn a_startup_without_a_log_is_inferred_from_threads_and_files() {
     broker.wait_for("Kafka Server started", STARTUP_TIMEOUT);
     let all_lines = lines(&watch.output());
     assert_eq!(all_lines.last().unwrap()["outcome"], "up");
-    let progress: Vec<_> = all_lines
-        .iter()
-        .filter(|line| line["kind"] == "progress")
-        .collect();
+    let progress: Vec<_> = all_lines.iter().filter(|line| line["kind"] == "progress").collect();
     for pair in progress.windows(2) {
         for name in ["bytes_done", "logs_done"] {
             let of = |line: &Value| line[name].as_u64().unwrap_or(0);
@@ -97,24 +82,10 @@ fn a_startup_without_a_log_is_inferred_from_threads_and_files() {
     let mut broker = launch(&source, &node, &folder);
     watch.wait_for("\"phase\":\"loading\"", STARTUP_TIMEOUT);
     broker.stop(Signal::SIGKILL);
-    assert_eq!(
-        watch.wait(STARTUP_TIMEOUT).code(),
-        Some(1),
-        "{}",
-        watch.output()
-    );
+    assert_eq!(watch.wait(STARTUP_TIMEOUT).code(), Some(1), "{}", watch.output());
     let end = lines(&watch.output()).pop().unwrap();
-    assert!(
-        end["text"]
-            .as_str()
-            .unwrap()
-            .contains("only its log has the cause"),
-        "{end}"
-    );
-    eprintln!(
-        "4.4.0: {} of {all} logs and {done} bytes told without a log",
-        all - 1
-    );
+    assert!(end["text"].as_str().unwrap().contains("only its log has the cause"), "{end}");
+    eprintln!("4.4.0: {} of {all} logs and {done} bytes told without a log", all - 1);
     fs::remove_dir_all(&folder).unwrap();
 }
 

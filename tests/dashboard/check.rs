@@ -19,18 +19,13 @@ fn the_verdict_comes_with_the_scan_and_the_step_after_it() {
     assert_eq!(session.banner().next.key, None);
     session.run_to(Stage::Complete);
     assert_eq!(session.labels, ["CHECKING", "DO NOT START"]);
-    assert!(
-        session.banner().reason.contains("208 records"),
-        "{:?}",
-        session.banner()
-    );
+    assert!(session.banner().reason.contains("208 records"), "{:?}", session.banner());
     assert_eq!(session.banner().next.key, Some('R'));
 }
 
 #[test]
 fn a_fatal_rule_forbids_the_start_before_the_scan() {
-    let mut session =
-        EventLoop::open(|it| std::fs::create_dir(it.join("data1/lost+found")).unwrap());
+    let mut session = EventLoop::open(|it| std::fs::create_dir(it.join("data1/lost+found")).unwrap());
     session.run_to(Stage::Rules);
     assert_eq!(session.labels, ["CHECKING", "DO NOT START"]);
     assert!(session.dashboard.is_check_scanning());
@@ -57,22 +52,15 @@ fn the_check_the_panes_and_a_plan_list_each_partition_once() {
     let watch = inotify::init(CreateFlags::NONBLOCK).unwrap();
     let mut listings = std::collections::BTreeMap::new();
     let mut session = EventLoop::open(|folder| {
-        let entries = std::fs::read_dir(folder.join("data1"))
-            .unwrap()
-            .map(|it| it.unwrap().path());
+        let entries = std::fs::read_dir(folder.join("data1")).unwrap().map(|it| it.unwrap().path());
         for dir in entries.filter(|it| it.is_dir() && !it.ends_with("__cluster_metadata-0")) {
             let id = inotify::add_watch(&watch, &dir, WatchFlags::OPEN | WatchFlags::ACCESS);
             listings.insert(id.unwrap(), (dir, 0));
         }
     });
     session.run_to(Stage::Complete);
-    session.run_until(|world| {
-        world.retention.is_some()
-            && world
-                .volumes
-                .as_ref()
-                .is_some_and(|it| it.report.is_whole())
-    });
+    session
+        .run_until(|world| world.retention.is_some() && world.volumes.as_ref().is_some_and(|it| it.report.is_whole()));
     session.act(Operation::Recover(crate::app::operation::Target::All));
     session.run_until(|world| world.plan.is_some());
     let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
@@ -89,10 +77,7 @@ fn the_check_the_panes_and_a_plan_list_each_partition_once() {
             listings.get_mut(&event.wd()).unwrap().1 += 1;
         }
     }
-    assert!(
-        listings.len() > 5 && listings.values().all(|it| it.1 == 1),
-        "{listings:#?}"
-    );
+    assert!(listings.len() > 5 && listings.values().all(|it| it.1 == 1), "{listings:#?}");
 }
 
 #[test]
@@ -101,10 +86,7 @@ fn a_stopped_check_gives_no_all_clear() {
     session.run_to(Stage::Rules);
     session.dashboard.stop_check();
     let banner = session.banner();
-    assert_eq!(
-        (banner.label, banner.next.key),
-        ("START WITH CARE", Some('r'))
-    );
+    assert_eq!((banner.label, banner.next.key), ("START WITH CARE", Some('r')));
 }
 
 #[test]
@@ -125,18 +107,9 @@ fn the_banner_waits_for_the_gate_and_its_refusal_starts_a_check() {
     session.act(Operation::Scan);
     session.run_until(|world| world.plan.is_some());
     let dashboard = &mut session.dashboard;
-    let flags = Flags {
-        switches: vec!["--read-only"],
-        ..Flags::default()
-    };
-    let read_only = Settings::read(
-        &session.folder.path().join("none"),
-        std::env::vars_os().take(0),
-        &flags,
-    );
-    let Settings {
-        policy, read_only, ..
-    } = read_only.unwrap();
+    let flags = Flags { switches: vec!["--read-only"], ..Flags::default() };
+    let read_only = Settings::read(&session.folder.path().join("none"), std::env::vars_os().take(0), &flags);
+    let Settings { policy, read_only, .. } = read_only.unwrap();
     let settings = &mut std::sync::Arc::make_mut(&mut dashboard.context).settings;
     (settings.policy, settings.read_only) = (policy, read_only);
     let plan = dashboard.state.world.plan.as_ref().unwrap().hash.clone();
@@ -164,11 +137,7 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     std::sync::Arc::make_mut(&mut session.dashboard.context).now_given = false;
     session.run_until(|world| world.logs.advice().is_some());
     let banner = session.banner();
-    assert_eq!(
-        (banner.label, banner.next.key),
-        ("DO NOT START", Some('R')),
-        "{banner:?}"
-    );
+    assert_eq!((banner.label, banner.next.key), ("DO NOT START", Some('R')), "{banner:?}");
     assert!(banner.reason.contains("Still checking"), "{banner:?}");
 
     let key = crossterm::event::KeyCode::Char('R');
@@ -182,8 +151,5 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     assert_eq!(world.logs.report().unwrap().stage, Stage::Rules);
     assert_eq!(world.plan.as_ref().unwrap().plan.act, PlanKind::CleanUp);
     let top = session.dashboard.state.view.top();
-    assert!(
-        matches!(top, Some(crate::app::state::Overlay::Plan(_))),
-        "{top:?}"
-    );
+    assert!(matches!(top, Some(crate::app::state::Overlay::Plan(_))), "{top:?}");
 }

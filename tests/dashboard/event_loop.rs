@@ -22,11 +22,7 @@ use crate::tui::{Appearance, Charset};
 
 /// Returns a new folder whose path is as long as `/var/lib/kafka`, so that lines always wrap alike.
 pub(super) fn folder() -> TempDir {
-    tempfile::Builder::new()
-        .prefix("kr")
-        .rand_bytes(7)
-        .tempdir_in("/tmp")
-        .unwrap()
+    tempfile::Builder::new().prefix("kr").rand_bytes(7).tempdir_in("/tmp").unwrap()
 }
 
 pub(super) struct EventLoop {
@@ -55,12 +51,7 @@ impl EventLoop {
             ..Flags::default()
         };
         let context = Context {
-            settings: Settings::read(
-                &folder.path().join("none"),
-                std::env::vars_os().take(0),
-                &flags,
-            )
-            .unwrap(),
+            settings: Settings::read(&folder.path().join("none"), std::env::vars_os().take(0), &flags).unwrap(),
             now: tree.now,
             now_given: true,
             whose: DataOrigin::Demo,
@@ -73,11 +64,7 @@ impl EventLoop {
             candidates: find_candidates(&context).unwrap().candidates,
             context,
             notes: Vec::new(),
-            look: Appearance {
-                theme: Theme::built_in(false),
-                charset: Charset::Ascii,
-                log_times: false,
-            },
+            look: Appearance { theme: Theme::built_in(false), charset: Charset::Ascii, log_times: false },
             remote: false,
             show: Show::Host,
         });
@@ -85,12 +72,7 @@ impl EventLoop {
         dashboard.state.now = NOW;
         dashboard.state.setup.zone = jiff::tz::TimeZone::UTC;
         dashboard.start(Show::Host);
-        Self {
-            dashboard,
-            messages,
-            labels: Vec::new(),
-            folder,
-        }
+        Self { dashboard, messages, labels: Vec::new(), folder }
     }
 
     pub(super) fn banner(&self) -> HostVerdict {
@@ -107,14 +89,10 @@ impl EventLoop {
         is_done: impl Fn(&State) -> bool,
         filter: fn(&mut State, &mut Message) -> bool,
     ) {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .build()
-            .unwrap();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         while !is_done(&self.dashboard.state) {
             let limit = std::time::Duration::from_mins(2);
-            let message =
-                runtime.block_on(async { tokio::time::timeout(limit, self.messages.recv()).await });
+            let message = runtime.block_on(async { tokio::time::timeout(limit, self.messages.recv()).await });
             let mut message = message.unwrap().unwrap();
             if filter(&mut self.dashboard.state, &mut message) {
                 self.dashboard.on_message(message);

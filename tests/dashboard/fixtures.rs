@@ -34,39 +34,22 @@ impl Host {
             damage(&folder.join("data2"));
         });
         event_loop.run_filtered(
-            |state| {
-                state
-                    .world
-                    .logs
-                    .report()
-                    .is_some_and(|it| it.stage == Stage::Complete)
-            },
+            |state| state.world.logs.report().is_some_and(|it| it.stage == Stage::Complete),
             make_repeatable,
         );
         let mut session = Session::new();
         session.state.clone_from(&event_loop.dashboard.state);
         session.state.view.pane = PaneId::Overview;
-        Self {
-            session,
-            event_loop,
-        }
+        Self { session, event_loop }
     }
 
     /// Presses keys, and waits for the answers to what they request.
     pub(super) fn press(&mut self, keys: &str) {
         self.session.type_keys(keys);
         let mut effects = self.session.take();
-        effects.retain(|it| {
-            matches!(
-                it,
-                Effect::ReadForm(_) | Effect::Plan(_) | Effect::ReadBytes { .. }
-            )
-        });
+        effects.retain(|it| matches!(it, Effect::ReadForm(_) | Effect::Plan(_) | Effect::ReadBytes { .. }));
         self.run(effects, |State { view, .. }| {
-            let has_bytes = view
-                .detail
-                .as_ref()
-                .is_none_or(|it| it.asked.is_none() || it.bytes.is_some());
+            let has_bytes = view.detail.as_ref().is_none_or(|it| it.asked.is_none() || it.bytes.is_some());
             has_bytes && view.dialogs.request.is_none() && view.pending == Pending::Nothing
         });
     }
@@ -89,19 +72,10 @@ impl Host {
     fn planned(&mut self, partition: Option<&str>, on_loss: OnLoss) -> State {
         let before = self.session.state.clone();
         let scope = partition.map_or(Scope::All, |name| {
-            let dir = before
-                .world
-                .logs
-                .dirs
-                .iter()
-                .find(|it| it.path.join(name).exists());
+            let dir = before.world.logs.dirs.iter().find(|it| it.path.join(name).exists());
             Scope::Logs(vec![(dir.unwrap().path.clone(), name.to_owned())])
         });
-        let request = PlanRequest {
-            scope,
-            on_loss,
-            ..PlanRequest::default()
-        };
+        let request = PlanRequest { scope, on_loss, ..PlanRequest::default() };
         self.event_loop.dashboard.start_planning(request);
         self.run(Vec::new(), |state| state.world.plan.is_some());
         std::mem::replace(&mut self.session.state, before)
@@ -111,8 +85,7 @@ impl Host {
     pub(super) fn line(&mut self, text: &str) -> String {
         let screen = self.session.screen(120, 32);
         let line = screen.lines().find(|line| line.contains(text));
-        line.unwrap_or_else(|| panic!("{text}\n{screen}"))
-            .to_owned()
+        line.unwrap_or_else(|| panic!("{text}\n{screen}")).to_owned()
     }
 }
 

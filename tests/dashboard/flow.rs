@@ -11,9 +11,7 @@ use crate::plan::{HandOver, OnLoss, TruncationTarget};
 use crate::terms::{LeaderEpoch, Offset};
 
 fn apply(session: &Session) -> Effect {
-    Effect::Apply {
-        plan: hash(session),
-    }
+    Effect::Apply { plan: hash(session) }
 }
 
 fn armed_with(plan: Plan) -> Session {
@@ -50,12 +48,7 @@ fn typed_ahead_keys_confirm_nothing() {
 
 #[test]
 fn no_is_the_default() {
-    for key in [
-        KeyCode::Enter,
-        KeyCode::Esc,
-        KeyCode::Char('n'),
-        KeyCode::Char('a'),
-    ] {
+    for key in [KeyCode::Enter, KeyCode::Esc, KeyCode::Char('n'), KeyCode::Char('a')] {
         let mut session = armed_with(Plan::Indexes);
         session.type_keys(":plan\na");
         session.later(600);
@@ -84,10 +77,7 @@ fn the_menu_decides_on_the_open_partition() {
         panic!("not a plan");
     };
     assert_eq!(request.on_loss, OnLoss::LikeKafka);
-    let alone = vec![(
-        session.state.world.logs.dirs[0].path.clone(),
-        "payments-1".to_owned(),
-    )];
+    let alone = vec![(session.state.world.logs.dirs[0].path.clone(), "payments-1".to_owned())];
     assert_eq!(request.scope, Scope::Logs(alone));
     let mut session = crashed();
     session.type_keys(":payments-1\n:leave\n");
@@ -144,12 +134,7 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
     let mut session = crashed();
     session.type_keys(":truncate orders-1 to-offset x\n");
     assert!(session.screen(80, 24).contains("x is not a whole number"));
-    assert!(
-        !session
-            .take_acts()
-            .iter()
-            .any(|act| matches!(act, Effect::Plan(_)))
-    );
+    assert!(!session.take_acts().iter().any(|act| matches!(act, Effect::Plan(_))));
 }
 
 #[test]
@@ -168,26 +153,13 @@ fn quitting_asks_while_something_runs() {
     let mut session = with_plan(Plan::Trim);
     session.type_keys("q");
     assert_eq!(requests(&mut session), [Effect::Quit]);
-    session.event(Event::WorkStarted {
-        kind: WorkKind::Apply {
-            job: "J".to_owned(),
-            plan: hash(&session),
-        },
-        at: NOW,
-    });
+    session.event(Event::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: hash(&session) }, at: NOW });
     session.type_keys("q");
     assert_eq!(requests(&mut session), []);
     session.press(KeyCode::Esc);
     session.type_keys("qt");
-    assert_eq!(
-        requests(&mut session),
-        [Effect::StopJob {
-            job: "J".to_owned()
-        }]
-    );
-    session.event(Event::Work(JobEvent::Ended {
-        outcome: JobOutcome::Stopped,
-    }));
+    assert_eq!(requests(&mut session), [Effect::StopJob { job: "J".to_owned() }]);
+    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Stopped }));
     assert_eq!(requests(&mut session), [Effect::Quit]);
 }
 
@@ -248,14 +220,9 @@ fn a_hand_over_is_chosen_in_the_plan() {
 #[test]
 fn the_result_of_a_job_outlasts_a_slow_check() {
     let mut session = armed_with(Plan::Indexes);
-    let kind = WorkKind::Apply {
-        job: "1".to_owned(),
-        plan: hash(&session),
-    };
+    let kind = WorkKind::Apply { job: "1".to_owned(), plan: hash(&session) };
     session.event(Event::WorkStarted { kind, at: NOW });
-    session.event(Event::Work(JobEvent::Ended {
-        outcome: JobOutcome::Done,
-    }));
+    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
     session.later(60_000);
     assert!(session.state.view.notice.is_some());
     session.type_keys("2");

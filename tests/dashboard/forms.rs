@@ -70,12 +70,7 @@ fn the_whole_loss_is_visible_at_80x24_while_the_plan_is_confirmed() {
 
 #[test]
 fn escape_at_any_step_of_a_recovery_leaves_no_trace() {
-    for steps in [
-        &["R"][..],
-        &["R", "j\n"],
-        &["R", "j\n", "w"],
-        &["R", "\n", "A"],
-    ] {
+    for steps in [&["R"][..], &["R", "j\n"], &["R", "j\n", "w"], &["R", "\n", "A"]] {
         let mut host = Host::crashed();
         let before = host.session.screen(120, 32);
         for keys in steps {
@@ -106,8 +101,7 @@ fn another_startup_mode_keeps_the_choices() {
     host.press("j\n");
     host.line("Kafka skips recovery");
     host.press("A");
-    host.session
-        .assert_readable("72 records of payments-1 (offsets 333 to 404,");
+    host.session.assert_readable("72 records of payments-1 (offsets 333 to 404,");
     host.line("Kafka repeats the whole recovery");
 }
 
@@ -133,8 +127,7 @@ fn each_damaged_partition_gets_its_own_choice_and_the_selected_one_comes_first()
     host.session.press(KeyCode::Left);
     host.line("› Truncate only the damaged segment");
     host.press("a");
-    host.session
-        .assert_readable("72 records of payments-1 (offsets 333 to 404,");
+    host.session.assert_readable("72 records of payments-1 (offsets 333 to 404,");
     host.session.assert_readable("Salvages orders-1");
 }
 
@@ -142,33 +135,23 @@ fn each_damaged_partition_gets_its_own_choice_and_the_selected_one_comes_first()
 fn a_truncation_is_checked_and_previewed_as_it_is_typed() {
     let mut host = Host::crashed();
     host.press("Tnope");
-    host.session
-        .assert_readable("This broker has no partition named nope.");
+    host.session.assert_readable("This broker has no partition named nope.");
     host.session.press(KeyCode::Esc);
     host.press("Trders-1\n");
     host.line("Offsets 0 to 264.");
     host.press("100");
-    host.session
-        .assert_readable("165 records of orders-1 (offsets 100 to 264,");
+    host.session.assert_readable("165 records of orders-1 (offsets 100 to 264,");
     keep("truncate-form", &mut host.session);
     host.session.type_keys("0\n");
-    host.session
-        .assert_readable("The offset must be below 265, the log end offset.");
-    assert_eq!(
-        host.session.take_acts(),
-        [],
-        "an invalid offset makes no plan"
-    );
+    host.session.assert_readable("The offset must be below 265, the log end offset.");
+    assert_eq!(host.session.take_acts(), [], "an invalid offset makes no plan");
     host.session.press(KeyCode::Backspace);
     host.session.type_keys("\n");
     let effects = host.session.take_acts();
     let Some(Effect::Plan(request)) = effects.last() else {
         panic!("{effects:?}");
     };
-    assert_eq!(
-        request.truncation,
-        Some(TruncationTarget::Offset(Offset(100)))
-    );
+    assert_eq!(request.truncation, Some(TruncationTarget::Offset(Offset(100))));
     assert_eq!(host.session.state.view.pane, PaneId::Overview);
 }
 
@@ -221,14 +204,7 @@ fn the_help_lists_the_forms_and_explains_the_terms() {
 
 #[test]
 fn every_dialog_is_drawn_at_any_size_and_keeps_what_was_typed() {
-    for steps in [
-        &["R"][..],
-        &["R", "\n", "w"],
-        &["Torders-1\n10"],
-        &["x"],
-        &[":rec"],
-        &["/x("],
-    ] {
+    for steps in [&["R"][..], &["R", "\n", "w"], &["Torders-1\n10"], &["x"], &[":rec"], &["/x("]] {
         let mut host = Host::crashed();
         for keys in steps {
             host.press(keys);

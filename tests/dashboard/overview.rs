@@ -59,14 +59,8 @@ fn the_filter_belongs_to_the_focused_pane() {
 #[test]
 fn a_long_notice_is_shown_whole_and_the_keys_stay() {
     let mut session = crashed();
-    let text = format!(
-        "Cannot write /srv/{}/state: the disk is full.",
-        "日本語".repeat(20)
-    );
-    session.event(Event::Notice {
-        level: Level::Error,
-        text: text.clone(),
-    });
+    let text = format!("Cannot write /srv/{}/state: the disk is full.", "日本語".repeat(20));
+    session.event(Event::Notice { level: Level::Error, text: text.clone() });
     session.assert_readable(&text);
     let screen = session.screen(80, 24);
     assert!(screen.trim_end().ends_with("? Help  q Quit"), "{screen}");

@@ -26,10 +26,7 @@ fn selected(session: &mut Session) -> String {
 #[test]
 fn the_smallest_overview_names_the_worst_partition_and_its_loss() {
     let screen = crashed().screen(80, 24);
-    assert!(
-        screen.lines().take(3).any(|it| it.contains("payments-1")),
-        "{screen}"
-    );
+    assert!(screen.lines().take(3).any(|it| it.contains("payments-1")), "{screen}");
     assert!(screen.contains(" 208 records at risk ┐"), "{screen}");
 }
 

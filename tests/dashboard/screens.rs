@@ -167,26 +167,12 @@ fn a_small_screen_says_what_must_not_be_done() {
 
 #[test]
 fn every_screen_fits_every_size() {
-    let openers = [
-        "",
-        "2",
-        "7",
-        "2x",
-        "2?",
-        "2:re",
-        "/a",
-        ":plan\n",
-        ":arm\n:plan\na",
-        "y",
-        ":payments-1\n",
-    ];
+    let openers = ["", "2", "7", "2x", "2?", "2:re", "/a", ":plan\n", ":arm\n:plan\na", "y", ":payments-1\n"];
     for keys in openers {
         let mut session = crashed();
         session.later(10_000);
         session.type_keys(keys);
-        for width in [
-            0, 1, 2, 3, 10, 39, 40, 41, 59, 79, 80, 103, 118, 120, 200, 500,
-        ] {
+        for width in [0, 1, 2, 3, 10, 39, 40, 41, 59, 79, 80, 103, 118, 120, 200, 500] {
             for height in [0, 1, 2, 3, 9, 10, 11, 23, 24, 26, 31, 50, 120] {
                 session.screen(width, height);
             }

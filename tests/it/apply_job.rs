@@ -16,11 +16,7 @@ use crate::support::storage::StoppingStorage;
 use crate::support::volumes::fast_tempdir;
 
 fn spec(dir: &Path, hand_over: HandOver) -> PlanSpec {
-    let mut spec = PlanSpec::new(
-        vec![dir.to_owned()],
-        KafkaVersion::NEWEST_KNOWN,
-        Timestamp(1_700_000_100_000),
-    );
+    let mut spec = PlanSpec::new(vec![dir.to_owned()], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_100_000));
     spec.hand_over = hand_over;
     spec.decisions.others = OnLoss::LikeKafka;
     spec
@@ -48,10 +44,7 @@ fn a_torn_tail_is_trimmed_and_quarantined_and_the_hand_over_is_written() {
     let tree = torn();
     let state = tree.path("state");
     let tail = std::fs::read(tree.t0(3000, "log")).unwrap()[SEGMENT - BATCH..].to_vec();
-    let plan = stored(
-        &state,
-        with_quarantine(&tree, &tree.path("d1"), HandOver::Clean),
-    );
+    let plan = stored(&state, with_quarantine(&tree, &tree.path("d1"), HandOver::Clean));
     assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
     let log = std::fs::metadata(tree.t0(3000, "log")).unwrap();
     assert_eq!(log.len(), u64::try_from(SEGMENT - BATCH).unwrap());
@@ -60,11 +53,7 @@ fn a_torn_tail_is_trimmed_and_quarantined_and_the_hand_over_is_written() {
     let points = std::fs::read_to_string(tree.path("d1/recovery-point-offset-checkpoint")).unwrap();
     assert_eq!(points, "0\n1\nt 0 3990\n");
     let kept = contents(&tree.path("quarantine"));
-    assert!(
-        kept.values().any(|bytes| *bytes == tail),
-        "{:?}",
-        kept.keys()
-    );
+    assert!(kept.values().any(|bytes| *bytes == tail), "{:?}", kept.keys());
     assert!(kept.keys().any(|path| {
         let name = path.file_name().unwrap().to_str().unwrap();
         name.starts_with("recovery-point-offset-checkpoint~")
@@ -72,10 +61,7 @@ fn a_torn_tail_is_trimmed_and_quarantined_and_the_hand_over_is_written() {
     let mode = std::fs::metadata(tree.path("quarantine")).unwrap().mode();
     assert_eq!(mode & 0o777, 0o700);
     let audit = std::fs::read_to_string(state.join(AUDIT_FILE)).unwrap();
-    let acts: Vec<&str> = audit
-        .lines()
-        .filter(|line| line.contains("\"act\":\"log\""))
-        .collect();
+    let acts: Vec<&str> = audit.lines().filter(|line| line.contains("\"act\":\"log\"")).collect();
     assert_eq!(acts.len(), 1);
     assert!(acts[0].contains("cut_sha256\":\""));
     assert!(acts[0].contains(&plan.hash));
@@ -92,10 +78,7 @@ fn an_emptied_log_is_quarantined_completely() {
     tree.edit(&tree.t0(0, "log"), |bytes| bytes[300] ^= 1);
     let bad = std::fs::read(tree.t0(0, "log")).unwrap();
     let state = tree.path("state");
-    let plan = stored(
-        &state,
-        with_quarantine(&tree, &tree.path("d1"), HandOver::Verify),
-    );
+    let plan = stored(&state, with_quarantine(&tree, &tree.path("d1"), HandOver::Verify));
     assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
     assert_eq!(std::fs::metadata(tree.t0(0, "log")).unwrap().len(), 0);
     let kept = contents(&tree.path("quarantine"));
@@ -157,10 +140,7 @@ fn kill_everywhere(name: &str, tree: &Tree, hand_over: HandOver, marked: bool) {
         copy_tree(&tree.path("d1"), &work.path().join("d1"));
         let killed = run(&StoppingStorage::after(stop), work.path());
         assert!(
-            matches!(
-                killed,
-                JobOutcome::Failed { .. } | JobOutcome::Refused { .. }
-            ),
+            matches!(killed, JobOutcome::Failed { .. } | JobOutcome::Refused { .. }),
             "{name} {hand_over:?} {stop}: {killed:?}"
         );
         let rerun = run(&StoppingStorage::never(), work.path());
@@ -171,17 +151,9 @@ fn kill_everywhere(name: &str, tree: &Tree, hand_over: HandOver, marked: bool) {
             files.remove(Path::new("recovery-point-offset-checkpoint"));
             files.remove(Path::new(".kafka_cleanshutdown"));
         }
-        assert_eq!(
-            got.keys().collect::<Vec<_>>(),
-            want.keys().collect::<Vec<_>>(),
-            "{name} {hand_over:?} {stop}"
-        );
+        assert_eq!(got.keys().collect::<Vec<_>>(), want.keys().collect::<Vec<_>>(), "{name} {hand_over:?} {stop}");
         for (path, bytes) in &want {
-            assert!(
-                got[path] == *bytes,
-                "{name} {hand_over:?} {stop}: {}",
-                path.display()
-            );
+            assert!(got[path] == *bytes, "{name} {hand_over:?} {stop}: {}", path.display());
         }
     }
 }
@@ -203,11 +175,7 @@ fn new_files_inherit_the_owner_and_mode_of_existing_files() {
             std::os::unix::fs::chown(tree.path(dir), Some(1234), Some(2345)).unwrap();
         }
     }
-    std::fs::set_permissions(
-        tree.path("d1/meta.properties"),
-        std::fs::Permissions::from_mode(0o600),
-    )
-    .unwrap();
+    std::fs::set_permissions(tree.path("d1/meta.properties"), std::fs::Permissions::from_mode(0o600)).unwrap();
     let plan = stored(&state, spec(&tree.path("d1"), HandOver::Clean));
     assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
     for entry in std::fs::read_dir(tree.path("d1/t-0")).unwrap() {
@@ -316,11 +284,7 @@ fn an_immutable_file_is_refused_before_any_change() {
     let tree = torn();
     let path = tree.t0(3000, "log");
     let chattr = |flag: &str| {
-        std::process::Command::new("chattr")
-            .arg(flag)
-            .arg(&path)
-            .output()
-            .is_ok_and(|output| output.status.success())
+        std::process::Command::new("chattr").arg(flag).arg(&path).output().is_ok_and(|output| output.status.success())
     };
     if !chattr("+i") {
         skip("root, chattr of e2fsprogs and a file system with the immutable flag");
@@ -350,8 +314,5 @@ fn a_log_that_was_not_selected_is_not_left_behind() {
     tree.edit(&tree.path("d1/v-0/00000000000000000000.log"), |bytes| {
         bytes[300] ^= 1;
     });
-    assert_eq!(
-        apply(&RealStorage, &state, &select("v")),
-        JobOutcome::DoneButLeft { left: 1 }
-    );
+    assert_eq!(apply(&RealStorage, &state, &select("v")), JobOutcome::DoneButLeft { left: 1 });
 }

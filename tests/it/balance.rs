@@ -22,15 +22,9 @@ pub(crate) fn write_uneven_broker(home: &Path, mounts: bool) -> DemoTree {
     let new = home.join("data3");
     fs::create_dir(&new).unwrap();
     let meta = fs::read_to_string(broker.log_dirs[0].join("meta.properties")).unwrap();
-    let ids = meta
-        .lines()
-        .filter(|line| !line.starts_with("directory.id"));
+    let ids = meta.lines().filter(|line| !line.starts_with("directory.id"));
     let meta = ids.chain(["directory.id=AAAAAAAAAAAAAAAAAAA33A\n"]);
-    fs::write(
-        new.join("meta.properties"),
-        meta.collect::<Vec<_>>().join("\n"),
-    )
-    .unwrap();
+    fs::write(new.join("meta.properties"), meta.collect::<Vec<_>>().join("\n")).unwrap();
     broker.log_dirs.push(new);
     for dir in broker.log_dirs.iter_mut().filter(|_| mounts) {
         let volume = dir.with_extension("volume");
@@ -38,19 +32,11 @@ pub(crate) fn write_uneven_broker(home: &Path, mounts: bool) -> DemoTree {
         copy_tree(dir, &volume.join("data"));
         *dir = volume.join("data");
     }
-    let dirs: Vec<_> = broker
-        .log_dirs
-        .iter()
-        .map(|it| it.to_str().unwrap())
-        .collect();
+    let dirs: Vec<_> = broker.log_dirs.iter().map(|it| it.to_str().unwrap()).collect();
     let config = fs::read_to_string(&broker.config).unwrap();
     // No command is to reach a broker that runs on this machine.
     let config = config.replace(":9092", ":0").replace(":9093", ":0");
-    fs::write(
-        &broker.config,
-        format!("{config}\nlog.dirs={}\n", dirs.join(",")),
-    )
-    .unwrap();
+    fs::write(&broker.config, format!("{config}\nlog.dirs={}\n", dirs.join(","))).unwrap();
     broker
 }
 
@@ -76,10 +62,7 @@ impl Host {
         let entries = |dir: &Path| fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
         let mut files = BTreeMap::new();
         for dir in &self.broker.log_dirs {
-            for file in entries(dir)
-                .filter(|it| it.is_dir())
-                .flat_map(|it| entries(&it))
-            {
+            for file in entries(dir).filter(|it| it.is_dir()).flat_map(|it| entries(&it)) {
                 // A copy leaves out the files that Kafka deletes at startup.
                 let suffix = file.extension().unwrap_or_default();
                 if suffix != "deleted" {
@@ -122,25 +105,15 @@ fn balances(host: &Host, apply_plan: impl Fn(&str)) {
     let moved = moves(&plan);
     let sources: BTreeSet<_> = moved.iter().map(|it| it["dir"].as_str().unwrap()).collect();
     assert_eq!(sources.len(), 2, "{moved:?}");
-    assert!(
-        !host.broker.log_dirs[2]
-            .join(moved[0]["dir_name"].as_str().unwrap())
-            .exists()
-    );
+    assert!(!host.broker.log_dirs[2].join(moved[0]["dir_name"].as_str().unwrap()).exists());
     let hash = plan.summary()["plan"].as_str().unwrap().to_owned();
     apply_plan(&hash);
     for line in &moved {
         let [from, to] = ["dir", "to_dir"].map(|key| Path::new(line[key].as_str().unwrap()));
         let name = line["dir_name"].as_str().unwrap();
-        assert!(
-            to.join(name).is_dir() && !from.join(name).exists(),
-            "{line}"
-        );
+        assert!(to.join(name).is_dir() && !from.join(name).exists(), "{line}");
     }
-    assert!(
-        host.partition_files() == files,
-        "the files of the partitions differ"
-    );
+    assert!(host.partition_files() == files, "the files of the partitions differ");
     assert_eq!(host.checkpoint_entries(), entries);
     let again = host.run("balance --json").exits(0);
     for dir in again.kind("balance") {
@@ -171,11 +144,7 @@ fn copies_between_volumes_are_resumed_after_each_kill() {
         let mut kills = 0;
         // Each run gets further than the one before.
         for changes in (1..).map(|run| run * run) {
-            match apply(
-                &StoppingStorage::in_the_middle_after(changes),
-                &state,
-                &plan,
-            ) {
+            match apply(&StoppingStorage::in_the_middle_after(changes), &state, &plan) {
                 JobOutcome::Done => break,
                 JobOutcome::Failed { cause } if cause.contains("killed") => kills += 1,
                 other => panic!("after {changes} changes: {other:?}"),
@@ -190,10 +159,8 @@ fn move_does_not_apply_the_other_moves_of_a_balance() {
     let host = Host::new(false);
     let plan = host.run("balance --json").exits(3);
     let (first, summary) = (moves(&plan).remove(0), plan.summary());
-    let [name, to, hash] =
-        [&first["dir_name"], &first["to_dir"], &summary["plan"]].map(|it| it.as_str().unwrap());
-    host.run(&format!("move {name} --to {to} --apply --yes {hash}"))
-        .exits(2);
+    let [name, to, hash] = [&first["dir_name"], &first["to_dir"], &summary["plan"]].map(|it| it.as_str().unwrap());
+    host.run(&format!("move {name} --to {to} --apply --yes {hash}")).exits(2);
 }
 
 #[test]
@@ -201,22 +168,11 @@ fn a_partition_that_cannot_be_moved_is_planned_around() {
     let host = Host::new(false);
     let first = moves(&host.run("balance --json").exits(3)).remove(0);
     let [dir, name] = ["dir", "dir_name"].map(|key| first[key].as_str().unwrap());
-    fs::write(
-        Path::new(dir)
-            .join(name)
-            .join("00000000000000000000.log.swap"),
-        "",
-    )
-    .unwrap();
+    fs::write(Path::new(dir).join(name).join("00000000000000000000.log.swap"), "").unwrap();
     let plan = host.run("balance --json").exits(3);
     let moved = moves(&plan);
     assert!(!moved.is_empty() && moved.iter().all(|it| it["dir_name"] != name));
-    assert!(
-        plan.finding("volume")["text"]
-            .as_str()
-            .unwrap()
-            .starts_with(name)
-    );
+    assert!(plan.finding("volume")["text"].as_str().unwrap().starts_with(name));
 }
 
 #[test]
@@ -224,11 +180,7 @@ fn nothing_is_moved_while_the_isr_is_unknown() {
     let host = Host::new(false);
     fs::remove_dir_all(host.broker.log_dirs[0].join("__cluster_metadata-0")).unwrap();
     let ran = host.run("balance --json --apply --yes-to-all").exits(3);
-    assert!(
-        ran.kind("balance")
-            .iter()
-            .all(|it| it["bytes"] == it["bytes_after"])
-    );
+    assert!(ran.kind("balance").iter().all(|it| it["bytes"] == it["bytes_after"]));
     assert!(ran.finding("volume")["text"].to_string().contains("ISR"));
 }
 

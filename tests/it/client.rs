@@ -27,14 +27,7 @@ fn asked(answer: impl Fn(&mut TcpStream, [u8; 4]) + Send + 'static, config: &str
     let home = tempfile::tempdir().unwrap();
     std::fs::write(home.path().join("client.properties"), config).unwrap();
     let address = peer(answer);
-    let words = [
-        "--bootstrap",
-        &address,
-        "--command-config",
-        "client.properties",
-        "replicas",
-        "--json",
-    ];
+    let words = ["--bootstrap", &address, "--command-config", "client.properties", "replicas", "--json"];
     run(home.path(), &words)
 }
 
@@ -54,15 +47,9 @@ fn frame(correlation: [u8; 4], message: &[u8]) -> Vec<u8> {
 
 #[test]
 fn a_two_gibibyte_frame_is_rejected_as_not_kafka() {
-    let ran = asked(
-        |stream, _| drop(stream.write_all(&[0x7f, 0xff, 0xff, 0xff, 0, 0])),
-        "",
-    );
+    let ran = asked(|stream, _| drop(stream.write_all(&[0x7f, 0xff, 0xff, 0xff, 0, 0])), "");
     fails(&ran, "did not respond with the Kafka protocol");
-    let ran = asked(
-        |stream, _| drop(stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n")),
-        "",
-    );
+    let ran = asked(|stream, _| drop(stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n")), "");
     fails(&ran, "did not respond with the Kafka protocol");
     let ran = asked(|stream, _| drop(stream.write_all(&[0xff; 64])), "");
     fails(&ran, "did not respond with the Kafka protocol");
@@ -70,13 +57,7 @@ fn a_two_gibibyte_frame_is_rejected_as_not_kafka() {
 
 #[test]
 fn a_truncated_frame_is_a_broken_connection() {
-    fails(
-        &asked(
-            |stream, _| drop(stream.write_all(&[0, 0, 0, 100, 1, 2, 3])),
-            "",
-        ),
-        "lost the connection",
-    );
+    fails(&asked(|stream, _| drop(stream.write_all(&[0, 0, 0, 100, 1, 2, 3])), ""), "lost the connection");
     fails(&asked(|_, _| (), ""), "lost the connection");
 }
 
@@ -121,27 +102,17 @@ fn a_broker_without_a_supported_api_version_is_reported() {
     };
     let ran = asked(alien, "");
     assert_eq!(ran.exit, 1);
-    assert!(
-        ran.err.contains("broker: 90 to 99, krescue: 0 to 13"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("broker: 90 to 99, krescue: 0 to 13"), "{}", ran.err);
 }
 
 #[test]
 fn no_message_contains_a_secret() {
     let config = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n\
         sasl.jaas.config=M required username=\"anna\" password=\"hunter2\";\n";
-    let ran = asked(
-        |stream, _| drop(stream.write_all(&[0x7f, 0xff, 0xff, 0xff])),
-        config,
-    );
+    let ran = asked(|stream, _| drop(stream.write_all(&[0x7f, 0xff, 0xff, 0xff])), config);
     assert_eq!(ran.exit, 1);
     assert!(!format!("{ran:?}").contains("hunter2"));
-    let ran = asked(
-        |_, _| (),
-        "security.protocol=SASL_SSL\nsasl.jaas.config=M required password=\"hunter2\";\n",
-    );
+    let ran = asked(|_, _| (), "security.protocol=SASL_SSL\nsasl.jaas.config=M required password=\"hunter2\";\n");
     assert_eq!(ran.exit, 2, "{ran:?}");
     assert!(ran.err.contains("GSSAPI") && ran.err.contains("kafka-topics.sh"));
     assert!(!format!("{ran:?}").contains("hunter2"));

@@ -38,10 +38,7 @@ fn codes(files: &Files, case: &str) -> BTreeSet<String> {
     let before = below(files, &format!("{case}/before/"));
     write(&before, dir.path());
     let mut codes = BTreeSet::new();
-    for path in before
-        .keys()
-        .filter(|path| !path.is_empty() && !path.ends_with('/'))
-    {
+    for path in before.keys().filter(|path| !path.is_empty() && !path.ends_with('/')) {
         let (exit, rows) = dump_rows(&dir.path().join(path), DumpDepth::Records);
         assert_eq!(rows[0]["kind"], "file", "{path}");
         let summary = rows.last().unwrap();
@@ -50,11 +47,7 @@ fn codes(files: &Files, case: &str) -> BTreeSet<String> {
         let found: Vec<_> = rows.iter().filter(|row| row["kind"] == "finding").collect();
         assert_eq!(summary["findings"], found.len(), "{path}");
         assert_eq!(exit == Exit::Findings, !found.is_empty(), "{path}");
-        codes.extend(
-            found
-                .iter()
-                .map(|row| row["code"].as_str().unwrap().to_owned()),
-        );
+        codes.extend(found.iter().map(|row| row["code"].as_str().unwrap().to_owned()));
     }
     codes
 }
@@ -110,24 +103,9 @@ fn metadata_records_are_decoded_and_secrets_are_hidden() {
     let log = "__cluster_metadata-0/00000000000000000000.log";
     let (exit, rows) = dump_rows(&dir.path().join(log), DumpDepth::Records);
     assert_eq!(exit, Exit::Ok);
-    let of = |kind: &str| {
-        rows.iter()
-            .filter(|row| row["kind"] == kind)
-            .collect::<Vec<_>>()
-    };
-    let types: BTreeSet<_> = of("metadata_record")
-        .iter()
-        .map(|row| row["type"].as_str().unwrap())
-        .collect();
-    for name in [
-        "Topic",
-        "Partition",
-        "PartitionChange",
-        "Config",
-        "RegisterBroker",
-        "RemoveTopic",
-        "NoOp",
-    ] {
+    let of = |kind: &str| rows.iter().filter(|row| row["kind"] == kind).collect::<Vec<_>>();
+    let types: BTreeSet<_> = of("metadata_record").iter().map(|row| row["type"].as_str().unwrap()).collect();
+    for name in ["Topic", "Partition", "PartitionChange", "Config", "RegisterBroker", "RemoveTopic", "NoOp"] {
         assert!(types.contains(name), "{types:?}");
     }
     assert_eq!(of("control_record")[0]["type"], "LEADER_CHANGE");
@@ -170,12 +148,7 @@ fn text_has_one_row_on_each_line() {
 fn a_missing_file_or_an_unknown_name_is_an_error() {
     let dir = tempfile::tempdir().unwrap();
     let fails = |name: &str| {
-        let result = dump(
-            &dir.path().join(name),
-            DumpDepth::Batches,
-            true,
-            &mut vec![],
-        );
+        let result = dump(&dir.path().join(name), DumpDepth::Batches, true, &mut vec![]);
         result.unwrap_err().exit
     };
     assert_eq!(fails("00000000000000000000.log"), Exit::Failed);
@@ -233,11 +206,7 @@ fn a_real_file_with_any_damage_is_dumped() {
     let dir = tempfile::tempdir().unwrap();
     write(&files, dir.path());
     let damages = prop::collection::vec(damage(), 1..4);
-    let config = ProptestConfig {
-        cases: 200,
-        failure_persistence: None,
-        ..ProptestConfig::default()
-    };
+    let config = ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() };
     proptest!(config, |(path in prop::sample::select(paths), damages in damages)| {
         let mut bytes = files[&path].clone();
         for damage in &damages {
@@ -258,10 +227,7 @@ fn a_properties_file_shows_only_what_is_known_to_be_harmless() {
         ("log.retention.ms", "7d"),
         ("listeners", "SSL://:9093,CONTROLLER://[::1]:9094"),
         ("controller.quorum.voters", "1@a:9093, 2@b:9093"),
-        (
-            "listener.name.ssl.ssl.keystore.location",
-            "/etc/kafka/a.jks",
-        ),
+        ("listener.name.ssl.ssl.keystore.location", "/etc/kafka/a.jks"),
         ("east.bootstrap.servers", "a:9092"),
         ("east->west.enabled", "true"),
     ];
@@ -282,11 +248,7 @@ fn a_properties_file_shows_only_what_is_known_to_be_harmless() {
     let lines = harmless.map(|(key, value)| format!("{key}={value}"));
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("server.properties");
-    fs::write(
-        &path,
-        format!("{}\n{}\n", lines.join("\n"), secret.join("\n")),
-    )
-    .unwrap();
+    fs::write(&path, format!("{}\n{}\n", lines.join("\n"), secret.join("\n"))).unwrap();
     let (_, rows) = dump_rows(&path, DumpDepth::Batches);
     let (shown, hidden) = rows[1..rows.len() - 1].split_at(harmless.len());
     for (row, (key, value)) in shown.iter().zip(harmless) {
@@ -294,28 +256,18 @@ fn a_properties_file_shows_only_what_is_known_to_be_harmless() {
     }
     assert_eq!(hidden[0]["key"], "confluent.basic.auth.user.info");
     for row in hidden {
-        assert!(
-            row["value"] == "[hidden]" && !row.to_string().contains("XYZZY"),
-            "{row}"
-        );
+        assert!(row["value"] == "[hidden]" && !row.to_string().contains("XYZZY"), "{row}");
     }
 }
 
 #[test]
 fn a_zeroed_file_is_described_by_the_number_of_its_zeros() {
     let dir = tempfile::tempdir().unwrap();
-    for name in [
-        "replication-offset-checkpoint",
-        "leader-epoch-checkpoint",
-        "partition.metadata",
-    ] {
+    for name in ["replication-offset-checkpoint", "leader-epoch-checkpoint", "partition.metadata"] {
         let path = dir.path().join(name);
         fs::write(&path, [0; 80]).unwrap();
         let (_, rows) = dump_rows(&path, DumpDepth::Batches);
         let text = rows[1]["text"].as_str().unwrap();
-        assert!(
-            text.contains("<80 zero bytes>") && !text.contains(['\0', '\\']),
-            "{text}"
-        );
+        assert!(text.contains("<80 zero bytes>") && !text.contains(['\0', '\\']), "{text}");
     }
 }

@@ -9,8 +9,7 @@ use std::sync::{Arc, Mutex};
 
 use krescue::disk::{DiskAction, RealStorage};
 use krescue::engine::{
-    CleanupSpec, JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpec, make_cleanup,
-    plan_undo,
+    CleanupSpec, JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpec, make_cleanup, plan_undo,
 };
 use krescue::plan::cleanup::{CleanupGoal, GroupCommits, StaleProof};
 use krescue::plan::{EvidenceSource, HandOver, OnLoss, ReplicaEvidence, TruncationTarget};
@@ -113,10 +112,7 @@ fn each_call_meets(errors: &[i32], name: &str, tree: &Tree, plan: &dyn Fn(&Work)
             }
         }
     }
-    assert!(
-        told * 2 > faults,
-        "{name}: {told} of {faults} faults are told"
-    );
+    assert!(told * 2 > faults, "{name}: {told} of {faults} faults are told");
 }
 
 fn fault_of(call: &Call, errno: i32) -> Fault {
@@ -127,24 +123,14 @@ fn fault_of(call: &Call, errno: i32) -> Fault {
 }
 
 /// Checks the files that a fault leaves, and the error that is reported.
-fn check_left(
-    (before, end): (&Files, &Files),
-    work: &Work,
-    call: &Call,
-    outcome: &JobOutcome,
-    what: &str,
-) {
+fn check_left((before, end): (&Files, &Files), work: &Work, call: &Call, outcome: &JobOutcome, what: &str) {
     let left = work.files();
     for (path, bytes) in &left {
         let is_half = path.to_string_lossy().ends_with(".krescue.tmp");
         let known = [before.get(path), end.get(path)].contains(&Some(bytes));
         // A truncation keeps one torn byte of the next batch until no other file refers to the removed data.
-        let is_torn = end
-            .get(path)
-            .is_some_and(|end| bytes.len() == end.len() + 1)
-            && before
-                .get(path)
-                .is_some_and(|before| before.starts_with(bytes));
+        let is_torn = end.get(path).is_some_and(|end| bytes.len() == end.len() + 1)
+            && before.get(path).is_some_and(|before| before.starts_with(bytes));
         // A salvage empties an index before it moves the batches.
         let is_emptied = bytes.is_empty() && path.extension().is_some_and(|it| it == "index");
         assert!(
@@ -166,10 +152,7 @@ fn check_left(
     assert!(cause.contains(file), "{what}: the file is not named");
     let marker = Path::new(MARKER);
     let was_there = before.contains_key(marker) && left == *before;
-    assert!(
-        !left.contains_key(marker) || left == *end || was_there,
-        "{what}"
-    );
+    assert!(!left.contains_key(marker) || left == *end || was_there, "{what}");
 }
 
 /// Returns a log with a torn tail, a missing index, a wrong index and a stale file.
@@ -281,10 +264,7 @@ fn faults_in_a_cleanup_are_recoverable() {
 #[test]
 fn faults_in_a_repair_are_recoverable() {
     let tree = Tree::t4();
-    tree.write(
-        "d1/recovery-point-offset-checkpoint",
-        "0\n2\nt 0 3000\naa\n",
-    );
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n2\nt 0 3000\naa\n");
     tree.write("d1/t-0/leader-epoch-checkpoint", "0\n9\n0 0\n");
     let plan = |work: &Work| {
         let words = ["--log-dirs", "d1", "--kafka-version", "4.4.0"];

@@ -54,14 +54,8 @@ fn literal_codes() -> BTreeSet<String> {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     [
         ("mirror/lint", r#""([EWI]-[A-Z0-9-]+)""#),
-        (
-            "",
-            r#"\b(?:code: |Diagnosis::new\(\s*|MirrorFinding::\w+\(\s*)"([a-z_]+)""#,
-        ),
-        (
-            "ops/diagnosis/outage.rs",
-            r#"const \w+: &str = "([a-z_]+)""#,
-        ),
+        ("", r#"\b(?:code: |Diagnosis::new\(\s*|MirrorFinding::\w+\(\s*)"([a-z_]+)""#),
+        ("ops/diagnosis/outage.rs", r#"const \w+: &str = "([a-z_]+)""#),
         ("cli/command/dump", r#"\.finding\(\s*"([a-z_]+)""#),
         ("present/startup/outcome.rs", r#"=> "([a-z_]+)","#),
         ("present/startup/status.rs", r#"\w\(\s*"([a-z_]+)","#),
@@ -107,10 +101,7 @@ fn json_has_one_line_whose_fields_are_documented() {
     let lines = explain(&["index_corrupt", "--json"]).exits(0).lines();
     assert_eq!(lines.len(), 1);
     assert_eq!(lines[0]["code"], "index_corrupt");
-    assert_eq!(
-        lines[0]["commands"][0],
-        "krescue verify --partition PARTITION --fix"
-    );
+    assert_eq!(lines[0]["commands"][0], "krescue verify --partition PARTITION --fix");
     let reference = include_str!("../../docs/json.md");
     let (_, section) = reference.split_once("\n## explain\n").unwrap();
     let fields = lines[0].as_object().unwrap().keys();

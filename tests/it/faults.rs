@@ -57,11 +57,7 @@ impl Work {
     }
 
     fn spec(&self) -> PlanSpec {
-        let mut spec = PlanSpec::new(
-            vec![self.path("d1")],
-            KafkaVersion::NEWEST_KNOWN,
-            Timestamp(1_700_000_100_000),
-        );
+        let mut spec = PlanSpec::new(vec![self.path("d1")], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_100_000));
         spec.hand_over = HandOver::Clean;
         spec.decisions.others = OnLoss::LikeKafka;
         spec.quarantine = Some(self.path("quarantine"));
@@ -113,11 +109,7 @@ fn a_volume_that_keeps_failing_leaves_complete_files_and_no_marker() {
         let errno = *errno;
         let outcome = work.apply(&FaultyStorage::new(move |call| match call.action {
             // A full or read-only volume can still be read.
-            DiskAction::List | DiskAction::Stat | DiskAction::Open | DiskAction::Read
-                if errno != EIO =>
-            {
-                Fault::None
-            }
+            DiskAction::List | DiskAction::Stat | DiskAction::Open | DiskAction::Read if errno != EIO => Fault::None,
             _ if call.number >= step => Fault::FailsHalfWay(errno),
             _ => Fault::None,
         }));
@@ -130,10 +122,7 @@ fn a_volume_that_keeps_failing_leaves_complete_files_and_no_marker() {
             assert!(is_half || known, "{what}: {}", path.display());
         }
         // The last call syncs the marker. Everything that the marker vouches for is already durable.
-        assert!(
-            !left.contains_key(Path::new(MARKER)) || left == end,
-            "{what}"
-        );
+        assert!(!left.contains_key(Path::new(MARKER)) || left == end, "{what}");
         assert_eq!(work.apply(&honest()), JobOutcome::Done, "{what}");
         assert!(work.contents() == end, "{what}");
     }
@@ -169,24 +158,13 @@ fn a_fault_during_planning_skips_the_log_or_does_not_affect_the_result() {
                 spec.threads = std::num::NonZeroUsize::new(1);
                 let storage = FaultyStorage::failing_at(number, Fault::Fails(errno));
                 let made = plan_here(&storage, &spec).unwrap();
-                assert_eq!(
-                    other.apply_made(made, &honest()),
-                    JobOutcome::Done,
-                    "{what}"
-                );
+                assert_eq!(other.apply_made(made, &honest()), JobOutcome::Done, "{what}");
                 assert!(other.contents() == end, "{what}: another end");
                 continue;
             }
             left_alone += 1;
-            let mut findings = dir
-                .findings
-                .iter()
-                .chain(dir.partitions.iter().flat_map(|log| &log.findings));
-            assert!(
-                findings.any(|finding| finding.text.contains("os error")),
-                "{what}: not told: {:?}",
-                dir.findings
-            );
+            let mut findings = dir.findings.iter().chain(dir.partitions.iter().flat_map(|log| &log.findings));
+            assert!(findings.any(|finding| finding.text.contains("os error")), "{what}: not told: {:?}", dir.findings);
             assert_ne!(dir.hand_over, HandOver::Clean, "{what}");
         }
         assert!(work.contents() == before, "a plan changed something");
@@ -239,17 +217,12 @@ fn a_copy_that_differs_from_a_second_read_is_rejected() {
     let lying = FaultyStorage::new(|call| {
         let is_copy = call.path.to_string_lossy().contains('~');
         match call.action {
-            DiskAction::Write if is_copy => {
-                Fault::Lies(u64::try_from(SEGMENT - BATCH + 7).unwrap())
-            }
+            DiskAction::Write if is_copy => Fault::Lies(u64::try_from(SEGMENT - BATCH + 7).unwrap()),
             _ => Fault::None,
         }
     });
     let cause = cause(&work.apply(&lying));
-    assert!(
-        cause.contains("different bytes on a second read"),
-        "{cause}"
-    );
+    assert!(cause.contains("different bytes on a second read"), "{cause}");
     assert!(cause.contains("00000000000000002000.log"), "{cause}");
     assert!(work.contents() == before);
 }
@@ -301,13 +274,7 @@ fn files_that_appear_or_change_after_planning_are_detected() {
 
 /// Returns a storage that fails with EIO on the calls that `is_bad` selects.
 fn bad_sectors(is_bad: impl Fn(&Call) -> bool + Send + 'static) -> FaultyStorage {
-    FaultyStorage::new(move |call| {
-        if is_bad(call) {
-            Fault::Fails(EIO)
-        } else {
-            Fault::None
-        }
-    })
+    FaultyStorage::new(move |call| if is_bad(call) { Fault::Fails(EIO) } else { Fault::None })
 }
 
 /// An unreadable dir is reported, and the readable files are still counted.
@@ -316,19 +283,12 @@ fn an_io_error_in_a_survey_is_reported_for_the_affected_dir() {
     let tree = Tree::t4();
     tree.add_partition("d1", "u-0", 2);
     let dirs = [tree.path("d1")];
-    let look = |storage: &FaultyStorage| {
-        krescue::engine::survey_all(storage, &dirs, Timestamp(1_700_000_100_000)).remove(0)
-    };
+    let look =
+        |storage: &FaultyStorage| krescue::engine::survey_all(storage, &dirs, Timestamp(1_700_000_100_000)).remove(0);
     let storage = bad_sectors(|call| call.action == DiskAction::List && call.path.ends_with("t-0"));
     let usage = look(&storage).unwrap();
     let of = |name: &str| usage.logs.iter().find(|log| log.name == name).unwrap();
-    assert!(
-        of("t-0")
-            .error
-            .as_ref()
-            .unwrap()
-            .contains("Input/output error")
-    );
+    assert!(of("t-0").error.as_ref().unwrap().contains("Input/output error"));
     assert_eq!((of("t-0").segments, of("u-0").segments), (0, 2));
     assert_eq!(of("u-0").error, None);
     let storage = bad_sectors(|call| call.action == DiskAction::List && call.path.ends_with("d1"));
@@ -352,12 +312,9 @@ fn an_io_error_in_retention_is_a_finding_and_no_verdict_is_guessed() {
         is_compacted: Arc::new(|_| false),
         threads: None,
     };
-    let read = |storage: &FaultyStorage| {
-        krescue::engine::read_retention(storage, &spec, &|| true).unwrap()
-    };
+    let read = |storage: &FaultyStorage| krescue::engine::read_retention(storage, &spec, &|| true).unwrap();
     let bad_index = "t-0/00000000000000001000.timeindex";
-    let storage =
-        bad_sectors(move |call| call.action == DiskAction::Read && call.path.ends_with(bad_index));
+    let storage = bad_sectors(move |call| call.action == DiskAction::Read && call.path.ends_with(bad_index));
     let reading = read(&storage);
     let log = &reading.logs[0];
     assert_eq!(log.dir_name, "t-0");
@@ -366,19 +323,12 @@ fn an_io_error_in_retention_is_a_finding_and_no_verdict_is_guessed() {
     assert!(log.findings[0].text.contains("Input/output error"));
     let sources: Vec<TimeSource> = log.segments.iter().map(|of| of.time_source).collect();
     let by_index = TimeSource::TimeIndex;
-    assert_eq!(
-        sources,
-        [by_index, TimeSource::FileTime, by_index, by_index]
-    );
+    assert_eq!(sources, [by_index, TimeSource::FileTime, by_index, by_index]);
     // If the end of the log is unreadable, its high watermark is unknown and nothing is deleted.
     let active = "t-0/00000000000000003000.log";
-    let storage =
-        bad_sectors(move |call| call.action == DiskAction::Read && call.path.ends_with(active));
+    let storage = bad_sectors(move |call| call.action == DiskAction::Read && call.path.ends_with(active));
     let log = &read(&storage).logs[0];
-    assert_eq!(
-        (log.log_end_offset, log.high_watermark),
-        (None, HighWatermark::Unknown)
-    );
+    assert_eq!((log.log_end_offset, log.high_watermark), (None, HighWatermark::Unknown));
     let storage = bad_sectors(|call| call.action == DiskAction::List && call.path.ends_with("t-0"));
     let reading = read(&storage);
     assert_eq!(reading.logs.len(), 1);
@@ -387,10 +337,7 @@ fn an_io_error_in_retention_is_a_finding_and_no_verdict_is_guessed() {
     let storage = bad_sectors(|call| call.action == DiskAction::List && call.path.ends_with("d1"));
     let reading = read(&storage);
     assert!(reading.logs.is_empty());
-    assert_eq!(
-        reading.findings[0].1.code,
-        krescue::log::FindingCode::LogDir
-    );
+    assert_eq!(reading.findings[0].1.code, krescue::log::FindingCode::LogDir);
 }
 
 #[test]
@@ -398,21 +345,11 @@ fn files_that_a_running_broker_deletes_during_listing_are_not_findings() {
     let tree = Tree::t4();
     tree.add_partition("d1", "u-0", 2);
     let storage = FaultyStorage::new(|call| {
-        let gone = [
-            "u-0",
-            "t-0/00000000000000000000.timeindex",
-            "t-0/00000000000000000000.log",
-        ];
-        if gone.iter().any(|name| call.path.ends_with(name)) {
-            Fault::Fails(ENOENT)
-        } else {
-            Fault::None
-        }
+        let gone = ["u-0", "t-0/00000000000000000000.timeindex", "t-0/00000000000000000000.log"];
+        if gone.iter().any(|name| call.path.ends_with(name)) { Fault::Fails(ENOENT) } else { Fault::None }
     });
     let dirs = [tree.path("d1")];
-    let usage = krescue::engine::survey_all(&storage, &dirs, Timestamp(0))
-        .remove(0)
-        .unwrap();
+    let usage = krescue::engine::survey_all(&storage, &dirs, Timestamp(0)).remove(0).unwrap();
     assert!(usage.is_whole && usage.logs.iter().all(|log| log.error.is_none()));
     assert_eq!(usage.logs.iter().map(|log| log.segments).sum::<u64>(), 4);
     let unreadable = |beside| {
@@ -430,8 +367,6 @@ fn files_that_a_running_broker_deletes_during_listing_are_not_findings() {
         let mut all = of_dir.chain(&read.logs[0].findings);
         all.any(|of| of.code == krescue::log::FindingCode::Unreadable)
     };
-    assert!(!unreadable(krescue::engine::BrokerActivity::LiveBroker {
-        bytes_per_second: None
-    }));
+    assert!(!unreadable(krescue::engine::BrokerActivity::LiveBroker { bytes_per_second: None }));
     assert!(unreadable(krescue::engine::BrokerActivity::Nobody));
 }

@@ -26,10 +26,7 @@ struct Host {
 
 impl Host {
     fn new(broker: &str, bulk: &str) -> Self {
-        let mut host = Self {
-            home: tempfile::tempdir().unwrap(),
-            locks: Vec::new(),
-        };
+        let mut host = Self { home: tempfile::tempdir().unwrap(), locks: Vec::new() };
         let dirs = [("a", "size=20m"), ("b", "size=100m")].map(|(name, size)| {
             mount_tmpfs(&host.path(name), size);
             let dir = host.path(name).join("d");
@@ -38,10 +35,7 @@ impl Host {
             host.locks.push(hold_lock_as_broker(&dir));
             dir.display().to_string()
         });
-        let config = format!(
-            "broker.id=1\nlog.dirs={}\nlog.segment.bytes={MIB}\n{broker}\n",
-            dirs.join(",")
-        );
+        let config = format!("broker.id=1\nlog.dirs={}\nlog.segment.bytes={MIB}\n{broker}\n", dirs.join(","));
         fs::write(host.path("server.properties"), config).unwrap();
         fs::write(host.path("topics"), format!("bulk {bulk}\n")).unwrap();
         host
@@ -67,17 +61,9 @@ impl Host {
     }
 
     fn run(&self, command: &[&str]) -> RunOutput {
-        let [config, topics] =
-            ["server.properties", "topics"].map(|it| self.path(it).display().to_string());
+        let [config, topics] = ["server.properties", "topics"].map(|it| self.path(it).display().to_string());
         let now = NOW.to_string();
-        let options = [
-            "--config",
-            &config,
-            "--topic-config",
-            &topics,
-            "--now",
-            &now,
-        ];
+        let options = ["--config", &config, "--topic-config", &topics, "--now", &now];
         run(self.home.path(), &[&options[..], command].concat())
     }
 
@@ -91,22 +77,13 @@ impl Host {
         assert_eq!(status["health"], "disk_filling", "{status}");
         let verdict = status["health_text"].as_str().unwrap();
         assert!(texts.iter().all(|it| verdict.contains(it)), "{verdict}");
-        assert_eq!(
-            self.run(&["volumes", "--json"]).kind("volume")[0]["filled_by"],
-            cause
-        );
+        assert_eq!(self.run(&["volumes", "--json"]).kind("volume")[0]["filled_by"], cause);
     }
 
     #[track_caller]
     fn assert_prints(&self, command: &str, text: &str) {
         let out = self.run(&[command]).out;
-        assert!(
-            out.split_whitespace()
-                .collect::<Vec<_>>()
-                .join(" ")
-                .contains(text),
-            "{out}"
-        );
+        assert!(out.split_whitespace().collect::<Vec<_>>().join(" ").contains(text), "{out}");
     }
 }
 
@@ -137,10 +114,7 @@ fn the_growing_topic_is_named_and_not_a_larger_one() {
     host.log("a/d/orders-0", 6, 64, 200_000);
     host.log("a/d/bulk-0", 4, 64, 0);
     // The free 10 MiB last 640 s.
-    host.assert_filling(
-        "topic",
-        &["full in 10 min", "Topic bulk grows by 16.0 KiB/s"],
-    );
+    host.assert_filling("topic", &["full in 10 min", "Topic bulk grows by 16.0 KiB/s"]);
 }
 
 #[test]
@@ -159,11 +133,7 @@ fn writes_that_retention_keeps_up_with_raise_no_alarm() {
     if !inside() {
         return;
     }
-    for limit in [
-        "retention.bytes=5242880",
-        "retention.ms=300000",
-        "cleanup.policy=compact",
-    ] {
+    for limit in ["retention.bytes=5242880", "retention.ms=300000", "cleanup.policy=compact"] {
         let host = Host::new("", limit);
         host.log("a/d/bulk-0", 5, 64, 0);
         assert_eq!(host.status()["health"], "running", "{limit}");
@@ -212,17 +182,10 @@ fn a_load_that_the_file_times_do_not_show_is_measured() {
     if !inside() {
         return;
     }
-    for (file, cause) in [
-        ("b/d/bulk-0/00000000000000000001.log", "topic"),
-        ("b/gc.log", "other_files"),
-    ] {
+    for (file, cause) in [("b/d/bulk-0/00000000000000000001.log", "topic"), ("b/gc.log", "other_files")] {
         let host = Host::plain();
         host.log("b/d/bulk-0", 1, 0, 0);
-        let mut file = File::options()
-            .create(true)
-            .append(true)
-            .open(host.path(file))
-            .unwrap();
+        let mut file = File::options().create(true).append(true).open(host.path(file)).unwrap();
         let config = host.path("server.properties").display().to_string();
         let arguments = ["--config", &config, "volumes", "--json"];
         let line = std::thread::scope(|scope| {
@@ -238,10 +201,7 @@ fn a_load_that_the_file_times_do_not_show_is_measured() {
             command.join().unwrap().kind("volume").remove(1)
         });
         assert_eq!(line["filled_by"], cause, "{line}");
-        assert!(
-            line["rate_now"].as_u64().unwrap().abs_diff(500_000) < 125_000,
-            "{line}"
-        );
+        assert!(line["rate_now"].as_u64().unwrap().abs_diff(500_000) < 125_000, "{line}");
     }
 }
 
@@ -254,9 +214,7 @@ fn a_move_that_fits_is_offered_although_its_destination_grows() {
     host.log("a/d/orders-0", 18, 64, 9_000);
     host.log("b/d/bulk-0", 20, 16, 0);
     let dir = host.path("a/d").display().to_string();
-    let ways = host
-        .run(&["cleanup", "--free", "5MiB", "--on", &dir, "--json"])
-        .kind("live_way");
+    let ways = host.run(&["cleanup", "--free", "5MiB", "--on", &dir, "--json"]).kind("live_way");
     let best = ways.iter().find(|it| it["best"] == true).unwrap();
     assert_eq!([&best["what"], &best["topic"]], ["move", "orders"]);
 }
@@ -269,10 +227,7 @@ fn a_red_volume_comes_before_one_that_lasts_half_an_hour() {
     let host = Host::plain();
     fs::write(host.path("a/java.hprof"), vec![1; 18 * MIB]).unwrap();
     host.log("b/d/bulk-0", 9, 20, 0);
-    host.assert_filling(
-        "other_files",
-        &["a/d is 91% full", "b/d will be full in 30 min"],
-    );
+    host.assert_filling("other_files", &["a/d is 91% full", "b/d will be full in 30 min"]);
 }
 
 #[test]
@@ -281,19 +236,11 @@ fn a_paused_flood_is_limited_and_not_the_small_topic_that_still_grows() {
         return;
     }
     let host = Host::plain();
-    fs::write(
-        host.path("topics"),
-        "bulk retention.ms=-1\norders retention.ms=-1\n",
-    )
-    .unwrap();
+    fs::write(host.path("topics"), "bulk retention.ms=-1\norders retention.ms=-1\n").unwrap();
     host.log("b/d/bulk-0", 95, 4, 120);
     host.log("b/d/orders-0", 3, 20, 0);
     fs::write(host.path("a/filler"), vec![1; 17 * MIB]).unwrap();
-    fs::write(
-        host.path("b/d/replication-offset-checkpoint"),
-        "0\n2\nbulk 0 95\norders 0 3\n",
-    )
-    .unwrap();
+    fs::write(host.path("b/d/replication-offset-checkpoint"), "0\n2\nbulk 0 95\norders 0 3\n").unwrap();
     host.assert_prints("status", "retention bulk --set retention.bytes=");
 }
 
@@ -307,8 +254,7 @@ fn an_idle_volume_that_is_almost_full_needs_care() {
     for (mib, warns) in [(95, false), (98, true)] {
         fs::write(host.path("b/filler"), vec![1; mib * MIB]).unwrap();
         let ran = host.run(&["preflight", "--json"]);
-        let is_warning =
-            |it: &Value| it["code"] == "space_still_missing" && it["severity"] == "warning";
+        let is_warning = |it: &Value| it["code"] == "space_still_missing" && it["severity"] == "warning";
         assert_eq!(ran.lines().iter().any(is_warning), warns, "{ran:?}");
     }
 }
@@ -323,21 +269,11 @@ fn a_cleanup_and_a_recovery_do_not_lower_the_rate() {
     // A cleanup has left two segments, which took 16 s each until the stop an hour ago.
     host.log("a/d/bulk-0", 2, 16, 3600);
     let touch = |name: &str, age: u64| {
-        let file = File::options()
-            .create(true)
-            .append(true)
-            .open(host.path(name))
-            .unwrap();
-        file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(NOW - age))
-            .unwrap();
+        let file = File::options().create(true).append(true).open(host.path(name)).unwrap();
+        file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(NOW - age)).unwrap();
     };
-    let entries =
-        [3632, 3616].map(|age| [&((NOW - age) * 1000).to_be_bytes()[..], &[0; 4]].concat());
-    fs::write(
-        host.path("a/d/bulk-0/00000000000000000001.timeindex"),
-        entries.concat(),
-    )
-    .unwrap();
+    let entries = [3632, 3616].map(|age| [&((NOW - age) * 1000).to_be_bytes()[..], &[0; 4]].concat());
+    fs::write(host.path("a/d/bulk-0/00000000000000000001.timeindex"), entries.concat()).unwrap();
     touch("a/d/bulk-0/partition.metadata", 90_000);
     touch("a/d/replication-offset-checkpoint", 3605);
     touch("a/d/bulk-0/00000000000000000002.log", 0);
@@ -376,27 +312,14 @@ fn a_flood_that_the_quota_has_paused_is_seen_in_its_only_segment() {
     host.log("b/d/bulk-0", 1, 0, 30);
     // Kafka preallocates the index of the active segment.
     let index = [&((NOW - 94) * 1000).to_be_bytes()[..], &[0; 28]].concat();
-    fs::write(
-        host.path("b/d/bulk-0/00000000000000000001.timeindex"),
-        index,
-    )
-    .unwrap();
+    fs::write(host.path("b/d/bulk-0/00000000000000000001.timeindex"), index).unwrap();
     let cluster = Scripted::start();
     let state = cluster.tree.path("kept").display().to_string();
-    let status = || {
-        host.run(&["--state-dir", &state, "status", "--json"])
-            .kind("status")
-            .remove(0)
-    };
+    let status = || host.run(&["--state-dir", &state, "status", "--json"]).kind("status").remove(0);
     assert_eq!(status()["health"], "running");
-    cluster
-        .run("--state-dir kept quota --producer-rate 27648 --apply --yes-to-all")
-        .exits(0);
+    cluster.run("--state-dir kept quota --producer-rate 27648 --apply --yes-to-all").exits(0);
     let verdict = status()["health_text"].to_string();
-    assert!(
-        verdict.contains("Topic bulk grows by 16.0 KiB/s"),
-        "{verdict}"
-    );
+    assert!(verdict.contains("Topic bulk grows by 16.0 KiB/s"), "{verdict}");
 }
 
 #[test]
@@ -414,10 +337,7 @@ fn a_flood_with_hours_left_gets_a_limit_once_a_cleanup_took_its_records() {
     tree.add_partition("d1", "t-0", 40);
     tree.add_partition("d1", "u-0", 2);
     for name in ["recovery-point", "replication"] {
-        tree.write(
-            &format!("d1/{name}-offset-checkpoint"),
-            "0\n2\nt 0 40000\nu 0 2000\n",
-        );
+        tree.write(&format!("d1/{name}-offset-checkpoint"), "0\n2\nt 0 40000\nu 0 2000\n");
     }
     tree.write("topics", "t retention.ms=-1\nu retention.ms=-1\n");
     let now = jiff::Timestamp::now();
@@ -430,11 +350,7 @@ fn a_flood_with_hours_left_gets_a_limit_once_a_cleanup_took_its_records() {
         set_modified(&file.unwrap().path(), ago(200_000));
     }
     let run = |line: &str| cluster.run(&format!("--topic-config topics {line} --json"));
-    let apply = |line: &str| {
-        run(&format!("{line} --apply --yes-to-all"))
-            .exits(0)
-            .summary()
-    };
+    let apply = |line: &str| run(&format!("{line} --apply --yes-to-all")).exits(0).summary();
     let assert_next = |code: &str| {
         let _running = hold_lock_as_broker(&tree.path("d1"));
         let line = format!("--bootstrap {} --now {now} status", cluster.address());
@@ -447,10 +363,7 @@ fn a_flood_with_hours_left_gets_a_limit_once_a_cleanup_took_its_records() {
     assert_next("limit_topic");
     apply(&format!("undo {}", cleanup["plan"].as_str().unwrap()));
     assert_next("no_space");
-    apply(&format!(
-        "--bootstrap {} delete-records t-0 --to-offset 100",
-        cluster.address()
-    ));
+    apply(&format!("--bootstrap {} delete-records t-0 --to-offset 100", cluster.address()));
     assert_next("limit_topic");
 }
 

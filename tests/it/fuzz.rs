@@ -16,11 +16,8 @@ fn fuzz_dir() -> &'static Path {
 fn regression_inputs_pass() {
     for (name, check) in CHECKS {
         let dir = fuzz_dir().join("regressions").join(name);
-        let mut inputs: Vec<_> = std::fs::read_dir(&dir)
-            .into_iter()
-            .flatten()
-            .map(|entry| entry.unwrap().path())
-            .collect();
+        let mut inputs: Vec<_> =
+            std::fs::read_dir(&dir).into_iter().flatten().map(|entry| entry.unwrap().path()).collect();
         inputs.sort();
         assert!(!inputs.is_empty(), "nothing in {}", dir.display());
         for input in inputs {
@@ -35,20 +32,14 @@ fn regression_inputs_pass() {
 fn each_regression_dir_has_a_check() {
     for entry in std::fs::read_dir(fuzz_dir().join("regressions")).unwrap() {
         let dir = entry.unwrap().file_name();
-        assert!(
-            CHECKS.iter().any(|(name, _)| dir == *name),
-            "{}",
-            dir.display()
-        );
+        assert!(CHECKS.iter().any(|(name, _)| dir == *name), "{}", dir.display());
     }
 }
 
 /// `KRESCUE_SEED` selects other inputs, and `KRESCUE_RUNS` sets their number.
 #[test]
 fn randomly_mutated_real_files_pass() {
-    let number = |name: &str, default| {
-        std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap())
-    };
+    let number = |name: &str, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
     let (seed, runs) = (number("KRESCUE_SEED", 1), number("KRESCUE_RUNS", 150));
     let files = unpack(PACKED);
     let seeds: Vec<&Vec<u8>> = files
@@ -87,16 +78,8 @@ fn change(bytes: &mut Vec<u8>, random: &mut Random) {
             0 => bytes.insert(at, value),
             1 => bytes.truncate(at),
             2 => bytes.extend_from_within(at..),
-            3 => bytes
-                .iter_mut()
-                .skip(at)
-                .take(4)
-                .for_each(|byte| *byte = value),
-            _ => bytes
-                .iter_mut()
-                .skip(at)
-                .take(1)
-                .for_each(|byte| *byte ^= value),
+            3 => bytes.iter_mut().skip(at).take(4).for_each(|byte| *byte = value),
+            _ => bytes.iter_mut().skip(at).take(1).for_each(|byte| *byte ^= value),
         }
         bytes.truncate(100_000);
     }

@@ -11,8 +11,7 @@ use crate::support::golden_archive::{Files, below, unpack};
 use crate::support::memory_dir::MemoryDir;
 
 pub(crate) const PACKED: &[u8] = include_bytes!("../golden/recovery/cases.tar.zst");
-pub(crate) const VERSIONS: [KafkaVersion; 2] =
-    [KafkaVersion::new(3, 9, 1), KafkaVersion::new(4, 4, 0)];
+pub(crate) const VERSIONS: [KafkaVersion; 2] = [KafkaVersion::new(3, 9, 1), KafkaVersion::new(4, 4, 0)];
 const CLOCK: Timestamp = Timestamp(1_796_029_200_000);
 
 pub(crate) struct Case {
@@ -41,28 +40,16 @@ fn partition_dir(files: &Files, prefix: &str) -> (String, BTreeMap<String, Optio
 fn checkpoint(files: &Files, path: &str) -> (Option<Offset>, bool) {
     let parsed = OffsetCheckpoint::parse(&files[path]);
     let malformed = parsed.is_err();
-    (
-        parsed
-            .ok()
-            .and_then(|checkpoint| checkpoint.entries().first().map(|(_, offset)| *offset)),
-        malformed,
-    )
+    (parsed.ok().and_then(|checkpoint| checkpoint.entries().first().map(|(_, offset)| *offset)), malformed)
 }
 
 pub(crate) fn case(files: &Files, name: &str, version: KafkaVersion) -> Case {
     let (dir_name, dir) = partition_dir(files, &format!("{name}/before/"));
-    let (recovery_point, malformed) = checkpoint(
-        files,
-        &format!("{name}/before/recovery-point-offset-checkpoint"),
-    );
-    let (log_start_offset, _) =
-        checkpoint(files, &format!("{name}/before/log-start-offset-checkpoint"));
+    let (recovery_point, malformed) = checkpoint(files, &format!("{name}/before/recovery-point-offset-checkpoint"));
+    let (log_start_offset, _) = checkpoint(files, &format!("{name}/before/log-start-offset-checkpoint"));
     let (_, after) = partition_dir(files, &format!("{name}/after-{version}/"));
     Case {
-        dir: MemoryDir {
-            name: dir_name,
-            files: dir,
-        },
+        dir: MemoryDir { name: dir_name, files: dir },
         inputs: RecoveryInputs {
             topic_partition: TopicPartition::new(name, 0),
             version,
@@ -72,10 +59,7 @@ pub(crate) fn case(files: &Files, name: &str, version: KafkaVersion) -> Case {
             recovery_point,
             log_start_offset,
             high_watermark: None,
-            config: LogConfig {
-                segment_index_bytes: 16384,
-                ..LogConfig::default()
-            },
+            config: LogConfig { segment_index_bytes: 16384, ..LogConfig::default() },
             on_loss: OnLoss::LikeKafka,
             checkpoint_io_error: malformed,
             hand_over: krescue::plan::HandOver::None,
@@ -83,54 +67,27 @@ pub(crate) fn case(files: &Files, name: &str, version: KafkaVersion) -> Case {
             replicas: None,
             quarantine: Some("quarantine".into()),
         },
-        after: (!after.is_empty()).then(|| {
-            after
-                .into_iter()
-                .filter_map(|(name, bytes)| bytes.map(|bytes| (name, bytes)))
-                .collect()
-        }),
+        after: (!after.is_empty())
+            .then(|| after.into_iter().filter_map(|(name, bytes)| bytes.map(|bytes| (name, bytes))).collect()),
     }
 }
 
 pub(crate) fn names(files: &Files) -> Vec<String> {
-    let mut names: Vec<String> = files
-        .keys()
-        .filter_map(|path| path.split('/').next())
-        .map(str::to_owned)
-        .collect();
+    let mut names: Vec<String> = files.keys().filter_map(|path| path.split('/').next()).map(str::to_owned).collect();
     names.dedup();
     names
 }
 
 /// Describes how two dirs differ, ignoring differences that still count as equal to Kafka's result.
-fn difference(
-    version: KafkaVersion,
-    ours: &MemoryDir,
-    kafka: &BTreeMap<String, Vec<u8>>,
-) -> Vec<String> {
-    let ours: BTreeMap<&str, &[u8]> = ours
-        .files
-        .iter()
-        .filter_map(|(name, bytes)| bytes.as_deref().map(|bytes| (name.as_str(), bytes)))
-        .collect();
-    let last_base = kafka
-        .keys()
-        .filter_map(|name| name.strip_suffix(".log"))
-        .next_back()
-        .unwrap_or_default();
-    let is_active_index = |name: &str| {
-        name.strip_prefix(last_base)
-            .is_some_and(|suffix| suffix == ".index" || suffix == ".timeindex")
-    };
-    let empty_active = kafka
-        .get(&format!("{last_base}.log"))
-        .is_some_and(Vec::is_empty);
+fn difference(version: KafkaVersion, ours: &MemoryDir, kafka: &BTreeMap<String, Vec<u8>>) -> Vec<String> {
+    let ours: BTreeMap<&str, &[u8]> =
+        ours.files.iter().filter_map(|(name, bytes)| bytes.as_deref().map(|bytes| (name.as_str(), bytes))).collect();
+    let last_base = kafka.keys().filter_map(|name| name.strip_suffix(".log")).next_back().unwrap_or_default();
+    let is_active_index =
+        |name: &str| name.strip_prefix(last_base).is_some_and(|suffix| suffix == ".index" || suffix == ".timeindex");
+    let empty_active = kafka.get(&format!("{last_base}.log")).is_some_and(Vec::is_empty);
     let mut differences = Vec::new();
-    let all: std::collections::BTreeSet<&str> = kafka
-        .keys()
-        .map(String::as_str)
-        .chain(ours.keys().copied())
-        .collect();
+    let all: std::collections::BTreeSet<&str> = kafka.keys().map(String::as_str).chain(ours.keys().copied()).collect();
     for name in all {
         let (ours, kafka) = (ours.get(name).copied(), kafka.get(name).map(Vec::as_slice));
         let same = match (ours, kafka) {
@@ -191,19 +148,11 @@ fn every_golden_case_ends_as_kafka_leaves_it() {
                 None if matches!(plan.verdict, Verdict::Refused { .. }) => {
                     assert_eq!(after, case.dir);
                 }
-                None => failures.push(format!(
-                    "{name} {version}: Kafka refuses it, ours: {:?}",
-                    plan.verdict
-                )),
+                None => failures.push(format!("{name} {version}: Kafka refuses it, ours: {:?}", plan.verdict)),
             }
         }
     }
-    assert!(
-        failures.is_empty(),
-        "{} differences:\n{}",
-        failures.len(),
-        failures.join("\n")
-    );
+    assert!(failures.is_empty(), "{} differences:\n{}", failures.len(), failures.join("\n"));
 }
 
 #[test]
@@ -212,10 +161,7 @@ fn a_second_plan_over_the_recovered_log_has_no_step() {
     for name in names(&files) {
         let case = case(&files, &name, VERSIONS[1]);
         let plan = case.dir.plan(&case.inputs);
-        if !plan.verdict.is_applied()
-            || name == "epochs-future-entry"
-            || name.starts_with("log-start-beyond")
-        {
+        if !plan.verdict.is_applied() || name == "epochs-future-entry" || name.starts_with("log-start-beyond") {
             continue;
         }
         let after = applied(&case.dir, &plan);
@@ -243,10 +189,7 @@ fn startup_after_any_step_reaches_the_planned_state() {
             let rest = half.plan(&case.inputs);
             let booted = applied(&half, &rest);
             if booted != end {
-                failures.push(format!(
-                    "{name}: after {done} steps, before {} ({})",
-                    step.file, step.reason
-                ));
+                failures.push(format!("{name}: after {done} steps, before {} ({})", step.file, step.reason));
             }
             half.apply(step);
         }

@@ -26,10 +26,7 @@ pub(crate) fn write(dir: &MemoryDir, files: &Files, name: &str, log_dir: &Path) 
         }
     }
     std::fs::write(log_dir.join("meta.properties"), "version=1\n").unwrap();
-    for checkpoint in [
-        "recovery-point-offset-checkpoint",
-        "log-start-offset-checkpoint",
-    ] {
+    for checkpoint in ["recovery-point-offset-checkpoint", "log-start-offset-checkpoint"] {
         let bytes = &files[&format!("{name}/before/{checkpoint}")];
         // A checkpoint entry under another partition name would not be found.
         let bytes = OffsetCheckpoint::parse(bytes).map_or_else(

@@ -102,11 +102,7 @@ fn a_named_partition_is_searched_for_transactions_after_its_snapshot() {
 #[test]
 fn an_abort_needs_its_partition_and_its_offset() {
     let home = tempfile::tempdir().unwrap();
-    for words in [
-        &["--abort", "t-0"][..],
-        &["--start-offset", "5"],
-        &["--apply"],
-    ] {
+    for words in [&["--abort", "t-0"][..], &["--start-offset", "5"], &["--apply"]] {
         let ran = run(home.path(), &[&["transactions"], words].concat()).exits(2);
         assert!(ran.err.contains("--abort"), "{}", ran.err);
     }

@@ -39,9 +39,7 @@ fn shell(command: &str) -> Vec<String> {
         "systemctl() {{ echo \"$*\"; case \"$1 $2\" in 'mask --runtime') mkdir -p /run/systemd/system; ln -s /dev/null {MASK};; \
          'unmask --runtime') rm {MASK};; esac; }}"
     );
-    let ran = Command::new("sh")
-        .args(["-c", &format!("{stub}\n{command}")])
-        .output();
+    let ran = Command::new("sh").args(["-c", &format!("{stub}\n{command}")]).output();
     let ran = run_output(ran.unwrap()).exits(0);
     ran.out.lines().map(str::to_owned).collect()
 }
@@ -49,9 +47,7 @@ fn shell(command: &str) -> Vec<String> {
 /// Returns the rest of the first line from `start` on.
 #[track_caller]
 fn from<'a>(text: &'a str, start: &str) -> &'a str {
-    let at = text
-        .find(start)
-        .unwrap_or_else(|| panic!("no {start} in {text}"));
+    let at = text.find(start).unwrap_or_else(|| panic!("no {start} in {text}"));
     text[at..].lines().next().unwrap()
 }
 
@@ -60,49 +56,31 @@ fn a_unit_is_kept_down_in_the_way_that_works_for_its_dir() {
     if !inside() {
         return;
     }
-    for (dir, is_maskable) in [
-        ("/usr/local/lib/systemd/system", true),
-        ("/etc/systemd/system", false),
-        ("/run/systemd/system", false),
-    ] {
+    for (dir, is_maskable) in
+        [("/usr/local/lib/systemd/system", true), ("/etc/systemd/system", false), ("/run/systemd/system", false)]
+    {
         let tree = broker(dir, "d1", "");
         fs::remove_file(tree.t0(0, "index")).unwrap();
         let recover = |more: &[&str]| {
             let ran = run(
                 &tree.path("."),
-                &[
-                    &[
-                        "--config=server.properties",
-                        "--kafka-version=4.4.0",
-                        "recover",
-                    ],
-                    more,
-                ]
-                .concat(),
+                &[&["--config=server.properties", "--kafka-version=4.4.0", "recover"], more].concat(),
             );
             format!("{}{}", ran.out, ran.err)
         };
         let plan = recover(&[]);
         let calls = shell(from(&plan, "systemctl stop"));
         let (hold, release) = if is_maskable {
-            (
-                "mask --runtime kafka.service",
-                "unmask --runtime kafka.service",
-            )
+            ("mask --runtime kafka.service", "unmask --runtime kafka.service")
         } else {
-            assert_eq!(
-                fs::read_to_string(DROP_IN).unwrap(),
-                "[Unit]\nAssertPathExists=!/\n"
-            );
+            assert_eq!(fs::read_to_string(DROP_IN).unwrap(), "[Unit]\nAssertPathExists=!/\n");
             ("daemon-reload", "daemon-reload")
         };
         assert_eq!(calls, ["stop kafka.service", hold], "{dir}");
 
         let hash = from(&plan, "--yes ").split(' ').nth(1).unwrap();
         let applied = recover(&["--apply", "--yes", hash]);
-        let (_, start) = applied
-            .split_once("Then start it:\n")
-            .unwrap_or_else(|| panic!("{applied}"));
+        let (_, start) = applied.split_once("Then start it:\n").unwrap_or_else(|| panic!("{applied}"));
         let started = shell(start.lines().next().unwrap());
         assert_eq!(started, [release, "start kafka.service"], "{dir}");
         assert!(!Path::new(DROP_IN).exists() && !Path::new(MASK).is_symlink());
@@ -121,25 +99,11 @@ fn a_new_volume_gets_a_chown_that_makes_it_writable() {
         mount_tmpfs(&dir, "");
         fs::set_permissions(&dir, fs::Permissions::from_mode(mode)).unwrap();
         let next = || {
-            let ran = run(
-                &tree.path("."),
-                &[
-                    "--config=server.properties",
-                    "--kafka-version=4.4.0",
-                    "preflight",
-                    "--json",
-                ],
-            );
-            ran.exits(3).summary()["next_text"]
-                .as_str()
-                .unwrap()
-                .to_owned()
+            let ran =
+                run(&tree.path("."), &["--config=server.properties", "--kafka-version=4.4.0", "preflight", "--json"]);
+            ran.exits(3).summary()["next_text"].as_str().unwrap().to_owned()
         };
-        let words = [
-            "--config=server.properties",
-            "--kafka-version=4.4.0",
-            "status",
-        ];
+        let words = ["--config=server.properties", "--kafka-version=4.4.0", "status"];
         let status = run(&tree.path("."), &words).out;
         assert!(!status.contains("The log dir is empty"), "{status}");
         let step = next();

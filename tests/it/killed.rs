@@ -47,11 +47,7 @@ fn recover(tree: &Tree, more: &[&str]) -> RunOutput {
 fn start(tree: &Tree, more: &[&str]) -> Child {
     let mut command = program(&tree.path("."));
     command.args([&RECOVER[..], more].concat());
-    let child = command
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
+    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     // The plan is printed before the job starts and is read only afterwards, so all of it must fit in the pipe.
     let out = child.stdout.as_ref().unwrap();
     fcntl(out, FcntlArg::F_SETPIPE_SZ(512 << 10)).unwrap();
@@ -85,12 +81,7 @@ impl Undisturbed {
         // The last audit entry is written when the job has ended, and it lists every loss.
         let audit = fs::read_to_string(state.join("audit.jsonl")).unwrap();
         let told = progress_bytes(&state) - audit.lines().last().unwrap().len() as u64;
-        Self {
-            tree,
-            before,
-            want,
-            told,
-        }
+        Self { tree, before, want, told }
     }
 
     /// Restores the damaged logs and empties the state dir.
@@ -157,10 +148,7 @@ fn a_job_killed_at_any_moment_can_be_resumed_or_undone() {
             assert_same(&undisturbed.now(), &undisturbed.want, &what);
         }
     }
-    assert!(
-        in_between >= 5,
-        "only {in_between} kills met a tree between the two"
-    );
+    assert!(in_between >= 5, "only {in_between} kills met a tree between the two");
     assert!(taken_back >= 3, "only {taken_back} were taken back");
 }
 
@@ -171,21 +159,13 @@ fn check_progress(out: &mut impl BufRead, job: &str) {
         let line = line.unwrap();
         serde_json::from_str::<serde_json::Value>(&line).unwrap()
     });
-    let line = progress
-        .into_iter()
-        .find(|line| line["kind"] == "progress")
-        .unwrap_or_else(|| panic!("no line of progress"));
+    let line =
+        progress.into_iter().find(|line| line["kind"] == "progress").unwrap_or_else(|| panic!("no line of progress"));
     assert_eq!(line["job"], job);
     for field in ["bytes_done", "bytes_total", "logs_done", "logs_total"] {
         assert!(line[field].is_u64(), "{field}: {line}");
     }
-    for field in [
-        "bytes_per_s",
-        "end_time",
-        "phase",
-        "steps_done",
-        "steps_total",
-    ] {
+    for field in ["bytes_per_s", "end_time", "phase", "steps_done", "steps_total"] {
         assert!(line.get(field).is_some(), "{field}: {line}");
     }
 }
@@ -208,10 +188,7 @@ fn a_job_stops_on_request_and_a_rerun_finishes_it() {
     let mut rest = String::new();
     out.read_to_string(&mut rest).unwrap();
     let stopped = run_output(child.wait_with_output().unwrap()).exits(5);
-    let stopped = RunOutput {
-        out: rest,
-        ..stopped
-    };
+    let stopped = RunOutput { out: rest, ..stopped };
     let cause = stopped.summary()["cause"].as_str().unwrap().to_owned();
     assert!(cause.contains("stopped on request"), "{cause}");
     assert_ne!(undisturbed.now(), undisturbed.want);
@@ -255,35 +232,19 @@ fn storing_a_plan_creates_a_missing_state_dir() {
 fn die_at(tree: &Tree, hash: &str, file: PathBuf) {
     let state = tree.path("state");
     let stored = PlanStore::new(&state).find(hash).unwrap();
-    let spec = JobSpec::of(
-        &stored,
-        stored.plan.now,
-        Who::named("a test"),
-        Confirmed::YesToAll,
-    );
+    let spec = JobSpec::of(&stored, stored.plan.now, Who::named("a test"), Confirmed::YesToAll);
     let job = state.join("jobs").join(&hash[..8]);
     fs::create_dir_all(&job).unwrap();
     fs::write(job.join("spec.json"), serde_json::to_vec(&spec).unwrap()).unwrap();
     let existed = file.exists();
-    let storage = FaultyStorage::new(move |_| {
-        if file.exists() == existed {
-            Fault::None
-        } else {
-            Fault::Fails(nix::libc::EIO)
-        }
-    });
-    assert_ne!(
-        apply_here(&storage, &state, &stored, &spec, |_| ()),
-        JobOutcome::Done
-    );
+    let storage =
+        FaultyStorage::new(move |_| if file.exists() == existed { Fault::None } else { Fault::Fails(nix::libc::EIO) });
+    assert_ne!(apply_here(&storage, &state, &stored, &spec, |_| ()), JobOutcome::Done);
 }
 
 fn with_state(tree: &Tree, arguments: &[&str]) -> RunOutput {
     let options = ["--state-dir", "state"];
-    run(
-        &tree.path("."),
-        &[&RECOVER[..6], &options, arguments, &["--json"]].concat(),
-    )
+    run(&tree.path("."), &[&RECOVER[..6], &options, arguments, &["--json"]].concat())
 }
 
 /// Returns a log whose split has written the second piece and not yet shortened the first, and the hash of that plan.
@@ -313,13 +274,7 @@ fn finish(tree: &Tree) {
     assert_eq!(finishing_command(tree, "status").as_ref(), Some(&words));
     let words: Vec<_> = words.iter().map(String::as_str).collect();
     let ran = run(&tree.path("."), &words);
-    assert_eq!(
-        finishing_command(tree, "preflight"),
-        None,
-        "{}{}",
-        ran.out,
-        ran.err
-    );
+    assert_eq!(finishing_command(tree, "preflight"), None, "{}{}", ran.out, ran.err);
 }
 
 #[test]

@@ -57,10 +57,7 @@ const ROWS: [(&str, &[Limit]); 39] = [
     ("A line of a server log", &[SERVER_LOG_LINE]),
     ("Rotated server logs", &[ROTATED_LOGS]),
     ("Records that `mirror lint`", &[COMPARED_RECORDS]),
-    (
-        "A batch that `salvage`",
-        &[CORRECTED_BATCH, CORRECTED_RECORDS],
-    ),
+    ("A batch that `salvage`", &[CORRECTED_BATCH, CORRECTED_RECORDS]),
     ("A batch that `export`", &[DECOMPRESSED_BATCH]),
     ("A batch whose records `dump`", &[DUMPED_BATCH]),
     ("A metadata record", &[DUMPED_METADATA_RECORD]),
@@ -70,12 +67,7 @@ const ROWS: [(&str, &[Limit]); 39] = [
 fn sizes(cell: &str) -> Vec<u64> {
     let words: Vec<&str> = cell.split(';').next().unwrap().split([' ', ',']).collect();
     let size = |pair: &[&str]| {
-        let units = [
-            ("KiB", 1 << 10),
-            ("MiB", 1 << 20),
-            ("GiB", 1 << 30),
-            ("MB", 1_000_000),
-        ];
+        let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("MB", 1_000_000)];
         let (_, unit) = units.iter().find(|(name, _)| *name == pair[1])?;
         Some(pair[0].parse::<u64>().unwrap() * unit)
     };
@@ -94,10 +86,7 @@ fn every_size_in_the_manual_is_the_limit_in_the_code() {
         let limits = row.map_or(&[][..], |(_, limits)| limits);
         let bytes: Vec<u64> = limits.iter().map(|limit| limit.bytes()).collect();
         assert_eq!(sizes(cell), bytes, "{line}");
-        assert!(
-            limits.iter().all(|limit| cell.contains(&limit.to_string())),
-            "{line}"
-        );
+        assert!(limits.iter().all(|limit| cell.contains(&limit.to_string())), "{line}");
         seen.extend(row.map(|(start, _)| *start));
     }
     assert_eq!(seen, ROWS.iter().map(|(start, _)| *start).collect());
@@ -109,32 +98,17 @@ fn a_refusal_names_the_limit() {
     fs::create_dir(home.path().join("data")).unwrap();
     for (command, limit, named) in [
         ("--config big preflight", 16, "limit of 16 MiB"),
-        (
-            "--log-dirs data --topic-config big segments",
-            256,
-            "limit of 256 MiB",
-        ),
+        ("--log-dirs data --topic-config big segments", 256, "limit of 256 MiB"),
         ("status --merge big", 512, "limit of 512 MiB"),
-        (
-            "--log-dirs data mirror lint --mm2 big",
-            16,
-            "limit of 16 MiB",
-        ),
-        (
-            "--log-dirs data mirror flows --facts big",
-            1024,
-            "limit of 1 GiB",
-        ),
+        ("--log-dirs data mirror lint --mm2 big", 16, "limit of 16 MiB"),
+        ("--log-dirs data mirror flows --facts big", 1024, "limit of 1 GiB"),
         ("rescue-pod big", 16, "limit of 16 MiB"),
         ("replay big", 64, "limit of 64 MiB"),
     ] {
         let file = fs::File::create(home.path().join("big")).unwrap();
         file.set_len((limit << 20) + 1).unwrap();
         let ran = run(home.path(), &command.split(' ').collect::<Vec<_>>());
-        assert!(
-            matches!(ran.exit, 1 | 2) && ran.err.contains(named),
-            "{command}: {ran:?}"
-        );
+        assert!(matches!(ran.exit, 1 | 2) && ran.err.contains(named), "{command}: {ran:?}");
     }
 }
 
@@ -159,12 +133,8 @@ fn varint(value: usize) -> Vec<u8> {
 }
 
 fn batch_of_one(attributes: Attributes, payload: &[u8]) -> Vec<u8> {
-    let header = BatchHeader {
-        attributes,
-        records_count: 1,
-        last_offset_delta: 0,
-        ..BatchHeader::decode(&segment(0)).unwrap()
-    };
+    let header =
+        BatchHeader { attributes, records_count: 1, last_offset_delta: 0, ..BatchHeader::decode(&segment(0)).unwrap() };
     encode_batch(&header, payload)
 }
 
@@ -197,16 +167,8 @@ fn memory_does_not_grow_with_the_text_of_a_batch() {
     let headers = [vec![1], varint(2 << 20)].concat();
     // Each expands to at most 13 MiB. Its text, or a list of its parts, takes more than 50 MiB.
     for (name, batch, least) in [
-        (
-            "zeros",
-            expanding_batch(&varint(12 << 20), &vec![0; 1 << 20], 12, &[0]),
-            24 << 20,
-        ),
-        (
-            "headers",
-            expanding_batch(&headers, &[0, 1].repeat(1 << 19), 4, &[]),
-            14 << 20,
-        ),
+        ("zeros", expanding_batch(&varint(12 << 20), &vec![0; 1 << 20], 12, &[0]), 24 << 20),
+        ("headers", expanding_batch(&headers, &[0, 1].repeat(1 << 19), 4, &[]), 14 << 20),
         ("messages", message(1, Some(&wrapped)).encode(), 20 << 20),
     ] {
         let home = fast_tempdir();
@@ -215,10 +177,7 @@ fn memory_does_not_grow_with_the_text_of_a_batch() {
         for command in ["--log-dirs data --state-dir state export t-0", &dump] {
             let out = home.path().join("out");
             let ran = Command::new("sh")
-                .args([
-                    "-c",
-                    &format!("ulimit -c 0; ulimit -d 48000; exec \"$0\" {command}"),
-                ])
+                .args(["-c", &format!("ulimit -c 0; ulimit -d 48000; exec \"$0\" {command}")])
                 .arg(env!("CARGO_BIN_EXE_krescue"))
                 .env_clear()
                 .current_dir(home.path())
@@ -227,10 +186,7 @@ fn memory_does_not_grow_with_the_text_of_a_batch() {
                 .output()
                 .unwrap();
             assert_eq!(ran.status.code(), Some(0), "{command} of {name}: {ran:?}");
-            assert!(
-                fs::metadata(out).unwrap().len() > least,
-                "{command} of {name}"
-            );
+            assert!(fs::metadata(out).unwrap().len() > least, "{command} of {name}");
         }
     }
 }
@@ -242,11 +198,7 @@ fn a_field_that_is_written_in_pieces_keeps_its_content() {
     let text = "a\u{e9}\u{65e5}\u{1f600}\"\\".repeat(20_001);
     let binary: Vec<u8> = (0..=255).cycle().take(200_000).collect();
     let mut payload = Vec::new();
-    let record = NewRecord {
-        key: Some(&binary),
-        value: Some(text.as_bytes()),
-        ..NewRecord::default()
-    };
+    let record = NewRecord { key: Some(&binary), value: Some(text.as_bytes()), ..NewRecord::default() };
     record.encode_into(&mut payload);
     let home = fast_tempdir();
     write_segment(home.path(), &batch_of_one(Attributes(0), &payload));
@@ -254,10 +206,7 @@ fn a_field_that_is_written_in_pieces_keeps_its_content() {
     let exported = run(home.path(), &["--log-dirs", "data", "export", "t-0"]).exits(0);
     let line = exported.lines().remove(0);
     assert_eq!(line["payload"], text);
-    assert_eq!(
-        line["key"],
-        base64::engine::general_purpose::STANDARD.encode(&binary)
-    );
+    assert_eq!(line["key"], base64::engine::general_purpose::STANDARD.encode(&binary));
 
     let dumped = run(home.path(), &["dump", "--records", "--json", SEGMENT]).exits(0);
     let row = dumped.kind("record").remove(0);
@@ -265,11 +214,7 @@ fn a_field_that_is_written_in_pieces_keeps_its_content() {
     let digits: Vec<String> = binary.iter().map(|byte| format!("{byte:02x}")).collect();
     assert_eq!(row["key_hex"], digits.concat());
     let dumped = run(home.path(), &["dump", "--records", SEGMENT]).exits(0);
-    assert!(
-        dumped
-            .out
-            .contains(&format!("  value {text:?}  headers []\n"))
-    );
+    assert!(dumped.out.contains(&format!("  value {text:?}  headers []\n")));
 }
 
 #[test]

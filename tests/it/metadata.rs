@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use krescue::cluster::{
-    ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, LogConfig,
-    MetadataImage, fold_dir,
+    ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, LogConfig, MetadataImage, fold_dir,
 };
 use krescue::disk::RealStorage;
 use krescue::engine::read_node_files;
@@ -80,18 +79,9 @@ fn incremental_replay_of_a_growing_log_equals_a_full_replay() {
                 read_bytes += bytes.len();
                 Ok::<_, ()>(bytes.to_vec())
             });
-            assert_eq!(
-                image.unwrap(),
-                Some(&fold(&dir, None).image),
-                "{}",
-                node.name
-            );
+            assert_eq!(image.unwrap(), Some(&fold(&dir, None).image), "{}", node.name);
             let again = read_bytes - before;
-            assert!(
-                part == 1 || again < whole,
-                "{}: {again} of {whole}",
-                node.name
-            );
+            assert!(part == 1 || again < whole, "{}: {again} of {whole}", node.name);
         }
         // A log that was replaced is replayed from its beginning.
         let empty = followed.advance(&[], |_, _, _| Ok::<_, ()>(Vec::new()));
@@ -113,21 +103,12 @@ fn topics_and_replicas_match_the_broker() {
             for told in topic["partitions"].as_array().unwrap() {
                 let number = i32::try_from(told["p"].as_i64().unwrap()).unwrap();
                 let found = image.partition(&TopicPartition::new(name, number)).unwrap();
-                let ids =
-                    |key: &str| -> Vec<i32> { serde_json::from_value(told[key].clone()).unwrap() };
+                let ids = |key: &str| -> Vec<i32> { serde_json::from_value(told[key].clone()).unwrap() };
                 assert_eq!(found.replicas.to_vec(), ids("replicas"), "{name}-{number}");
                 assert_eq!(found.isr.to_vec(), ids("isr"), "{name}-{number}");
-                assert_eq!(
-                    found.leader.map(i64::from),
-                    told["leader"].as_i64(),
-                    "{name}-{number}"
-                );
+                assert_eq!(found.leader.map(i64::from), told["leader"].as_i64(), "{name}-{number}");
                 let epoch = found.leader_epoch.0;
-                assert_eq!(
-                    Some(i64::from(epoch)),
-                    told["leader_epoch"].as_i64(),
-                    "{name}-{number}"
-                );
+                assert_eq!(Some(i64::from(epoch)), told["leader_epoch"].as_i64(), "{name}-{number}");
             }
         }
     }
@@ -143,10 +124,7 @@ fn features_and_log_dirs_match_the_broker() {
             assert_eq!(found.map(i64::from), Some(level), "{} {feature}", node.name);
         }
         let told = node.told["directory_ids"].as_object().unwrap();
-        let mut told: Vec<_> = told
-            .values()
-            .map(|id| id.as_str().unwrap().to_owned())
-            .collect();
+        let mut told: Vec<_> = told.values().map(|id| id.as_str().unwrap().to_owned()).collect();
         let broker = image.broker(1).unwrap();
         let mut found: Vec<_> = broker.log_dirs.iter().map(ToString::to_string).collect();
         told.sort();
@@ -192,12 +170,7 @@ fn topic_config_values_and_sources_match_the_broker() {
                 assert_eq!(value, told["value"], "{} {topic} {key}", node.name);
                 // The broker does not report `log.roll.hours` as the source of `segment.ms`.
                 if key != "segment.ms" {
-                    assert_eq!(
-                        source_number(source),
-                        told["source"],
-                        "{} {topic} {key}",
-                        node.name
-                    );
+                    assert_eq!(source_number(source), told["source"], "{} {topic} {key}", node.name);
                 }
             }
         }
@@ -209,21 +182,14 @@ fn topic_config_values_and_sources_match_the_broker() {
 fn a_topic_deleted_before_the_crash_is_gone_from_the_whole_log() {
     for node in nodes() {
         let folded = fold(&node.dir, None);
-        let deleted = node.told["deleted_just_before_the_crash"]
-            .as_array()
-            .unwrap();
+        let deleted = node.told["deleted_just_before_the_crash"].as_array().unwrap();
         assert_eq!(deleted.is_empty(), !node.name.ends_with("crashed"));
         for topic in deleted {
             let topic = topic[0].as_str().unwrap();
             assert_eq!(folded.image.topic(topic), None, "{}", node.name);
             let mut named = folded.deleted_topics.values();
             assert!(named.any(|name| name == topic), "{}", node.name);
-            assert_eq!(
-                folded.image.topic_configs(topic).count(),
-                0,
-                "{}",
-                node.name
-            );
+            assert_eq!(folded.image.topic_configs(topic).count(), 0, "{}", node.name);
         }
         let told_at = node.told["at_ms"].as_i64().unwrap();
         let age = folded.image.timestamp.0 - told_at;
@@ -271,25 +237,16 @@ fn a_log_that_starts_after_the_snapshot_is_a_gap_and_one_of_an_older_epoch_is_ig
     bytes.drain(..first_batch(&bytes));
     dir.retain(|name, _| !name.ends_with(".checkpoint"));
     dir.insert("00000000000000000001.log".to_owned(), bytes);
-    assert!(matches!(
-        fold(&dir, None).findings[0],
-        FoldFinding::Gap { .. }
-    ));
+    assert!(matches!(fold(&dir, None).findings[0], FoldFinding::Gap { .. }));
 
     let mut dir = node.dir.clone();
     let snapshot = dir
         .remove("00000000000000000199-0000000001.checkpoint")
         .or_else(|| dir.remove("00000000000000000205-0000000001.checkpoint"));
     dir.retain(|name, _| name == log);
-    dir.insert(
-        "00000000000000000007-0000000009.checkpoint".to_owned(),
-        snapshot.unwrap(),
-    );
+    dir.insert("00000000000000000007-0000000009.checkpoint".to_owned(), snapshot.unwrap());
     let image = fold(&dir, None).image;
-    assert_eq!(
-        (image.next_offset, image.epoch),
-        (Offset(7), LeaderEpoch(9))
-    );
+    assert_eq!((image.next_offset, image.epoch), (Offset(7), LeaderEpoch(9)));
 }
 
 const LOG: &str = "00000000000000000000.log";
@@ -363,19 +320,12 @@ fn quotas_match_the_broker() {
             entity.sort();
             for value in quota["values"].as_array().unwrap() {
                 let key = value["key"].as_str().unwrap();
-                told.push(format!(
-                    "{entity:?} {key} {:?}",
-                    value["value"].as_f64().unwrap()
-                ));
+                told.push(format!("{entity:?} {key} {:?}", value["value"].as_f64().unwrap()));
             }
         }
         let mut found: Vec<String> = image
             .quotas()
-            .flat_map(|(entity, values)| {
-                values
-                    .iter()
-                    .map(move |(key, value)| format!("{entity:?} {key} {value:?}"))
-            })
+            .flat_map(|(entity, values)| values.iter().map(move |(key, value)| format!("{entity:?} {key} {value:?}")))
             .collect();
         told.sort();
         found.sort();
@@ -386,9 +336,7 @@ fn quotas_match_the_broker() {
 
 fn level_told(node: &Node, name: &str) -> i64 {
     let mut features = node.told["features"].as_array().unwrap().iter();
-    features.find(|pair| pair[0] == name).unwrap()[1]
-        .as_i64()
-        .unwrap()
+    features.find(|pair| pair[0] == name).unwrap()[1].as_i64().unwrap()
 }
 
 /// The quorum state and the bootstrap metadata give the same leader, epoch and formatted features as the broker
@@ -405,18 +353,8 @@ fn quorum_state_and_bootstrap_metadata_match_the_broker() {
         let read = || read_node_files(&RealStorage, &dir, &[home.path().to_owned()]);
         let state = read().quorum.unwrap().unwrap();
         let told = &node.told["quorum"];
-        assert_eq!(
-            i64::from(state.leader_id),
-            told["leaderId"],
-            "{}",
-            node.name
-        );
-        assert_eq!(
-            i64::from(state.leader_epoch.0),
-            told["leaderEpoch"],
-            "{}",
-            node.name
-        );
+        assert_eq!(i64::from(state.leader_id), told["leaderId"], "{}", node.name);
+        assert_eq!(i64::from(state.leader_epoch.0), told["leaderEpoch"], "{}", node.name);
         let of_file = |name: &str| {
             let bootstrap = read().bootstrap.unwrap();
             assert_eq!(bootstrap.file, name);
@@ -432,20 +370,12 @@ fn quorum_state_and_bootstrap_metadata_match_the_broker() {
             assert_eq!(read().bootstrap, None);
         }
         // `bootstrap.checkpoint` takes precedence. A torn one is reported.
-        let snapshot = node
-            .dir
-            .keys()
-            .rfind(|name| name.ends_with(".checkpoint"))
-            .unwrap();
+        let snapshot = node.dir.keys().rfind(|name| name.ends_with(".checkpoint")).unwrap();
         let bytes = &node.dir[snapshot];
         std::fs::write(home.path().join("bootstrap.checkpoint"), bytes).unwrap();
         let level = of_file("bootstrap.checkpoint")["metadata.version"];
         assert_eq!(i64::from(level), level_told(&node, "metadata.version"));
-        std::fs::write(
-            home.path().join("bootstrap.checkpoint"),
-            &bytes[..bytes.len() - 9],
-        )
-        .unwrap();
+        std::fs::write(home.path().join("bootstrap.checkpoint"), &bytes[..bytes.len() - 9]).unwrap();
         assert!(read().bootstrap.unwrap().features.is_err());
         std::fs::write(dir.join("quorum-state"), b"{}").unwrap();
         assert!(read().quorum.unwrap().is_err());

@@ -24,10 +24,7 @@ struct Node {
 
 impl Node {
     fn of(version: &'static str, name: &str) -> Self {
-        nodes(version)
-            .into_iter()
-            .find(|it| it.folder.ends_with(name))
-            .unwrap()
+        nodes(version).into_iter().find(|it| it.folder.ends_with(name)).unwrap()
     }
 
     fn now_ms(&self) -> String {
@@ -40,16 +37,8 @@ impl Node {
 
     fn alarms(&self) -> BTreeSet<String> {
         let now = self.now_ms();
-        let moment = Moment {
-            node: &self.folder,
-            version: self.version,
-            is_running: false,
-            down_at: Some(&now),
-        };
-        moment.false_alarms(
-            env!("CARGO_BIN_EXE_krescue").as_ref(),
-            &self.folder.with_extension("answers"),
-        )
+        let moment = Moment { node: &self.folder, version: self.version, is_running: false, down_at: Some(&now) };
+        moment.false_alarms(env!("CARGO_BIN_EXE_krescue").as_ref(), &self.folder.with_extension("answers"))
     }
 
     fn check_metadata(&self) -> RunOutput {
@@ -60,16 +49,11 @@ impl Node {
     fn deletes(&self, stray: &str) -> bool {
         let (dir, name) = stray.rsplit_once('/').unwrap();
         let plan = self.run(&format!("cleanup --strays --quarantine none --on {dir}"));
-        plan.kind("step")
-            .iter()
-            .any(|it| it.to_string().contains(name))
+        plan.kind("step").iter().any(|it| it.to_string().contains(name))
     }
 
     fn run(&self, command: &str) -> RunOutput {
-        let words = format!(
-            "--config config/server.properties --kafka-version {} {command} --json",
-            self.version
-        );
+        let words = format!("--config config/server.properties --kafka-version {} {command} --json", self.version);
         let words: Vec<_> = words.split(' ').collect();
         run(&self.folder, &words)
     }
@@ -79,10 +63,7 @@ impl Node {
 fn nodes(version: &'static str) -> Vec<Node> {
     let temporary = Rc::new(tempfile::tempdir().unwrap());
     let home = temporary.path();
-    let archive = format!(
-        "{}/tests/golden/no-fault/{version}.tar.zst",
-        env!("CARGO_MANIFEST_DIR")
-    );
+    let archive = format!("{}/tests/golden/no-fault/{version}.tar.zst", env!("CARGO_MANIFEST_DIR"));
     krescue::disk::unpack(&fs::read(archive).unwrap(), home).unwrap();
     let states = fs::read_dir(home).unwrap().map(|it| it.unwrap().path());
     let nodes = states.flat_map(|it| [it.join("node1"), it.join("node2")]);
@@ -96,11 +77,7 @@ fn nodes(version: &'static str) -> Vec<Node> {
         }
         fs::write(file, config.replace("NODE", node.to_str().unwrap())).unwrap();
     }
-    let node = |folder| Node {
-        folder,
-        version,
-        _home: Rc::clone(&temporary),
-    };
+    let node = |folder| Node { folder, version, _home: Rc::clone(&temporary) };
     nodes.into_iter().map(node).collect()
 }
 
@@ -125,19 +102,13 @@ fn undamaged_nodes_of_3_9_1_raise_no_alarm() {
 #[test]
 fn a_flipped_bit_in_the_same_state_raises_one() {
     let node = Node::of("4.4.0", "stopped/node2");
-    let copies = ["a", "b"].map(|it| {
-        node.folder
-            .join(format!("disks/{it}/data/table-0/{:020}.log", 0))
-    });
+    let copies = ["a", "b"].map(|it| node.folder.join(format!("disks/{it}/data/table-0/{:020}.log", 0)));
     let segment = copies.iter().find(|it| it.exists()).unwrap();
     let mut bytes = fs::read(segment).unwrap();
     bytes[30] ^= 1;
     fs::write(segment, bytes).unwrap();
     let alarms = node.alarms();
-    assert!(
-        alarms.iter().any(|it| it.starts_with("verify: loss")),
-        "{alarms:?}"
-    );
+    assert!(alarms.iter().any(|it| it.starts_with("verify: loss")), "{alarms:?}");
 }
 
 #[test]

@@ -29,11 +29,7 @@ fn broker() -> Tree {
 }
 
 fn krescue(tree: &Tree, words: &[&str]) -> RunOutput {
-    let global = [
-        "--log-dirs=d1",
-        "--topic-config=topics",
-        "--kafka-version=4.4.0",
-    ];
+    let global = ["--log-dirs=d1", "--topic-config=topics", "--kafka-version=4.4.0"];
     run(&tree.path("."), &[&global, words].concat())
 }
 
@@ -51,10 +47,7 @@ fn follow(tree: &Tree, ran: &RunOutput, more: &str) -> RunOutput {
 /// Returns the topics that have lost their first segment.
 fn shortened(tree: &Tree) -> Vec<&'static str> {
     let first = |topic: &str| tree.path(&format!("d1/{topic}-1/{}", file_name(0, "log")));
-    TOPICS
-        .into_iter()
-        .filter(|it| !first(it).exists())
-        .collect()
+    TOPICS.into_iter().filter(|it| !first(it).exists()).collect()
 }
 
 #[test]
@@ -70,10 +63,7 @@ fn the_printed_cleanup_deletes_from_exactly_the_named_topic_or_partition() {
         (&["--past-retention", "d1/a-1"], "a"),
     ] {
         let tree = broker();
-        let plan = krescue(
-            &tree,
-            &[&["cleanup"], typed, &["--quarantine=none"]].concat(),
-        );
+        let plan = krescue(&tree, &[&["cleanup"], typed, &["--quarantine=none"]].concat());
         follow(&tree, &plan, "").exits(0);
         assert_eq!(shortened(&tree), [topic], "{typed:?}");
     }
@@ -94,14 +84,9 @@ fn the_next_steps_of_a_partition_stay_with_that_partition() {
 fn a_request_for_the_cluster_never_has_a_topic_that_reads_as_an_option() {
     let home = fast_tempdir();
     for topic in TOPICS {
-        let command = AdminRequest::Restore {
-            topic: topic.to_owned(),
-        }
-        .command_text();
+        let command = AdminRequest::Restore { topic: topic.to_owned() }.command_text();
         let words: Vec<&str> = command.split(' ').collect();
-        let parsed = krescue::cli::args::normalized(
-            ["krescue"].iter().chain(&words).map(Into::into).collect(),
-        );
+        let parsed = krescue::cli::args::normalized(["krescue"].iter().chain(&words).map(Into::into).collect());
         let parsed = <krescue::cli::args::Args as clap::Parser>::try_parse_from(parsed.unwrap());
         let Some(krescue::cli::args::Command::Retention(args)) = parsed.unwrap().command else {
             panic!("{command}");
@@ -109,12 +94,7 @@ fn a_request_for_the_cluster_never_has_a_topic_that_reads_as_an_option() {
         assert_eq!(args.topic, topic);
     }
     // A mistyped option is still an error.
-    assert!(
-        run(home.path(), &["segments", "--jsno"])
-            .exits(2)
-            .err
-            .contains("--json")
-    );
+    assert!(run(home.path(), &["segments", "--jsno"]).exits(2).err.contains("--json"));
 }
 
 #[test]
@@ -126,14 +106,8 @@ fn a_name_at_the_start_of_a_finding_gets_no_capital() {
     fs::create_dir(home.path().join("data")).unwrap();
     let lint = "--log-dirs data mirror lint --verbose --mm2 mm2.properties --cluster east=data --cluster west=data";
     let ran = run(home.path(), &lint.split(' ').collect::<Vec<_>>());
-    for (right, wrong) in [
-        ("clicks is also set", "Clicks"),
-        ("topics is also set", "Topics is"),
-    ] {
-        assert!(
-            ran.out.contains(right) && !ran.out.contains(wrong),
-            "{ran:?}"
-        );
+    for (right, wrong) in [("clicks is also set", "Clicks"), ("topics is also set", "Topics is")] {
+        assert!(ran.out.contains(right) && !ran.out.contains(wrong), "{ran:?}");
     }
 }
 
@@ -150,12 +124,7 @@ fn a_folder_or_file_that_is_named_like_an_error_changes_no_verdict() {
         let mut chown = Command::new("chown");
         chown.args(["-R", "65534:65534"]).arg(tree.path("d1"));
         assert!(chown.status().unwrap().success());
-        let words = [
-            "--log-dirs=d1",
-            "--kafka-version=4.4.0",
-            "preflight",
-            "--json",
-        ];
+        let words = ["--log-dirs=d1", "--kafka-version=4.4.0", "preflight", "--json"];
         let ran = run(&tree.path("."), &words);
         assert_eq!(ran.summary()["verdict"], "do_not_start", "{name}");
         (ran.exit, ran.codes())

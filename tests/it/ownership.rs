@@ -30,11 +30,7 @@ fn torn() -> Tree {
 }
 
 fn spec(tree: &Tree) -> PlanSpec {
-    let mut spec = PlanSpec::new(
-        vec![tree.path("d1")],
-        KafkaVersion::NEWEST_KNOWN,
-        Timestamp(1_700_000_100_000),
-    );
+    let mut spec = PlanSpec::new(vec![tree.path("d1")], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_100_000));
     spec.hand_over = HandOver::Clean;
     spec.decisions.others = OnLoss::LikeKafka;
     spec.quarantine = Some(tree.path("quarantine"));
@@ -50,10 +46,7 @@ fn recover(tree: &Tree) {
 #[test]
 fn a_rewritten_file_keeps_its_attributes() {
     let tree = torn();
-    let rewritten = [
-        tree.t0(2000, "timeindex"),
-        tree.path("d1/recovery-point-offset-checkpoint"),
-    ];
+    let rewritten = [tree.t0(2000, "timeindex"), tree.path("d1/recovery-point-offset-checkpoint")];
     let mut wanted = vec![("user.note", "kept")];
     if needs_root() {
         wanted.push(("security.selinux", "system_u:object_r:kafka_t:s0"));
@@ -65,16 +58,10 @@ fn a_rewritten_file_keeps_its_attributes() {
             rustix::fs::setxattr(path, *name, value.as_bytes(), flags).unwrap();
         }
     }
-    let inodes = rewritten
-        .each_ref()
-        .map(|path| std::fs::metadata(path).unwrap().ino());
+    let inodes = rewritten.each_ref().map(|path| std::fs::metadata(path).unwrap().ino());
     recover(&tree);
     for (path, inode) in rewritten.iter().zip(inodes) {
-        assert_ne!(
-            std::fs::metadata(path).unwrap().ino(),
-            inode,
-            "it was replaced"
-        );
+        assert_ne!(std::fs::metadata(path).unwrap().ino(), inode, "it was replaced");
         for (name, value) in &wanted {
             let mut found = vec![0_u8; 100];
             let len = rustix::fs::getxattr(path, *name, found.as_mut_slice()).unwrap();
@@ -144,10 +131,7 @@ fn files_written_as_root_belong_to_the_brokers_user() {
     let home = tree.path(".");
     std::fs::set_permissions(&home, std::fs::Permissions::from_mode(0o755)).unwrap();
     let chown = ["-R", "65534:65534", "d1"];
-    let status = Command::new("chown")
-        .args(chown)
-        .current_dir(&home)
-        .status();
+    let status = Command::new("chown").args(chown).current_dir(&home).status();
     assert!(status.unwrap().success());
     for entry in std::fs::read_dir(tree.path("d1/t-0")).unwrap() {
         let mode = std::fs::Permissions::from_mode(0o600);
@@ -155,11 +139,7 @@ fn files_written_as_root_belong_to_the_brokers_user() {
     }
     recover(&tree);
     let all = "find d1 | while read -r f; do [ -r \"$f\" ] && [ -w \"$f\" ] || echo \"$f\"; done";
-    let output = as_nobody(Path::new("sh"))
-        .args(["-c", all])
-        .current_dir(&home)
-        .output()
-        .unwrap();
+    let output = as_nobody(Path::new("sh")).args(["-c", all]).current_dir(&home).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     assert_eq!(String::from_utf8_lossy(&output.stdout), "", "not nobody's");
     assert!(tree.path("d1/.kafka_cleanshutdown").exists());
@@ -185,12 +165,7 @@ fn a_state_dir_of_another_user_is_an_error_that_names_it() {
     let before = contents(&tree.path("d1"));
     let common = ["--log-dirs", "d1", "--state-dir", state.to_str().unwrap()];
     for words in [&["jobs"][..], &["recover", "--apply", "--yes", &plan.hash]] {
-        let output = as_nobody(&krescue)
-            .args(common)
-            .args(words)
-            .current_dir(&home)
-            .env_clear()
-            .output();
+        let output = as_nobody(&krescue).args(common).args(words).current_dir(&home).env_clear().output();
         let ran = run_output(output.unwrap());
         assert!(matches!(ran.exit, 1 | 4), "{words:?}: {ran:?}");
         assert!(ran.err.contains("/state"), "{words:?}: {ran:?}");
@@ -221,13 +196,8 @@ fn a_second_krescue_is_refused_during_an_apply() {
 
 /// Tries the lock that a broker takes (`FileChannel.tryLock`) and releases it. Returns whether it was free.
 fn broker_can_lock(dir: &Path) -> bool {
-    let file = std::fs::File::options()
-        .read(true)
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .open(dir.join(".lock"))
-        .unwrap();
+    let file =
+        std::fs::File::options().read(true).write(true).create(true).truncate(false).open(dir.join(".lock")).unwrap();
     let mut lock = libc::flock {
         l_type: libc::c_short::try_from(libc::F_WRLCK).unwrap(),
         l_whence: libc::c_short::try_from(libc::SEEK_SET).unwrap(),
@@ -250,10 +220,8 @@ fn a_broker_started_during_an_apply_fails_on_the_lock_and_the_apply_continues() 
     let tries = Arc::new(Mutex::new(Vec::new()));
     let (seen, in_rule) = (Arc::clone(&tries), dir.clone());
     let storage = FaultyStorage::new(move |call| {
-        let changes = matches!(
-            call.action,
-            DiskAction::Write | DiskAction::SetLen | DiskAction::Rename | DiskAction::Sync
-        );
+        let changes =
+            matches!(call.action, DiskAction::Write | DiskAction::SetLen | DiskAction::Rename | DiskAction::Sync);
         // The lock file itself is written before it is locked.
         if changes && !call.path.ends_with(".lock") {
             seen.lock().unwrap().push(broker_can_lock(&in_rule));
@@ -262,10 +230,7 @@ fn a_broker_started_during_an_apply_fails_on_the_lock_and_the_apply_continues() 
     });
     assert_eq!(apply(&storage, &state, &plan), JobOutcome::Done);
     let tries = tries.lock().unwrap();
-    assert!(
-        tries.len() > 10 && tries.iter().all(|got| !got),
-        "{tries:?}"
-    );
+    assert!(tries.len() > 10 && tries.iter().all(|got| !got), "{tries:?}");
     assert!(broker_can_lock(&dir), "the lock is given up at the end");
 }
 
@@ -278,10 +243,7 @@ fn truncation_affects_hard_links_and_quarantines_the_removed_bytes() {
     let tail = std::fs::read(&log).unwrap()[SEGMENT - BATCH..].to_vec();
     recover(&tree);
     // Both hard links are truncated, as they would be by Kafka.
-    assert_eq!(
-        std::fs::read(&log).unwrap(),
-        std::fs::read(&backup).unwrap()
-    );
+    assert_eq!(std::fs::read(&log).unwrap(), std::fs::read(&backup).unwrap());
     let kept = contents(&tree.path("quarantine"));
     assert!(kept.values().any(|bytes| *bytes == tail));
 }

@@ -16,11 +16,7 @@ use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
 
 fn spec(tree: &Tree, dirs: &[&str]) -> PlanSpec {
     let dirs: Vec<PathBuf> = dirs.iter().map(|dir| tree.path(dir)).collect();
-    PlanSpec::new(
-        dirs,
-        KafkaVersion::NEWEST_KNOWN,
-        Timestamp(1_700_000_100_000),
-    )
+    PlanSpec::new(dirs, KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_100_000))
 }
 
 fn plan(spec: PlanSpec) -> DraftPlan {
@@ -56,16 +52,11 @@ fn a_torn_tail_is_trimmed_and_the_recovery_point_moves_to_the_log_end() {
     assert_eq!(log.verdict, Verdict::Recover);
     assert_eq!(log.log_end_offset, Some(Offset(3990)));
     let cut = log.steps.iter().find_map(|step| match step.action {
-        StepAction::SetLen { from, to } if step.file == "00000000000000003000.log" => {
-            Some((from, to))
-        }
+        StepAction::SetLen { from, to } if step.file == "00000000000000003000.log" => Some((from, to)),
         _ => None,
     });
     let whole = u64::try_from(SEGMENT).unwrap();
-    assert_eq!(
-        cut,
-        Some((whole - 100, whole - u64::try_from(BATCH).unwrap()))
-    );
+    assert_eq!(cut, Some((whole - 100, whole - u64::try_from(BATCH).unwrap())));
     assert_eq!(dir.hand_over, HandOver::Verify);
     let points = dir.recovery_points.unwrap();
     assert_eq!(points.len(), 1);
@@ -103,10 +94,7 @@ fn mid_log_corruption_needs_a_decision_unless_like_kafka_is_chosen() {
     };
     assert!(!ask.accepted);
     assert_eq!(ask.lost_segments, 2);
-    assert!(matches!(
-        ask.reason,
-        LossReason::BatchesBehindCut | LossReason::LaterSegments
-    ));
+    assert!(matches!(ask.reason, LossReason::BatchesBehindCut | LossReason::LaterSegments));
     assert_eq!(made.plan.log_dirs[0].recovery_points, None);
 
     let mut like = spec(&tree, &["d1"]);
@@ -131,12 +119,7 @@ fn clean_falls_back_to_verify_where_a_log_stays_as_it_is() {
     let dir = clean(&tree);
     assert_eq!(dir.hand_over, HandOver::Verify);
     let points = dir.recovery_points.unwrap();
-    let of = |topic: &str| {
-        points
-            .iter()
-            .find(|entry| entry.topic_partition.topic == topic)
-            .map(|entry| entry.offset)
-    };
+    let of = |topic: &str| points.iter().find(|entry| entry.topic_partition.topic == topic).map(|entry| entry.offset);
     assert_eq!(of("good"), Some(Offset(1000)));
     assert_eq!(of("t"), Some(Offset(0)), "an untouched log keeps its entry");
 }
@@ -201,24 +184,10 @@ fn unknown_missing_and_duplicate_dirs_are_findings() {
     std::os::unix::fs::symlink(tree.path("d1"), tree.path("link")).unwrap();
     let made = plan(spec(&tree, &["d1", "missing", "empty", "file", "link"]));
     let dirs = &made.plan.log_dirs;
-    let codes = |dir: usize| -> Vec<FindingCode> {
-        dirs[dir]
-            .findings
-            .iter()
-            .map(|finding| finding.code)
-            .collect()
-    };
-    assert_eq!(
-        codes(0),
-        [FindingCode::ForeignName, FindingCode::UncleanStop]
-    );
+    let codes = |dir: usize| -> Vec<FindingCode> { dirs[dir].findings.iter().map(|finding| finding.code).collect() };
+    assert_eq!(codes(0), [FindingCode::ForeignName, FindingCode::UncleanStop]);
     for (number, dir) in dirs.iter().enumerate().skip(1) {
-        assert_eq!(
-            codes(number),
-            [FindingCode::LogDir],
-            "{}",
-            dir.path.display()
-        );
+        assert_eq!(codes(number), [FindingCode::LogDir], "{}", dir.path.display());
         assert!(dir.partitions.is_empty());
     }
     let strange = &dirs[0].partitions[1];
@@ -306,10 +275,7 @@ fn a_full_scan_finds_damage_that_startup_misses_and_plans_no_step_for_it() {
         ]
     );
     assert_eq!(log.steps, only(&boot.plan.log_dirs[0]).steps);
-    assert_eq!(
-        log.segments[1].valid_bytes,
-        Some(u64::try_from(BATCH * 50).unwrap())
-    );
+    assert_eq!(log.segments[1].valid_bytes, Some(u64::try_from(BATCH * 50).unwrap()));
 }
 
 #[test]
@@ -317,9 +283,7 @@ fn with_a_running_broker_a_partial_last_batch_is_no_finding_and_nothing_is_plann
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 100));
     let mut spec = spec(&tree, &["d1"]);
-    spec.beside = BrokerActivity::LiveBroker {
-        bytes_per_second: Some(50 << 20),
-    };
+    spec.beside = BrokerActivity::LiveBroker { bytes_per_second: Some(50 << 20) };
     let made = plan(spec);
     let log = only(&made.plan.log_dirs[0]);
     assert_eq!(codes(log), []);
@@ -364,10 +328,7 @@ fn progress_counters_reach_their_totals() {
     assert_eq!(progress.logs(), (1, 1));
     let bytes = u64::try_from(4 * SEGMENT).unwrap();
     assert_eq!(progress.bytes(), (bytes, bytes));
-    let segments = events
-        .iter()
-        .filter(|event| matches!(event, krescue::engine::JobEvent::Segment { .. }))
-        .count();
+    let segments = events.iter().filter(|event| matches!(event, krescue::engine::JobEvent::Segment { .. })).count();
     assert_eq!(segments, 4);
     handle.join().unwrap();
 }

@@ -11,15 +11,7 @@ use crate::support::program::{RunOutput, program, run, run_output};
 use crate::support::volumes::remount_tmpfs;
 
 fn preflight(tree: &Tree, log_dirs: &str, version: &str) -> RunOutput {
-    let arguments = [
-        "--log-dirs",
-        log_dirs,
-        "--kafka-version",
-        version,
-        "preflight",
-        "--structure",
-        "--json",
-    ];
+    let arguments = ["--log-dirs", log_dirs, "--kafka-version", version, "preflight", "--structure", "--json"];
     run(&tree.path("."), &arguments)
 }
 
@@ -30,31 +22,19 @@ fn an_unmounted_volume_prevents_startup() {
     }
     let tree = Tree::t4();
     fs::create_dir(tree.path("d2")).unwrap();
-    let fstab = format!(
-        "UUID=0000-none {} xfs defaults,nofail 0 2\n",
-        tree.path("d2").display()
-    );
+    let fstab = format!("UUID=0000-none {} xfs defaults,nofail 0 2\n", tree.path("d2").display());
     tree.write("fstab", fstab);
     if !std::path::Path::new("/etc/fstab").exists() {
         mount_tmpfs(std::path::Path::new("/etc"), "");
         fs::write("/etc/fstab", "").unwrap();
     }
-    mount(
-        &["--bind", tree.path("fstab").to_str().unwrap()],
-        std::path::Path::new("/etc/fstab"),
-    );
+    mount(&["--bind", tree.path("fstab").to_str().unwrap()], std::path::Path::new("/etc/fstab"));
     let ran = preflight(&tree, "d1,d2", "4.4.0").exits(3);
     let finding = ran.finding("not_mounted");
-    assert_eq!(
-        (&finding["severity"], &finding["at_boot"]),
-        (&"fatal".into(), &"exits".into())
-    );
+    assert_eq!((&finding["severity"], &finding["at_boot"]), (&"fatal".into(), &"exits".into()));
     let text = finding["text"].as_str().unwrap();
     assert!(text.contains("/etc/fstab line 1"), "{text}");
-    assert!(
-        text.contains("/dev/disk/by-uuid/0000-none does not exist"),
-        "{text}"
-    );
+    assert!(text.contains("/dev/disk/by-uuid/0000-none does not exist"), "{text}");
     mount_tmpfs(&tree.path("d2"), "");
     let codes = preflight(&tree, "d1,d2", "4.4.0").codes();
     assert!(!codes.contains(&"not_mounted".to_owned()), "{codes:?}");
@@ -75,11 +55,7 @@ fn without_inodes_4_x_empties_segments_and_3_x_loses_the_dir() {
     let ran = preflight(&tree, "mount/d1", "4.4.0").exits(3);
     assert_eq!(ran.finding("no_inodes")["at_boot"], "empties_segments");
     let ran = preflight(&tree, "mount/d1", "3.9.1").exits(3);
-    assert_eq!(
-        ran.finding("no_inodes")["at_boot"],
-        "exits",
-        "it is the only dir"
-    );
+    assert_eq!(ran.finding("no_inodes")["at_boot"], "exits", "it is the only dir");
 }
 
 #[test]
@@ -112,20 +88,11 @@ fn two_log_dirs_on_one_full_volume_are_one_problem_with_a_cleanup() {
     tree.add_partition("mount/d2", "u-0", 2);
     let leftover = tree.path("mount/d2/u-0/00000000000000000000.log.deleted");
     fs::write(leftover, vec![1; 2 << 20]).unwrap_err();
-    let words = [
-        "--log-dirs=mount/d1,mount/d2",
-        "--kafka-version=3.9.1",
-        "preflight",
-    ];
+    let words = ["--log-dirs=mount/d1,mount/d2", "--kafka-version=3.9.1", "preflight"];
     let ran = run(&tree.path("."), &[&words[..], &["--json"]].concat()).exits(3);
     let findings = ran.kind("finding");
-    let of_space = findings
-        .iter()
-        .filter(|it| it["severity"] == "fatal" && it["code"] != "metadata_log");
-    assert_eq!(
-        of_space.map(|it| &it["code"]).collect::<Vec<_>>(),
-        ["no_space"]
-    );
+    let of_space = findings.iter().filter(|it| it["severity"] == "fatal" && it["code"] != "metadata_log");
+    assert_eq!(of_space.map(|it| &it["code"]).collect::<Vec<_>>(), ["no_space"]);
     assert_eq!(ran.summary()["next_command"][4], "cleanup");
 }
 
@@ -159,8 +126,7 @@ fn a_plan_and_the_check_each_report_an_unwritable_file_once() {
         chown(&path, Some(uid), Some(gid)).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
         for command in ["recover", "preflight"] {
-            let mut found =
-                run(&tree.path("."), &["--log-dirs=d1", command, "--json"]).kind("finding");
+            let mut found = run(&tree.path("."), &["--log-dirs=d1", command, "--json"]).kind("finding");
             found.retain(|it| it["file"] == name || it["code"] == "wrong_owner");
             assert_eq!(found.len(), reports, "{command} {name} {mode:o}: {found:?}");
         }
@@ -221,11 +187,7 @@ fn a_debug_pod_with_the_brokers_uid_repairs_and_recovers_the_volume() {
     mount_tmpfs(&tree.path("claim"), "mode=0777");
     copy_tree(&tree.path("d1"), &tree.path("claim/data"));
     fs::create_dir(tree.path("claim/krescue")).unwrap();
-    fs::write(
-        tree.path("claim/data/t-0/leader-epoch-checkpoint"),
-        "0\n9\n0 0\n",
-    )
-    .unwrap();
+    fs::write(tree.path("claim/data/t-0/leader-epoch-checkpoint"), "0\n9\n0 0\n").unwrap();
     let mut all = vec![tree.path("claim/data"), tree.path("claim/krescue")];
     while let Some(path) = all.pop() {
         // An unprivileged user namespace has only one uid, which then is the broker's.
@@ -233,28 +195,13 @@ fn a_debug_pod_with_the_brokers_uid_repairs_and_recovers_the_volume() {
             chown(&path, Some(UID), Some(UID)).unwrap();
         }
         if path.is_dir() {
-            all.extend(
-                fs::read_dir(&path)
-                    .unwrap()
-                    .map(|entry| entry.unwrap().path()),
-            );
+            all.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
         }
     }
-    fs::set_permissions(
-        tree.path("."),
-        std::os::unix::fs::PermissionsExt::from_mode(0o755),
-    )
-    .unwrap();
+    fs::set_permissions(tree.path("."), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
     let pod = |arguments: &[&str]| {
         let mut command = program(&tree.path("claim"));
-        command.args([
-            "--log-dirs",
-            "data",
-            "--kafka-version",
-            "3.9.1",
-            "--state-dir",
-            "krescue",
-        ]);
+        command.args(["--log-dirs", "data", "--kafka-version", "3.9.1", "--state-dir", "krescue"]);
         command.args(arguments);
         if is_root {
             command.uid(UID).gid(UID);
@@ -268,18 +215,9 @@ fn a_debug_pod_with_the_brokers_uid_repairs_and_recovers_the_volume() {
     let mut all = vec![tree.path("claim/data")];
     let owner = fs::metadata(tree.path("claim/data")).unwrap().uid();
     while let Some(path) = all.pop() {
-        assert_eq!(
-            fs::metadata(&path).unwrap().uid(),
-            owner,
-            "{}",
-            path.display()
-        );
+        assert_eq!(fs::metadata(&path).unwrap().uid(), owner, "{}", path.display());
         if path.is_dir() {
-            all.extend(
-                fs::read_dir(&path)
-                    .unwrap()
-                    .map(|entry| entry.unwrap().path()),
-            );
+            all.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
         }
     }
 }

@@ -28,18 +28,9 @@ struct Service {
 
 impl Service {
     fn spawn(mut command: Command, tree: &Tree, options: &str) -> Self {
-        command
-            .arg("prescan")
-            .args(GLOBAL.split(' '))
-            .args(options.split(' '));
-        command
-            .current_dir(tree.path("."))
-            .process_group(0)
-            .stdout(Stdio::piped());
-        let mut child = command
-            .stderr(File::create(tree.path("stderr")).unwrap())
-            .spawn()
-            .unwrap();
+        command.arg("prescan").args(GLOBAL.split(' ')).args(options.split(' '));
+        command.current_dir(tree.path(".")).process_group(0).stdout(Stdio::piped());
+        let mut child = command.stderr(File::create(tree.path("stderr")).unwrap()).spawn().unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
         Self { child, lines }
     }
@@ -50,18 +41,12 @@ impl Service {
 
     /// Starts it under `strace`, which writes to the file `calls`.
     fn traced(tree: &Tree, tracing: &str, options: &str) -> Option<Self> {
-        if !Command::new("strace")
-            .arg("true")
-            .output()
-            .is_ok_and(|it| it.status.success())
-        {
+        if !Command::new("strace").arg("true").output().is_ok_and(|it| it.status.success()) {
             skip("strace");
             return None;
         }
         let mut command = Command::new("strace");
-        command
-            .args(["-y", "-s0", "-o", "calls"])
-            .args(tracing.split(' '));
+        command.args(["-y", "-s0", "-o", "calls"]).args(tracing.split(' '));
         command.arg(env!("CARGO_BIN_EXE_krescue"));
         Some(Self::spawn(command, tree, options))
     }
@@ -103,9 +88,7 @@ fn command(tree: &Tree, words: &str) -> RunOutput {
 }
 
 fn skipped_bytes(tree: &Tree) -> u64 {
-    command(tree, "preflight --log-dirs d1").summary()["skipped_bytes"]
-        .as_u64()
-        .unwrap_or(0)
+    command(tree, "preflight --log-dirs d1").summary()["skipped_bytes"].as_u64().unwrap_or(0)
 }
 
 fn bytes(pass: &Value) -> Value {
@@ -117,10 +100,7 @@ fn reason(pass: &Value) -> Option<&str> {
 }
 
 fn append(tree: &Tree, bytes: &[u8]) {
-    let mut file = File::options()
-        .append(true)
-        .open(tree.t0(3000, "log"))
-        .unwrap();
+    let mut file = File::options().append(true).open(tree.t0(3000, "log")).unwrap();
     file.write_all(bytes).unwrap();
 }
 
@@ -155,33 +135,17 @@ fn a_pass_reads_then_syncs_each_volume_once_then_saves() {
     std::os::unix::fs::symlink(other.path(), tree.path("d2/v-0")).unwrap();
     tree.add_partition("d2", "v-0", 1);
     let tracing = "-e trace=pread64,pwrite64,write,syncfs,fsync,fdatasync";
-    let Some(mut service) = Service::traced(&tree, tracing, "--log-dirs d1,d2 --interval 1h")
-    else {
+    let Some(mut service) = Service::traced(&tree, tracing, "--log-dirs d1,d2 --interval 1h") else {
         return;
     };
     // The linked partition is on a volume that is not synced.
-    assert_eq!(
-        bytes(&service.pass()),
-        json!([2 * segment(0).len(), segment(0).len()])
-    );
+    assert_eq!(bytes(&service.pass()), json!([2 * segment(0).len(), segment(0).len()]));
     service.stop();
     let calls = fs::read_to_string(tree.path("calls")).unwrap();
-    let before: Vec<_> = calls
-        .lines()
-        .take_while(|it| !(it.contains("write") && it.contains("/state/")))
-        .collect();
-    assert_eq!(
-        before.iter().filter(|it| it.starts_with("syncfs(")).count(),
-        1,
-        "{calls}"
-    );
-    let reads = before
-        .iter()
-        .take_while(|it| !it.starts_with("syncfs("))
-        .filter(|it| it.contains(".log>"));
-    let read: usize = reads
-        .map(|it| it.rsplit_once("= ").unwrap().1.parse::<usize>().unwrap())
-        .sum();
+    let before: Vec<_> = calls.lines().take_while(|it| !(it.contains("write") && it.contains("/state/"))).collect();
+    assert_eq!(before.iter().filter(|it| it.starts_with("syncfs(")).count(), 1, "{calls}");
+    let reads = before.iter().take_while(|it| !it.starts_with("syncfs(")).filter(|it| it.contains(".log>"));
+    let read: usize = reads.map(|it| it.rsplit_once("= ").unwrap().1.parse::<usize>().unwrap()).sum();
     assert!(read >= 2 * segment(0).len(), "{calls}");
     assert!(!calls.contains("sync("), "{calls}");
 }
@@ -196,10 +160,7 @@ fn a_disk_error_deletes_the_scans_and_outlasts_the_service() {
         append(&tree, &BatchSpec::new(4000).encode());
         let tracing = match call {
             "syncfs" => format!("-e inject=syncfs:error=EIO:when={number}"),
-            _ => format!(
-                "-f -e inject={call}:error=EIO -P {}",
-                tree.t0(3000, "log").display()
-            ),
+            _ => format!("-f -e inject={call}:error=EIO -P {}", tree.t0(3000, "log").display()),
         };
         let Some(mut service) = Service::traced(&tree, &tracing, OFTEN) else {
             return;
@@ -208,18 +169,9 @@ fn a_disk_error_deletes_the_scans_and_outlasts_the_service() {
             assert_eq!(reason(&pass), Some("disk_error"), "{tracing}: {pass}");
         }
         service.stop();
-        assert_eq!(
-            fs::read_to_string(tree.path("stderr"))
-                .unwrap()
-                .matches("os error 5")
-                .count(),
-            1
-        );
+        assert_eq!(fs::read_to_string(tree.path("stderr")).unwrap().matches("os error 5").count(), 1);
         let pass = Service::start(&tree, ONCE).pass();
-        assert_eq!(
-            (bytes(&pass), reason(&pass)),
-            (json!([0, null]), Some("disk_error"))
-        );
+        assert_eq!((bytes(&pass), reason(&pass)), (json!([0, null]), Some("disk_error")));
         assert_eq!(skipped_bytes(&tree), 0);
     }
 }
@@ -229,10 +181,7 @@ fn a_missing_log_dir_holds_up_no_other_and_is_scanned_when_it_appears() {
     let tree = Tree::t4();
     let mut service = Service::start(&tree, "--log-dirs d2,d1 --interval 20ms");
     let pass = service.pass();
-    assert_eq!(
-        (bytes(&pass), reason(&pass)),
-        (json!([segment(3000).len(), null]), Some("unreadable"))
-    );
+    assert_eq!((bytes(&pass), reason(&pass)), (json!([segment(3000).len(), null]), Some("unreadable")));
     tree.add_log_dir("new", 2);
     tree.add_partition("new", "u-0", 1);
     fs::rename(tree.path("new"), tree.path("d2")).unwrap();
@@ -262,8 +211,7 @@ fn a_broker_that_restarts_with_another_log_dir_is_followed() {
     let mut service = Service::start(&tree, "--config server.properties --interval 20ms");
     assert_eq!(service.pass()["partitions"], 1);
     tree.write("server.properties", format!("log.dirs={first},{second}\n"));
-    let _broker =
-        krescue::disk::LogDirLock::acquire(&krescue::disk::RealStorage, &tree.path("d1")).unwrap();
+    let _broker = krescue::disk::LogDirLock::acquire(&krescue::disk::RealStorage, &tree.path("d1")).unwrap();
     let pass = service.pass_with(|it| it["partitions"] == 2);
     assert_eq!(bytes(&pass), json!([segment(0).len(), 0]));
 }
@@ -297,10 +245,7 @@ fn a_full_or_deleted_state_dir_is_survived() {
     assert_eq!(pass["unscanned_bytes"], segment(3000).len());
     // What cannot be saved is not read again and again.
     let pass = service.pass();
-    assert_eq!(
-        (bytes(&pass), reason(&pass)),
-        (json!([0, segment(3000).len()]), Some("state_full"))
-    );
+    assert_eq!((bytes(&pass), reason(&pass)), (json!([0, segment(3000).len()]), Some("state_full")));
     remount_tmpfs(&tree.path("state"), "size=200m");
     service.pass_with(|it| it["unscanned_bytes"] == 0);
     let folder = tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
@@ -330,24 +275,13 @@ fn it_needs_neither_root_nor_write_access_to_the_log_dirs() {
 fn bad_input_a_read_only_session_and_a_second_service_are_refused() {
     let tree = Tree::t4();
     let prescan = |option: &str| command(&tree, &format!("prescan --log-dirs d1 {option}"));
-    for option in [
-        "--interval=0s",
-        "--interval=-1",
-        "--interval=soon",
-        "--rate=0",
-    ] {
+    for option in ["--interval=0s", "--interval=-1", "--interval=soon", "--rate=0"] {
         prescan(option).exits(2);
     }
-    assert_eq!(
-        prescan("--read-only").exits(4).summary()["error_code"],
-        "read_only"
-    );
+    assert_eq!(prescan("--read-only").exits(4).summary()["error_code"], "read_only");
     let mut service = Service::start(&tree, ONCE);
     service.pass();
-    assert_eq!(
-        prescan("--interval=5").exits(4).summary()["error_code"],
-        "state_dir_unusable"
-    );
+    assert_eq!(prescan("--interval=5").exits(4).summary()["error_code"], "state_dir_unusable");
 }
 
 #[test]
@@ -357,16 +291,8 @@ fn a_kernel_that_reports_no_write_errors_is_refused() {
     }
     let tree = Tree::t4();
     tree.write("release", "5.7.19-generic\n");
-    mount(
-        &["--bind", tree.path("release").to_str().unwrap()],
-        Path::new("/proc/sys/kernel/osrelease"),
-    );
-    assert!(
-        command(&tree, "prescan --log-dirs d1")
-            .exits(4)
-            .err
-            .contains("5.7.19")
-    );
+    mount(&["--bind", tree.path("release").to_str().unwrap()], Path::new("/proc/sys/kernel/osrelease"));
+    assert!(command(&tree, "prescan --log-dirs d1").exits(4).err.contains("5.7.19"));
     tree.write("release", "5.10.0\n");
     Service::start(&tree, ONCE).pass();
 }
@@ -392,21 +318,14 @@ fn a_corrupt_batch_is_reported_once_with_its_partition() {
         }
         service.stop();
         let warnings = fs::read_to_string(tree.path("stderr")).unwrap();
-        assert_eq!(
-            warnings.matches("verify --partition t-0").count(),
-            1,
-            "{warnings}"
-        );
+        assert_eq!(warnings.matches("verify --partition t-0").count(), 1, "{warnings}");
     }
 }
 
 #[test]
 fn a_write_in_progress_and_a_truncation_are_no_corruption() {
     let tree = Tree::t4();
-    let file = File::options()
-        .write(true)
-        .open(tree.t0(3000, "log"))
-        .unwrap();
+    let file = File::options().write(true).open(tree.t0(3000, "log")).unwrap();
     let len = segment(3000).len() as u64;
     append(&tree, &BatchSpec::new(4000).encode()[..100]);
     let mut service = Service::start(&tree, OFTEN);
@@ -426,21 +345,11 @@ fn a_folder_that_others_can_write_to_is_reported_until_it_is_private_again() {
     service.pass();
     let folder = tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
     let chmod = |words: &[&str]| {
-        assert!(
-            Command::new("chmod")
-                .args(words)
-                .arg(&folder)
-                .status()
-                .unwrap()
-                .success()
-        );
+        assert!(Command::new("chmod").args(words).arg(&folder).status().unwrap().success());
     };
     chmod(&["777"]);
     let pass = service.pass_with(|it| reason(it).is_some());
-    assert_eq!(
-        (bytes(&pass), reason(&pass)),
-        (json!([0, null]), Some("state_untrusted"))
-    );
+    assert_eq!((bytes(&pass), reason(&pass)), (json!([0, null]), Some("state_untrusted")));
     chmod(&["-R", "777"]);
     chmod(&["700"]);
     service.pass_with(|it| reason(it).is_none());

@@ -12,10 +12,7 @@ use crate::support::fixture::{BatchSpec, SEGMENT, segment};
 use crate::support::memory_dir::feed;
 use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
 
-const LIMITS: SegmentLimits = SegmentLimits {
-    index_interval_bytes: 4096,
-    segment_index_bytes: 10 << 20,
-};
+const LIMITS: SegmentLimits = SegmentLimits { index_interval_bytes: 4096, segment_index_bytes: 10 << 20 };
 
 fn scan(base: i64, bytes: &[u8]) -> SegmentScan {
     let mut scanner = SegmentScanner::new(Offset(base), bytes.len() as u64, LIMITS);
@@ -28,15 +25,9 @@ fn a_whole_segment_gets_the_reference_indexes() {
     let bytes = segment(0);
     assert_eq!(bytes.len(), SEGMENT);
     let scan = scan(0, &bytes);
-    assert_eq!(
-        (scan.valid_up_to, scan.next_offset),
-        (Position(115_100), Offset(1000))
-    );
+    assert_eq!((scan.valid_up_to, scan.next_offset), (Position(115_100), Offset(1000)));
     assert_eq!((scan.offset_index.len(), scan.time_index.len()), (192, 300));
-    assert_eq!(
-        (scan.batches, scan.records, scan.stop),
-        (100, 1000, ScanStop::EndOfFile)
-    );
+    assert_eq!((scan.batches, scan.records, scan.stop), (100, 1000, ScanStop::EndOfFile));
 }
 
 #[test]
@@ -44,18 +35,10 @@ fn damaged_tails_are_trimmed_like_kafka_and_classified() {
     let good = segment(3000);
     let with = |tail: &[u8]| [good.as_slice(), tail].concat();
     for (bytes, stop, code) in [
-        (
-            with(&[0; 4096]),
-            ScanStop::LengthTooSmall { size: 0 },
-            FindingCode::ZeroTail,
-        ),
+        (with(&[0; 4096]), ScanStop::LengthTooSmall { size: 0 }, FindingCode::ZeroTail),
         (with(&[1; 5]), ScanStop::Torn, FindingCode::TornTail),
         (with(&[1; 17]), ScanStop::Torn, FindingCode::TornTail),
-        (
-            with(&[0; 18]),
-            ScanStop::LengthTooSmall { size: 0 },
-            FindingCode::ZeroTail,
-        ),
+        (with(&[0; 18]), ScanStop::LengthTooSmall { size: 0 }, FindingCode::ZeroTail),
         (with(&[1; 18]), ScanStop::Torn, FindingCode::TornTail),
     ] {
         let scan = scan(3000, &bytes);
@@ -67,10 +50,7 @@ fn damaged_tails_are_trimmed_like_kafka_and_classified() {
         assert_eq!(codes(&plan), [code]);
         assert_eq!(plan.findings[0].lost_records, Some(0));
         assert_eq!(plan.log_end_offset, Some(Offset(4000)));
-        assert_eq!(
-            run(&dir, &plan).files[&log_name(3000)].as_deref(),
-            Some(good.as_slice())
-        );
+        assert_eq!(run(&dir, &plan).files[&log_name(3000)].as_deref(), Some(good.as_slice()));
     }
 }
 
@@ -79,41 +59,20 @@ fn a_flipped_bit_above_the_recovery_point_needs_a_decision_and_counts_the_loss()
     let mut dir = t4();
     bytes_of(&mut dir, &log_name(1000))[57_650] ^= 0xff;
     let plan = dir.plan(&inputs(0));
-    let Verdict::Ask(ask) = &plan.verdict else {
-        panic!("{:?}", plan.verdict)
-    };
-    assert_eq!(
-        (ask.reason, ask.lost_segments, ask.accepted),
-        (LossReason::BatchesBehindCut, 2, false)
-    );
+    let Verdict::Ask(ask) = &plan.verdict else { panic!("{:?}", plan.verdict) };
+    assert_eq!((ask.reason, ask.lost_segments, ask.accepted), (LossReason::BatchesBehindCut, 2, false));
     // 49 valid batches after the corrupt one, and two whole segments. The corrupt batch does not count.
     assert_eq!(ask.lost_bytes, 49 * 1151 + 2 * 115_100);
     assert_eq!(ask.lost_records, Some(490 + 2000));
     assert!(!plan.verdict.is_applied());
-    let cut = plan
-        .findings
-        .iter()
-        .find(|finding| finding.code == FindingCode::CrcMismatch)
-        .unwrap();
-    assert_eq!(
-        (cut.position, cut.offset),
-        (Some(Position(57_550)), Some(Offset(1500)))
-    );
-    assert_eq!(
-        codes(&plan)
-            .iter()
-            .filter(|code| **code == FindingCode::SegmentDropped)
-            .count(),
-        2
-    );
+    let cut = plan.findings.iter().find(|finding| finding.code == FindingCode::CrcMismatch).unwrap();
+    assert_eq!((cut.position, cut.offset), (Some(Position(57_550)), Some(Offset(1500))));
+    assert_eq!(codes(&plan).iter().filter(|code| **code == FindingCode::SegmentDropped).count(), 2);
     assert!(codes(&plan).contains(&FindingCode::EndBelowHighWatermark));
     let removed: Vec<&str> = plan
         .steps
         .iter()
-        .filter(|step| {
-            matches!(step.action, StepAction::Remove { .. })
-                && PartitionFile::parse(&step.file).is_log()
-        })
+        .filter(|step| matches!(step.action, StepAction::Remove { .. }) && PartitionFile::parse(&step.file).is_log())
         .map(|step| step.file.as_str())
         .collect();
     assert_eq!(removed, [log_name(3000), log_name(2000)]);
@@ -124,21 +83,14 @@ fn a_flipped_bit_below_the_recovery_point_goes_unnoticed() {
     let mut dir = t4();
     bytes_of(&mut dir, &log_name(1000))[57_650] ^= 0xff;
     let plan = dir.plan(&inputs(3000));
-    assert_eq!(
-        (&plan.verdict, plan.scan_bytes),
-        (&Verdict::Recover, 115_100)
-    );
+    assert_eq!((&plan.verdict, plan.scan_bytes), (&Verdict::Recover, 115_100));
 }
 
 #[test]
 fn an_index_missing_under_a_clean_marker_is_rebuilt_to_the_reference() {
     let mut dir = t4();
-    dir.files
-        .remove(&segment_file_name(Offset(1000), FileKind::Index));
-    let inputs = RecoveryInputs {
-        stop: StopState::Clean,
-        ..inputs(4000)
-    };
+    dir.files.remove(&segment_file_name(Offset(1000), FileKind::Index));
+    let inputs = RecoveryInputs { stop: StopState::Clean, ..inputs(4000) };
     let plan = dir.plan(&inputs);
     assert!(codes(&plan).contains(&FindingCode::IndexMissing));
     let after = run(&dir, &plan);
@@ -151,10 +103,7 @@ fn an_index_missing_under_a_clean_marker_is_rebuilt_to_the_reference() {
 
 #[test]
 fn a_clean_log_needs_no_step_but_its_snapshot() {
-    let inputs = RecoveryInputs {
-        stop: StopState::Clean,
-        ..inputs(4000)
-    };
+    let inputs = RecoveryInputs { stop: StopState::Clean, ..inputs(4000) };
     let plan = t4().plan(&inputs);
     let again = run(&t4(), &plan).plan(&inputs);
     assert_eq!(again.verdict, Verdict::Nothing);
@@ -165,15 +114,8 @@ fn a_clean_log_needs_no_step_but_its_snapshot() {
 fn a_zero_tail_under_a_clean_marker_is_refused_as_kafka_refuses_it() {
     let mut dir = t4();
     bytes_of(&mut dir, &log_name(3000)).resize(1 << 20, 0);
-    let plan = dir.plan(&RecoveryInputs {
-        stop: StopState::Clean,
-        ..inputs(4000)
-    });
-    assert!(
-        matches!(&plan.verdict, Verdict::Refused { cause } if cause.contains("has size 0")),
-        "{:?}",
-        plan.verdict
-    );
+    let plan = dir.plan(&RecoveryInputs { stop: StopState::Clean, ..inputs(4000) });
+    assert!(matches!(&plan.verdict, Verdict::Refused { cause } if cause.contains("has size 0")), "{:?}", plan.verdict);
 }
 
 #[test]
@@ -185,30 +127,16 @@ fn untrimmed_indexes_with_correct_entries_are_only_trimmed() {
     bytes_of(&mut dir, &time).resize(10_485_756, 0);
     let plan = dir.plan(&inputs(3000));
     let after = run(&dir, &plan);
-    assert_eq!(
-        (
-            after.files[&index].as_ref().unwrap().len(),
-            after.files[&time].as_ref().unwrap().len()
-        ),
-        (192, 300)
-    );
+    assert_eq!((after.files[&index].as_ref().unwrap().len(), after.files[&time].as_ref().unwrap().len()), (192, 300));
 }
 
 #[test]
 fn a_batch_larger_than_any_window_is_checked_piece_by_piece() {
-    let large = BatchSpec {
-        records: 3,
-        value_len: 1 << 20,
-        ..BatchSpec::new(0)
-    }
-    .encode();
+    let large = BatchSpec { records: 3, value_len: 1 << 20, ..BatchSpec::new(0) }.encode();
     let small = BatchSpec::new(3).encode();
     let mut bytes = [large.clone(), small.clone()].concat();
     let good = scan(0, &bytes);
-    assert_eq!(
-        (good.batches, good.stop.clone(), good.next_offset),
-        (2, ScanStop::EndOfFile, Offset(13))
-    );
+    assert_eq!((good.batches, good.stop.clone(), good.next_offset), (2, ScanStop::EndOfFile, Offset(13)));
     bytes[large.len() - 1] ^= 1;
     let bad = scan(0, &bytes);
     assert_eq!(bad.valid_up_to, Position(0));
@@ -243,19 +171,12 @@ fn an_undecodable_wrapper_fails_startup_from_4_0_if_an_offset_search_reaches_it(
         .encode()
     };
     // 4.0 opens the message at which a search ends; later releases also those that it passes.
-    for (codecs, refused) in [
-        ([1, 0], [false, true, true]),
-        ([0, 1], [false, false, true]),
-    ] {
+    for (codecs, refused) in [([1, 0], [false, true, true]), ([0, 1], [false, false, true])] {
         let mut dir = t4();
-        *bytes_of(&mut dir, &log_name(3000)) =
-            [message(3000, codecs[0]), message(3001, codecs[1])].concat();
+        *bytes_of(&mut dir, &log_name(3000)) = [message(3000, codecs[0]), message(3001, codecs[1])].concat();
         let refuses = |version: &str| {
             let version = version.parse().unwrap();
-            let plan = dir.plan(&RecoveryInputs {
-                version,
-                ..inputs(3000)
-            });
+            let plan = dir.plan(&RecoveryInputs { version, ..inputs(3000) });
             matches!(plan.verdict, Verdict::Refused { .. })
         };
         assert_eq!(["3.9.1", "4.0.2", "4.4.0"].map(refuses), refused);

@@ -41,11 +41,7 @@ impl Host {
         for (dir, lines) in [("d1", "t 0 4000\nv 0 2000"), ("d2", "u 0 2000")] {
             let count = lines.lines().count();
             for name in ["recovery-point", "replication", "log-start"] {
-                let lines = if name == "log-start" {
-                    lines.replace(" 4000", " 1500")
-                } else {
-                    lines.to_owned()
-                };
+                let lines = if name == "log-start" { lines.replace(" 4000", " 1500") } else { lines.to_owned() };
                 let text = format!("0\n{count}\n{lines}\n");
                 tree.write(&format!("{dir}/{name}-offset-checkpoint"), &text);
             }
@@ -149,9 +145,7 @@ fn check_end(host: &Host, before: &[BTreeMap<PathBuf, Vec<u8>>; 2], what: &str) 
     }
     let others = |dir: &BTreeMap<PathBuf, Vec<u8>>, name: &str| -> BTreeMap<PathBuf, Vec<u8>> {
         let of_it = dir.iter().filter(|(path, _)| path.starts_with(name));
-        of_it
-            .map(|(path, bytes)| (path.clone(), bytes.clone()))
-            .collect()
+        of_it.map(|(path, bytes)| (path.clone(), bytes.clone())).collect()
     };
     assert_eq!(others(&d1, "v-0"), others(&before[0], "v-0"), "{what}");
     assert_eq!(others(&d2, "u-0"), others(&before[1], "u-0"), "{what}");
@@ -168,10 +162,7 @@ fn a_move_killed_at_any_change_keeps_the_log_complete_and_a_rerun_finishes_it() 
         let whole = first.copy();
         let plan = whole.plan();
         let storage = StoppingStorage::never();
-        assert_eq!(
-            apply(&storage, &whole.path("state"), &plan),
-            JobOutcome::Done
-        );
+        assert_eq!(apply(&storage, &whole.path("state"), &plan), JobOutcome::Done);
         check_end(&whole, &before, "whole");
         let changes = storage.changes();
         assert!(changes > if apart { 60 } else { 10 }, "{changes}");
@@ -183,15 +174,9 @@ fn a_move_killed_at_any_change_keeps_the_log_complete_and_a_rerun_finishes_it() 
             let outcome = apply(&storage, &host.path("state"), &plan);
             let what = format!("apart {apart}, killed behind {stop}: {outcome:?}");
             assert!(!matches!(outcome, JobOutcome::Done), "{what}");
-            let places: Vec<_> = ["d1", "d2"]
-                .into_iter()
-                .filter_map(|dir| host.log(dir))
-                .collect();
+            let places: Vec<_> = ["d1", "d2"].into_iter().filter_map(|dir| host.log(dir)).collect();
             assert!(!places.is_empty(), "{what}: the log is in no place");
-            assert!(
-                places.iter().all(|log| *log == old),
-                "{what}: a log is not whole"
-            );
+            assert!(places.iter().all(|log| *log == old), "{what}: a log is not whole");
             twice += usize::from(places.len() == 2);
             // Both a rerun of the plan and a new plan must finish the move.
             let again = (stop % 3 == 0 || places.len() == 2).then(|| host.copy());
@@ -228,10 +213,7 @@ fn a_copy_is_as_sparse_as_its_source_and_has_its_mode_and_time() {
         let look = entries.map(|entry| {
             let of = entry.metadata().unwrap();
             let name = entry.file_name().into_string().unwrap();
-            (
-                name,
-                (of.mode(), of.uid(), of.gid(), of.mtime(), of.mtime_nsec()),
-            )
+            (name, (of.mode(), of.uid(), of.gid(), of.mtime(), of.mtime_nsec()))
         });
         look.collect()
     };
@@ -254,20 +236,11 @@ fn a_corrupted_copy_is_discarded_and_the_source_is_kept() {
     let before = host.all();
     let plan = host.plan();
     let storage = FaultyStorage::new(|call: &Call| {
-        let is_copy = call
-            .path
-            .to_string_lossy()
-            .ends_with("2000.log.krescue.tmp");
-        if is_copy {
-            Fault::Lies(70_000)
-        } else {
-            Fault::None
-        }
+        let is_copy = call.path.to_string_lossy().ends_with("2000.log.krescue.tmp");
+        if is_copy { Fault::Lies(70_000) } else { Fault::None }
     });
     let outcome = apply(&storage, &host.path("state"), &plan);
-    let JobOutcome::Failed { cause } = outcome else {
-        panic!("{outcome:?}")
-    };
+    let JobOutcome::Failed { cause } = outcome else { panic!("{outcome:?}") };
     assert!(cause.contains("differs from its source"), "{cause}");
     assert_eq!(host.all()[0], before[0]);
     assert_eq!(host.log("d2"), None);
@@ -277,11 +250,7 @@ fn a_corrupted_copy_is_discarded_and_the_source_is_kept() {
 
 #[test]
 fn moving_an_unclean_log_into_a_clean_dir_removes_the_marker() {
-    for (clean, gone) in [
-        ([false, true], true),
-        ([true, true], false),
-        ([true, false], false),
-    ] {
+    for (clean, gone) in [([false, true], true), ([true, true], false), ([true, false], false)] {
         let Some(host) = Host::new(true, clean) else {
             return;
         };
@@ -302,18 +271,9 @@ fn an_obstacle_refuses_the_move_and_is_named() {
             |host| std::fs::write(host.path("d1/t-0/00000000000000005000.log.swap"), "x").unwrap(),
             "recover the partition first",
         ),
-        (
-            |host| std::fs::create_dir(host.path("d1/t-0/strange")).unwrap(),
-            "not a regular file",
-        ),
-        (
-            |host| std::fs::create_dir(host.path("d2/t-0")).unwrap(),
-            "that differs from the one",
-        ),
-        (
-            |host| std::fs::create_dir(host.path("d2/t-0.0123-future")).unwrap(),
-            "-future dir",
-        ),
+        (|host| std::fs::create_dir(host.path("d1/t-0/strange")).unwrap(), "not a regular file"),
+        (|host| std::fs::create_dir(host.path("d2/t-0")).unwrap(), "that differs from the one"),
+        (|host| std::fs::create_dir(host.path("d2/t-0.0123-future")).unwrap(), "-future dir"),
         (
             |host| std::fs::write(host.path("d2/cleaner-offset-checkpoint"), "0\n9\n").unwrap(),
             "cleaner-offset-checkpoint",

@@ -44,42 +44,18 @@ fn boot(bytes: &[u8]) -> Boot {
 /// Patterns of the broker's lines that report progress or data loss. Each match must become an event of its kind.
 const SPELLED: [(&str, &str); 13] = [
     ("loading", r"\] INFO Loading logs from log dirs "),
-    (
-        "unclean",
-        r"\] INFO Recovering \d+ logs from .+ since no clean shutdown file was found",
-    ),
-    (
-        "clean",
-        r"\] INFO Skipping recovery of \d+ logs from .+ since clean shutdown file was found",
-    ),
+    ("unclean", r"\] INFO Recovering \d+ logs from .+ since no clean shutdown file was found"),
+    ("clean", r"\] INFO Skipping recovery of \d+ logs from .+ since clean shutdown file was found"),
     ("empty", r"\] INFO No logs found to be loaded in "),
-    (
-        "segment",
-        r"\] INFO \[LogLoader partition=\S+, dir=.+?\] Recovering unflushed segment \d+\. ",
-    ),
-    (
-        "snapshot",
-        r"\] INFO \[ProducerStateManager partition=\S+\] Wrote producer snapshot at offset \d+ with",
-    ),
+    ("segment", r"\] INFO \[LogLoader partition=\S+, dir=.+?\] Recovering unflushed segment \d+\. "),
+    ("snapshot", r"\] INFO \[ProducerStateManager partition=\S+\] Wrote producer snapshot at offset \d+ with"),
     ("loaded", r"\] INFO Completed load of Log\(dir="),
-    (
-        "failed",
-        r"\] INFO Error while loading logs in .+ in \d+ms \(",
-    ),
+    ("failed", r"\] INFO Error while loading logs in .+ in \d+ms \("),
     ("all", r"\] INFO Loaded \d+ logs in \d+ms"),
-    (
-        "cut",
-        r"\] WARN \[LogLoader .+\] Corruption found in segment \d+",
-    ),
+    ("cut", r"\] WARN \[LogLoader .+\] Corruption found in segment \d+"),
     ("invalid", r"\] WARN Found invalid messages in log segment "),
-    (
-        "emptied",
-        r"\] WARN \[LogLoader .+\] Found invalid offset during recovery\.",
-    ),
-    (
-        "started",
-        r"\] INFO \[KafkaRaftServer nodeId=\d+\] Kafka Server started",
-    ),
+    ("emptied", r"\] WARN \[LogLoader .+\] Found invalid offset during recovery\."),
+    ("started", r"\] INFO \[KafkaRaftServer nodeId=\d+\] Kafka Server started"),
 ];
 
 fn kind(event: &BootEvent) -> &'static str {
@@ -153,10 +129,7 @@ fn successful_startups_report_their_data_loss() {
         let (version, what) = name.trim_end_matches(".log").split_once('-').unwrap();
         // This file ends before the startup does.
         let goes_on = name == "3.9.1-stray-topic-id.log";
-        if what.starts_with("fatal")
-            || what.starts_with("sigterm")
-            || what == "controller-unreachable"
-        {
+        if what.starts_with("fatal") || what.starts_with("sigterm") || what == "controller-unreachable" {
             continue;
         }
         let boot = boot(bytes);
@@ -171,12 +144,7 @@ fn successful_startups_report_their_data_loss() {
             assert!(lost > 0, "{name}");
         } else {
             let expected = losses.get(what).copied().unwrap_or(0);
-            assert_eq!(
-                lost,
-                expected,
-                "{name}: {:?}",
-                boot.losses().collect::<Vec<_>>()
-            );
+            assert_eq!(lost, expected, "{name}: {:?}", boot.losses().collect::<Vec<_>>());
         }
         let (done, all) = boot.logs();
         assert_eq!(done, all, "{name}");
@@ -187,48 +155,21 @@ fn successful_startups_report_their_data_loss() {
 #[test]
 fn failed_startups_report_their_cause() {
     for (what, cause) in [
-        (
-            "cluster-id",
-            "Invalid cluster.id in: /var/lib/kafka/data2/meta.properties",
-        ),
-        (
-            "disk-full",
-            "InternalError: a fault occurred in a recent unsafe memory access",
-        ),
+        ("cluster-id", "Invalid cluster.id in: /var/lib/kafka/data2/meta.properties"),
+        ("disk-full", "InternalError: a fault occurred in a recent unsafe memory access"),
         ("duplicate-directory-id", "Duplicate directory ID"),
         ("duplicate-partition", "Duplicate log directories for t1-0"),
-        (
-            "leader-epoch-number",
-            "NumberFormatException: For input string: \"x\"",
-        ),
-        (
-            "lock-held",
-            "Failed to acquire lock on file .lock in /var/lib/kafka/data2",
-        ),
-        (
-            "lost-and-found",
-            "'lost+found' is not in the form of topic-partition",
-        ),
-        (
-            "meta-missing",
-            "No `meta.properties` found in /var/lib/kafka/data2",
-        ),
+        ("leader-epoch-number", "NumberFormatException: For input string: \"x\""),
+        ("lock-held", "Failed to acquire lock on file .lock in /var/lib/kafka/data2"),
+        ("lost-and-found", "'lost+found' is not in the form of topic-partition"),
+        ("meta-missing", "No `meta.properties` found in /var/lib/kafka/data2"),
         ("meta-version", "Unknown meta.properties version number 2"),
-        (
-            "node-id",
-            "Stored node id 7 doesn't match previous node id 1",
-        ),
-        (
-            "offset-overflow",
-            "Split operation is only permitted for segments with overflow",
-        ),
+        ("node-id", "Stored node id 7 doesn't match previous node id 1"),
+        ("offset-overflow", "Split operation is only permitted for segments with overflow"),
         ("oom", "OutOfMemoryError"),
         ("partition-metadata-empty", "because \"this.text\" is null"),
         ("port-in-use", "Address already in use"),
-        (
-            "quorum-state",
-            "Error while reading the Quorum status from the file",
-        ),
+        ("quorum-state", "Error while reading the Quorum status from the file"),
     ] {
         for version in ["3.9.1", "4.4.0"] {
             let name = format!("{version}-fatal-{what}.log");
@@ -241,12 +182,7 @@ fn failed_startups_report_their_cause() {
     for version in ["3.9.1", "4.4.0"] {
         let boot = boot(&logs()[&format!("{version}-controller-unreachable.log")]);
         let cause = "Shutting down because we were unable to register with the controller quorum.";
-        assert_eq!(
-            boot.end,
-            Some(BootEnd::Died {
-                cause: cause.to_owned()
-            })
-        );
+        assert_eq!(boot.end, Some(BootEnd::Died { cause: cause.to_owned() }));
     }
 }
 
@@ -257,11 +193,7 @@ fn a_signal_during_recovery_ends_the_startup() {
         let signal = "SIGTERM".to_owned();
         assert_eq!(boot.end, Some(BootEnd::Stopped { signal }));
         assert_eq!(boot.logs(), (0, 4));
-        assert_eq!(
-            boot.working.len(),
-            1,
-            "one thread was in the middle of a log"
-        );
+        assert_eq!(boot.working.len(), 1, "one thread was in the middle of a log");
     }
 }
 
@@ -277,29 +209,17 @@ fn interrupted_startups_are_counted() {
         reader.feed(b"\n", |event| boots.take(event));
     }
     let ends: Vec<_> = boots.all().iter().map(|boot| boot.end.clone()).collect();
-    assert_eq!(
-        ends,
-        [
-            Some(BootEnd::Killed),
-            Some(BootEnd::Killed),
-            Some(BootEnd::Up)
-        ]
-    );
+    assert_eq!(ends, [Some(BootEnd::Killed), Some(BootEnd::Killed), Some(BootEnd::Up)]);
 }
 
 #[test]
 fn unrelated_output_and_endless_lines_are_not_a_startup() {
     let mut reader = LogReader::new();
     let mut told = 0;
-    let noise: Vec<u8> = (0..3_000_000_u32)
-        .map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8)
-        .collect();
+    let noise: Vec<u8> = (0..3_000_000_u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
     reader.feed(&noise, |_| told += 1);
     reader.feed(&vec![b'x'; 100 << 20], |_| told += 1);
-    reader.feed(
-        b"\nApr  1 00:00:00 host sshd[1]: Accepted publickey\n",
-        |_| told += 1,
-    );
+    reader.feed(b"\nApr  1 00:00:00 host sshd[1]: Accepted publickey\n", |_| told += 1);
     reader.finish(|_| told += 1);
     assert_eq!(told, 0);
     assert!(reader.is_foreign());
@@ -323,16 +243,9 @@ fn fatal_errors_minutes_apart_belong_to_two_processes() {
 fn a_new_replica_is_an_empty_copy_only_after_a_log_dir_has_failed() {
     let created = b"[2026-12-30 11:31:42,080] ERROR [Broker id=2] Expected partition reassigned-0 with topic id \
         ed4QN0SnQkWp1JAun2k7lg to exist, but it was missing. Creating... (state.change.logger)\n";
-    for (name, added) in [
-        ("4.4.0-stray-topic-id.log", 0),
-        ("3.9.1-offline-recovery-point.log", 1),
-    ] {
+    for (name, added) in [("4.4.0-stray-topic-id.log", 0), ("3.9.1-offline-recovery-point.log", 1)] {
         let log = logs()[name].as_slice();
         let after = boot(&[log, created.as_slice()].concat());
-        assert_eq!(
-            after.troubles.len(),
-            boot(log).troubles.len() + added,
-            "{name}"
-        );
+        assert_eq!(after.troubles.len(), boot(log).troubles.len() + added, "{name}");
     }
 }

@@ -9,8 +9,8 @@ use krescue::disk::Storage;
 use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, plan_undo};
 use krescue::log::FindingCode;
 use krescue::plan::{
-    Class, EvidenceSource, HandOver, LossDecision, LossReason, OnLoss, PartitionPlan,
-    RecoveryInputs, ReplicaEvidence, Verdict,
+    Class, EvidenceSource, HandOver, LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryInputs, ReplicaEvidence,
+    Verdict,
 };
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
@@ -35,11 +35,7 @@ fn evidence(isr: &[i32]) -> ReplicaEvidence {
 
 /// Returns inputs that choose the quarantine for a replica that is out of sync while others are in sync.
 fn aside() -> RecoveryInputs {
-    RecoveryInputs {
-        on_loss: OnLoss::SetAside,
-        replicas: Some(evidence(&[2, 3])),
-        ..inputs(0)
-    }
+    RecoveryInputs { on_loss: OnLoss::SetAside, replicas: Some(evidence(&[2, 3])), ..inputs(0) }
 }
 
 fn flipped() -> MemoryDir {
@@ -58,8 +54,7 @@ fn ask(plan: &PartitionPlan) -> &LossDecision {
 #[test]
 fn the_whole_log_is_quarantined_and_its_topic_id_is_kept() {
     let mut dir = flipped();
-    dir.files
-        .insert("notes.txt".to_owned(), Some(b"mine".to_vec()));
+    dir.files.insert("notes.txt".to_owned(), Some(b"mine".to_vec()));
     let plan = dir.plan(&aside());
     let ask = ask(&plan);
     assert!(ask.accepted && ask.decided == OnLoss::SetAside);
@@ -67,11 +62,7 @@ fn the_whole_log_is_quarantined_and_its_topic_id_is_kept() {
     let left: Vec<String> = run(&dir, &plan).files.into_keys().collect();
     assert_eq!(left, ["notes.txt", "partition.metadata"]);
     assert_eq!(plan.log_end_offset, Some(Offset(0)));
-    let told = plan
-        .findings
-        .iter()
-        .find(|finding| finding.code == FindingCode::DecisionTaken)
-        .unwrap();
+    let told = plan.findings.iter().find(|finding| finding.code == FindingCode::DecisionTaken).unwrap();
     let who = "according to the running cluster (10 s ago): brokers 2 (log end offset 3999), 3";
     assert!(told.text.contains(who), "{}", told.text);
     assert!(codes(&plan).contains(&FindingCode::CrcMismatch));
@@ -79,31 +70,16 @@ fn the_whole_log_is_quarantined_and_its_topic_id_is_kept() {
 
 #[test]
 fn a_replica_is_kept_without_proof_that_others_have_it_and_it_cannot_lead() {
-    let with = |replicas: Option<ReplicaEvidence>| RecoveryInputs {
-        replicas,
-        ..aside()
-    };
-    let unknown = ReplicaEvidence {
-        broker: None,
-        ..evidence(&[2])
-    };
-    let leaderless = ReplicaEvidence {
-        leader: None,
-        ..evidence(&[2])
-    };
-    let unkept = RecoveryInputs {
-        quarantine: None,
-        ..aside()
-    };
+    let with = |replicas: Option<ReplicaEvidence>| RecoveryInputs { replicas, ..aside() };
+    let unknown = ReplicaEvidence { broker: None, ..evidence(&[2]) };
+    let leaderless = ReplicaEvidence { leader: None, ..evidence(&[2]) };
+    let unkept = RecoveryInputs { quarantine: None, ..aside() };
     for (inputs, why) in [
         (with(None), "the ISR is unknown"),
         (with(Some(unknown)), "the id of this broker is unknown"),
         (with(Some(evidence(&[1]))), "this may be the last copy"),
         (with(Some(evidence(&[]))), "this may be the last copy"),
-        (
-            with(Some(evidence(&[2, 1]))),
-            "could become leader with an empty log",
-        ),
+        (with(Some(evidence(&[2, 1]))), "could become leader with an empty log"),
         (with(Some(leaderless)), "the partition has no leader"),
         (unkept, "no backup would remain"),
     ] {
@@ -120,10 +96,7 @@ fn a_replica_is_kept_without_proof_that_others_have_it_and_it_cannot_lead() {
 
 #[test]
 fn set_aside_is_offered_while_a_decision_is_pending() {
-    let asked = RecoveryInputs {
-        on_loss: OnLoss::Ask,
-        ..aside()
-    };
+    let asked = RecoveryInputs { on_loss: OnLoss::Ask, ..aside() };
     let plan = flipped().plan(&asked);
     assert_eq!(ask(&plan).no_set_aside, None);
     assert_eq!(ask(&plan).replicas.as_deref(), Some(&evidence(&[2, 3])));
@@ -134,26 +107,18 @@ fn set_aside_is_offered_while_a_decision_is_pending() {
 fn an_unloadable_log_is_quarantined_and_one_without_data_loss_is_not() {
     let mut dir = t4();
     dir.files.insert("x.log".to_owned(), Some(Vec::new()));
-    assert!(matches!(
-        dir.plan(&inputs(0)).verdict,
-        Verdict::Refused { .. }
-    ));
+    assert!(matches!(dir.plan(&inputs(0)).verdict, Verdict::Refused { .. }));
     let plan = dir.plan(&aside());
     assert_eq!(ask(&plan).reason, LossReason::NotLoaded);
     let left: Vec<String> = run(&dir, &plan).files.into_keys().collect();
     assert_eq!(left, ["partition.metadata"]);
-    let alone = RecoveryInputs {
-        replicas: None,
-        ..aside()
-    };
+    let alone = RecoveryInputs { replicas: None, ..aside() };
     let plan = dir.plan(&alone);
     assert!(matches!(plan.verdict, Verdict::Refused { .. }) && plan.steps.is_empty());
     assert!(codes(&plan).contains(&FindingCode::DecisionRefused));
 
     let mut bad_id = flipped();
-    bad_id
-        .files
-        .insert("partition.metadata".to_owned(), Some(Vec::new()));
+    bad_id.files.insert("partition.metadata".to_owned(), Some(Vec::new()));
     let left = run(&bad_id, &bad_id.plan(&aside()));
     assert!(left.files.is_empty(), "a boot makes the dir anew");
 
@@ -164,23 +129,15 @@ fn an_unloadable_log_is_quarantined_and_one_without_data_loss_is_not() {
 
 /// Returns whether the batches found are a prefix of `T4` without gaps.
 fn is_beginning(found: &BTreeMap<String, Option<Vec<u8>>>) -> bool {
-    let logs = found
-        .iter()
-        .filter(|(name, _)| name.strip_suffix(".log").is_some());
+    let logs = found.iter().filter(|(name, _)| name.strip_suffix(".log").is_some());
     let all: Vec<u8> = logs.flat_map(|(_, bytes)| bytes.clone().unwrap()).collect();
-    let whole: Vec<u8> = [0, 1000, 2000, 3000]
-        .into_iter()
-        .flat_map(segment)
-        .collect();
+    let whole: Vec<u8> = [0, 1000, 2000, 3000].into_iter().flat_map(segment).collect();
     whole.starts_with(&all) && all.len().is_multiple_of(BATCH)
 }
 
 /// Simulates Kafka's startup on a dir.
 fn booted(dir: &MemoryDir, inputs: &RecoveryInputs) -> MemoryDir {
-    let inputs = RecoveryInputs {
-        on_loss: OnLoss::LikeKafka,
-        ..inputs.clone()
-    };
+    let inputs = RecoveryInputs { on_loss: OnLoss::LikeKafka, ..inputs.clone() };
     let plan = dir.plan(&inputs);
     assert!(plan.verdict.reaches_end(), "{:?}", plan.verdict);
     run(dir, &plan)
@@ -191,11 +148,7 @@ fn startup_after_any_step_finds_a_prefix_of_the_log() {
     let mut swapped = flipped();
     // The `.swap` files of a compaction that was about to replace segments 0 and 1000.
     let both = [segment(0), segment(1000)].concat();
-    for (name, bytes) in [
-        ("log", both),
-        ("index", Vec::new()),
-        ("timeindex", Vec::new()),
-    ] {
+    for (name, bytes) in [("log", both), ("index", Vec::new()), ("timeindex", Vec::new())] {
         let name = format!("00000000000000000000.{name}.swap");
         swapped.files.insert(name, Some(bytes));
     }
@@ -205,20 +158,10 @@ fn startup_after_any_step_finds_a_prefix_of_the_log() {
     cleaned.files.insert(half, Some(vec![1; 100]));
     let mark = "00000000000000002000.timeindex.cleaned".to_owned();
     cleaned.files.insert(mark, Some(Vec::new()));
-    for (what, dir) in [
-        ("plain", flipped()),
-        ("swap", swapped),
-        ("cleaned", cleaned),
-    ] {
+    for (what, dir) in [("plain", flipped()), ("swap", swapped), ("cleaned", cleaned)] {
         for point in [0, 3000, 4000] {
-            let inputs = RecoveryInputs {
-                recovery_point: Some(Offset(point)),
-                ..aside()
-            };
-            let plan = dir.plan(&RecoveryInputs {
-                recovery_point: Some(Offset(0)),
-                ..inputs.clone()
-            });
+            let inputs = RecoveryInputs { recovery_point: Some(Offset(point)), ..aside() };
+            let plan = dir.plan(&RecoveryInputs { recovery_point: Some(Offset(0)), ..inputs.clone() });
             assert!(ask(&plan).accepted, "{what}");
             let mut half = dir.clone();
             let mut sizes = Vec::new();
@@ -285,10 +228,7 @@ fn a_run_killed_at_any_change_can_be_resumed_and_undone() {
     assert_eq!(apply(&counting, &state_dir, &plan), JobOutcome::Done);
     let end = contents(&log_dir);
     let left = end.keys().filter(|name| name.starts_with("t-0"));
-    assert_eq!(
-        left.collect::<Vec<_>>(),
-        [Path::new("t-0/partition.metadata")]
-    );
+    assert_eq!(left.collect::<Vec<_>>(), [Path::new("t-0/partition.metadata")]);
     let points = &end[Path::new("recovery-point-offset-checkpoint")];
     assert_eq!(points, b"0\n1\nt 0 0\n");
     let kept = contents(&whole.path().join("quarantine"));
@@ -358,15 +298,9 @@ fn a_power_cut_anywhere_leaves_a_prefix_of_the_log_and_quarantines_the_rest() {
                 .collect(),
         };
         let found = booted(&dir, &inputs(0));
-        assert!(
-            is_beginning(&found.files),
-            "{cut}: {:?}",
-            found.files.keys()
-        );
+        assert!(is_beginning(&found.files), "{cut}: {:?}", found.files.keys());
         for (path, bytes) in before.iter().filter(|(path, _)| path.starts_with("d1/t-0")) {
-            let is_kept = |(kept, known): (&PathBuf, &Vec<u8>)| {
-                kept.starts_with("quarantine") && known == bytes
-            };
+            let is_kept = |(kept, known): (&PathBuf, &Vec<u8>)| kept.starts_with("quarantine") && known == bytes;
             let there = files.get(path) == Some(bytes) || files.iter().any(is_kept);
             assert!(there, "{cut}: {} is lost", path.display());
         }
@@ -420,10 +354,7 @@ fn the_broker_epoch_returns_after_a_kill_of_the_apply_and_of_its_undo() {
         let (state, never) = (state.path(), StoppingStorage::never());
         let plan = stored(state, spec(work.path(), HandOver::Verify));
         let is_applied = apply(&StoppingStorage::after(stop), state, &plan) == JobOutcome::Done;
-        assert!(
-            is_applied || apply(&never, state, &plan) == JobOutcome::Done,
-            "{stop}"
-        );
+        assert!(is_applied || apply(&never, state, &plan) == JobOutcome::Done, "{stop}");
         let is_undone = undone(state, &plan, &StoppingStorage::after(stop)) == JobOutcome::Done;
         let is_trusted = || std::fs::read(work.path().join(MARKER)).is_ok_and(|it| it == EPOCH);
         if !is_trusted() {

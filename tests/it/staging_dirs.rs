@@ -53,16 +53,11 @@ fn written_in(tree: &Tree) -> Vec<&'static str> {
     let storage = FaultyStorage::new(move |call| {
         if call.action == DiskAction::Write {
             let dir = call.path.parent().unwrap();
-            seen.lock()
-                .unwrap()
-                .extend(LOGS.into_iter().find(|log| dir.ends_with(log)));
+            seen.lock().unwrap().extend(LOGS.into_iter().find(|log| dir.ends_with(log)));
         }
         Fault::None
     });
-    assert_eq!(
-        apply(&storage, &tree.path("state"), &plan(tree)),
-        JobOutcome::Done
-    );
+    assert_eq!(apply(&storage, &tree.path("state"), &plan(tree)), JobOutcome::Done);
     assert_at_home(tree);
     dirs.lock().unwrap().iter().copied().collect()
 }
@@ -78,11 +73,7 @@ fn a_dir_with_other_permissions_or_attributes_stages_its_own_files() {
     let mode = std::fs::Permissions::from_mode(0o2770);
     std::fs::set_permissions(tree.path("d1/a-0"), mode).unwrap();
     let flags = rustix::fs::XattrFlags::empty();
-    for (dir, value) in [
-        ("d1/a-0", [1; 300]),
-        ("d1/b-0", [2; 300]),
-        ("d1/c-0", [1; 300]),
-    ] {
+    for (dir, value) in [("d1/a-0", [1; 300]), ("d1/b-0", [2; 300]), ("d1/c-0", [1; 300])] {
         rustix::fs::setxattr(tree.path(dir), "user.tenant", &value, flags).unwrap();
     }
     assert_eq!(written_in(&tree), LOGS);
@@ -102,24 +93,14 @@ fn across_a_bind_mount_the_file_is_written_again() {
 #[test]
 fn staged_files_left_by_a_kill_are_removed_by_the_same_plan_or_a_new_one() {
     let (tree, whole) = (three_logs(), StoppingStorage::never());
-    assert_eq!(
-        apply(&whole, &tree.path("state"), &plan(&tree)),
-        JobOutcome::Done
-    );
+    assert_eq!(apply(&whole, &tree.path("state"), &plan(&tree)), JobOutcome::Done);
     for changes in 0..whole.changes() {
         for anew in [false, true] {
             let tree = three_logs();
             let (state, first) = (tree.path("state"), plan(&tree));
-            assert_ne!(
-                apply(&StoppingStorage::after(changes), &state, &first),
-                JobOutcome::Done
-            );
+            assert_ne!(apply(&StoppingStorage::after(changes), &state, &first), JobOutcome::Done);
             let second = if anew { plan(&tree) } else { first };
-            assert_eq!(
-                apply(&RealStorage, &state, &second),
-                JobOutcome::Done,
-                "{changes}"
-            );
+            assert_eq!(apply(&RealStorage, &state, &second), JobOutcome::Done, "{changes}");
             assert_at_home(&tree);
         }
     }
@@ -137,10 +118,8 @@ fn many_logs_use_several_staging_dirs_and_an_early_sync_error_is_reported() {
     }
     let (state, plan, before) = (tree.path("state"), plan(&tree), contents(&tree.path("d1")));
     let mut lost = Some(Fault::Fails(nix::libc::EIO));
-    let storage = FaultyStorage::new(move |call| {
-        lost.take_if(|_| call.action == DiskAction::Sync)
-            .unwrap_or(Fault::None)
-    });
+    let storage =
+        FaultyStorage::new(move |call| lost.take_if(|_| call.action == DiskAction::Sync).unwrap_or(Fault::None));
     let outcome = apply(&storage, &state, &plan);
     assert!(matches!(outcome, JobOutcome::Failed { .. }), "{outcome:?}");
     assert!(contents(&tree.path("d1")) == before);

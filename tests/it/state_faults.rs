@@ -70,10 +70,7 @@ impl Work {
                 std::fs::remove_file(path).unwrap();
             }
         }
-        Self {
-            tmp,
-            volume: volume.to_owned(),
-        }
+        Self { tmp, volume: volume.to_owned() }
     }
 
     fn state(&self) -> PathBuf {
@@ -273,12 +270,7 @@ fn refused(tree: &Tree, before: &Files, ran: &RunOutput, name: &str) {
 fn an_unwritable_path_in_the_state_dir_is_named_and_nothing_is_changed() {
     let apply = ["--apply", "--yes-to-all"];
     // A file in place of a directory, and a directory in place of a file.
-    for (name, in_place) in [
-        ("plans", "file"),
-        ("journals", "file"),
-        ("jobs", "file"),
-        ("audit.jsonl", "dir"),
-    ] {
+    for (name, in_place) in [("plans", "file"), ("journals", "file"), ("jobs", "file"), ("audit.jsonl", "dir")] {
         let tree = torn();
         let before = contents(&tree.path("d1"));
         let path = tree.path("volume/state").join(name);
@@ -310,14 +302,7 @@ fn an_unwritable_audit_log_is_named_and_a_rerun_continues() {
     recover(&tree, &apply).exits(0);
     let ended = contents(&tree.path("d1"));
     assert!(ended != before);
-    let words = [
-        "--log-dirs",
-        "d1",
-        "--state-dir",
-        "volume/state",
-        "undo",
-        &hash,
-    ];
+    let words = ["--log-dirs", "d1", "--state-dir", "volume/state", "undo", &hash];
     let words = [&words[..], &["--apply", "--yes-to-all"]].concat();
     run(&tree.path("."), &words).exits(0);
     assert!(contents(&tree.path("d1")) == before);
@@ -334,18 +319,12 @@ fn a_state_dir_on_a_read_only_mount_is_refused_before_any_change() {
     let shown = recover(&tree, &["--json"]).exits(3);
     let hash = shown.summary()["plan"].as_str().unwrap().to_owned();
     remount_tmpfs(&tree.path("volume"), "ro");
-    for more in [
-        &["--apply", "--yes", &hash][..],
-        &["--apply", "--yes-to-all"],
-    ] {
+    for more in [&["--apply", "--yes", &hash][..], &["--apply", "--yes-to-all"]] {
         let ran = recover(&tree, more).exits(4);
         refused(&tree, &before, &ran, "volume/state");
     }
     // An inspection needs no state dir.
-    assert_eq!(
-        recover(&tree, &["--json"]).exits(3).summary()["stored"],
-        false
-    );
+    assert_eq!(recover(&tree, &["--json"]).exits(3).summary()["stored"], false);
     remount_tmpfs(&tree.path("volume"), "rw");
     recover(&tree, &["--apply", "--yes", &hash]).exits(0);
 }
@@ -370,18 +349,12 @@ fn a_quarantine_that_is_no_dir_is_named_and_nothing_is_changed() {
         Fault::None
     });
     assert_eq!(apply(&storage, &state, &plan), JobOutcome::Done);
-    assert!(
-        *calls.lock().unwrap() > 20,
-        "the quarantine's calls are the storage's"
-    );
+    assert!(*calls.lock().unwrap() > 20, "the quarantine's calls are the storage's");
 }
 
 /// Compiles `support/failing_libc.rs` into `folder`.
 pub(crate) fn failing_libc(folder: &Path) -> PathBuf {
-    let source = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/it/support/failing_libc.rs"
-    );
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/support/failing_libc.rs");
     let library = folder.join("failing.so");
     let mut rustc = std::process::Command::new("rustc");
     rustc.args(["--edition=2024", "--crate-type=cdylib", source, "-o"]);
@@ -421,10 +394,7 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
             run(home, &words).exits(0);
         }
         let files = contents(&home.join("d1"));
-        assert!(
-            *end.get_or_insert_with(|| files.clone()) == files,
-            "call {at}: {first:?}"
-        );
+        assert!(*end.get_or_insert_with(|| files.clone()) == files, "call {at}: {first:?}");
         if std::fs::metadata(counter).unwrap().len() < at {
             println!("{at} calls failed in turn; {told} of them ended the command");
             break;

@@ -41,18 +41,9 @@ fn torn(partitions: u32) -> Tree {
     for number in 1..=partitions {
         tree.add_partition("d1", &format!("t-{number}"), 1);
         let log_bytes = 96 * BATCH as u64 + 100;
-        for (suffix, len) in [
-            ("log", log_bytes),
-            ("index", INDEX_BYTES),
-            ("timeindex", INDEX_BYTES - 4),
-        ] {
+        for (suffix, len) in [("log", log_bytes), ("index", INDEX_BYTES), ("timeindex", INDEX_BYTES - 4)] {
             let path = tree.path(&format!("d1/t-{number}/{}", file_name(0, suffix)));
-            File::options()
-                .write(true)
-                .open(path)
-                .unwrap()
-                .set_len(len)
-                .unwrap();
+            File::options().write(true).open(path).unwrap().set_len(len).unwrap();
         }
     }
     tree
@@ -65,12 +56,7 @@ fn a_backup_and_its_undo_keep_holes() {
     }
     let tree = torn(2);
     let preallocated = tree.path(&format!("d1/t-2/{}", file_name(0, "log")));
-    File::options()
-        .write(true)
-        .open(preallocated)
-        .unwrap()
-        .set_len(8 << 20)
-        .unwrap();
+    File::options().write(true).open(preallocated).unwrap().set_len(8 << 20).unwrap();
     mount_tmpfs(&tree.path("volume"), "size=2m");
     let (before, size) = (contents(&tree.path("d1")), allocated(&tree.path("d1")));
     let hash = applied(&tree, RECOVER);
@@ -98,10 +84,7 @@ fn a_job_finishes_in_the_least_space_that_the_gate_accepts() {
         !is_refused
     });
     let (least, written) = (least.unwrap(), allocated(&volume) - used);
-    assert!(
-        least > 5 << 18 && (written + 1..2 * written).contains(&least),
-        "{least} for {written}"
-    );
+    assert!(least > 5 << 18 && (written + 1..2 * written).contains(&least), "{least} for {written}");
 }
 
 /// Adds `count` newer copies of a folder in `dir`.
@@ -111,9 +94,7 @@ fn repeat(dir: &Path, name: &str, count: u32) {
         copy_tree(&dir.join(name), &copy);
         File::open(copy)
             .unwrap()
-            .set_modified(
-                fs::metadata(dir).unwrap().modified().unwrap() + std::time::Duration::from_nanos(1),
-            )
+            .set_modified(fs::metadata(dir).unwrap().modified().unwrap() + std::time::Duration::from_nanos(1))
             .unwrap();
     }
 }
@@ -127,19 +108,12 @@ fn job_of(tree: &Tree, hash: &str) -> Option<String> {
 #[test]
 fn old_plans_and_jobs_are_pruned_unless_something_needs_them() {
     let tree = torn(6);
-    let recover = |number: u32, more: &str| {
-        format!("{RECOVER} --hand-over none --partition t-{number}{more}")
-    };
+    let recover = |number: u32, more: &str| format!("{RECOVER} --hand-over none --partition t-{number}{more}");
     let [finished, killed] = [1, 2].map(|it| applied(&tree, &recover(it, " --quarantine none")));
     let [undoable, purged] = [3, 4].map(|it| applied(&tree, &recover(it, "")));
     let last = applied(&tree, &recover(5, " --quarantine none"));
-    let [unused, open] =
-        ["", " --quarantine none"].map(|it| hash_of(&krescue(&tree, &recover(6, it))));
-    krescue(
-        &tree,
-        &format!("quarantine purge --plan {purged} --yes-to-all"),
-    )
-    .exits(0);
+    let [unused, open] = ["", " --quarantine none"].map(|it| hash_of(&krescue(&tree, &recover(6, it))));
+    krescue(&tree, &format!("quarantine purge --plan {purged} --yes-to-all")).exits(0);
     let journal = |hash: &str| tree.path(&format!("volume/journals/{hash}.jsonl"));
     tree.edit(&journal(&killed), |bytes| bytes.truncate(bytes.len() - 3));
     let (plans, jobs) = (tree.path("volume/plans"), tree.path("volume/jobs"));
@@ -156,15 +130,8 @@ fn old_plans_and_jobs_are_pruned_unless_something_needs_them() {
         assert!(!plans.join(hash).exists() && !journal(hash).exists());
         assert_eq!(job_of(&tree, hash), None);
     }
-    assert!(
-        plans.join(&open).exists()
-            && plans.join(&last).exists()
-            && job_of(&tree, &killed).is_some()
-    );
-    assert_eq!(
-        [&plans, &jobs].map(|it| fs::read_dir(it).unwrap().count()),
-        [105, 102]
-    );
+    assert!(plans.join(&open).exists() && plans.join(&last).exists() && job_of(&tree, &killed).is_some());
+    assert_eq!([&plans, &jobs].map(|it| fs::read_dir(it).unwrap().count()), [105, 102]);
     assert_eq!(krescue(&tree, "audit").kind("audit"), audit);
     krescue(&tree, &format!("recover --apply --yes {killed}")).exits(0);
     applied(&tree, &format!("undo {undoable}"));
@@ -176,10 +143,7 @@ fn fewer_large_plans_are_kept() {
     for number in 0..12 {
         let folder = tree.path(&format!("volume/plans/{number:064}"));
         fs::create_dir_all(&folder).unwrap();
-        File::create(folder.join("contents"))
-            .unwrap()
-            .set_len(100 << 20)
-            .unwrap();
+        File::create(folder.join("contents")).unwrap().set_len(100 << 20).unwrap();
     }
     krescue(&tree, RECOVER);
     assert_eq!(fs::read_dir(tree.path("volume/plans")).unwrap().count(), 9);

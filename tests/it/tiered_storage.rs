@@ -96,8 +96,7 @@ fn a_cleanup_deletes_uploaded_segments_and_changes_no_checkpoint() {
     let plan = host.run(command).exits(3);
     assert_eq!(plan.summary()["class"], "A");
     assert_eq!(plan.summary()["lost_bytes"], 0);
-    host.run(&format!("{command} --apply --yes-to-all"))
-        .exits(0);
+    host.run(&format!("{command} --apply --yes-to-all")).exits(0);
     let mut expected = before;
     expected.retain(|path, _| {
         let base = path.file_stem().unwrap().to_str().unwrap().parse::<i64>();
@@ -112,14 +111,10 @@ fn a_cleanup_deletes_uploaded_segments_and_changes_no_checkpoint() {
 #[test]
 fn a_recovery_keeps_the_snapshot_at_the_first_local_segment() {
     let host = Host::new();
-    host.run("cleanup --past-retention clicks --apply --yes-to-all")
-        .exits(0);
+    host.run("cleanup --past-retention clicks --apply --yes-to-all").exits(0);
     fs::remove_file(host.path("data/.kafka_cleanshutdown")).unwrap();
     host.run("recover --apply --yes-to-all").exits(0);
-    assert!(
-        host.path("data/clicks-0/00000000000000000600.snapshot")
-            .exists()
-    );
+    assert!(host.path("data/clicks-0/00000000000000000600.snapshot").exists());
     let refused = host.run("truncate clicks-0 --to-offset 50").exits(4);
     assert!(refused.err.contains("tiered storage"), "{}", refused.err);
 }
@@ -128,13 +123,10 @@ fn a_recovery_keeps_the_snapshot_at_the_first_local_segment() {
 fn uploaded_segments_are_taken_before_valid_records_and_only_as_needed() {
     let host = Host::new();
     let chosen = |size: &str| {
-        let ran = host.run(&format!(
-            "cleanup --free {size} --on data --quarantine none --json"
-        ));
+        let ran = host.run(&format!("cleanup --free {size} --on data --quarantine none --json"));
         let lines = ran.kind("freeable").into_iter();
         let lines = lines.filter(|line| line["chosen"] == true && line["segments"].is_u64());
-        let texts =
-            lines.map(|line| format!("{} {}", line["cost"].as_str().unwrap(), line["segments"]));
+        let texts = lines.map(|line| format!("{} {}", line["cost"].as_str().unwrap(), line["segments"]));
         texts.collect::<Vec<_>>()
     };
     assert_eq!(chosen("1"), ["uploaded 1"]);
@@ -175,11 +167,7 @@ fn corrupt_metadata_proves_nothing() {
 #[test]
 fn a_replica_with_other_leader_epochs_is_not_the_uploaded_one() {
     let host = Host::new();
-    fs::write(
-        host.path("data/clicks-0/leader-epoch-checkpoint"),
-        "0\n2\n0 0\n1 450\n",
-    )
-    .unwrap();
+    fs::write(host.path("data/clicks-0/leader-epoch-checkpoint"), "0\n2\n0 0\n1 450\n").unwrap();
     assert_eq!(host.uploaded(), (Some(400), 4));
 }
 

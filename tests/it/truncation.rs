@@ -8,8 +8,8 @@ use krescue::engine::{JobOutcome, PlanSpec, PlanStore, TruncationSpec, plan_undo
 use krescue::format::file_name::{FileKind, segment_file_name};
 use krescue::log::FindingCode;
 use krescue::plan::{
-    EvidenceSource, LogConfig, OnLoss, PartitionPlan, RecoveryInputs, ReplicaEvidence, StepAction,
-    StopState, Truncation, TruncationTarget, Verdict,
+    EvidenceSource, LogConfig, OnLoss, PartitionPlan, RecoveryInputs, ReplicaEvidence, StepAction, StopState,
+    Truncation, TruncationTarget, Verdict,
 };
 use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, TopicPartition};
 
@@ -34,10 +34,7 @@ fn t4() -> MemoryDir {
     files.insert("partition.metadata".to_owned(), Some(metadata.into_bytes()));
     let epochs = b"0\n2\n0 0\n3 2500\n".to_vec();
     files.insert("leader-epoch-checkpoint".to_owned(), Some(epochs));
-    MemoryDir {
-        name: "t-0".to_owned(),
-        files,
-    }
+    MemoryDir { name: "t-0".to_owned(), files }
 }
 
 fn inputs(target: TruncationTarget) -> RecoveryInputs {
@@ -101,23 +98,15 @@ fn a_target_inside_a_batch_removes_the_whole_batch_and_all_later_segments() {
     let cut = truncation(&plan);
     assert_eq!(plan.log_end_offset, Some(Offset(1500)));
     assert_eq!((cut.offset, cut.end_before), (Offset(1505), Offset(4000)));
-    assert_eq!(
-        (cut.active_base, cut.active_base_before),
-        (Offset(1000), Offset(3000))
-    );
+    assert_eq!((cut.active_base, cut.active_base_before), (Offset(1000), Offset(3000)));
     assert_eq!(cut.lost_bytes, len(50) + 2 * SEGMENT as u64);
     assert_eq!((cut.lost_segments, cut.lost_records), (2, None));
-    let whole = plan
-        .findings
-        .iter()
-        .find(|finding| finding.code == FindingCode::WholeBatchCut);
+    let whole = plan.findings.iter().find(|finding| finding.code == FindingCode::WholeBatchCut);
     assert_eq!(whole.unwrap().offset, Some(Offset(1500)));
     // After any prefix of the steps, Kafka finds the segment torn and deletes the later segments.
     let torn = (SEGMENT as u64, len(50) + 1);
     assert_eq!(plan.steps[0].file, name(1000, FileKind::Log));
-    let StepAction::SetLen { from, to } = plan.steps[0].action else {
-        panic!("{:?}", plan.steps[0])
-    };
+    let StepAction::SetLen { from, to } = plan.steps[0].action else { panic!("{:?}", plan.steps[0]) };
     assert_eq!((from, to), torn);
     assert!(plan.steps[1].after_sync);
     for step in &plan.steps {
@@ -134,14 +123,9 @@ fn a_target_inside_a_batch_removes_the_whole_batch_and_all_later_segments() {
 /// Kafka 4.4.0 logs `deletes all segments` for such a log, and continues from the log start offset.
 #[test]
 fn a_batch_that_reaches_across_the_logs_start_leaves_an_empty_log() {
-    let plan = t4().plan(&RecoveryInputs {
-        log_start_offset: Some(Offset(1505)),
-        ..to(1505)
-    });
+    let plan = t4().plan(&RecoveryInputs { log_start_offset: Some(Offset(1505)), ..to(1505) });
     assert_eq!(plan.log_end_offset, Some(Offset(1505)));
-    let finding = (plan.findings.iter())
-        .find(|finding| finding.code == FindingCode::WholeBatchCut)
-        .unwrap();
+    let finding = (plan.findings.iter()).find(|finding| finding.code == FindingCode::WholeBatchCut).unwrap();
     let says = "the log end offset is 1505, the same as the log start offset, and Kafka deletes the \
          segments below it.";
     assert!(finding.text.ends_with(says), "{}", finding.text);
@@ -169,9 +153,7 @@ fn records_are_counted_where_they_were_read() {
     assert_eq!(truncation(&plan).lost_records, Some(300));
     assert_eq!(truncation(&plan).lost_bytes, len(30));
     assert_eq!(plan.steps[0].file, name(3000, FileKind::Log));
-    let StepAction::SetLen { to, .. } = plan.steps[0].action else {
-        panic!("{:?}", plan.steps[0])
-    };
+    let StepAction::SetLen { to, .. } = plan.steps[0].action else { panic!("{:?}", plan.steps[0]) };
     assert_eq!(to, len(70), "one cut is whole by itself");
 }
 
@@ -198,29 +180,16 @@ fn a_target_that_the_log_does_not_reach_changes_nothing() {
     ] {
         let plan = t4().plan(&inputs(target));
         assert_eq!(plan.verdict, Verdict::Nothing, "{target:?}");
-        assert_eq!(
-            (plan.steps.len(), plan.log_end_offset),
-            (0, Some(Offset(4000)))
-        );
-        assert!(
-            plan.findings
-                .iter()
-                .any(|finding| finding.code == FindingCode::NoEffect)
-        );
+        assert_eq!((plan.steps.len(), plan.log_end_offset), (0, Some(Offset(4000))));
+        assert!(plan.findings.iter().any(|finding| finding.code == FindingCode::NoEffect));
     }
 }
 
 #[test]
 fn an_invalid_truncation_is_refused_with_its_reason() {
-    let started = RecoveryInputs {
-        log_start_offset: Some(Offset(1200)),
-        ..to(1100)
-    };
+    let started = RecoveryInputs { log_start_offset: Some(Offset(1200)), ..to(1100) };
     assert!(refusal(&t4().plan(&started)).contains("bring back deleted records"));
-    let unmarked = RecoveryInputs {
-        high_watermark: None,
-        ..inputs(TruncationTarget::HighWatermark)
-    };
+    let unmarked = RecoveryInputs { high_watermark: None, ..inputs(TruncationTarget::HighWatermark) };
     assert!(refusal(&t4().plan(&unmarked)).contains("no high watermark"));
     let unknown = inputs(TruncationTarget::Epoch(LeaderEpoch(4)));
     assert!(refusal(&t4().plan(&unknown)).contains("its latest is 3"));
@@ -261,10 +230,7 @@ fn the_last_in_sync_replica_is_reported_with_the_age_of_the_evidence() {
     let text = &found(FindingCode::LastInSyncCopy).unwrap().text;
     assert!(text.contains("(10 s ago)"), "{text}");
     let plan = t4().plan(&to(3700));
-    let others = plan
-        .findings
-        .iter()
-        .find(|finding| finding.code == FindingCode::OtherReplicas);
+    let others = plan.findings.iter().find(|finding| finding.code == FindingCode::OtherReplicas);
     assert!(others.unwrap().text.contains("broker 2. Leader: 2"));
 }
 
@@ -274,11 +240,8 @@ fn in_a_crashed_log_dir_the_log_is_recovered_in_the_same_plan() {
     let flipped = dir.files.get_mut(&name(3000, FileKind::Log)).unwrap();
     // Valid batches follow the corrupt one. They would need a separate decision if they were not beyond the target.
     flipped.as_mut().unwrap()[80 * BATCH + 200] ^= 1;
-    let unclean = |target| RecoveryInputs {
-        stop: StopState::Unclean,
-        recovery_point: Some(Offset(3000)),
-        ..to(target)
-    };
+    let unclean =
+        |target| RecoveryInputs { stop: StopState::Unclean, recovery_point: Some(Offset(3000)), ..to(target) };
     let plan = dir.plan(&unclean(3700));
     assert_eq!(truncation(&plan).end_before, Offset(3800));
     assert_eq!(plan.log_end_offset, Some(Offset(3700)));
@@ -344,8 +307,7 @@ fn a_truncation_killed_at_any_change_can_be_resumed_by_hash_and_undone() {
         let plan = stored(&state, two_truncations(&tree));
         let killed = apply(&StoppingStorage::after(changes), &state, &plan);
         assert!(!matches!(killed, JobOutcome::Done), "{killed:?}");
-        let undo =
-            (changes % 2 == 1).then(|| plan_undo(&state, &plan.hash, Timestamp(1_700_000_500_000)));
+        let undo = (changes % 2 == 1).then(|| plan_undo(&state, &plan.hash, Timestamp(1_700_000_500_000)));
         let (then, expected) = if let Some(Ok(made)) = undo {
             undone += 1;
             (PlanStore::new(&state).save(made).unwrap(), &before)
@@ -355,11 +317,7 @@ fn a_truncation_killed_at_any_change_can_be_resumed_by_hash_and_undone() {
         };
         let outcome = apply(&StoppingStorage::never(), &state, &then);
         assert_eq!(outcome, JobOutcome::Done, "after {changes} changes");
-        assert!(
-            whole_files(&tree) == *expected,
-            "after {changes} changes: {:?}",
-            tree.path("d1")
-        );
+        assert!(whole_files(&tree) == *expected, "after {changes} changes: {:?}", tree.path("d1"));
     }
     assert!(resumed > 10 && undone > 10, "{resumed} {undone}");
 }

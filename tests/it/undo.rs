@@ -6,9 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use krescue::disk::{RealStorage, Storage};
-use krescue::engine::{
-    EngineError, JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpec, plan_undo,
-};
+use krescue::engine::{EngineError, JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpec, plan_undo};
 use krescue::plan::{Class, EvidenceSource, HandOver, OnLoss, ReplicaEvidence, TruncationTarget};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use proptest::prelude::*;
@@ -47,9 +45,7 @@ fn everything(dir: &Path) -> BTreeMap<PathBuf, (Vec<u8>, u32, i64)> {
     files
 }
 
-fn without_halves(
-    mut files: BTreeMap<PathBuf, (Vec<u8>, u32, i64)>,
-) -> BTreeMap<PathBuf, (Vec<u8>, u32, i64)> {
+fn without_halves(mut files: BTreeMap<PathBuf, (Vec<u8>, u32, i64)>) -> BTreeMap<PathBuf, (Vec<u8>, u32, i64)> {
     files.retain(|name, _| !name.to_str().unwrap().ends_with(".krescue.tmp"));
     files
 }
@@ -64,9 +60,7 @@ fn differences(
         .filter(|name| want.get(*name) != got.get(*name))
         .map(|name| {
             let of = |files: &BTreeMap<PathBuf, (Vec<u8>, u32, i64)>| {
-                files
-                    .get(name)
-                    .map(|(bytes, mode, time)| (bytes.len(), *mode, *time))
+                files.get(name).map(|(bytes, mode, time)| (bytes.len(), *mode, *time))
             };
             format!("{}: {:?} became {:?}", name.display(), of(want), of(got))
         })
@@ -76,11 +70,7 @@ fn differences(
 }
 
 fn spec(work: &Path, hand_over: HandOver) -> PlanSpec {
-    let mut spec = PlanSpec::new(
-        vec![work.join("d1")],
-        KafkaVersion::NEWEST_KNOWN,
-        Timestamp(1_700_000_100_000),
-    );
+    let mut spec = PlanSpec::new(vec![work.join("d1")], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_100_000));
     spec.hand_over = hand_over;
     spec.decisions.others = OnLoss::LikeKafka;
     spec.quarantine = Some(work.join("quarantine"));
@@ -112,12 +102,9 @@ fn damaged() -> Tree {
     let torn = tree.path("d1/u-0/00000000000000001000.log");
     tree.edit(&torn, |bytes| bytes.truncate(SEGMENT - 100));
     std::fs::remove_file(tree.path("d1/u-0/00000000000000000000.index")).unwrap();
-    tree.edit(
-        &tree.path("d1/u-0/00000000000000000000.timeindex"),
-        |bytes| {
-            bytes[3] ^= 1;
-        },
-    );
+    tree.edit(&tree.path("d1/u-0/00000000000000000000.timeindex"), |bytes| {
+        bytes[3] ^= 1;
+    });
     tree.add_partition("d1", "w-0", 1);
     tree.write("d1/w-0/00000000000000000000.index.krescue.tmp", "half");
     tree.add_partition("d1", "v-0", 1);
@@ -263,9 +250,7 @@ fn truncation(work: &Path) -> PlanSpec {
         ends: Vec::new(),
     };
     let partition = TopicPartition::new("t", 0);
-    spec.truncation = Some(TruncationSpec {
-        targets: [(partition, target)].into(),
-    });
+    spec.truncation = Some(TruncationSpec { targets: [(partition, target)].into() });
     spec.replicas = Arc::new(move |_| Some(evidence.clone()));
     let dir = work.join("d1");
     std::fs::write(dir.join("cleaner-offset-checkpoint"), "0\n1\nt 0 3000\n").unwrap();
@@ -281,18 +266,12 @@ fn a_truncation_is_undone_wherever_it_or_its_undo_was_killed() {
     let plan = stored(&whole.path("state"), truncation(&whole.path(".")));
     let verdict = &plan.plan.log_dirs[0].partitions[0].verdict;
     assert!(verdict.is_applied(), "{verdict:?}");
-    assert_eq!(
-        apply(&counting, &whole.path("state"), &plan),
-        JobOutcome::Done
-    );
+    assert_eq!(apply(&counting, &whole.path("state"), &plan), JobOutcome::Done);
     let log = std::fs::metadata(whole.t0(2000, "log")).unwrap().len();
     assert!(log < SEGMENT as u64 && !whole.t0(3000, "log").exists());
     let undo = undo_of(&whole.path("state"), &plan.hash);
     let undoing = StoppingStorage::never();
-    assert_eq!(
-        apply(&undoing, &whole.path("state"), &undo),
-        JobOutcome::Done
-    );
+    assert_eq!(apply(&undoing, &whole.path("state"), &undo), JobOutcome::Done);
     let stops = (0..counting.changes()).map(|stop| (stop, usize::MAX));
     let undo_stops = (0..undoing.changes()).map(|stop| (usize::MAX, stop));
     for (stop, undo_stop) in stops.chain(undo_stops) {
@@ -308,10 +287,7 @@ fn a_truncation_is_undone_wherever_it_or_its_undo_was_killed() {
             let undo = undo_of(&state, &plan.hash);
             let outcome = apply(&storage, &state, &undo);
             let killed = storage.changes() == usize::MAX;
-            assert!(
-                killed || outcome == JobOutcome::Done,
-                "{stop} {undo_stop}: {outcome:?}"
-            );
+            assert!(killed || outcome == JobOutcome::Done, "{stop} {undo_stop}: {outcome:?}");
         }
         let told = differences(&before, &without_halves(everything(&tree.path("d1"))));
         assert!(told.is_empty(), "{stop} {undo_stop}: {told:#?}");
@@ -359,24 +335,14 @@ fn an_undo_killed_at_any_change_resumes_by_its_hash_or_by_a_new_plan() {
     let before = without_halves(everything(&tree.path("d1")));
     let whole = fast_tempdir();
     let state = whole.path().join("state");
-    let plan = applied(
-        &tree,
-        whole.path(),
-        HandOver::Clean,
-        &StoppingStorage::never(),
-    );
+    let plan = applied(&tree, whole.path(), HandOver::Clean, &StoppingStorage::never());
     let undo = undo_of(&state, &plan.hash);
     let counting = StoppingStorage::never();
     assert_eq!(apply(&counting, &state, &undo), JobOutcome::Done);
     for stop in 0..counting.changes() {
         let work = fast_tempdir();
         let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
-        let plan = applied(
-            &tree,
-            work.path(),
-            HandOver::Clean,
-            &StoppingStorage::never(),
-        );
+        let plan = applied(&tree, work.path(), HandOver::Clean, &StoppingStorage::never());
         let undo = undo_of(&state, &plan.hash);
         let killed = apply(&StoppingStorage::after(stop), &state, &undo);
         assert!(!matches!(killed, JobOutcome::Done), "{stop}: {killed:?}");
@@ -387,12 +353,7 @@ fn an_undo_killed_at_any_change_resumes_by_its_hash_or_by_a_new_plan() {
                 Ok(made) => PlanStore::new(&state).save(made).unwrap(),
                 // The undo was killed after its last change.
                 Err(error) => {
-                    assert!(
-                        error
-                            .to_string()
-                            .contains("already in their state from before"),
-                        "{stop}: {error}"
-                    );
+                    assert!(error.to_string().contains("already in their state from before"), "{stop}: {error}");
                     continue;
                 }
             }
@@ -413,29 +374,19 @@ fn an_apply_killed_at_any_change_resumes_by_its_hash() {
     let want = everything(&whole.path().join("d1"));
     let bytes = |files: BTreeMap<PathBuf, (Vec<u8>, u32, i64)>| {
         let files = files.into_iter();
-        files
-            .map(|(name, (bytes, mode, _))| (name, (bytes, mode, 0)))
-            .collect::<BTreeMap<_, _>>()
+        files.map(|(name, (bytes, mode, _))| (name, (bytes, mode, 0))).collect::<BTreeMap<_, _>>()
     };
     for stop in 0..counting.changes() {
         let work = fast_tempdir();
         let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
-        let plan = applied(
-            &tree,
-            work.path(),
-            HandOver::Clean,
-            &StoppingStorage::after(stop),
-        );
+        let plan = applied(&tree, work.path(), HandOver::Clean, &StoppingStorage::after(stop));
         let outcome = apply(&StoppingStorage::never(), &state, &plan);
         assert_eq!(outcome, JobOutcome::Done, "{stop}");
         let told = differences(&bytes(want.clone()), &bytes(everything(&log_dir)));
         assert!(told.is_empty(), "{stop}: {told:#?}");
         // One undo reverts the changes of both runs.
         let undo = undo_of(&state, &plan.hash);
-        assert_eq!(
-            apply(&StoppingStorage::never(), &state, &undo),
-            JobOutcome::Done
-        );
+        assert_eq!(apply(&StoppingStorage::never(), &state, &undo), JobOutcome::Done);
         let before = without_halves(everything(&tree.path("d1")));
         let told = differences(&before, &everything(&log_dir));
         assert!(told.is_empty(), "{stop}: {told:#?}");
@@ -518,9 +469,7 @@ fn a_damaged_quarantine_is_seen_before_any_change() {
         }
     }
     let outcome = apply(&RealStorage, &state, &undo);
-    let JobOutcome::Refused { cause } = outcome else {
-        panic!("{outcome:?}")
-    };
+    let JobOutcome::Refused { cause } = outcome else { panic!("{outcome:?}") };
     assert!(cause.contains("does not match its hash"), "{cause}");
     assert_eq!(everything(&tree.path("d1")), now);
 }

@@ -15,11 +15,7 @@ use crate::support::namespace::{inside, mount, mount_tmpfs};
 use crate::support::volumes::remount_tmpfs;
 
 fn spec(dir: &Path) -> PlanSpec {
-    let mut spec = PlanSpec::new(
-        vec![dir.to_owned()],
-        KafkaVersion::NEWEST_KNOWN,
-        Timestamp(1_700_000_100_000),
-    );
+    let mut spec = PlanSpec::new(vec![dir.to_owned()], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_100_000));
     spec.hand_over = HandOver::Clean;
     spec.decisions.others = OnLoss::LikeKafka;
     spec
@@ -208,9 +204,7 @@ fn a_log_on_another_volume_than_its_dir_is_synced_and_measured_there() {
             assert!(output.unwrap().success());
         }
         assert_eq!(
-            std::fs::metadata(other.join("00000000000000003000.log"))
-                .unwrap()
-                .len(),
+            std::fs::metadata(other.join("00000000000000003000.log")).unwrap().len(),
             u64::try_from(SEGMENT).unwrap()
         );
     }

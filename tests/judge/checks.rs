@@ -27,18 +27,12 @@ fn misread(partition: &Partition, files: &Files, batches: &[Batch]) -> Option<i6
     let mut data = batches.iter().filter(|it| it.is_in_transaction());
     let wrong = data.find(|batch| {
         let own = || aborts.iter().filter(|it| it.producer == batch.producer);
-        let since = own()
-            .rfind(|it| it.base < batch.base)
-            .map_or(-1, |it| it.base);
+        let since = own().rfind(|it| it.base < batch.base).map_or(-1, |it| it.base);
         let mut listed = starts.range((batch.producer, since + 1)..=(batch.producer, batch.last));
         let is_rebuilt = outcomes[&batch.base] == Some(true)
-            && (own().find(|it| it.base > batch.base))
-                .is_some_and(|it| partition.is_recovered(files, it.segment));
+            && (own().find(|it| it.base > batch.base)).is_some_and(|it| partition.is_recovered(files, it.segment));
         let is_hidden = is_rebuilt || listed.next().is_some();
-        partition
-            .aborted
-            .get(&batch.base)
-            .is_some_and(|it| *it != Some(is_hidden))
+        partition.aborted.get(&batch.base).is_some_and(|it| *it != Some(is_hidden))
     });
     wrong.map(|it| it.base)
 }
@@ -50,8 +44,7 @@ pub(crate) fn verify(partition: &Partition, files: &Files, node: &Node<'_>) -> V
         kept.map(|it| it.bytes.clone()).collect()
     };
     let is_intact = log::read(files).is_ok_and(|batches| {
-        served(&batches) == served(&partition.batches)
-            && misread(partition, files, &batches).is_none()
+        served(&batches) == served(&partition.batches) && misread(partition, files, &batches).is_none()
     });
     let is_missed = (!is_intact || node.has_bad_sector()) && node.verify().is_empty();
     Vec::from_iter(is_missed.then(|| "verify finds no problem".to_owned()))
@@ -61,18 +54,12 @@ pub(crate) fn export(partition: &Partition, exported: &Exported) -> Vec<String> 
     let mut wrong = Vec::new();
     let mut seen = BTreeSet::new();
     let mut records = exported.records.iter();
-    let invented =
-        records.find(|(at, it)| partition.committed.get(at) != Some(it) || !seen.insert(*at));
+    let invented = records.find(|(at, it)| partition.committed.get(at) != Some(it) || !seen.insert(*at));
     wrong.extend(invented.map(|(at, _)| format!("export invents a record at offset {at}")));
     seen.extend(exported.records.iter().map(|(at, _)| *at));
     let mut all = partition.committed.keys();
     let missed = all.find(|at| !seen.contains(at) && !is_among(**at, &exported.skipped));
-    wrong.extend(missed.map(|at| {
-        format!(
-            "export leaves out offset {at} and reports {:?}",
-            exported.skipped
-        )
-    }));
+    wrong.extend(missed.map(|at| format!("export leaves out offset {at} and reports {:?}", exported.skipped)));
     wrong
 }
 
@@ -89,9 +76,8 @@ pub(crate) fn salvage(
         Err(invalid) => return vec![format!("after the salvage, {invalid}")],
     };
     let mut wrong = Vec::new();
-    let is_same = |a: &Batch, b: &Batch| {
-        a.base == b.base && (a.bytes[17..] == b.bytes[17..] || a.records() == b.records())
-    };
+    let is_same =
+        |a: &Batch, b: &Batch| a.base == b.base && (a.bytes[17..] == b.bytes[17..] || a.records() == b.records());
     let is_about_epochs = |it: &Alarm| it.code == "leader_epochs_changed";
     for batch in batches.iter().filter(|it| it.has_data()) {
         let at = batch.base;
@@ -105,18 +91,13 @@ pub(crate) fn salvage(
             Some(_) => {}
         }
     }
-    let missing = partition
-        .batches
-        .iter()
-        .filter(|it| it.has_data() && !batches.iter().any(|now| is_same(it, now)));
+    let missing = partition.batches.iter().filter(|it| it.has_data() && !batches.iter().any(|now| is_same(it, now)));
     let mut missing = missing.flat_map(|it| it.records().into_keys());
     let unreported = missing.find(|at| *at >= partition.log_start() && !is_among(*at, lost));
     wrong.extend(unreported.map(|at| format!("salvage loses offset {at} and reports {lost:?}")));
     let mut outcomes = log::aborted(&batches).into_iter();
     let changed = outcomes.find(|(at, now)| partition.aborted.get(at).is_some_and(|it| it != now));
-    wrong.extend(
-        changed.map(|(at, now)| format!("the batch at offset {at} is now aborted: {now:?}")),
-    );
+    wrong.extend(changed.map(|(at, now)| format!("the batch at offset {at} is now aborted: {now:?}")));
     let is_rising = batches.is_sorted_by(|a, b| a.last < b.base);
     if !is_rising || batches.last().map(|it| it.last + 1) != Some(partition.end()) {
         wrong.push("the offsets do not rise to the old log end offset".to_owned());
@@ -124,10 +105,7 @@ pub(crate) fn salvage(
     // What salvage leaves: indexes for `verify --fix`, offsets before the first segment, and an epoch that may be new.
     // Kafka's startup deletes the indexes of a lost segment.
     let is_about_index = |it: &&Alarm| it.file.ends_with("index") && it.code != "index_orphaned";
-    let is_reported = alarms
-        .iter()
-        .filter(is_about_index)
-        .any(|it| it.file.ends_with(".txnindex"));
+    let is_reported = alarms.iter().filter(is_about_index).any(|it| it.file.ends_with(".txnindex"));
     let misread = misread(partition, &files, &batches).filter(|_| !is_reported);
     wrong.extend(misread.map(|at| format!("consumers misread the transaction at offset {at}")));
     let is_left = |it: &&Alarm| {

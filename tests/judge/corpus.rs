@@ -51,9 +51,7 @@ impl Partition {
     /// Checks whether Kafka's startup scans this segment of `files`, and rebuilds its indexes.
     pub(crate) fn is_recovered(&self, files: &Files, segment: i64) -> bool {
         let mut later = log::of_kind(files, "log").into_iter();
-        let next = later
-            .find(|(base, _)| *base > segment)
-            .map(|(base, _)| base);
+        let next = later.find(|(base, _)| *base > segment).map(|(base, _)| base);
         let is_flushed = self.is_clean || next.is_some_and(|it| Some(it) <= self.checkpoints[0]);
         !is_flushed || !files.contains_key(&log::name(segment, "index"))
     }
@@ -61,47 +59,30 @@ impl Partition {
 
 pub(crate) fn corpus() -> &'static [Partition] {
     static CORPUS: OnceLock<Vec<Partition>> = OnceLock::new();
-    CORPUS.get_or_init(|| {
-        ["3.9.1", "4.4.0"]
-            .into_iter()
-            .flat_map(partitions)
-            .collect()
-    })
+    CORPUS.get_or_init(|| ["3.9.1", "4.4.0"].into_iter().flat_map(partitions).collect())
 }
 
 fn partitions(version: &'static str) -> Vec<Partition> {
-    let path = format!(
-        "{}/tests/golden/judged/{version}.tar.zst",
-        env!("CARGO_MANIFEST_DIR")
-    );
+    let path = format!("{}/tests/golden/judged/{version}.tar.zst", env!("CARGO_MANIFEST_DIR"));
     let all = unpack(&std::fs::read(path).unwrap());
     let dir = |broker: u8, name: &str| {
         let mut files = below(&all, &format!("{broker}/{name}/"));
         files.remove("");
         files
     };
-    let names = all
-        .keys()
-        .filter_map(|it| it.strip_prefix("1/")?.strip_suffix('/'));
+    let names = all.keys().filter_map(|it| it.strip_prefix("1/")?.strip_suffix('/'));
     let partition = |name: &str| {
         let (topic, number) = name.rsplit_once('-').unwrap();
         let checkpoints = CHECKPOINTS.map(|file| {
             let text = std::str::from_utf8(&all[&format!("1/{file}-offset-checkpoint")]).unwrap();
             let entry = format!("{topic} {number} ");
-            text.lines()
-                .find_map(|it| it.strip_prefix(&entry)?.parse().ok())
+            text.lines().find_map(|it| it.strip_prefix(&entry)?.parse().ok())
         });
         let files = dir(1, name);
         let batches = log::read(&files).unwrap();
         let aborted = log::aborted(&batches);
-        let is_visible = |it: &&Batch| {
-            it.has_data() && aborted.get(&it.base).is_none_or(|it| *it == Some(false))
-        };
-        let mut committed: Records = batches
-            .iter()
-            .filter(is_visible)
-            .flat_map(Batch::records)
-            .collect();
+        let is_visible = |it: &&Batch| it.has_data() && aborted.get(&it.base).is_none_or(|it| *it == Some(false));
+        let mut committed: Records = batches.iter().filter(is_visible).flat_map(Batch::records).collect();
         Partition {
             version,
             name: name.to_owned(),

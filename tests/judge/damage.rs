@@ -5,21 +5,8 @@ use crate::log::{self, Files};
 use crate::random::Random;
 
 /// The position and the length of each field of a batch header. Those that no checksum covers come first.
-const FIELDS: [(usize, usize); 13] = [
-    (0, 8),
-    (8, 4),
-    (12, 4),
-    (16, 1),
-    (17, 4),
-    (21, 2),
-    (23, 4),
-    (27, 8),
-    (35, 8),
-    (43, 8),
-    (51, 2),
-    (53, 4),
-    (57, 4),
-];
+const FIELDS: [(usize, usize); 13] =
+    [(0, 8), (8, 4), (12, 4), (16, 1), (17, 4), (21, 2), (23, 4), (27, 8), (35, 8), (43, 8), (51, 2), (53, 4), (57, 4)];
 const INDEXES: [&str; 3] = ["index", "timeindex", "txnindex"];
 
 /// One fault. Each names a file first.
@@ -60,11 +47,10 @@ impl Damage {
     }
 
     fn apply(&self, partition: &Partition, files: &mut Files) {
-        let mut overwrite =
-            |file: &String, at: usize, change: &mut dyn FnMut(&mut u8), len: usize| {
-                let bytes = files.get_mut(file).into_iter().flatten();
-                bytes.skip(at).take(len).for_each(change);
-            };
+        let mut overwrite = |file: &String, at: usize, change: &mut dyn FnMut(&mut u8), len: usize| {
+            let bytes = files.get_mut(file).into_iter().flatten();
+            bytes.skip(at).take(len).for_each(change);
+        };
         match self {
             Self::Flip(file, at, mask) => overwrite(file, *at, &mut |it| *it ^= mask, 1),
             Self::Zeros(file, at, len) => overwrite(file, *at, &mut |it| *it = 0, *len),
@@ -73,9 +59,7 @@ impl Damage {
                 overwrite(file, *at, &mut |it| *it = theirs.next().unwrap_or(0), *len);
             }
             Self::ForeignFile(file, from) => {
-                files
-                    .entry(file.clone())
-                    .and_modify(|it| it.clone_from(&partition.sibling[from]));
+                files.entry(file.clone()).and_modify(|it| it.clone_from(&partition.sibling[from]));
             }
             Self::Cut(file, len) => {
                 files.entry(file.clone()).and_modify(|it| it.truncate(*len));
@@ -84,8 +68,7 @@ impl Damage {
                 files.retain(|name, _| !suffixes.iter().any(|it| *name == log::name(*base, it)));
             }
             Self::DeleteIndexes(None, suffixes) => {
-                files
-                    .retain(|name, _| !suffixes.iter().any(|it| name.ends_with(&format!(".{it}"))));
+                files.retain(|name, _| !suffixes.iter().any(|it| name.ends_with(&format!(".{it}"))));
             }
             Self::BadSector(..) => {}
         }
@@ -124,10 +107,7 @@ fn one(partition: &Partition, batch: usize, random: &mut Random) -> Damage {
     let aligned = inside - inside % sector;
     let mut theirs = log::of_kind(&partition.sibling, "log");
     theirs.retain(|(_, bytes)| !bytes.is_empty());
-    let nearest = theirs
-        .iter()
-        .min_by_key(|(it, _)| it.abs_diff(base))
-        .unwrap();
+    let nearest = theirs.iter().min_by_key(|(it, _)| it.abs_diff(base)).unwrap();
     let from = log::name(nearest.0, "log");
     let bit = 1 << random.below(8);
     match random.below(40) {

@@ -19,9 +19,7 @@ impl<'a> Intact<'a> {
         let bad_sector = damages.iter().find_map(Damage::bad_sector);
         let is_readable = |it: &&Batch| {
             bad_sector.as_ref().is_none_or(|(file, at)| {
-                *file != log::name(it.segment, "log")
-                    || it.position >= at + 4096
-                    || it.position + it.bytes.len() <= *at
+                *file != log::name(it.segment, "log") || it.position >= at + 4096 || it.position + it.bytes.len() <= *at
             })
         };
         let (mut all, mut leading, mut next) = (Vec::new(), Vec::new(), None);
@@ -43,29 +41,18 @@ impl<'a> Intact<'a> {
             let offsets: BTreeSet<i64> = exported.records.iter().map(|it| it.0).collect();
             let mut plain = batches.iter().filter(|it| !it.is_in_transaction());
             let missed = plain.find(|it| offsets.range(it.base..=it.last).next().is_none())?;
-            Some(format!(
-                "export leaves out the intact batch at offset {}",
-                missed.base
-            ))
+            Some(format!("export leaves out the intact batch at offset {}", missed.base))
         };
         missed(&self.all, exported)?;
-        missed(&self.leading, exported)
-            .or_else(|| missed(&self.all, &node.export(&["--keep-ambiguous"])))
+        missed(&self.leading, exported).or_else(|| missed(&self.all, &node.export(&["--keep-ambiguous"])))
     }
 
     /// Checks the files after a salvage. `is_decided` says that the operator gave up the ambiguous batches.
     pub(crate) fn check_salvage(&self, files: &Files, is_decided: bool) -> Option<String> {
         let batches = log::read(files).ok()?;
-        let kept: BTreeSet<i64> = batches
-            .iter()
-            .filter(|it| it.has_data())
-            .map(|it| it.base)
-            .collect();
+        let kept: BTreeSet<i64> = batches.iter().filter(|it| it.has_data()).map(|it| it.base).collect();
         let required = if is_decided { &self.leading } else { &self.all };
         let dropped = required.iter().find(|it| !kept.contains(&it.base))?;
-        Some(format!(
-            "salvage drops the intact batch at offset {}",
-            dropped.base
-        ))
+        Some(format!("salvage drops the intact batch at offset {}", dropped.base))
     }
 }

@@ -11,10 +11,7 @@ use crate::product::{Node, library, run};
 fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finished() {
     let mut all = corpus().iter();
     let partition = all.rfind(|it| it.name == "transactional-0").unwrap();
-    let bases: Vec<i64> = log::of_kind(&partition.files, "log")
-        .iter()
-        .map(|it| it.0)
-        .collect();
+    let bases: Vec<i64> = log::of_kind(&partition.files, "log").iter().map(|it| it.0).collect();
     // A correction, a drop with markers to restore, and a transaction index to write.
     let damages = [
         Damage::Flip(log::name(bases[0], "log"), 3000, 1),
@@ -29,25 +26,17 @@ fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finishe
         let node = Node::new(partition, &before, None);
         let salvage = |more: &[&str]| {
             let mut command = node.command();
-            command
-                .args(["salvage", &partition.name, "--json"])
-                .args(more);
+            command.args(["salvage", &partition.name, "--json"]).args(more);
             command
         };
         let planned = run(&mut salvage(&["--no-other-copy"])).stdout;
-        let summary = std::str::from_utf8(&planned)
-            .unwrap()
-            .lines()
-            .last()
-            .unwrap();
+        let summary = std::str::from_utf8(&planned).unwrap().lines().last().unwrap();
         let summary: serde_json::Value = serde_json::from_str(summary).unwrap();
         let apply = ["--apply", "--yes", summary["plan"].as_str().unwrap()];
         let counter = node.home.path().join("counter");
         fs::write(&counter, "").unwrap();
         let mut killed = salvage(&apply);
-        killed
-            .env("LD_PRELOAD", &killing)
-            .env("KILL_COUNTER", &counter);
+        killed.env("LD_PRELOAD", &killing).env("KILL_COUNTER", &counter);
         // The job outlives a killed command. Both inherit this pipe, which ends when both have.
         let (ended, inherited) = nix::unistd::pipe().unwrap();
         run(killed.env("KILL_AT", number.to_string()));
@@ -57,17 +46,10 @@ fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finishe
         let after = finished.get_or_insert_with(|| left.clone());
         assert!(*after != before && node.verify().is_empty() || number > 0);
         for name in bases.iter().map(|it| log::name(*it, "log")) {
-            assert!(
-                [&before[&name], &after[&name]].contains(&&left[&name]),
-                "{number}: {name}"
-            );
+            assert!([&before[&name], &after[&name]].contains(&&left[&name]), "{number}: {name}");
         }
         let again = run(&mut salvage(&apply));
-        assert!(
-            node.files() == *after,
-            "{number}: {}",
-            String::from_utf8_lossy(&again.stderr)
-        );
+        assert!(node.files() == *after, "{number}: {}", String::from_utf8_lossy(&again.stderr));
         if counter.metadata().unwrap().len() < number {
             assert!(number > 20, "{number}");
             println!("killed at {} steps", number - 1);

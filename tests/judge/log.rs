@@ -16,10 +16,7 @@ pub(crate) fn name(base: i64, suffix: &str) -> String {
 pub(crate) fn of_kind<'a>(files: &'a Files, suffix: &str) -> Vec<(i64, &'a [u8])> {
     let found = files.iter().filter_map(|(name, bytes)| {
         let (base, kind) = name.split_once('.')?;
-        Some((
-            base.parse().ok().filter(|_| kind == suffix)?,
-            bytes.as_slice(),
-        ))
+        Some((base.parse().ok().filter(|_| kind == suffix)?, bytes.as_slice()))
     });
     found.collect()
 }
@@ -50,8 +47,7 @@ impl Batch {
     pub(crate) fn parse(segment: i64, position: usize, rest: &[u8]) -> Option<Self> {
         let size = usize::try_from(number(rest.get(..61)?, 8, 4)).ok()? + 12;
         let bytes = rest.get(..size).filter(|_| size >= 61)?;
-        let is_valid =
-            bytes[16] == 2 && bytes[17..21] == crc32c::crc32c(&bytes[21..]).to_be_bytes();
+        let is_valid = bytes[16] == 2 && bytes[17..21] == crc32c::crc32c(&bytes[21..]).to_be_bytes();
         let base = number(bytes, 0, 8);
         is_valid.then(|| Self {
             segment,
@@ -71,8 +67,7 @@ impl Batch {
     /// Checks whether `files` have this batch unchanged, at its place.
     pub(crate) fn is_in(&self, files: &Files) -> bool {
         let file = files.get(&name(self.segment, "log"));
-        file.and_then(|it| it.get(self.position..))
-            .is_some_and(|it| it.starts_with(&self.bytes))
+        file.and_then(|it| it.get(self.position..)).is_some_and(|it| it.starts_with(&self.bytes))
     }
 
     pub(crate) fn is_marker(&self) -> bool {
@@ -88,11 +83,7 @@ impl Batch {
     }
 
     pub(crate) fn is_abort(&self) -> bool {
-        self.is_marker()
-            && self
-                .records()
-                .values()
-                .any(|it| it.1.as_ref().unwrap()[3] == 0)
+        self.is_marker() && self.records().values().any(|it| it.1.as_ref().unwrap()[3] == 0)
     }
 
     fn plain(&self) -> Vec<u8> {
@@ -117,11 +108,7 @@ impl Batch {
     }
 
     pub(crate) fn records(&self) -> Records {
-        let plain = if self.count > 0 {
-            self.plain()
-        } else {
-            Vec::new()
-        };
+        let plain = if self.count > 0 { self.plain() } else { Vec::new() };
         let (mut rest, mut records) = (plain.as_slice(), Records::new());
         while let Some(record) = field(&mut rest) {
             let fields = &mut &record[1..];

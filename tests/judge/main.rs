@@ -2,12 +2,7 @@
 //!
 //! The judge knows each log before its damage, and reads logs with code of its own. `KRESCUE_ROUNDS` is the number of
 //! damages, and `KRESCUE_SEED` the first seed.
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    reason = "a test fails by panicking"
-)]
+#![expect(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 mod checks;
 mod corpus;
@@ -51,19 +46,12 @@ enum Outcome {
 /// Runs the three commands on one damaged partition. Returns what they got wrong.
 fn try_case(partition: &Partition, damages: &[Damage], has_donor: bool) -> (Outcome, Vec<String>) {
     let files = damaged(partition, damages);
-    let node = Node::new(
-        partition,
-        &files,
-        damages.iter().find_map(Damage::bad_sector),
-    );
+    let node = Node::new(partition, &files, damages.iter().find_map(Damage::bad_sector));
     let mut wrong = checks::verify(partition, &files, &node);
     let (intact, exported) = (Intact::new(partition, &files, damages), node.export(&[]));
     wrong.extend(checks::export(partition, &exported));
     wrong.extend(intact.check_export(&node, &exported));
-    let mut choices = Choices {
-        has_donor,
-        ..Choices::default()
-    };
+    let mut choices = Choices { has_donor, ..Choices::default() };
     let mut is_refused = false;
     let lost = loop {
         match node.salvage(&choices) {
@@ -108,19 +96,13 @@ fn judge(seed: u64) -> (Outcome, String) {
     }
     wrong.truncate(3);
     let (version, name) = (partition.version, &partition.name);
-    let text = format!(
-        "KRESCUE_SEED={seed} {version} {name}, donor {has_donor}, follower {is_follower}, {all:?}"
-    );
+    let text = format!("KRESCUE_SEED={seed} {version} {name}, donor {has_donor}, follower {is_follower}, {all:?}");
     (outcome, [vec![text], wrong].concat().join("\n    "))
 }
 
 #[test]
 fn no_record_is_invented_no_outcome_changes_and_each_loss_is_reported() {
-    let number = |name| {
-        std::env::var(name)
-            .ok()
-            .map(|it| it.parse::<u64>().unwrap())
-    };
+    let number = |name| std::env::var(name).ok().map(|it| it.parse::<u64>().unwrap());
     let first = number("KRESCUE_SEED").unwrap_or(1);
     let rounds = number("KRESCUE_ROUNDS").unwrap_or(QUICK_ROUNDS);
     let mut counts = BTreeMap::<Outcome, u64>::new();
@@ -146,23 +128,18 @@ fn one_coincidence_does_not_decide_whose_batches_a_segment_has() {
 #[test]
 fn epochs_timestamps_and_a_late_start_reveal_a_foreign_start_of_a_segment() {
     assert_right(&[
-        541_674, 541_693, 541_784, 541_989, 1_017_821, 1_027_318, 1_029_244, 1_040_635, 1_022_950,
-        1_034_846, 1_058_687,
+        541_674, 541_693, 541_784, 541_989, 1_017_821, 1_027_318, 1_029_244, 1_040_635, 1_022_950, 1_034_846, 1_058_687,
     ]);
 }
 
 #[test]
 fn batches_beside_a_foreign_sector_or_before_a_wrong_base_offset_stay() {
-    assert_right(&[
-        540_615, 541_703, 541_740, 541_851, 1_000_996, 1_025_633, 1_055_506, 1_067_313,
-    ]);
+    assert_right(&[540_615, 541_703, 541_740, 541_851, 1_000_996, 1_025_633, 1_055_506, 1_067_313]);
 }
 
 #[test]
 fn values_and_foreign_batches_that_fit_by_chance_are_not_accepted() {
-    assert_right(&[
-        1_000_578, 1_054_828, 1_003_857, 1_026_946, 1_058_857, 1_066_653, 720_618, 721_701, 831_321,
-    ]);
+    assert_right(&[1_000_578, 1_054_828, 1_003_857, 1_026_946, 1_058_857, 1_066_653, 720_618, 721_701, 831_321]);
 }
 
 #[test]
@@ -189,9 +166,7 @@ fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
         for files in [&partition.files, &partition.replica] {
             let node = Node::new(partition, files, None);
             assert_eq!(node.verify(), [], "{what}");
-            assert!(
-                matches!(node.salvage(&Choices::default()), Salvaged::Done(lost) if lost.is_empty())
-            );
+            assert!(matches!(node.salvage(&Choices::default()), Salvaged::Done(lost) if lost.is_empty()));
             assert!(node.files() == *files, "{what}");
         }
         let exported = Node::new(partition, &partition.files, None).export(&[]);
@@ -204,9 +179,7 @@ fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
 #[test]
 fn gaps_that_a_follower_copied_are_no_damage() {
     for leader in corpus().iter().filter(|it| it.is_compacted()) {
-        let bases = log::of_kind(&leader.files, "log")
-            .into_iter()
-            .map(|it| Some(it.0));
+        let bases = log::of_kind(&leader.files, "log").into_iter().map(|it| Some(it.0));
         for cleaned in bases.take(4).chain([None]) {
             let follower = leader.as_follower(cleaned);
             let what = format!("{} {} {cleaned:?}", leader.version, leader.name);
@@ -247,20 +220,14 @@ fn a_replica_with_other_delete_horizons_is_a_donor() {
     for partition in corpus().iter().filter(|it| it.version == "4.4.0") {
         let theirs = log::read(&partition.replica).unwrap();
         let pairs = partition.batches.iter().zip(&theirs).enumerate();
-        let restamped =
-            pairs.filter(|(_, (a, b))| a.bytes != b.bytes && a.records() == b.records());
+        let restamped = pairs.filter(|(_, (a, b))| a.bytes != b.bytes && a.records() == b.records());
         for (number, _) in restamped.take(2) {
             for batch in &partition.batches[number.saturating_sub(1)..=number + 1] {
                 let (file, position) = (log::name(batch.segment, "log"), batch.position);
                 for (at, len) in [(position, batch.bytes.len()), (position + 61, 9)] {
                     let zeros = [Damage::Zeros(file.clone(), at, len)];
                     let result = try_case(partition, &zeros, true);
-                    assert_eq!(
-                        result,
-                        (Outcome::NothingLost, vec![]),
-                        "{} {zeros:?}",
-                        partition.name
-                    );
+                    assert_eq!(result, (Outcome::NothingLost, vec![]), "{} {zeros:?}", partition.name);
                     tried += 1;
                 }
             }

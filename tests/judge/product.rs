@@ -10,9 +10,7 @@ use std::sync::{Arc, OnceLock, RwLock};
 
 use base64::Engine as _;
 use krescue::disk::DiskAction;
-use krescue::engine::{
-    Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Reading, Who, apply_here, plan_here,
-};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Reading, Who, apply_here, plan_here};
 use krescue::log::{FindingCode, Severity};
 use krescue::plan::salvage::TransactionOutcome;
 use krescue::plan::{HandOver, LogConfig, OnLoss, Verdict};
@@ -72,14 +70,10 @@ impl Choices {
             let mut entries = snapshots.iter().flat_map(|it| it.1[10..].chunks_exact(46));
             let listed = entries.find(|it| log::number(it, 38, 8) == *first);
             let batch = batches.iter().find(|it| it.base == *first);
-            let Some(producer) =
-                (batch.map(|it| it.producer)).or(listed.map(|it| log::number(it, 0, 8)))
-            else {
+            let Some(producer) = (batch.map(|it| it.producer)).or(listed.map(|it| log::number(it, 0, 8))) else {
                 return false;
             };
-            let mut later = batches
-                .iter()
-                .filter(|it| it.base > *first && it.producer == producer);
+            let mut later = batches.iter().filter(|it| it.base > *first && it.producer == producer);
             let outcome = match later.find(|it| it.is_marker()) {
                 Some(marker) if marker.is_abort() => TransactionOutcome::Abort,
                 _ => TransactionOutcome::Commit,
@@ -108,14 +102,8 @@ fn write(dir: &Path, files: &Files) {
 pub(crate) fn library(source: &str, name: &str) -> PathBuf {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let mut rustc = Command::new("rustc");
-    rustc
-        .args(["--edition=2024", "--crate-type=cdylib", "-o"])
-        .arg(&path);
-    assert!(
-        run(rustc.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(source)))
-            .status
-            .success()
-    );
+    rustc.args(["--edition=2024", "--crate-type=cdylib", "-o"]).arg(&path);
+    assert!(run(rustc.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(source))).status.success());
     path
 }
 
@@ -129,46 +117,25 @@ pub(crate) fn run(command: &mut Command) -> std::process::Output {
 }
 
 impl<'a> Node<'a> {
-    pub(crate) fn new(
-        partition: &'a Partition,
-        files: &Files,
-        bad_sector: Option<(String, usize)>,
-    ) -> Self {
+    pub(crate) fn new(partition: &'a Partition, files: &Files, bad_sector: Option<(String, usize)>) -> Self {
         let _writing = SPAWNING.read().unwrap();
-        let home = tempfile::tempdir_in("/dev/shm")
-            .or_else(|_| tempfile::tempdir())
-            .unwrap();
+        let home = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
         let data = home.path().join("data");
         write(&data.join(&partition.name), files);
         let (topic, number) = partition.name.rsplit_once('-').unwrap();
         for (file, offset) in CHECKPOINTS.iter().zip(partition.checkpoints) {
             let entry = offset.map_or("0\n".to_owned(), |it| format!("1\n{topic} {number} {it}\n"));
-            fs::write(
-                data.join(format!("{file}-offset-checkpoint")),
-                format!("0\n{entry}"),
-            )
-            .unwrap();
+            fs::write(data.join(format!("{file}-offset-checkpoint")), format!("0\n{entry}")).unwrap();
         }
         if partition.is_clean {
-            fs::write(
-                data.join(".kafka_cleanshutdown"),
-                r#"{"version":0,"brokerEpoch":1}"#,
-            )
-            .unwrap();
+            fs::write(data.join(".kafka_cleanshutdown"), r#"{"version":0,"brokerEpoch":1}"#).unwrap();
         }
         let bad_sector = bad_sector.and_then(|(file, position)| {
             let path = data.join(&partition.name).join(file).canonicalize().ok()?;
-            let stat = path
-                .metadata()
-                .ok()
-                .filter(|it| it.len() > position as u64)?;
+            let stat = path.metadata().ok().filter(|it| it.len() > position as u64)?;
             Some((path, stat.ino(), position as u64))
         });
-        Self {
-            partition,
-            home,
-            bad_sector,
-        }
+        Self { partition, home, bad_sector }
     }
 
     pub(crate) fn has_bad_sector(&self) -> bool {
@@ -180,13 +147,9 @@ impl<'a> Node<'a> {
     }
 
     pub(crate) fn files(&self) -> Files {
-        let paths = fs::read_dir(self.dir())
-            .unwrap()
-            .map(|it| it.unwrap().path());
+        let paths = fs::read_dir(self.dir()).unwrap().map(|it| it.unwrap().path());
         let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
-        paths
-            .map(|it| (name(&it), fs::read(&it).unwrap()))
-            .collect()
+        paths.map(|it| (name(&it), fs::read(&it).unwrap())).collect()
     }
 
     /// Returns the disk. The bad sector stays with its file, whatever that is called.
@@ -194,8 +157,7 @@ impl<'a> Node<'a> {
         let bad = self.bad_sector.clone();
         FaultyStorage::new(move |call| match &bad {
             Some((_, inode, position))
-                if call.action == DiskAction::Read
-                    && call.path.metadata().is_ok_and(|it| it.ino() == *inode) =>
+                if call.action == DiskAction::Read && call.path.metadata().is_ok_and(|it| it.ino() == *inode) =>
             {
                 Fault::BadPage(*position)
             }
@@ -210,10 +172,7 @@ impl<'a> Node<'a> {
     fn spec(&self) -> PlanSpec {
         let version = self.partition.version.parse().unwrap();
         let mut spec = PlanSpec::new(vec![self.home.path().join("data")], version, self.now());
-        let config = LogConfig {
-            compact: self.partition.is_compacted(),
-            ..LogConfig::default()
-        };
+        let config = LogConfig { compact: self.partition.is_compacted(), ..LogConfig::default() };
         spec.topic_configs = Arc::new(move |_| config);
         spec.tiered_topics = Arc::new(|_| Some(false));
         spec.threads = std::num::NonZeroUsize::new(1);
@@ -226,17 +185,11 @@ impl<'a> Node<'a> {
         (spec.reading, spec.verify) = (Reading::Everything, true);
         let plan = plan_here(&self.storage(), &spec).unwrap().plan;
         let findings = plan.partitions().flat_map(|it| &it.findings);
-        let alarms = findings
-            .filter(|it| it.severity > Severity::Routine)
-            .map(|it| Alarm {
-                code: serde_json::to_value(it.code)
-                    .unwrap()
-                    .as_str()
-                    .unwrap()
-                    .to_owned(),
-                file: it.file.clone().unwrap_or_default(),
-                text: it.text.clone(),
-            });
+        let alarms = findings.filter(|it| it.severity > Severity::Routine).map(|it| Alarm {
+            code: serde_json::to_value(it.code).unwrap().as_str().unwrap().to_owned(),
+            file: it.file.clone().unwrap_or_default(),
+            text: it.text.clone(),
+        });
         alarms.collect()
     }
 
@@ -250,10 +203,7 @@ impl<'a> Node<'a> {
         spec.salvage.drops_ambiguous = choices.drops_ambiguous;
         spec.salvage.transactions = choices.transactions.clone();
         if choices.has_donor {
-            write(
-                spec.salvage.from.insert(home.join("donor")),
-                &self.partition.replica,
-            );
+            write(spec.salvage.from.insert(home.join("donor")), &self.partition.replica);
         }
         let made = plan_here(&storage, &spec).unwrap();
         let plan = made.plan.partitions().next().unwrap().clone();
@@ -264,27 +214,16 @@ impl<'a> Node<'a> {
         match &plan.verdict {
             Verdict::Nothing => Salvaged::Done(lost),
             Verdict::Refused { cause } => {
-                let open =
-                    with_code(FindingCode::DecisionRefused).filter_map(|it| Some(it.offset?.0));
+                let open = with_code(FindingCode::DecisionRefused).filter_map(|it| Some(it.offset?.0));
                 Salvaged::Refused(open.collect(), cause.clone())
             }
             Verdict::Salvage(salvage) => {
-                lost.extend(
-                    salvage
-                        .lost_offsets()
-                        .iter()
-                        .map(|[first, last]| first.0..last.0 + 1),
-                );
+                lost.extend(salvage.lost_offsets().iter().map(|[first, last]| first.0..last.0 + 1));
                 let state = home.join("state");
                 let stored = PlanStore::new(&state).save(made).unwrap();
                 let job = JobSpec {
                     threads: Some(1),
-                    ..JobSpec::of(
-                        &stored,
-                        self.now(),
-                        Who::named("the judge"),
-                        Confirmed::YesToAll,
-                    )
+                    ..JobSpec::of(&stored, self.now(), Who::named("the judge"), Confirmed::YesToAll)
                 };
                 match apply_here(&storage, &state, &stored, &job, |_| ()) {
                     JobOutcome::Done => Salvaged::Done(lost),
@@ -298,64 +237,36 @@ impl<'a> Node<'a> {
     /// Returns the command line for this node, without a command.
     pub(crate) fn command(&self) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-        command
-            .env_clear()
-            .env("HOME", self.home.path())
-            .current_dir(self.home.path());
+        command.env_clear().env("HOME", self.home.path()).current_dir(self.home.path());
         command.args(["--log-dirs", "data", "--state-dir", "state"]);
-        command.args([
-            "--kafka-version",
-            self.partition.version,
-            "--now",
-            &self.now().0.to_string(),
-        ]);
+        command.args(["--kafka-version", self.partition.version, "--now", &self.now().0.to_string()]);
         command
     }
 
     pub(crate) fn export(&self, options: &[&str]) -> Exported {
         static FAILING: OnceLock<PathBuf> = OnceLock::new();
         let mut command = self.command();
-        command
-            .args(["export", "--json", "--base64"])
-            .args(options)
-            .arg(self.dir());
+        command.args(["export", "--json", "--base64"]).args(options).arg(self.dir());
         if let Some((path, _, position)) = &self.bad_sector {
-            let failing = FAILING
-                .get_or_init(|| library("tests/it/support/failing_libc.rs", "judge-failing.so"));
+            let failing = FAILING.get_or_init(|| library("tests/it/support/failing_libc.rs", "judge-failing.so"));
             command.env("LD_PRELOAD", failing).env("FAIL_BELOW", path);
             command.env("FAIL_POSITION", position.to_string());
         }
         let output = run(&mut command);
         let lines = |bytes: &[u8]| -> Vec<Value> {
             let lines = std::str::from_utf8(bytes).unwrap().lines();
-            lines
-                .map(|it| serde_json::from_str(it).unwrap_or_else(|_| panic!("{it}")))
-                .collect()
+            lines.map(|it| serde_json::from_str(it).unwrap_or_else(|_| panic!("{it}"))).collect()
         };
-        let bytes = |it: &Value| {
-            Some(
-                base64::prelude::BASE64_STANDARD
-                    .decode(it.as_str()?)
-                    .unwrap(),
-            )
-        };
+        let bytes = |it: &Value| Some(base64::prelude::BASE64_STANDARD.decode(it.as_str()?).unwrap());
         let record = |it: &Value| {
-            let fields = (
-                it["ts"].as_i64().unwrap(),
-                bytes(&it["key"]),
-                bytes(&it["payload"]),
-            );
+            let fields = (it["ts"].as_i64().unwrap(), bytes(&it["key"]), bytes(&it["payload"]));
             (it["offset"].as_i64().unwrap(), fields)
         };
         let report = lines(&output.stderr);
         assert_eq!(report.last().unwrap()["kind"], "summary");
         let skipped = report.iter().filter(|it| it["kind"] == "skipped");
-        let range = |it: &Value| {
-            it["first_offset"].as_i64().unwrap_or(0)..it["next_offset"].as_i64().unwrap_or(i64::MAX)
-        };
-        Exported {
-            records: lines(&output.stdout).iter().map(record).collect(),
-            skipped: skipped.map(range).collect(),
-        }
+        let range =
+            |it: &Value| it["first_offset"].as_i64().unwrap_or(0)..it["next_offset"].as_i64().unwrap_or(i64::MAX);
+        Exported { records: lines(&output.stdout).iter().map(record).collect(), skipped: skipped.map(range).collect() }
     }
 }

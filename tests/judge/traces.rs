@@ -32,11 +32,7 @@ pub(crate) fn leaves_trace(partition: &Partition, damage: &Damage, all: &[Damage
 /// their bytes or offsets.
 fn passes_as_start(partition: &Partition, files: &Files, file: &str) -> bool {
     let base: i64 = file[..20].parse().unwrap();
-    let read = |kind| {
-        files
-            .get(&log::name(base, kind))
-            .map_or(&[][..], Vec::as_slice)
-    };
+    let read = |kind| files.get(&log::name(base, kind)).map_or(&[][..], Vec::as_slice);
     let bytes = read("log");
     let end = |it: &Batch| it.position + it.bytes.len();
     let next = |it: &Batch| Batch::parse(base, end(it), &bytes[end(it)..]);
@@ -46,17 +42,13 @@ fn passes_as_start(partition: &Partition, files: &Files, file: &str) -> bool {
     };
     let own = || partition.batches.iter().filter(|it| it.segment >= base);
     let is_later = |kind, len, at| {
-        let entry = read(kind)
-            .get(..len)
-            .filter(|it| it.iter().any(|byte| *byte != 0));
+        let entry = read(kind).get(..len).filter(|it| it.iter().any(|byte| *byte != 0));
         entry.is_none_or(|it| base + number(it, at, 4) > last.last)
     };
     first.base == base
         && (end(last) < bytes.len() || own().any(|it| it.segment == base && it.last > last.last))
         && (base < partition.log_start() || own().next().is_some_and(|it| it.epoch == first.epoch))
-        && own()
-            .find(|it| it.is_in(files))
-            .is_none_or(|it| it.base > last.last)
+        && own().find(|it| it.is_in(files)).is_none_or(|it| it.base > last.last)
         && is_later("index", 8, 0)
         && is_later("timeindex", 12, 8)
 }
@@ -82,64 +74,34 @@ type Check<'a> = &'a mut dyn FnMut(bool, &str, i64);
 fn offsets(partition: &Partition, files: &Files, batches: &[Batch], check: Check<'_>) {
     let text = std::str::from_utf8(&files["leader-epoch-checkpoint"]).unwrap();
     let entries = text.lines().filter_map(|it| it.split_once(' '));
-    let epochs: BTreeMap<i64, i64> = entries
-        .map(|(epoch, start)| (start.parse().unwrap(), epoch.parse().unwrap()))
-        .collect();
+    let epochs: BTreeMap<i64, i64> =
+        entries.map(|(epoch, start)| (start.parse().unwrap(), epoch.parse().unwrap())).collect();
     let bases: Vec<i64> = of_kind(files, "log").iter().map(|it| it.0).collect();
     let start = partition.log_start();
     let mut next = bases.first().copied().unwrap_or(0);
-    check(
-        epochs.keys().all(|it| *it >= next),
-        "the first segment",
-        next,
-    );
+    check(epochs.keys().all(|it| *it >= next), "the first segment", next);
     for batch in batches {
         let at = batch.base;
-        let is_inside = bases.iter().all(|it| {
-            if *it > batch.segment {
-                batch.last < *it
-            } else {
-                *it <= at
-            }
-        });
+        let is_inside = bases.iter().all(|it| if *it > batch.segment { batch.last < *it } else { *it <= at });
         check(at >= next && is_inside, "the order", at);
-        check(
-            at == next || at <= start || partition.is_compacted(),
-            "a gap that the cleaner did not make",
-            at,
-        );
+        check(at == next || at <= start || partition.is_compacted(), "a gap that the cleaner did not make", at);
         let listed = epochs.range(..=at).next_back().map(|(_, epoch)| *epoch);
         // A killed broker may not have listed its newest epoch yet.
-        let is_new =
-            !partition.is_clean && batch.last + 1 == partition.end() && listed < Some(batch.epoch);
-        check(
-            is_new || listed.is_none_or(|it| it == batch.epoch),
-            "the epoch",
-            at,
-        );
+        let is_new = !partition.is_clean && batch.last + 1 == partition.end() && listed < Some(batch.epoch);
+        check(is_new || listed.is_none_or(|it| it == batch.epoch), "the epoch", at);
         next = batch.last.saturating_add(1);
     }
-    check(
-        Some(next) >= partition.checkpoints[1],
-        "the high watermark",
-        next,
-    );
+    check(Some(next) >= partition.checkpoints[1], "the high watermark", next);
 }
 
 fn indexes(files: &Files, batches: &[Batch], check: Check<'_>) {
-    let ending = |segment: i64, last: i64| {
-        batches
-            .iter()
-            .find(|it| (it.segment, it.last) == (segment, last))
-    };
+    let ending = |segment: i64, last: i64| batches.iter().find(|it| (it.segment, it.last) == (segment, last));
     let is_used = |entry: &&[u8]| entry.iter().any(|it| *it != 0);
     for (base, bytes) in of_kind(files, "index") {
         for entry in bytes.chunks_exact(8).filter(is_used) {
             let (last, position) = (base + number(entry, 0, 4), number(entry, 4, 4));
             let position = usize::try_from(position).unwrap();
-            let starts = batches
-                .iter()
-                .any(|it| (it.segment, it.position) == (base, position));
+            let starts = batches.iter().any(|it| (it.segment, it.position) == (base, position));
             let is_named = ending(base, last).is_some_and(|it| it.position >= position);
             check(starts && is_named, "the index", last);
         }
@@ -153,8 +115,7 @@ fn indexes(files: &Files, batches: &[Batch], check: Check<'_>) {
     }
     for (base, bytes) in of_kind(files, "txnindex") {
         for [producer, first, last] in log::txn_entries(bytes) {
-            let is_named =
-                ending(base, last).is_some_and(|it| it.producer == producer && it.is_abort());
+            let is_named = ending(base, last).is_some_and(|it| it.producer == producer && it.is_abort());
             let mut inside = batches.iter().filter(|it| (first..last).contains(&it.base));
             let has_marker = inside.any(|it| it.producer == producer && it.is_marker());
             check(is_named && !has_marker, "the transaction index", last);
@@ -177,25 +138,13 @@ fn producers(partition: &Partition, files: &Files, batches: &[Batch], check: Che
             let (producer, last) = (number(entry, 0, 8), number(entry, 14, 8));
             let own = || batches.iter().filter(|it| it.producer == producer);
             let state = (number(entry, 8, 2), number(entry, 10, 4));
-            let described = own().rfind(|it| {
-                it.base < end && (it.producer_epoch, it.sequence + it.last - it.base) == state
-            });
+            let described =
+                own().rfind(|it| it.base < end && (it.producer_epoch, it.sequence + it.last - it.base) == state);
             // The group coordinator gives all its batches the sequence number 0, and the cleaner can drop the last one.
-            let is_alike =
-                |it: &Batch| partition.name.starts_with("__consumer_offsets") && it.last < last;
-            check(
-                last < 0 || described.is_none_or(|it| it.last == last || is_alike(it)),
-                "the snapshot",
-                last,
-            );
-            let is_open = own()
-                .rfind(|it| it.base < end)
-                .is_some_and(Batch::is_in_transaction);
-            check(
-                !is_open || number(entry, 38, 8) >= 0,
-                "the snapshot's transaction",
-                end,
-            );
+            let is_alike = |it: &Batch| partition.name.starts_with("__consumer_offsets") && it.last < last;
+            check(last < 0 || described.is_none_or(|it| it.last == last || is_alike(it)), "the snapshot", last);
+            let is_open = own().rfind(|it| it.base < end).is_some_and(Batch::is_in_transaction);
+            check(!is_open || number(entry, 38, 8) >= 0, "the snapshot's transaction", end);
         }
     }
 }

@@ -11,9 +11,7 @@ use crate::terms::{LeaderEpoch, Offset};
 
 use super::action::{Action, FormKind, PaneId};
 use super::operation::{Operation, Target};
-use super::state::{
-    Direction, LogColumn, MirrorColumn, MirrorSort, ReplicaColumn, State, VolumeColumn,
-};
+use super::state::{Direction, LogColumn, MirrorColumn, MirrorSort, ReplicaColumn, State, VolumeColumn};
 use super::{failover_actions, live_actions, operation};
 use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{CleanupAsk, Copies};
@@ -33,14 +31,10 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
     if let Some(task) = parse_task(line, state) {
         return task.map(|_| Action::Do(Operation::AskLive(line.to_owned())));
     }
-    let words = rest
-        .split_whitespace()
-        .filter(|it| !options::is_implied(it));
+    let words = rest.split_whitespace().filter(|it| !options::is_implied(it));
     let words: Vec<&str> = words.map(help::without_dashes).collect();
     action(name, rest, &words, state).map_err(|why| {
-        let option = words
-            .iter()
-            .find(|it| it.starts_with("--") && help_of(name).is_some());
+        let option = words.iter().find(|it| it.starts_with("--") && help_of(name).is_some());
         option.map_or(why, |it| options::unknown_option(name, it))
     })
 }
@@ -60,9 +54,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("free", []) => free(None, None),
         ("free", [size]) => free(Some(parse_target(size)?), None),
         ("free", [size, dir]) => free(Some(parse_target(size)?), Some(log_dir(dir, state)?)),
-        ("cleanup", ["stale-files" | "leftovers"]) => {
-            Action::Do(Operation::CleanUp(CleanupAsk::Leftovers))
-        }
+        ("cleanup", ["stale-files" | "leftovers"]) => Action::Do(Operation::CleanUp(CleanupAsk::Leftovers)),
         ("cleanup", ["strays"]) => Action::Do(Operation::CleanUp(CleanupAsk::Strays)),
         ("cleanup", ["past-retention", topics @ ..]) => {
             let topics = topics.iter().map(|topic| (*topic).to_owned()).collect();
@@ -73,9 +65,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("replicas", []) => Action::ShowPane(PaneId::Replicas),
         ("mirror", []) => Action::ShowPane(PaneId::Mirror),
         ("failover", []) => Action::Failover,
-        ("failover", words) => {
-            Action::Do(Operation::Failover(failover_actions::parse(words, state)?))
-        }
+        ("failover", words) => Action::Do(Operation::Failover(failover_actions::parse(words, state)?)),
         ("log", []) => Action::ShowPane(PaneId::Log),
         ("scan", []) => Action::Do(Operation::Scan),
         ("verify", []) => Action::Do(Operation::Verify(Target::All)),
@@ -124,9 +114,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("actions", []) => Action::OpenActs,
         ("help", []) => Action::OpenHelp,
         ("quit", []) => Action::Quit,
-        (name, words)
-            if let Some(request) = live_actions::parse(name, words, state).transpose()? =>
-        {
+        (name, words) if let Some(request) = live_actions::parse(name, words, state).transpose()? => {
             Action::Do(Operation::Live(request))
         }
         (name, []) if find_log(name, state).is_some() => Action::JumpTo(name.to_owned()),
@@ -145,11 +133,7 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
     let with = |command: &str, names: &mut dyn Iterator<Item = &str>, part: &str| {
         let fits = |name: &&str| name.starts_with(part);
         let whole = |name: &str| format!("{command} {name}");
-        names
-            .filter(fits)
-            .take(MAX_COMPLETIONS)
-            .map(whole)
-            .collect::<Vec<_>>()
+        names.filter(fits).take(MAX_COMPLETIONS).map(whole).collect::<Vec<_>>()
     };
     let Some((command, part)) = line.split_once(' ') else {
         let commands = all_commands().map(|command| command.name);
@@ -224,27 +208,10 @@ fn column_name(column: VolumeColumn) -> String {
 fn sort_columns(state: &State) -> Vec<String> {
     let view = &state.view;
     match view.pane {
-        PaneId::Volumes => view
-            .volumes
-            .columns()
-            .iter()
-            .copied()
-            .map(column_name)
-            .collect(),
-        PaneId::Replicas => ReplicaColumn::ALL
-            .map(|column| column.title().to_ascii_lowercase())
-            .to_vec(),
-        PaneId::Mirror => view
-            .mirror
-            .page
-            .columns()
-            .iter()
-            .copied()
-            .map(MirrorColumn::command_name)
-            .collect(),
-        _ => LogColumn::ALL
-            .map(|column| column.title().to_ascii_lowercase())
-            .to_vec(),
+        PaneId::Volumes => view.volumes.columns().iter().copied().map(column_name).collect(),
+        PaneId::Replicas => ReplicaColumn::ALL.map(|column| column.title().to_ascii_lowercase()).to_vec(),
+        PaneId::Mirror => view.mirror.page.columns().iter().copied().map(MirrorColumn::command_name).collect(),
+        _ => LogColumn::ALL.map(|column| column.title().to_ascii_lowercase()).to_vec(),
     }
 }
 
@@ -289,8 +256,7 @@ fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, S
             Ok(Action::SortReplicas { column, direction })
         }
         PaneId::Mirror => {
-            let column =
-                MirrorColumn::parse(&state.view.mirror.page, name).ok_or_else(|| unknown(name))?;
+            let column = MirrorColumn::parse(&state.view.mirror.page, name).ok_or_else(|| unknown(name))?;
             let direction = direction(column.descends());
             Ok(Action::SortMirror(MirrorSort { column, direction }))
         }
@@ -303,13 +269,7 @@ fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, S
 }
 
 /// The words that start a truncation target.
-const TRUNCATION_TARGETS: [&str; 5] = [
-    "delete-from",
-    "to-offset",
-    "to-high-watermark",
-    "to-last-stable",
-    "to-epoch",
-];
+const TRUNCATION_TARGETS: [&str; 5] = ["delete-from", "to-offset", "to-high-watermark", "to-last-stable", "to-epoch"];
 
 /// Parses the new end of a partition. The `to-` is optional, and a number alone is an offset.
 pub(crate) fn truncation_target(words: &[&str]) -> Result<TruncationTarget, String> {
@@ -350,15 +310,11 @@ fn hand_over(word: &str) -> Result<HandOver, String> {
 
 fn target(name: &str, state: &State) -> Result<Target, String> {
     let dirs = &state.world.logs.dirs;
-    let is_named = |dir: &super::state::DirRow| {
-        dir.label == name || dir.path.as_os_str().to_str() == Some(name)
-    };
+    let is_named = |dir: &super::state::DirRow| dir.label == name || dir.path.as_os_str().to_str() == Some(name);
     if let Some(dir) = dirs.iter().position(is_named) {
         return Ok(Target::Dir(dir));
     }
-    find_log(name, state)
-        .map(Target::Log)
-        .ok_or_else(|| format!("There is no log dir or partition named {name}."))
+    find_log(name, state).map(Target::Log).ok_or_else(|| format!("There is no log dir or partition named {name}."))
 }
 
 fn decide(words: &[&str], on_loss: OnLoss, state: &State) -> Result<Action, String> {
@@ -368,16 +324,10 @@ fn decide(words: &[&str], on_loss: OnLoss, state: &State) -> Result<Action, Stri
 fn log(words: &[&str], state: &State) -> Result<super::state::LogId, String> {
     match words {
         [] => super::menu::selected_partition(state)
-            .or_else(|| {
-                state
-                    .selected_log()
-                    .filter(|_| state.view.pane == PaneId::Overview)
-            })
+            .or_else(|| state.selected_log().filter(|_| state.view.pane == PaneId::Overview))
             .map(|row| row.id)
             .ok_or_else(|| "No partition is selected. Type its name after the command.".to_owned()),
-        [name] => {
-            find_log(name, state).ok_or_else(|| format!("There is no partition named {name}."))
-        }
+        [name] => find_log(name, state).ok_or_else(|| format!("There is no partition named {name}.")),
         _ => Err("Name only one partition.".to_owned()),
     }
 }
@@ -385,6 +335,5 @@ fn log(words: &[&str], state: &State) -> Result<super::state::LogId, String> {
 /// Returns the partition with this dir name; the first one if two log dirs have it.
 pub fn find_log(name: &str, state: &State) -> Option<super::state::LogId> {
     let dirs = 0..state.world.logs.dirs.len();
-    dirs.into_iter()
-        .find_map(|dir| state.world.logs.id(dir, name))
+    dirs.into_iter().find_map(|dir| state.world.logs.id(dir, name))
 }

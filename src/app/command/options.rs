@@ -17,9 +17,7 @@ impl<'a> Arguments<'a> {
         let mut words = words.iter().map(String::as_str);
         while let Some(word) = words.next() {
             let (name, value) = match word.strip_prefix("--") {
-                Some(rest) => rest
-                    .split_once('=')
-                    .map_or((rest, None), |it| (it.0, Some(it.1))),
+                Some(rest) => rest.split_once('=').map_or((rest, None), |it| (it.0, Some(it.1))),
                 None => (word, None),
             };
             let option = (known.split_whitespace()).find(|it| it.trim_end_matches('=') == name);
@@ -58,11 +56,7 @@ impl<'a> Arguments<'a> {
             Some(value) => format!("--{name}={value}"),
             None => format!("--{name}"),
         });
-        let end = self
-            .names
-            .iter()
-            .any(|it| it.starts_with('-'))
-            .then_some("--");
+        let end = self.names.iter().any(|it| it.starts_with('-')).then_some("--");
         let names = end.into_iter().chain(self.names.iter().copied());
         options.chain(names.map(str::to_owned))
     }

@@ -54,9 +54,7 @@ pub(crate) fn parse_task(line: &str, state: &State) -> Option<Result<Task, Strin
         return Some(Ok(Task::Cluster(request)));
     }
     let arguments = Arguments::parse(command, options_of(command)?, words);
-    arguments
-        .and_then(|it| task(command, it, state))
-        .transpose()
+    arguments.and_then(|it| task(command, it, state)).transpose()
 }
 
 fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option<Task>, String> {
@@ -72,10 +70,7 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
         dir.ok_or_else(|| "This partition no longer exists.".to_owned())
     };
     let report = |title| {
-        let arguments = [command.to_owned()]
-            .into_iter()
-            .chain(given.for_command_line())
-            .collect();
+        let arguments = [command.to_owned()].into_iter().chain(given.for_command_line()).collect();
         Task::Report(Report { title, arguments })
     };
     let (names, has_options) = (given.names.as_slice(), !given.options.is_empty());
@@ -84,23 +79,13 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
             let (name, place) = names.split_at(names.len().min(1));
             Task::Records(partition(name)?, place.join(" "))
         }
-        ("export", _) => Task::Export(
-            partition(names)?,
-            offset(given.value("from-offset").unwrap_or("0"))?,
-        ),
+        ("export", _) => Task::Export(partition(names)?, offset(given.value("from-offset").unwrap_or("0"))?),
         ("audit", []) => report("Audit"),
         ("jobs", []) => report("Jobs"),
         ("quarantine", ["ls"]) => report("Quarantine"),
         ("quarantine", ["save", topic @ ..]) => {
-            let options = given
-                .options
-                .iter()
-                .map(|(name, value)| format!("--{name}={}", value.unwrap_or_default()));
-            Task::Save(
-                options
-                    .chain(topic.iter().map(ToString::to_string))
-                    .collect(),
-            )
+            let options = given.options.iter().map(|(name, value)| format!("--{name}={}", value.unwrap_or_default()));
+            Task::Save(options.chain(topic.iter().map(ToString::to_string)).collect())
         }
         ("preflight", _) if given.has("fix") => return Ok(None),
         ("preflight", []) if given.has("stop") => report("Is it safe to stop?"),
@@ -126,9 +111,7 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
             let broker = given.value("broker").map(broker_id).transpose()?;
             Task::Cluster(ClusterRequest::elect(partitions?, broker))
         }
-        ("salvage", _) if has_options => {
-            rescue(RescueSubject::Partition(partition(names)?), &given)?
-        }
+        ("salvage", _) if has_options => rescue(RescueSubject::Partition(partition(names)?), &given)?,
         ("evacuate", []) if !has_options => return Ok(None),
         ("evacuate", [] | [_]) => {
             let dir = match names.first() {
@@ -150,9 +133,7 @@ fn broker_id(text: &str) -> Result<i32, &'static str> {
 
 fn offset(text: &str) -> Result<Offset, String> {
     let number = text.replace(',', "").parse().ok().filter(|it| *it >= 0);
-    Ok(Offset(
-        number.ok_or("The offset must be a whole number, 0 or more.")?,
-    ))
+    Ok(Offset(number.ok_or("The offset must be a whole number, 0 or more.")?))
 }
 
 fn rescue(subject: RescueSubject, given: &Arguments<'_>) -> Result<Task, String> {

@@ -28,14 +28,7 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
             *short = entries.remove(at);
         }
     }
-    let mut lines = [
-        loss,
-        review.effect,
-        review.remains.clone(),
-        backup,
-        review.next_startup,
-    ]
-    .concat();
+    let mut lines = [loss, review.effect, review.remains.clone(), backup, review.next_startup].concat();
     lines.push(line("", Tone::Plain, ""));
     lines.extend(entries);
     for (dir, log) in applied(plan) {
@@ -80,10 +73,7 @@ fn outcome(log: &PartitionPlan) -> Vec<PlanLine> {
         let freed = text::bytes(deletion.freed);
         let text = format!("Frees {freed} ({}).", deletion.cost.label());
         lines.push(line("", Tone::Plain, text));
-        if let Some(start) = log
-            .log_start_offset
-            .filter(|_| deletion.deleted_segments > 0)
-        {
+        if let Some(start) = log.log_start_offset.filter(|_| deletion.deleted_segments > 0) {
             let text = format!("The log start offset becomes {}.", text::offset(start));
             lines.push(line("", Tone::Plain, text));
         }
@@ -103,22 +93,17 @@ fn dir_operations(dir: &LogDirPlan) -> Vec<String> {
         let steps = undo.checkpoints.iter().chain(&undo.marker);
         operations.extend(steps.chain(&undo.late).map(recovery::step));
     }
-    let lowers = dir.lowered.as_ref().is_some_and(|it| {
-        it.recovery_points.is_some() || it.high_watermarks.is_some() || it.cleaner_offsets.is_some()
-    });
+    let lowers = dir
+        .lowered
+        .as_ref()
+        .is_some_and(|it| it.recovery_points.is_some() || it.high_watermarks.is_some() || it.cleaner_offsets.is_some());
     let others = [
-        (
-            dir.empties_marker() && !dir.removes_marker,
-            "empty the clean shutdown marker",
-        ),
+        (dir.empties_marker() && !dir.removes_marker, "empty the clean shutdown marker"),
         (dir.removes_marker, "delete the clean shutdown marker"),
         (lowers, "lower the checkpointed offsets"),
         (dir.log_starts.is_some(), "update the log start offsets"),
         (dir.recovery_points.is_some(), "update the recovery points"),
-        (
-            dir.hand_over == HandOver::Clean,
-            "write the clean shutdown marker",
-        ),
+        (dir.hand_over == HandOver::Clean, "write the clean shutdown marker"),
     ];
     let others = others.into_iter().filter(|(happens, _)| *happens);
     operations.extend(others.map(|(_, text)| text.to_owned()));

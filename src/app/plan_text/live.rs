@@ -31,20 +31,11 @@ impl PlanText {
             let sentences: Vec<_> = risks.iter().map(|risk| with_period(risk)).collect();
             effect.push(line(label, *tone, first_few(&sentences, MAX_RISKS)));
         }
-        let moves: Vec<_> = admin::moves(plan)
-            .iter()
-            .map(|it| with_period(it))
-            .collect();
-        effect.extend(
-            (!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, MAX_MOVES))),
-        );
+        let moves: Vec<_> = admin::moves(plan).iter().map(|it| with_period(it)).collect();
+        effect.extend((!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, MAX_MOVES))));
         effect.push(undo(plan, loss));
         if is_temporary(plan) {
-            let text = if is_lasting {
-                "Lasting."
-            } else {
-                "Temporary: DEGRADED until you keep or undo it."
-            };
+            let text = if is_lasting { "Lasting." } else { "Temporary: DEGRADED until you keep or undo it." };
             effect.push(line("Duration", Tone::Plain, text));
         }
         let notes = admin::warnings(plan).into_iter();
@@ -66,11 +57,7 @@ pub(crate) fn is_temporary(plan: &LivePlan) -> bool {
 
 fn title(plan: &LivePlan) -> String {
     let object = plan.object();
-    let verb = if plan.restores.is_some() {
-        "Restore"
-    } else {
-        "Change"
-    };
+    let verb = if plan.restores.is_some() { "Restore" } else { "Change" };
     match &plan.act {
         LiveAction::TopicConfigs { .. } => format!("{verb} the config of {object}"),
         LiveAction::DeleteRecords { before, .. } => {
@@ -96,17 +83,15 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
         LiveAction::DeleteRecords { .. } | LiveAction::AbortTransaction(_) => {
             (Tone::Danger, "Not possible. There is no backup.".to_owned())
         }
-        LiveAction::TopicConfigs { .. } if plan.can_be_restored() && !loss.is_empty() => (
-            Tone::Warn,
-            "U restores the config, but no deleted record.".to_owned(),
-        ),
+        LiveAction::TopicConfigs { .. } if plan.can_be_restored() && !loss.is_empty() => {
+            (Tone::Warn, "U restores the config, but no deleted record.".to_owned())
+        }
         _ if plan.can_be_restored() && plan.restore_request().is_some() => {
             (Tone::Plain, "U restores the old values.".to_owned())
         }
-        _ if plan.can_be_restored() => (
-            Tone::Plain,
-            format!("krescue saves the old values. To restore them: krescue {command}"),
-        ),
+        _ if plan.can_be_restored() => {
+            (Tone::Plain, format!("krescue saves the old values. To restore them: krescue {command}"))
+        }
         _ => (Tone::Plain, "Only with another change.".to_owned()),
     };
     line("Undo", tone, text)
@@ -115,16 +100,10 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
 /// Returns what the summary of the plan leaves out, for the unfolded details.
 pub(crate) fn details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine> {
     let groups = admin::unchecked_groups(plan).into_iter().skip(MAX_RISKS);
-    let mirrors = admin::mirror_risks(&plan.mirrors)
-        .into_iter()
-        .skip(MAX_RISKS);
+    let mirrors = admin::mirror_risks(&plan.mirrors).into_iter().skip(MAX_RISKS);
     let offsets = admin::offset_changes(plan).into_iter();
     let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
-    let mut lines = vec![line(
-        "Plan",
-        Tone::Plain,
-        format!("{} for cluster {cluster}", short_hash(hash)),
-    )];
+    let mut lines = vec![line("Plan", Tone::Plain, format!("{} for cluster {cluster}", short_hash(hash)))];
     if plan.can_be_restored() {
         let command = format!("krescue {} --apply", admin::restore_arguments(plan));
         lines.push(line("Restore", Tone::Plain, command));
@@ -139,16 +118,7 @@ pub(crate) fn details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<Pl
     lines.extend(groups.map(|text| line("Groups", Tone::Warn, text)));
     lines.extend(mirrors.map(|text| line("Mirror", Tone::Warn, text)));
     lines.extend(offsets.map(|text| line("Offset", Tone::Plain, text)));
-    lines.extend(
-        admin::moves(plan)
-            .into_iter()
-            .skip(MAX_MOVES)
-            .map(|text| line("Move", Tone::Plain, text)),
-    );
-    lines.extend(
-        plan.topic_id
-            .iter()
-            .map(|id| line("Topic ID", Tone::Plain, id)),
-    );
+    lines.extend(admin::moves(plan).into_iter().skip(MAX_MOVES).map(|text| line("Move", Tone::Plain, text)));
+    lines.extend(plan.topic_id.iter().map(|id| line("Topic ID", Tone::Plain, id)));
     lines
 }

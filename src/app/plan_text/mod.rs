@@ -41,25 +41,14 @@ impl PlanText {
         let (own, other_losses) = summary::own_loss(plan, loss);
         let undone = plan.undoes.as_ref();
         let undone = undone.and_then(|hash| state.view.dialogs.applied_titles.get(hash));
-        let supervisor = state
-            .world
-            .broker
-            .as_ref()
-            .and_then(|it| it.supervisor.as_ref());
+        let supervisor = state.world.broker.as_ref().and_then(|it| it.supervisor.as_ref());
         let hold = supervisor.filter(|_| !plan.beside_broker).map(|it| {
-            let text = format!(
-                "{} may start the broker. To prevent that, run: {}",
-                it.name, it.hold
-            );
+            let text = format!("{} may start the broker. To prevent that, run: {}", it.name, it.hold);
             line("", Tone::Warn, text)
         });
         let mut effect = summary::lines(plan, &review, &own);
         if tries_limits(shown) {
-            effect.push(line(
-                "Setting",
-                Tone::Plain,
-                "Unchanged: that needs a running broker.",
-            ));
+            effect.push(line("Setting", Tone::Plain, "Unchanged: that needs a running broker."));
         }
         let operations = match (steps + fixes) as u64 {
             0 => "Details".to_owned(),

@@ -27,8 +27,7 @@ pub(super) fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount,
         || plan.evacuation().is_some()
         || matches!(plan.act, PlanKind::Metadata(_));
     let partitions = plan.partitions().filter(|log| {
-        let is_cut =
-            matches!(log.verdict, Verdict::Recover | Verdict::Truncate(_)) && shortens(log);
+        let is_cut = matches!(log.verdict, Verdict::Recover | Verdict::Truncate(_)) && shortens(log);
         is_cut || decision(log).is_some()
     });
     let repaired: HashSet<&str> = partitions.map(|log| log.dir_name.as_str()).collect();
@@ -67,25 +66,13 @@ pub(super) fn lines(plan: &RecoveryPlan, review: &PlanReview, own: &LossAccount)
     effect.extend(rest);
     effect.extend(review.remains.iter().cloned());
     effect.extend(review.backup.iter().map(|it| backup(plan, it)));
-    effect.extend(
-        review
-            .next_startup
-            .iter()
-            .filter_map(|it| startup(plan, it)),
-    );
+    effect.extend(review.next_startup.iter().filter_map(|it| startup(plan, it)));
     effect
 }
 
 fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
-    let mut kinds = [
-        "salvages",
-        "truncates",
-        "moves away",
-        "keeps the damage in",
-        "trims",
-        "reindexes",
-    ]
-    .map(|verb| (verb, Vec::new()));
+    let mut kinds = ["salvages", "truncates", "moves away", "keeps the damage in", "trims", "reindexes"]
+        .map(|verb| (verb, Vec::new()));
     let [salvaged, truncated, moved, left, trimmed, reindexed] = &mut kinds;
     for log in plan.partitions() {
         let names = match decision(log) {
@@ -141,11 +128,7 @@ fn removals(plan: &RecoveryPlan) -> Option<PlanLine> {
 /// Names the partitions, or counts them if their names would fill a line.
 fn named(names: &[&str]) -> String {
     let text = names_text(names);
-    if names.len() > 1 && text.len() > MAX_NAMES_LEN {
-        partitions(names.len())
-    } else {
-        text
-    }
+    if names.len() > 1 && text.len() > MAX_NAMES_LEN { partitions(names.len()) } else { text }
 }
 
 fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {
@@ -153,8 +136,7 @@ fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {
 }
 
 fn backup(plan: &RecoveryPlan, full: &PlanLine) -> PlanLine {
-    let is_slow =
-        plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes >= SLOW_BACKUP;
+    let is_slow = plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes >= SLOW_BACKUP;
     if plan.quarantine.is_none() || plan.has_move() || plan.evacuation().is_some() || is_slow {
         return full.clone();
     }

@@ -38,21 +38,14 @@ pub(crate) fn startup_alerts(state: &State) -> Vec<Note> {
         match &boot.report.end {
             None => notes.extend(risks(state, boot)),
             Some(BootEnd::Up) => {}
-            Some(end) => notes.extend(failure(
-                end,
-                status::ended_by(end, boot.report.kernel_kill.as_ref()),
-            )),
+            Some(end) => notes.extend(failure(end, status::ended_by(end, boot.report.kernel_kill.as_ref()))),
         }
         notes.extend(events(boot));
     }
     if let Some(history) = world.failed_boots() {
         let looping = while_down(history).map(|it| Note::new("Startups", sentence(&it)));
         notes.extend(looping.map(|it| it.with(Urgency::Danger)));
-        if let Some(last) = history
-            .failed
-            .last()
-            .filter(|_| watched.is_none_or(Boot::is_up))
-        {
+        if let Some(last) = history.failed.last().filter(|_| watched.is_none_or(Boot::is_up)) {
             notes.extend(failure(&last.end, status::ended(&last.end)));
         }
         notes.extend(kill_risk_notes(history));
@@ -81,15 +74,8 @@ fn risks(state: &State, boot: &Boot) -> Vec<Note> {
     }
     let check = state.shown().logs.startup_check();
     let is_allowed = check.is_none_or(|it| it.hazard_at(&boot.report).is_none());
-    notes.extend(
-        forecast
-            .advice
-            .filter(|_| is_allowed)
-            .map(|it| Note::new("Advice", sentence(&it))),
-    );
-    let looping = forecast
-        .crash_loop
-        .map(|it| Note::new("Startups", sentence(&it)));
+    notes.extend(forecast.advice.filter(|_| is_allowed).map(|it| Note::new("Advice", sentence(&it))));
+    let looping = forecast.crash_loop.map(|it| Note::new("Startups", sentence(&it)));
     notes.extend(looping.map(|it| it.with(Urgency::Danger)));
     let pass = boot.report.first_pass.as_ref().and_then(status::first_pass);
     notes.extend(pass.map(|it| Note::new("Retention", sentence(&it)).with(Urgency::Work)));
@@ -138,52 +124,31 @@ pub(crate) fn last_job(world: &World, now: Timestamp) -> Option<Note> {
             let done = applied(world, ended, &when);
             (format!("{done} {left} left unchanged."), Urgency::Work)
         }
-        JobOutcome::Refused { cause } => (
-            format!(
-                "The last job was refused {when} and changed nothing. {}",
-                sentence(cause)
-            ),
-            Urgency::Work,
-        ),
-        JobOutcome::Stopped => (
-            format!("The last job was stopped {when}, before it finished."),
-            Urgency::Work,
-        ),
-        JobOutcome::Failed { cause } => (
-            format!("The last job failed {when}. {}", sentence(cause)),
-            Urgency::Danger,
-        ),
+        JobOutcome::Refused { cause } => {
+            (format!("The last job was refused {when} and changed nothing. {}", sentence(cause)), Urgency::Work)
+        }
+        JobOutcome::Stopped => (format!("The last job was stopped {when}, before it finished."), Urgency::Work),
+        JobOutcome::Failed { cause } => (format!("The last job failed {when}. {}", sentence(cause)), Urgency::Danger),
     };
     Some(Note::new("Last job", text).with(urgency))
 }
 
 fn applied(world: &World, ended: &FinishedJob, when: &str) -> String {
     let time = world.logs.rates.job_ms(&ended.job);
-    let time = time
-        .map(|ms| format!(" in {}", elapsed(ms)))
-        .unwrap_or_default();
+    let time = time.map(|ms| format!(" in {}", elapsed(ms))).unwrap_or_default();
     let Some(did) = ended.did else {
         return format!("A job of another session finished {when}.");
     };
     let is_undo = (world.plan.as_ref()).is_some_and(|it| it.applied && it.plan.undoes.is_some());
     let plan = world.plan.as_ref().filter(|it| it.applied);
     let outside = plan.iter().flat_map(|it| it.plan.partitions());
-    let outside = outside
-        .filter(|it| it.is_outside() && !it.steps.is_empty())
-        .count() as u64;
-    let changed = text::plural(
-        did.changed.saturating_sub(outside),
-        "partition",
-        "partitions",
-    );
+    let outside = outside.filter(|it| it.is_outside() && !it.steps.is_empty()).count() as u64;
+    let changed = text::plural(did.changed.saturating_sub(outside), "partition", "partitions");
     if !is_undo && outside > 0 && outside >= did.changed {
         return format!("Removed files that are not Kafka's{time}, {when}.");
     }
-    let effect = if is_undo {
-        "Restored the files from the backup.".to_owned()
-    } else {
-        job_effect(world, &ended.job, &did)
-    };
+    let effect =
+        if is_undo { "Restored the files from the backup.".to_owned() } else { job_effect(world, &ended.job, &did) };
     format!("Changed {changed}{time}, {when}. {effect}")
 }
 
@@ -195,20 +160,11 @@ pub(crate) fn job_effect(world: &World, job: &str, did: &PlanSummary) -> String 
     let mut parts = Vec::new();
     match moved {
         [] => {}
-        [(name, _)] => parts.push(format!(
-            "Moved {name} ({size}) to the quarantine; Kafka refetches it."
-        )),
-        _ => parts.push(format!(
-            "Moved {} partitions ({size}) to the quarantine; Kafka refetches them.",
-            moved.len()
-        )),
+        [(name, _)] => parts.push(format!("Moved {name} ({size}) to the quarantine; Kafka refetches it.")),
+        _ => parts.push(format!("Moved {} partitions ({size}) to the quarantine; Kafka refetches them.", moved.len())),
     }
     let deleted = did.lost_bytes.saturating_sub(moved_bytes);
-    match (
-        did.lost_records,
-        deleted,
-        did.cut_bytes.saturating_sub(moved_bytes),
-    ) {
+    match (did.lost_records, deleted, did.cut_bytes.saturating_sub(moved_bytes)) {
         (Some(records @ 1..), ..) => {
             let count = world.logs.rates.deleted;
             let records = count_text(count.unwrap_or(Count::Exact(records)));
@@ -247,10 +203,7 @@ pub(crate) fn facts(state: &State) -> Vec<Note> {
             Some(StopState::Unclean) => "unclean shutdown",
             None => "unreadable",
         };
-        notes.push(Note::new(
-            "Log dir",
-            format!("{} ({stop})", dir.path.display()),
-        ));
+        notes.push(Note::new("Log dir", format!("{} ({stop})", dir.path.display())));
     }
     let rate = world.measured_rate.map(text::rate);
     notes.extend(rate.map(|it| Note::new("Read rate", format!("{it}, measured on this host"))));
@@ -268,10 +221,7 @@ fn startup_facts(state: &State, boot: &Boot) -> Vec<Note> {
     let mut notes = Vec::new();
     let left = report.progress.and_then(|it| it.left);
     if let Some(left) = left.filter(|_| boot.has_logs_to_load()) {
-        notes.push(Note::new(
-            "Time left",
-            sentence(&status::end(left, report.at, zone)),
-        ));
+        notes.push(Note::new("Time left", sentence(&status::end(left, report.at, zone))));
     }
     if let Some(began) = report.began {
         let text = format!("{}, {}", text::clock(began, zone), age(began, state.now));
@@ -286,16 +236,10 @@ fn startup_facts(state: &State, boot: &Boot) -> Vec<Note> {
 fn job_facts(world: &World, now: Timestamp) -> Vec<Note> {
     let mut notes = Vec::new();
     if let Some(WorkKind::Apply { job, plan }) = world.running().map(|work| &work.kind) {
-        notes.push(Note::new(
-            "Job",
-            format!("{job}, plan {}", short_hash(plan)),
-        ));
+        notes.push(Note::new("Job", format!("{job}, plan {}", short_hash(plan))));
     } else if let Some(shown) = world.plan.as_ref().filter(|it| !it.applied) {
         let (hash, made) = (short_hash(&shown.hash), age(shown.made, now));
-        notes.push(Note::new(
-            "Plan",
-            format!("{hash}, made {made}, not applied"),
-        ));
+        notes.push(Note::new("Plan", format!("{hash}, made {made}, not applied")));
     }
     notes.extend(last_job(world, now));
     let Some(ended) = &world.ended else {
@@ -306,10 +250,7 @@ fn job_facts(world: &World, now: Timestamp) -> Vec<Note> {
     if let Some(path) = ended.quarantine.as_ref().filter(|_| has_backup) {
         notes.push(Note::new("Backup", format!("Saved in {}", path.display())));
     }
-    if let Some(after) = ended
-        .hand_over
-        .filter(|_| ended.outcome == JobOutcome::Done)
-    {
+    if let Some(after) = ended.hand_over.filter(|_| ended.outcome == JobOutcome::Done) {
         notes.push(Note::new("Startup", sentence(hand_over(after))));
     }
     notes
@@ -324,17 +265,14 @@ fn identity(broker: &BrokerFacts) -> Vec<Note> {
         Presence::Running { pid: None } => "running (its lock is held)".to_owned(),
         Presence::Unknown { why } => format!("may be running: {why}"),
     };
-    let config = broker.config.as_ref().map_or_else(
-        || "None. The log dirs come from --log-dirs.".to_owned(),
-        |path| path.display().to_string(),
-    );
+    let config = broker
+        .config
+        .as_ref()
+        .map_or_else(|| "None. The log dirs come from --log-dirs.".to_owned(), |path| path.display().to_string());
     let mut notes = vec![
         Note::new("Broker", format!("{node}, {process}")),
         Note::new("Cluster", broker.cluster_id.clone().unwrap_or_else(unknown)),
-        Note::new(
-            "Kafka",
-            format!("{} ({})", broker.version, broker.version_source),
-        ),
+        Note::new("Kafka", format!("{} ({})", broker.version, broker.version_source)),
         Note::new("Config", config),
     ];
     if let Some(supervisor) = &broker.supervisor {

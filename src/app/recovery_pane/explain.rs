@@ -24,9 +24,9 @@ pub(crate) const REFETCHED: &str = "Damage";
 pub(crate) fn subject(dir: &DirRow, finding: &Finding) -> String {
     match finding.code {
         FindingCode::ConfigInvalid | FindingCode::TopicConfigUnused => "Config".to_owned(),
-        FindingCode::MetadataLog
-        | FindingCode::MetadataDamaged
-        | FindingCode::MetadataIncompatible => "Metadata log".to_owned(),
+        FindingCode::MetadataLog | FindingCode::MetadataDamaged | FindingCode::MetadataIncompatible => {
+            "Metadata log".to_owned()
+        }
         FindingCode::OpenFilesLimit
         | FindingCode::MapCountLimit
         | FindingCode::HeapLimit
@@ -58,18 +58,11 @@ pub(crate) fn finding(finding: &Finding) -> Vec<Note> {
         notes.push(Note::new("Fix", finding.next.clone()));
     }
     if let Some(file) = &finding.file {
-        let at = finding
-            .position
-            .map(|it| format!(", byte {}", text::count(it.0)));
-        notes.push(Note::new(
-            "File",
-            format!("{file}{}", at.unwrap_or_default()),
-        ));
+        let at = finding.position.map(|it| format!(", byte {}", text::count(it.0)));
+        notes.push(Note::new("File", format!("{file}{}", at.unwrap_or_default())));
     }
     // The message of any other damage names the offset itself.
-    let damage = finding
-        .damage
-        .filter(|it| finding.code == FindingCode::BaseOffsetCorrupt && !it.survives_startup);
+    let damage = finding.damage.filter(|it| finding.code == FindingCode::BaseOffsetCorrupt && !it.survives_startup);
     if let Some(resume) = damage.and_then(|it| it.resume_offset) {
         let text = format!("Consumers can resume at offset {resume}.");
         notes.push(Note::new("Resume", text));
@@ -79,18 +72,13 @@ pub(crate) fn finding(finding: &Finding) -> Vec<Note> {
 
 /// Checks whether a finding is about records that Kafka deletes and then fetches from the leader.
 pub(crate) fn is_refetched(world: &World, row: &LogRow, finding: &Finding) -> bool {
-    finding.severity == Severity::Loss
-        && !finding.survives_startup()
-        && world.logs.is_refetched(row)
+    finding.severity == Severity::Loss && !finding.survives_startup() && world.logs.is_refetched(row)
 }
 
 /// Does the same as [`finding`], but calls nothing a loss that Kafka refetches.
 pub(crate) fn partition_finding(world: &World, row: &LogRow, found: &Finding) -> Vec<Note> {
     let mut notes = finding(found);
-    if let Some(first) = notes
-        .first_mut()
-        .filter(|_| is_refetched(world, row, found))
-    {
+    if let Some(first) = notes.first_mut().filter(|_| is_refetched(world, row, found)) {
         (first.label, first.urgency) = (REFETCHED, Some(Urgency::Work));
     }
     notes
@@ -132,10 +120,7 @@ pub(crate) fn partition(state: &State, row: &LogRow) -> Vec<Note> {
 
 fn more(count: usize, one: &str, many: &str) -> Option<Note> {
     let more = count.checked_sub(MAX_LISTED).filter(|&it| it > 0)?;
-    Some(Note::new(
-        "",
-        format!("And {}.", text::plural(more as u64, one, many)),
-    ))
+    Some(Note::new("", format!("And {}.", text::plural(more as u64, one, many))))
 }
 
 /// Says what Kafka does or would do with a partition, and what krescue can do.
@@ -147,20 +132,15 @@ pub(crate) fn outcome(state: &State, row: &LogRow) -> Vec<Note> {
             return decision(state, row, ask);
         }
         (Status::CannotLoad, Some(Verdict::Refused { cause })) => (
-            format!(
-                "Kafka cannot load this partition. {} krescue leaves it unchanged.",
-                sentence(cause)
-            ),
+            format!("Kafka cannot load this partition. {} krescue leaves it unchanged.", sentence(cause)),
             Some(Urgency::Danger),
         ),
-        (Status::Unreadable, Some(Verdict::Unreadable { cause })) => (
-            format!("krescue could not read this partition. {}", sentence(cause)),
-            Some(Urgency::Danger),
-        ),
-        (Status::Skipped, Some(Verdict::Skipped { why })) => (
-            format!("The scan skipped this partition. {}", sentence(why)),
-            None,
-        ),
+        (Status::Unreadable, Some(Verdict::Unreadable { cause })) => {
+            (format!("krescue could not read this partition. {}", sentence(cause)), Some(Urgency::Danger))
+        }
+        (Status::Skipped, Some(Verdict::Skipped { why })) => {
+            (format!("The scan skipped this partition. {}", sentence(why)), None)
+        }
         (Status::InProgress, _) => (in_progress(world, row), Some(Urgency::Busy)),
         _ => match plain_outcome(row) {
             Some(text) => (text.to_owned(), super::status_urgency(row.status())),
@@ -172,11 +152,7 @@ pub(crate) fn outcome(state: &State, row: &LogRow) -> Vec<Note> {
         let records = text::plural(count, "corrupt record", "corrupt records");
         let size = text::bytes(row.loss().bytes);
         let text = format!("At least {records} in {size}, and no valid ones.");
-        let label = if world.logs.is_refetched(row) {
-            "Refetches"
-        } else {
-            "Loses"
-        };
+        let label = if world.logs.is_refetched(row) { "Refetches" } else { "Loses" };
         notes.push(Note::new(label, text).with(Urgency::Work));
     }
     notes
@@ -199,9 +175,7 @@ fn plain_outcome(row: &LogRow) -> Option<&'static str> {
             "Kafka will trim the end of this partition at startup. Press R to do that now, with a backup."
         }
         (Status::Trimmed, _) if !is_startup => "krescue trimmed the end of this partition.",
-        (Status::ToChange, Some(Verdict::TakeBack)) => {
-            "The plan restores this partition to its earlier state."
-        }
+        (Status::ToChange, Some(Verdict::TakeBack)) => "The plan restores this partition to its earlier state.",
         (Status::Ok, Some(Verdict::Recover)) => {
             "No damage was found. Recovery only rewrites files that Kafka derives from the records, such as indexes."
         }
@@ -214,18 +188,12 @@ fn in_progress(world: &World, row: &LogRow) -> String {
     let Some(meter) = progress::of_partition(world, row) else {
         return "krescue is changing the files of this partition.".to_owned();
     };
-    let read = meter
-        .bytes
-        .map(|it| format!(" {} are read.", text::bytes_of(it.done, it.total)));
-    let mut works = world
-        .booting()
-        .into_iter()
-        .flat_map(crate::app::state::Boot::works);
+    let read = meter.bytes.map(|it| format!(" {} are read.", text::bytes_of(it.done, it.total)));
+    let mut works = world.booting().into_iter().flat_map(crate::app::state::Boot::works);
     let who = match works.find(|(_, work)| work.name == row.dir_name) {
-        Some((_, work)) => format!(
-            "Kafka's recovery thread {} is reading {:020}.log.",
-            work.thread, work.base_offset.0
-        ),
+        Some((_, work)) => {
+            format!("Kafka's recovery thread {} is reading {:020}.log.", work.thread, work.base_offset.0)
+        }
         None if row.boot.is_some() => "Kafka is recovering this partition.".to_owned(),
         None => "krescue is checking the batches of this partition.".to_owned(),
     };
@@ -254,11 +222,7 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
         None => format!("{bytes} of records"),
     };
     let logs = &state.shown().logs;
-    let verb = if logs.is_refetched(row) {
-        "delete and refetch"
-    } else {
-        "delete"
-    };
+    let verb = if logs.is_refetched(row) { "delete and refetch" } else { "delete" };
     let text = format!("Kafka would {verb} {amount} at startup.");
     let mut notes = vec![Note::new("", text).with(super::loss_urgency(logs, row))];
     notes.extend(options(state.shown(), row));
@@ -267,16 +231,10 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
         notes.push(Note::new("Reason", sentence(ask_reason(ask.reason))));
     }
     if let Some(why) = &ask.no_set_aside {
-        notes.push(Note::new(
-            "Refetch",
-            format!("Not available. {}", sentence(why)),
-        ));
+        notes.push(Note::new("Refetch", format!("Not available. {}", sentence(why))));
     }
     if let Some(replicas) = &ask.replicas {
-        notes.push(Note::new(
-            "Replicas",
-            sentence(&replicas.elsewhere(state.now)),
-        ));
+        notes.push(Note::new("Replicas", sentence(&replicas.elsewhere(state.now))));
     }
     notes
 }
@@ -285,8 +243,7 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
 fn options(world: &World, row: &LogRow) -> Vec<Note> {
     let dir = world.logs.dir_of(row).map(|it| &it.path);
     let mut compared = world.logs.advice().into_iter().flat_map(|it| &it.repairs);
-    let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name && Some(&it.log_dir) == dir)
-    else {
+    let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name && Some(&it.log_dir) == dir) else {
         return vec![Note::new("Options", "Not compared yet.")];
     };
     let mut label = "Options";
@@ -311,11 +268,7 @@ pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
         let reads = row.boot_reads.filter(|&it| it > 0);
         let reads = reads.map(|it| format!(" Recovery reads {}.", text::bytes(it)));
         let segments = text::plural(segments, "segment", "segments");
-        let text = format!(
-            "{} in {segments}.{}",
-            text::bytes(bytes),
-            reads.unwrap_or_default()
-        );
+        let text = format!("{} in {segments}.{}", text::bytes(bytes), reads.unwrap_or_default());
         notes.push(Note::new("Size", text));
     }
     let Some(plan) = world.planned(row).filter(|_| row.boot.is_none()) else {
@@ -332,9 +285,7 @@ pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
         ("recovery point", plan.recovery_point),
         ("checkpointed high watermark", plan.high_watermark),
     ];
-    let known = offsets
-        .into_iter()
-        .filter_map(|(label, it)| Some(format!("{label} {}", offset(it?))));
+    let known = offsets.into_iter().filter_map(|(label, it)| Some(format!("{label} {}", offset(it?))));
     let known: Vec<String> = known.collect();
     if !known.is_empty() {
         notes.push(Note::new("Offsets", sentence(&known.join(", "))));
@@ -360,9 +311,7 @@ pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<Note> {
         None => "Not read, because Kafka does not read this segment at startup.".to_owned(),
     };
     notes.push(Note::new("Segment", text));
-    let newest = segment
-        .largest_timestamp
-        .map(|at| text::date_time(at, &state.setup.zone));
+    let newest = segment.largest_timestamp.map(|at| text::date_time(at, &state.setup.zone));
     notes.extend(newest.map(|it| Note::new("Newest", format!("{it} (largest timestamp)"))));
     notes
 }
@@ -387,10 +336,6 @@ pub(crate) fn operations(world: &World, row: &LogRow, file: Option<&str>) -> Vec
         Note::new(std::mem::replace(&mut label, " "), sentence(&text))
     };
     let mut notes: Vec<Note> = steps.take(MAX_LISTED).map(describe).collect();
-    notes.extend(more(
-        plan.steps.len(),
-        "more file operation",
-        "more file operations",
-    ));
+    notes.extend(more(plan.steps.len(), "more file operation", "more file operations"));
     notes
 }

@@ -25,11 +25,7 @@ pub(crate) struct Note {
 
 impl Note {
     pub(crate) fn new(label: &'static str, text: impl Into<String>) -> Self {
-        Self {
-            label,
-            text: text.into(),
-            urgency: None,
-        }
+        Self { label, text: text.into(), urgency: None }
     }
 
     pub(crate) fn with(mut self, urgency: impl Into<Option<Urgency>>) -> Self {
@@ -48,12 +44,9 @@ pub(crate) fn severity_urgency(severity: Severity) -> Option<Urgency> {
 
 pub(crate) fn status_urgency(status: Status) -> Option<Urgency> {
     match status {
-        Status::Postponed
-        | Status::ToTrim
-        | Status::ToChange
-        | Status::Trimmed
-        | Status::Changed
-        | Status::Warning => Some(Urgency::Work),
+        Status::Postponed | Status::ToTrim | Status::ToChange | Status::Trimmed | Status::Changed | Status::Warning => {
+            Some(Urgency::Work)
+        }
         _ if status.is_problem() => Some(Urgency::Danger),
         Status::InProgress => Some(Urgency::Busy),
         Status::Ok => Some(Urgency::Fine),
@@ -63,19 +56,12 @@ pub(crate) fn status_urgency(status: Status) -> Option<Urgency> {
 
 /// Returns the urgency of what a partition loses. Records that Kafka refetches are no loss.
 pub(crate) fn loss_urgency(logs: &Logs, row: &LogRow) -> Option<Urgency> {
-    if logs.is_refetched(row) {
-        Some(Urgency::Work)
-    } else {
-        status_urgency(row.status())
-    }
+    if logs.is_refetched(row) { Some(Urgency::Work) } else { status_urgency(row.status()) }
 }
 
 /// Returns why a partition is refused or skipped, what startup did to it, or else its worst finding.
 pub fn row_finding(row: &LogRow) -> String {
-    match (
-        &row.verdict,
-        row.boot.as_ref().and_then(|it| it.worst.as_ref()),
-    ) {
+    match (&row.verdict, row.boot.as_ref().and_then(|it| it.worst.as_ref())) {
         (Some(Verdict::Refused { cause } | Verdict::Unreadable { cause }), _) => cause.clone(),
         (Some(Verdict::Skipped { why }), _) => why.clone(),
         (_, Some((_, text))) => text.clone(),
@@ -141,18 +127,12 @@ mod tests {
     fn trimming_an_index_is_not_shown_as_lost_bytes() {
         let trim = |file: &str| Step {
             file: file.to_owned(),
-            action: StepAction::SetLen {
-                from: 10 << 20,
-                to: 192,
-            },
+            action: StepAction::SetLen { from: 10 << 20, to: 192 },
             quarantine: Quarantine::Regenerable,
             after_sync: false,
             reason: String::new(),
         };
         assert_eq!(step(&trim("0.timeindex")), "trim 0.timeindex to 192 B");
-        assert_eq!(
-            step(&trim("0.log")),
-            "truncate 0.log at byte 192 (−9.99 MiB)"
-        );
+        assert_eq!(step(&trim("0.log")), "truncate 0.log at byte 192 (−9.99 MiB)");
     }
 }

@@ -17,8 +17,7 @@ use crate::terms::Timestamp;
 pub(crate) fn current_startup(world: &World) -> Option<&Boot> {
     let boot = world.boot.as_ref()?;
     let work = world.work.as_ref();
-    let is_replaced =
-        work.is_some_and(|it| it.kind != WorkKind::Preflight && it.started > boot.seen);
+    let is_replaced = work.is_some_and(|it| it.kind != WorkKind::Preflight && it.started > boot.seen);
     (boot.goes_on() || !is_replaced).then_some(boot)
 }
 
@@ -47,16 +46,11 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<Note> {
         return note("startup failed".to_owned(), Urgency::Danger);
     }
     if let problems @ 1.. = total.problems() + digest.host_problems {
-        return note(
-            text::plural(problems, "problem", "problems"),
-            Urgency::Danger,
-        );
+        return note(text::plural(problems, "problem", "problems"), Urgency::Danger);
     }
     if let Some(boot) = startup {
         return match boot.report.catch_up.as_ref() {
-            Some(seen) if seen.is_behind() => {
-                note("started, catching up".to_owned(), Urgency::Busy)
-            }
+            Some(seen) if seen.is_behind() => note("started, catching up".to_owned(), Urgency::Busy),
             _ => note(started_in(world), Urgency::Fine),
         };
     }
@@ -67,10 +61,7 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<Note> {
         // The cost of a crash shows the age of the saved scan.
         _ if unread == total.partitions && !world.logs.crash_costs().is_empty() => None,
         _ if unread == total.partitions => Some(Note::new("", "not scanned")),
-        _ if unread > 0 => Some(Note::new(
-            "",
-            format!("{} not scanned", text::count(unread)),
-        )),
+        _ if unread > 0 => Some(Note::new("", format!("{} not scanned", text::count(unread)))),
         count @ 1.. => note(format!("{} to trim", text::count(count)), Urgency::Work),
         0 if warnings > 0 => note(text::plural(warnings, "warning", "warnings"), Urgency::Work),
         0 => note("no damage in what startup reads".to_owned(), Urgency::Fine),
@@ -137,11 +128,7 @@ pub(crate) fn counts(tally: &Tally) -> Vec<Note> {
 }
 
 fn loss_verb(logs: &Logs, row: &LogRow) -> &'static str {
-    if logs.is_refetched(row) {
-        "refetch"
-    } else {
-        "lose"
-    }
+    if logs.is_refetched(row) { "refetch" } else { "lose" }
 }
 
 /// Returns the result of a partition in one table cell.
@@ -154,18 +141,11 @@ pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String 
             format!("Would {} {amount}", loss_verb(logs, row))
         }
         (Status::ToTrim, Some(amount)) => match row.worst().filter(|it| it.lost_bytes > 0) {
-            Some(finding) => format!(
-                "Trim {amount}: {}",
-                crate::present::recovery::code(finding.code)
-            ),
+            Some(finding) => format!("Trim {amount}: {}", crate::present::recovery::code(finding.code)),
             None => format!("Trim {amount}"),
         },
-        (Status::Lost | Status::Trimmed, _) if !row_finding_label(row).is_empty() => {
-            row_finding_label(row)
-        }
-        (Status::Warning, _) if !super::row_finding_kind(row).is_empty() => {
-            super::row_finding_kind(row)
-        }
+        (Status::Lost | Status::Trimmed, _) if !row_finding_label(row).is_empty() => row_finding_label(row),
+        (Status::Warning, _) if !super::row_finding_kind(row).is_empty() => super::row_finding_kind(row),
         (Status::InProgress, _) => match meter.map(|it| (it.seconds_left, it.rate, it.items)) {
             Some((Some(left), Some(rate), _)) => {
                 format!("{}, {} left", text::rate(rate), text::duration(left))
@@ -247,10 +227,7 @@ fn startup(world: &World, boot: &Boot, digest: &Digest) -> Vec<Note> {
     let mut notes = Vec::new();
     match &report.end {
         Some(_) if boot.is_up() => {
-            let read = report
-                .progress
-                .map(|it| it.bytes_total)
-                .filter(|&it| it > 0);
+            let read = report.progress.map(|it| it.bytes_total).filter(|&it| it > 0);
             let read = read.map(|it| format!(" and recovered {}", text::bytes(it)));
             let text = format!("Kafka {}{}.", started_in(world), read.unwrap_or_default());
             let trimmed = digest.total.count(Status::Trimmed);
@@ -287,13 +264,11 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
         let (reads, size) = (text::bytes(total.startup_bytes), text::bytes(total.bytes));
         let cost = match world.presence() {
             // The cost of a crash is kept current, and the sizes are not.
-            _ if !world.logs.crash_costs().is_empty() => world
-                .listed
-                .map(|at| format!("Sizes as of {}. Press r to refresh.", age(at, now))),
+            _ if !world.logs.crash_costs().is_empty() => {
+                world.listed.map(|at| format!("Sizes as of {}. Press r to refresh.", age(at, now)))
+            }
             _ if total.startup_bytes == 0 => None,
-            Some(Presence::Running { .. }) => Some(format!(
-                "After a crash, Kafka would recover {reads} of {size}."
-            )),
+            Some(Presence::Running { .. }) => Some(format!("After a crash, Kafka would recover {reads} of {size}.")),
             _ => Some(format!("At startup, Kafka reads {reads} of {size}.")),
         };
         let hint = "Press S to scan for damage.".to_owned();
@@ -303,10 +278,7 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
     let scan = scan.filter(|it| matches!(it.kind, WorkKind::Scan | WorkKind::Verify));
     // The progress also counts the bytes that a saved scan has spared.
     let has_read_all = world.logs.report().is_none_or(|it| it.skipped_bytes == 0);
-    let text = match (
-        scan.filter(|it| has_read_all && it.progress.bytes().0 > 0),
-        world.logs.scanned_at(),
-    ) {
+    let text = match (scan.filter(|it| has_read_all && it.progress.bytes().0 > 0), world.logs.scanned_at()) {
         (Some(work), _) => {
             let rate = work.mean_rate().map(|it| format!(" at {}", text::rate(it)));
             format!(
@@ -325,11 +297,7 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
 
 /// Returns an age that can end a sentence.
 pub(super) fn age(then: Timestamp, now: Timestamp) -> String {
-    if now.0.saturating_sub(then.0) < 1000 {
-        "just now".to_owned()
-    } else {
-        text::age(then, now)
-    }
+    if now.0.saturating_sub(then.0) < 1000 { "just now".to_owned() } else { text::age(then, now) }
 }
 
 /// Says why there are no partitions to show; `None` if there are some.
@@ -343,13 +311,9 @@ pub(crate) fn empty(world: &World, digest: &Digest) -> Option<Note> {
             Note::new("", text).with(Urgency::Danger)
         }
         (None, None) => Note::new("", "Listing the log dirs."),
-        (None, Some(_)) if world.logs.dirs.is_empty() => Note::new(
-            "",
-            "No log dirs were found. Start krescue with --config or --log-dirs.",
-        ),
-        (None, Some(_)) => Note::new(
-            "",
-            "The log dirs have no partitions. Press r to list them again.",
-        ),
+        (None, Some(_)) if world.logs.dirs.is_empty() => {
+            Note::new("", "No log dirs were found. Start krescue with --config or --log-dirs.")
+        }
+        (None, Some(_)) => Note::new("", "The log dirs have no partitions. Press r to list them again."),
     })
 }

@@ -2,9 +2,7 @@
 
 mod replica;
 
-use crate::app::state::replicas::{
-    BrokerState, BrokerSummary, ClusterSummary, LagSource, ReplicaPage, TotalLag,
-};
+use crate::app::state::replicas::{BrokerState, BrokerSummary, ClusterSummary, LagSource, ReplicaPage, TotalLag};
 use crate::app::state::{State, Subject};
 use crate::observe::cluster::InSyncIn;
 use crate::present::admin;
@@ -38,10 +36,7 @@ pub(crate) struct Note {
 
 impl Tone {
     pub(crate) fn note(self, text: impl Into<String>) -> Note {
-        Note {
-            text: text.into(),
-            tone: self,
-        }
+        Note { text: text.into(), tone: self }
     }
 }
 
@@ -126,11 +121,7 @@ fn evidence(lag: TotalLag) -> Option<&'static str> {
 impl<'a> Sample<'a> {
     pub(crate) fn of(state: &'a State) -> Option<Self> {
         let view = &state.view.replicas;
-        Some(Self {
-            state,
-            facts: view.facts(&state.shown().cluster)?,
-            summary: view.summary(),
-        })
+        Some(Self { state, facts: view.facts(&state.shown().cluster)?, summary: view.summary() })
     }
 
     pub(crate) fn is_from_disk(self) -> bool {
@@ -155,15 +146,11 @@ impl<'a> Sample<'a> {
         let presence = world.presence().filter(|_| broker.is_local);
         let is_running = matches!(presence, Some(Presence::Running { .. }));
         match broker.state {
-            _ if !self.is_current() && presence == Some(&Presence::Down) => {
-                Tone::Danger.note("down")
-            }
+            _ if !self.is_current() && presence == Some(&Presence::Down) => Tone::Danger.note("down"),
             BrokerState::Down if !self.is_current() => Tone::Warn.note("was down"),
             BrokerState::Silent if !self.is_current() => Tone::Warn.note("no answer"),
             _ if !self.is_current() => Tone::Plain.note("was up"),
-            BrokerState::Down if is_running && world.booting().is_some() => {
-                Tone::Busy.note("starting")
-            }
+            BrokerState::Down if is_running && world.booting().is_some() => Tone::Busy.note("starting"),
             BrokerState::Down if is_running => Tone::Danger.note("fenced"),
             BrokerState::Down => Tone::Danger.note("down"),
             BrokerState::Silent => Tone::Danger.note("no answer"),
@@ -179,9 +166,7 @@ impl<'a> Sample<'a> {
     pub(crate) fn eta_label(self, eta: InSyncIn, lag: TotalLag) -> String {
         match eta {
             _ if !self.is_current() => "-".to_owned(),
-            InSyncIn::Unknown if lag.unknown == 0 && lag.source == LagSource::Answer => {
-                "measuring".to_owned()
-            }
+            InSyncIn::Unknown if lag.unknown == 0 && lag.source == LagSource::Answer => "measuring".to_owned(),
             InSyncIn::Unknown => "-".to_owned(),
             eta => eta_text(eta),
         }
@@ -192,11 +177,7 @@ impl<'a> Sample<'a> {
         let (summary, sums) = (self.summary, &self.summary.sums);
         let under = summary.under_replicated;
         if !self.is_current() {
-            let text = format!(
-                "{} of {} were under-replicated.",
-                count(under),
-                count(sums.partitions)
-            );
+            let text = format!("{} of {} were under-replicated.", count(under), count(sums.partitions));
             return Tone::Plain.note(text);
         }
         let hidden = hidden_text(&self.state.shown().cluster.hidden);
@@ -229,9 +210,7 @@ impl<'a> Sample<'a> {
         };
         let at_least = if hidden.is_some() { "At least " } else { "" };
         let under = count(under);
-        tone.note(format!(
-            "{at_least}{under} under-replicated{below}{leaderless}"
-        ))
+        tone.note(format!("{at_least}{under} under-replicated{below}{leaderless}"))
     }
 
     /// Returns the risks that follow the counts, most important first.
@@ -260,9 +239,7 @@ impl<'a> Sample<'a> {
         for broker in summary.brokers.iter().filter(|_| self.is_current()) {
             notes.extend(broker.throttle.map(|limit| {
                 let (id, limit) = (broker.id, rate(limit));
-                Tone::Warn.note(format!(
-                    "Replication to broker {id} is throttled to {limit}."
-                ))
+                Tone::Warn.note(format!("Replication to broker {id} is throttled to {limit}."))
             }));
         }
         notes
@@ -299,15 +276,17 @@ impl<'a> Sample<'a> {
             notes.push(Tone::Next.note(HIDDEN_TOPICS_REMEDY));
         }
         if let Some((_, broker)) = state.view.replicas.selected_broker() {
-            notes.extend(broker.failure.as_ref().map(|error| {
-                Tone::Danger.note(format!("Broker {} does not answer: {error}", broker.id))
-            }));
+            notes.extend(
+                broker
+                    .failure
+                    .as_ref()
+                    .map(|error| Tone::Danger.note(format!("Broker {} does not answer: {error}", broker.id))),
+            );
             notes.extend(Self::lag_basis(broker));
         }
         notes.extend(self.quorum().filter(|it| it.tone != Tone::Plain));
         let kept = state.emergency_settings();
-        notes
-            .extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
+        notes.extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
         notes
     }
 
@@ -316,19 +295,11 @@ impl<'a> Sample<'a> {
         let facts = self.facts;
         let cost = (!self.is_from_disk()).then(|| {
             let requests = plural(facts.requests, "request", "requests");
-            format!(
-                "The sample took {requests} and {} ms.",
-                count(facts.took_ms)
-            )
+            format!("The sample took {requests} and {} ms.", count(facts.took_ms))
         });
         let source = Some(format!("Source: {}.", facts.found_by));
-        let quorum = self
-            .quorum()
-            .filter(|it| it.tone == Tone::Plain)
-            .map(|it| it.text);
-        let texts = [quorum, features_text(facts), source, cost]
-            .into_iter()
-            .flatten();
+        let quorum = self.quorum().filter(|it| it.tone == Tone::Plain).map(|it| it.text);
+        let texts = [quorum, features_text(facts), source, cost].into_iter().flatten();
         texts.map(|text| Tone::Plain.note(text)).collect()
     }
 }

@@ -5,9 +5,7 @@ use crate::app::state::ReplicaScope;
 use crate::app::state::replicas::{ReplicaPage, TotalLag};
 use crate::observe::cluster::{Cause, InSyncIn, ReplicaRow};
 use crate::present::admin;
-use crate::present::replicas::{
-    Advice, HIDDEN_TOPICS_REMEDY, advice, log_text, remedy, remedy_here,
-};
+use crate::present::replicas::{Advice, HIDDEN_TOPICS_REMEDY, advice, log_text, remedy, remedy_here};
 use crate::present::text::count;
 
 impl Sample<'_> {
@@ -29,10 +27,7 @@ impl Sample<'_> {
             Cause::Refused { .. } => Some(Tone::Warn.note("error")),
             _ => None,
         });
-        let is_throttled = row
-            .causes
-            .iter()
-            .any(|it| matches!(it, Cause::Throttled { .. }));
+        let is_throttled = row.causes.iter().any(|it| matches!(it, Cause::Throttled { .. }));
         match cause {
             _ if row.leader.is_none() => Tone::Danger.note("no leader"),
             _ if truncated > 0 => Tone::Danger.note(format!("truncates {}", count(truncated))),
@@ -89,20 +84,14 @@ impl Sample<'_> {
         }
         let lag = TotalLag::of(track.lag);
         notes.push(Tone::Plain.note(match evidence(lag) {
-            Some(evidence) => format!(
-                "The replica is {} records behind (from {evidence}).",
-                lag_count(lag)
-            ),
+            Some(evidence) => format!("The replica is {} records behind (from {evidence}).", lag_count(lag)),
             None => log_text(&row),
         }));
         let topic = &row.partition.topic;
         let freeing = state.shown().freeing.iter().filter(|it| it.is_of(topic));
         notes.extend(freeing.map(|it| Tone::Plain.note(state.freed_summary(it))));
-        let kept = state
-            .emergency_settings()
-            .filter(|it| it.topic() == Some(topic));
-        notes
-            .extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
+        let kept = state.emergency_settings().filter(|it| it.topic() == Some(topic));
+        notes.extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
         notes
     }
 
@@ -110,9 +99,7 @@ impl Sample<'_> {
     pub(crate) fn why_empty(self) -> Vec<Note> {
         let view = &self.state.view.replicas;
         let (reason, next) = match (view.page(), view.scope) {
-            _ if view.filter.is_active() => {
-                ("No replica matches the filter.", "Press Esc to clear it.")
-            }
+            _ if view.filter.is_active() => ("No replica matches the filter.", "Press Esc to clear it."),
             _ if !self.state.shown().cluster.hidden.is_empty() => {
                 return vec![self.health(), Tone::Next.note(HIDDEN_TOPICS_REMEDY)];
             }

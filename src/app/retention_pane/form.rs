@@ -3,9 +3,7 @@
 use crate::app::effect::Scope;
 use crate::app::operation::Operation;
 use crate::app::state::ShownPlan;
-use crate::app::state::segments::{
-    CurrentLimit, Deletion, Impact, Obstacle, RetentionForm, scope_name,
-};
+use crate::app::state::segments::{CurrentLimit, Deletion, Impact, Obstacle, RetentionForm, scope_name};
 use crate::plan::retention::WhatIfScope;
 use crate::present::cleanup::request::CleanupAsk;
 use crate::present::text;
@@ -67,9 +65,7 @@ pub(crate) fn comparison(impact: &Impact) -> String {
     } else {
         ""
     };
-    format!("{first}{}", exceptions(impact))
-        .trim_end()
-        .to_owned()
+    format!("{first}{}", exceptions(impact)).trim_end().to_owned()
 }
 
 /// Names the data in scope that the limits do not delete, although one might expect it.
@@ -90,23 +86,14 @@ pub(crate) fn exceptions(impact: &Impact) -> String {
 /// Says which plan Enter leads to.
 pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
     if let Operation::Live(_) = act {
-        return "Changes the topic on all brokers. The plan counts all data past the limit."
-            .to_owned();
+        return "Changes the topic on all brokers. The plan counts all data past the limit.".to_owned();
     }
-    let Impact {
-        offline, deleted, ..
-    } = form.impact;
+    let Impact { offline, deleted, .. } = form.impact;
     let skipped = match deleted.segments - offline.segments {
         0 => String::new(),
-        count => format!(
-            " It skips {} (active or tiered).",
-            text::plural(count, "segment", "segments")
-        ),
+        count => format!(" It skips {} (active or tiered).", text::plural(count, "segment", "segments")),
     };
-    format!(
-        "Frees {} with indexes.{skipped} {TO_CHANGE_SETTING}",
-        text::bytes(offline.on_disk)
-    )
+    format!("Frees {} with indexes.{skipped} {TO_CHANGE_SETTING}", text::bytes(offline.on_disk))
 }
 
 /// Says why Enter cannot lead to a plan, and what to do.

@@ -21,24 +21,15 @@ pub(crate) fn headline(tally: &Tally, is_preview: bool) -> (String, Fate) {
         let verb = if is_preview { "would" } else { "will" };
         let bound = if is_partly_unknown { "at least " } else { "" };
         let size = text::bytes(expired);
-        (
-            format!("retention {verb} delete {bound}{size}"),
-            Fate::Delete,
-        )
+        (format!("retention {verb} delete {bound}{size}"), Fate::Delete)
     } else if has(Fate::Delete) && !is_partly_unknown {
-        (
-            format!("Kafka will delete {}", size(Fate::Delete)),
-            Fate::Delete,
-        )
+        (format!("Kafka will delete {}", size(Fate::Delete)), Fate::Delete)
     } else if is_partly_unknown {
         ("retention settings are unknown".to_owned(), Fate::Unknown)
     } else if has(Fate::Blocked) {
         (format!("{} is blocked", size(Fate::Blocked)), Fate::Blocked)
     } else if has(Fate::Soon) {
-        (
-            format!("{} expires within 24 h", size(Fate::Soon)),
-            Fate::Soon,
-        )
+        (format!("{} expires within 24 h", size(Fate::Soon)), Fate::Soon)
     } else if is_preview {
         ("nothing would expire".to_owned(), Fate::Keep)
     } else {
@@ -56,10 +47,7 @@ pub(crate) fn no_facts(state: &State) -> String {
     } else if view.is_reading {
         "Reading the sizes and timestamps of all segments…".to_owned()
     } else if let Some(cause) = view.error.as_ref().or(state.world.list_error.as_ref()) {
-        format!(
-            "Cannot read the segments: {}. Press r to try again.",
-            cause.trim_end_matches('.')
-        )
+        format!("Cannot read the segments: {}. Press r to try again.", cause.trim_end_matches('.'))
     } else if state.world.broker.is_none() {
         "No broker is open yet.".to_owned()
     } else if waits_for_pane(state) {
@@ -87,8 +75,7 @@ pub(crate) fn warnings(state: &State, facts: &RetentionFacts) -> Vec<String> {
         format!("This map was read {age}. The last refresh failed: {cause}")
     });
     let silence = facts.sources.silence.iter();
-    let unasked =
-        silence.map(|cause| format!("Using the files on disk. Could not ask the brokers: {cause}"));
+    let unasked = silence.map(|cause| format!("Using the files on disk. Could not ask the brokers: {cause}"));
     let notes = (!facts.notes.is_empty()).then(|| {
         let warnings = text::plural(facts.notes.len() as u64, "warning", "warnings");
         format!("Reading the segments gave {warnings}. Press 7 to see the log.")
@@ -116,20 +103,14 @@ pub(crate) fn blocker(outlook: &Outlook, row: &HostRow) -> Option<&'static str> 
 }
 
 /// Returns what the columns of a row do not show: where it is, its limits, and what blocks it.
-pub(crate) fn explain_row(
-    state: &State,
-    facts: &RetentionFacts,
-    outlook: &Outlook,
-    row: &HostRow,
-) -> String {
+pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlook, row: &HostRow) -> String {
     let tally = outlook.tally(row);
     let mut sentences = Vec::from_iter(match *row {
-        HostRow::Topic(number) => outlook.judged.topics.get(number).map(|it| {
-            format!(
-                "{}.",
-                text::plural(it.logs.len() as u64, "partition", "partitions")
-            )
-        }),
+        HostRow::Topic(number) => outlook
+            .judged
+            .topics
+            .get(number)
+            .map(|it| format!("{}.", text::plural(it.logs.len() as u64, "partition", "partitions"))),
         HostRow::Log(number) => facts.host.logs.get(number).map(|log| {
             // The metadata on the disk of a stopped broker is out of date.
             let role = match log.leads.filter(|_| facts.host.is_served) {
@@ -137,21 +118,13 @@ pub(crate) fn explain_row(
                 Some(false) => "Follower, on",
                 None => "On",
             };
-            format!(
-                "{role} {}.",
-                volume_pane::label(state.shown(), &log.facts.log_dir)
-            )
+            format!("{role} {}.", volume_pane::label(state.shown(), &log.facts.log_dir))
         }),
     });
-    sentences.push(
-        match outlook
-            .limits(row)
-            .filter(|_| tally.unknown_partitions == 0)
-        {
-            Some(limits) => format!("Retention: {}.", limits_label(limits)),
-            None => "The retention settings are unknown.".to_owned(),
-        },
-    );
+    sentences.push(match outlook.limits(row).filter(|_| tally.unknown_partitions == 0) {
+        Some(limits) => format!("Retention: {}.", limits_label(limits)),
+        None => "The retention settings are unknown.".to_owned(),
+    });
     let size = text::bytes(tally.get(Fate::Blocked).bytes);
     sentences.extend(blocker(outlook, row).map(|cause| format!("{size} is blocked by {cause}.")));
     sentences.join(" ")

@@ -41,20 +41,11 @@ pub(crate) struct FullDir {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Offer {
     /// A request that has passed the gate. Its arguments identify it.
-    Plan {
-        action: String,
-        arguments: Vec<String>,
-    },
+    Plan { action: String, arguments: Vec<String> },
     /// A change to the running cluster that has passed the gate.
-    Cluster {
-        action: String,
-        request: crate::plan::ClusterRequest,
-    },
+    Cluster { action: String, request: crate::plan::ClusterRequest },
     /// A move, a limit or a quota on the running cluster.
-    Admin {
-        action: String,
-        request: crate::plan::AdminRequest,
-    },
+    Admin { action: String, request: crate::plan::AdminRequest },
     /// The question for the broker's Kafka version.
     Version,
 }
@@ -63,9 +54,7 @@ impl Offer {
     /// Returns what it does, as a command in lower case.
     pub(crate) fn action(&self) -> &str {
         match self {
-            Self::Plan { action, .. }
-            | Self::Cluster { action, .. }
-            | Self::Admin { action, .. } => action,
+            Self::Plan { action, .. } | Self::Cluster { action, .. } | Self::Admin { action, .. } => action,
             Self::Version => "enter the broker's Kafka version",
         }
     }
@@ -102,19 +91,13 @@ pub struct PlanFacts {
 impl PlanFacts {
     /// Returns the facts of a plan that the gate was not asked about.
     pub(crate) fn of_loss(hash: &str, loss: LossAccount) -> Self {
-        Self {
-            hash: hash.to_owned(),
-            loss,
-            gate: None,
-            arguments: None,
-        }
+        Self { hash: hash.to_owned(), loss, gate: None, arguments: None }
     }
 
     /// Returns what a plan shows by itself. Another program's event loop may send nothing else.
     pub(crate) fn of_plan(hash: &str, plan: &RecoveryPlan) -> Self {
         let mut loss = LossAccount::of_plan(plan, Outlook::AfterPlan, &|_| Holders::default());
-        loss.unchecked
-            .extend([Unchecked::Leader, Unchecked::Retention]);
+        loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);
         Self::of_loss(hash, loss)
     }
 

@@ -72,11 +72,7 @@ impl BootRow {
             "recreated_empty" => "RE-CREATED",
             _ => return,
         };
-        if self
-            .worst
-            .as_ref()
-            .is_none_or(|(worst, _)| severity >= *worst)
-        {
+        if self.worst.as_ref().is_none_or(|(worst, _)| severity >= *worst) {
             self.word = Some(word);
             self.worst = Some((severity, told.text.clone()));
         }
@@ -128,9 +124,7 @@ impl Boot {
     /// Returns how many losses were reported.
     pub fn losses(&self) -> u64 {
         let losses = self.troubles.iter();
-        losses
-            .filter(|trouble| trouble.severity >= Severity::Loss)
-            .count() as u64
+        losses.filter(|trouble| trouble.severity >= Severity::Loss).count() as u64
     }
 }
 
@@ -140,10 +134,7 @@ impl Logs {
         self.on_scan_started();
         self.rates.restart();
         for row in self.rows_mut() {
-            row.boot = Some(BootRow {
-                bytes: row.boot_reads,
-                ..BootRow::default()
-            });
+            row.boot = Some(BootRow { bytes: row.boot_reads, ..BootRow::default() });
         }
     }
 
@@ -174,6 +165,5 @@ impl Logs {
 
 /// Checks whether `path`, as the broker sees it, is this log dir. A container's log dir appears under `/proc`.
 pub fn is_same(row: &DirRow, path: &str) -> bool {
-    row.path.as_os_str() == path
-        || (row.path.starts_with("/proc") && row.path.ends_with(path.trim_start_matches('/')))
+    row.path.as_os_str() == path || (row.path.starts_with("/proc") && row.path.ends_with(path.trim_start_matches('/')))
 }

@@ -12,10 +12,7 @@ pub(crate) struct Field {
 impl Field {
     pub(crate) fn proposed(value: impl Into<String>) -> Self {
         let input = Input::new(value.into());
-        Self {
-            is_proposed: !input.value().is_empty(),
-            input,
-        }
+        Self { is_proposed: !input.value().is_empty(), input }
     }
 
     pub(crate) fn value(&self) -> &str {
@@ -40,9 +37,7 @@ impl Field {
     pub(crate) fn edit(&mut self, request: InputRequest) {
         let replaces = matches!(
             request,
-            InputRequest::InsertChar(_)
-                | InputRequest::DeletePrevChar
-                | InputRequest::DeleteNextChar
+            InputRequest::InsertChar(_) | InputRequest::DeletePrevChar | InputRequest::DeleteNextChar
         );
         if std::mem::take(&mut self.is_proposed) && replaces {
             self.input.reset();

@@ -64,33 +64,13 @@ impl MirrorColumn {
         Self::Topics,
     ];
     /// The columns of partitions.
-    pub const PARTITIONS: [Self; 6] = [
-        Self::Partition,
-        Self::Behind,
-        Self::CopiedTo,
-        Self::SourceEnd,
-        Self::Headroom,
-        Self::NewestCopied,
-    ];
+    pub const PARTITIONS: [Self; 6] =
+        [Self::Partition, Self::Behind, Self::CopiedTo, Self::SourceEnd, Self::Headroom, Self::NewestCopied];
     /// The columns that only groups have.
-    pub const GROUPS: [Self; 6] = [
-        Self::Group,
-        Self::OnTarget,
-        Self::Commit,
-        Self::Position,
-        Self::Again,
-        Self::Note,
-    ];
+    pub const GROUPS: [Self; 6] = [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Note];
     /// All columns of groups.
-    pub(crate) const GROUPS_WITH_LOSS: [Self; 7] = [
-        Self::Group,
-        Self::OnTarget,
-        Self::Commit,
-        Self::Position,
-        Self::Again,
-        Self::Behind,
-        Self::Note,
-    ];
+    pub(crate) const GROUPS_WITH_LOSS: [Self; 7] =
+        [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Behind, Self::Note];
 
     /// Returns the title of the column.
     pub fn title(self) -> &'static str {
@@ -141,10 +121,7 @@ impl MirrorColumn {
         let groups = Self::GROUPS.iter().filter(|_| *page == MirrorPage::Flows);
         let columns = page.columns().iter().chain(groups).copied();
         let starts = |word: &str| !name.is_empty() && word.starts_with(&name);
-        let by_alias = |it: &Self| {
-            it.alias()
-                .map_or_else(|| starts(&it.command_name()), starts)
-        };
+        let by_alias = |it: &Self| it.alias().map_or_else(|| starts(&it.command_name()), starts);
         let found = columns.clone().find(by_alias);
         found.or_else(|| columns.clone().find(|it| starts(&it.command_name())))
     }
@@ -176,9 +153,7 @@ impl MirrorColumn {
             (is_intact, deadline, it.behind == Some(0))
         };
         match self {
-            Self::Behind => Loss::of_partition(b)
-                .rank()
-                .cmp(&Loss::of_partition(a).rank()),
+            Self::Behind => Loss::of_partition(b).rank().cmp(&Loss::of_partition(a).rank()),
             Self::CopiedTo => a.copied.cmp(&b.copied),
             Self::SourceEnd => end(a).cmp(&end(b)),
             Self::Headroom => safety(a).cmp(&safety(b)),
@@ -192,9 +167,7 @@ impl MirrorColumn {
         let replayed = |it: &FailoverPosition| it.read_again.unwrap_or(u64::MAX);
         let oddity = |it: &FailoverPosition| (it.position.is_none(), it.notes.len());
         match self {
-            Self::OnTarget => {
-                natural(&a.remote_topic, &b.remote_topic).then(a.partition.cmp(&b.partition))
-            }
+            Self::OnTarget => natural(&a.remote_topic, &b.remote_topic).then(a.partition.cmp(&b.partition)),
             Self::Commit => a.upstream.cmp(&b.upstream),
             Self::Position => a.position.cmp(&b.position),
             Self::Again => replayed(b).cmp(&replayed(a)),

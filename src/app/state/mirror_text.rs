@@ -51,30 +51,22 @@ fn loss_phrase(flow: &MirrorFlow, loss: Loss) -> Note {
         Loss::Unknown => "an unknown number of records".to_owned(),
     };
     let target = &flow.name.target;
-    loss_label(loss)
-        .tone
-        .note(format!("failover to {target} loses {amount}"))
+    loss_label(loss).tone.note(format!("failover to {target} loses {amount}"))
 }
 
 /// Returns the loss of the open flow, or else of the flow that loses the most.
 pub(crate) fn headline(world: &MirrorState, view: &MirrorView) -> Option<Note> {
     let open = view.page.flow();
     let flows = world.flows.iter().zip(view.figures());
-    let active = flows.filter(|(flow, _)| {
-        flow.state == FlowState::Active && open.is_none_or(|name| flow.name == *name)
-    });
-    let (flow, figures) = active
-        .rev()
-        .max_by_key(|(_, figures)| figures.loss.rank())?;
+    let active =
+        flows.filter(|(flow, _)| flow.state == FlowState::Active && open.is_none_or(|name| flow.name == *name));
+    let (flow, figures) = active.rev().max_by_key(|(_, figures)| figures.loss.rank())?;
     Some(loss_phrase(flow, figures.loss))
 }
 
 /// Returns the age of the facts.
 pub(crate) fn freshness(state: &State, world: &MirrorState) -> String {
-    match world
-        .read_at
-        .map(|at| recent_age(at, world.clock.unwrap_or(state.now)))
-    {
+    match world.read_at.map(|at| recent_age(at, world.clock.unwrap_or(state.now))) {
         _ if state.view.mirror.reading => "reading again".to_owned(),
         Some(age) => format!("read {age}"),
         None => "from the configuration only".to_owned(),
@@ -89,10 +81,7 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
         let loss = loss_phrase(flow, figures.loss);
         let purged = match figures.purged {
             0 => String::new(),
-            number => format!(
-                " Retention deleted {} more before they were copied.",
-                count(number)
-            ),
+            number => format!(" Retention deleted {} more before they were copied.", count(number)),
         };
         let (source, result) = (&name.source, &loss.text);
         let text = match stalled {
@@ -116,10 +105,7 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
     if flow.state != FlowState::Active {
         notes.push(Tone::Plain.note(format!("The flow {}.", flow.state_text())));
     }
-    let failure = flow
-        .status
-        .task_state()
-        .and_then(|task| task.cause.as_ref());
+    let failure = flow.status.task_state().and_then(|task| task.cause.as_ref());
     notes.extend(failure.map(|cause| Tone::Danger.note(format!("A task failed: {cause}"))));
     notes
 }
@@ -138,11 +124,7 @@ fn group_notes(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
         Loss::Unknown => "may lose an unknown number".to_owned(),
     };
     let mut notes = vec![Tone::Plain.note(format!("{} {replayed} and {amount}.", position(it)))];
-    notes.extend(
-        it.notes
-            .iter()
-            .map(|note| Tone::Warn.note(format!("Note: {note}."))),
-    );
+    notes.extend(it.notes.iter().map(|note| Tone::Warn.note(format!("Note: {note}."))));
     let known = [
         ("Commit on the source", it.upstream),
         ("Commit on the target", it.target_commit),
@@ -276,23 +258,12 @@ pub(crate) fn details(state: &State) -> Vec<Note> {
     let Some((name, notes)) = selection(state, world) else {
         return why_empty(&state.view.mirror);
     };
-    let flow = state
-        .view
-        .mirror
-        .selected_item()
-        .and_then(|it| it.flow(world));
+    let flow = state.view.mirror.selected_item().and_then(|it| it.flow(world));
     let version = flow.map(|flow| {
         let basis = version_basis(flow.version.1);
         format!("MirrorMaker 2 version: {} ({basis})", flow.version.0)
     });
     let sources = world.sources.iter().map(|it| format!("Source {it}"));
-    let background = version
-        .into_iter()
-        .chain(sources)
-        .map(|it| Tone::Plain.note(it));
-    [Tone::Plain.note(name)]
-        .into_iter()
-        .chain(notes)
-        .chain(background)
-        .collect()
+    let background = version.into_iter().chain(sources).map(|it| Tone::Plain.note(it));
+    [Tone::Plain.note(name)].into_iter().chain(notes).chain(background).collect()
 }

@@ -103,10 +103,7 @@ impl Item {
             _ => None,
         };
         match (self.row(world), position) {
-            (_, Some(it)) => vec![
-                it.group.clone(),
-                format!("{}-{}", it.remote_topic, it.partition),
-            ],
+            (_, Some(it)) => vec![it.group.clone(), format!("{}-{}", it.remote_topic, it.partition)],
             (Some(MirrorRow::Flow(name)), _) => vec![name.to_string()],
             (Some(MirrorRow::Partition(topic, number)), _) => vec![format!("{topic}-{number}")],
             (Some(MirrorRow::Lint(code, flow, place)), _) => {
@@ -171,14 +168,10 @@ impl MirrorPage {
         match (self, open) {
             (Self::Flows, _) => {
                 let active = flows.filter(|(_, flow)| flow.state == FlowState::Active);
-                let groups = active.flat_map(|(of, flow)| {
-                    (0..flow.positions.len()).map(move |index| Item::Group(of, index))
-                });
+                let groups =
+                    active.flat_map(|(of, flow)| (0..flow.positions.len()).map(move |index| Item::Group(of, index)));
                 let lints = (0..world.lints.len()).map(Item::Lint);
-                let all = (0..world.flows.len())
-                    .map(Item::Flow)
-                    .chain(lints)
-                    .chain(groups);
+                let all = (0..world.flows.len()).map(Item::Flow).chain(lints).chain(groups);
                 all.zip(0..).collect()
             }
             (Self::Partitions(_), Some((of, flow))) => {
@@ -187,8 +180,7 @@ impl MirrorPage {
             }
             (Self::Groups(_, topic), Some((of, flow))) => {
                 let all = flow.positions.iter().enumerate();
-                let shown =
-                    all.filter(|(_, it)| topic.as_ref().is_none_or(|name| it.topic == *name));
+                let shown = all.filter(|(_, it)| topic.as_ref().is_none_or(|name| it.topic == *name));
                 shown.map(|(it, _)| (Item::Group(of, it), it)).collect()
             }
             (_, None) => Vec::new(),
@@ -262,17 +254,13 @@ impl MirrorView {
     pub(crate) fn rows(&self, section: Section) -> (&[Item], Option<usize>) {
         let start = self.items.partition_point(|it| it.section() < section);
         let end = self.items.partition_point(|it| it.section() <= section);
-        let cursor = (start..end)
-            .contains(&self.place)
-            .then(|| self.place - start);
+        let cursor = (start..end).contains(&self.place).then(|| self.place - start);
         (self.items.get(start..end).unwrap_or_default(), cursor)
     }
 
     /// Returns the table that has the cursor.
     pub(crate) fn section(&self) -> Section {
-        let selected = self
-            .selected_item()
-            .filter(|_| self.page == MirrorPage::Flows);
+        let selected = self.selected_item().filter(|_| self.page == MirrorPage::Flows);
         selected.map_or_else(|| self.page.section(), Item::section)
     }
 
@@ -296,9 +284,7 @@ impl MirrorView {
     /// Sorts the table that has the column. A column that the page lacks changes nothing.
     pub fn sort_by(&mut self, sort: MirrorSort) {
         let groups = (self.page == MirrorPage::Flows).then_some(Section::Groups);
-        let mut sections = [self.section(), self.page.section()]
-            .into_iter()
-            .chain(groups);
+        let mut sections = [self.section(), self.page.section()].into_iter().chain(groups);
         if let Some(section) = sections.find(|it| it.columns().contains(&sort.column))
             && let Some(chosen) = self.sorts.get_mut(section.sort_slot())
         {
@@ -345,13 +331,9 @@ impl MirrorView {
         shown.order_by(|(a, _), (b, _)| self.compare(world, *a, *b).then(a.cmp(b)));
         (self.items, self.order) = shown.into_iter().unzip();
         let is_selected = |it: &Item| {
-            it.flow(world).map(|flow| &flow.name) == self.selected_flow.as_ref()
-                && it.row(world) == self.selected
+            it.flow(world).map(|flow| &flow.name) == self.selected_flow.as_ref() && it.row(world) == self.selected
         };
-        let found = self
-            .selected
-            .as_ref()
-            .and_then(|_| self.items.iter().position(is_selected));
+        let found = self.selected.as_ref().and_then(|_| self.items.iter().position(is_selected));
         self.select(world, found.unwrap_or(0));
     }
 
@@ -398,9 +380,7 @@ impl MirrorView {
 
     /// Moves the cursor to the first finding, or from the findings back to the top.
     pub(crate) fn toggle_findings(&mut self, world: &MirrorState) {
-        let first = self
-            .items
-            .partition_point(|it| it.section() < Section::Findings);
+        let first = self.items.partition_point(|it| it.section() < Section::Findings);
         let has_target = self.place < first && first < self.items.len();
         self.select(world, if has_target { first } else { 0 });
     }
@@ -412,10 +392,7 @@ impl MirrorView {
         };
         match (&self.page, self.selected.clone()) {
             (MirrorPage::Flows, Some(MirrorRow::Group(_, topic, number))) => {
-                self.open(
-                    MirrorPage::Partitions(name),
-                    Some(MirrorRow::Partition(topic, number)),
-                );
+                self.open(MirrorPage::Partitions(name), Some(MirrorRow::Partition(topic, number)));
             }
             (MirrorPage::Flows, _) => self.open(MirrorPage::Partitions(name), None),
             (MirrorPage::Partitions(_), Some(MirrorRow::Partition(topic, _))) => {
@@ -438,10 +415,7 @@ impl MirrorView {
                 self.open(MirrorPage::Flows, Some(MirrorRow::Flow(name)));
             }
             (MirrorPage::Groups(name, _), Some(MirrorRow::Group(_, topic, number))) => {
-                self.open(
-                    MirrorPage::Partitions(name),
-                    Some(MirrorRow::Partition(topic, number)),
-                );
+                self.open(MirrorPage::Partitions(name), Some(MirrorRow::Partition(topic, number)));
             }
             (MirrorPage::Groups(name, _), _) => self.open(MirrorPage::Partitions(name), None),
         }
@@ -466,14 +440,8 @@ impl MirrorView {
     /// Returns the reason if that flow copies no records, or if none does.
     pub fn active_flow(&self, world: &MirrorState) -> Result<FlowName, String> {
         let chosen = self.page.flow().or(self.selected_flow.as_ref());
-        let mut active = world
-            .flows
-            .iter()
-            .filter(|it| it.state == FlowState::Active);
-        match (
-            active.find(|it| chosen.is_none_or(|name| it.name == *name)),
-            chosen,
-        ) {
+        let mut active = world.flows.iter().filter(|it| it.state == FlowState::Active);
+        match (active.find(|it| chosen.is_none_or(|name| it.name == *name)), chosen) {
             (Some(flow), _) => Ok(flow.name.clone()),
             (None, Some(name)) => Err(format!("{name} copies no records, so it has no failover")),
             (None, None) => Err("no flow copies records, so there is no failover".to_owned()),

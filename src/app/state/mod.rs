@@ -32,21 +32,17 @@ pub use logs::{Choice, DirRow, LogId, LogRow, Logs, Place, is_log, shortens};
 pub use mirror_order::MirrorColumn;
 pub use mirror_view::{MirrorPage, MirrorRow, MirrorSort, MirrorView};
 pub use overlay::{CommandLine, Overlay, PROMPT_GUARD_MS, PlanDialog, Prompt};
-pub use replicas::{
-    ClusterView, ReplicaColumn, ReplicaKey, ReplicaScope, ReplicaTable, StoredReplicas,
-};
+pub use replicas::{ClusterView, ReplicaColumn, ReplicaKey, ReplicaScope, ReplicaTable, StoredReplicas};
 pub use segments::{
-    HostKey, HostRow, Judged, LogKey, MapCell, MapScale, RetentionFacts, SegmentKey, SegmentsView,
-    WhatIfEdit, WhatIfExtent, WhatIfField, key as log_key, segment_keys,
+    HostKey, HostRow, Judged, LogKey, MapCell, MapScale, RetentionFacts, SegmentKey, SegmentsView, WhatIfEdit,
+    WhatIfExtent, WhatIfField, key as log_key, segment_keys,
 };
 pub use table::{Direction, Filter, LogColumn, LogTable};
 pub use view::{Detail, DetailItem, Focus, HandOverChoice, NOTICE_MS, Notice, Pending, View};
 pub use volume_items::{FilesOfLog, UsageItem, UsageKey};
 pub use volumes::{VolumeColumn, VolumeSort, VolumeUpdate, VolumesView, row_of};
 pub use work::{Work, WorkKind, seconds};
-pub use world::{
-    BrokerActivity, FinishedJob, Frozen, KilledJob, Setup, ShownPlan, State, Subject, World,
-};
+pub use world::{BrokerActivity, FinishedJob, Frozen, KilledJob, Setup, ShownPlan, State, Subject, World};
 
 #[doc(hidden)]
 pub use crate::app::compat::state::*;

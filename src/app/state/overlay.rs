@@ -47,12 +47,7 @@ pub struct Prompt {
 impl Prompt {
     /// Returns an empty prompt.
     pub fn new(phrase: Phrase, opened: Timestamp) -> Self {
-        Self {
-            phrase,
-            input: Input::default(),
-            opened,
-            wrong: false,
-        }
+        Self { phrase, input: Input::default(), opened, wrong: false }
     }
 
     /// Checks whether a key at `at` was typed ahead.
@@ -78,10 +73,7 @@ pub struct PlanDialog {
 
 /// A dialog.
 #[derive(Debug, Clone)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "the variants are public, and few dialogs are open at once"
-)]
+#[expect(clippy::large_enum_variant, reason = "the variants are public, and few dialogs are open at once")]
 pub enum Overlay {
     /// The choice between several brokers on this host.
     Chooser {
@@ -166,9 +158,7 @@ impl Overlay {
         match self {
             Self::Plan(it) => it.prompt.as_ref(),
             Self::Live(it) => it.prompt.as_ref(),
-            Self::Form(form) if let super::forms::OpenForm::Service(it) = &form.0 => {
-                it.prompt.as_ref()
-            }
+            Self::Form(form) if let super::forms::OpenForm::Service(it) = &form.0 => it.prompt.as_ref(),
             _ => None,
         }
     }
@@ -179,10 +169,6 @@ impl Overlay {
             Self::Live(it) => (&mut it.scroll, &mut it.prompt, &mut it.refused),
             _ => return None,
         };
-        Some(PlanControls {
-            scroll,
-            prompt,
-            refused,
-        })
+        Some(PlanControls { scroll, prompt, refused })
     }
 }

@@ -70,21 +70,13 @@ pub struct Detail {
 impl Detail {
     /// Returns the view of a partition, with the cursor on its first line.
     pub fn new(log: LogId) -> Self {
-        Self {
-            log,
-            cursor: 0,
-            bytes: None,
-            asked: None,
-        }
+        Self { log, cursor: 0, bytes: None, asked: None }
     }
 
     /// Returns the lines of the partition: its findings, then its segments.
     pub fn items(world: &World, row: &LogRow) -> Vec<DetailItem> {
         let segments = world.planned(row).map_or(0, |plan| plan.segments.len());
-        (0..row.findings.len())
-            .map(DetailItem::Finding)
-            .chain((0..segments).map(DetailItem::Segment))
-            .collect()
+        (0..row.findings.len()).map(DetailItem::Finding).chain((0..segments).map(DetailItem::Segment)).collect()
     }
 
     /// Returns the file and the position that the selected line refers to.
@@ -128,12 +120,7 @@ pub struct Focus(usize);
 
 impl Focus {
     /// The panes of the overview, in the order in which Tab visits them.
-    pub(crate) const PANES: [PaneId; 4] = [
-        PaneId::Recovery,
-        PaneId::Segments,
-        PaneId::Volumes,
-        PaneId::Replicas,
-    ];
+    pub(crate) const PANES: [PaneId; 4] = [PaneId::Recovery, PaneId::Segments, PaneId::Volumes, PaneId::Replicas];
 
     /// Returns the focused pane.
     pub fn pane(self) -> PaneId {
@@ -209,10 +196,6 @@ impl View {
 
     /// Shows a notice.
     pub fn tell(&mut self, level: Level, text: impl Into<String>, at: Timestamp) {
-        self.notice = Some(Notice {
-            level,
-            text: text.into(),
-            at,
-        });
+        self.notice = Some(Notice { level, text: text.into(), at });
     }
 }

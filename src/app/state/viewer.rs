@@ -119,18 +119,11 @@ impl Viewer {
     /// Returns the loss that includes a row.
     pub(crate) fn loss_of<'a>(&'a self, state: &'a State, entry: &Entry) -> Option<&'a LossEntry> {
         let producer = entry.batch().and_then(Batch::transaction);
-        if self
-            .aborted_producer()
-            .is_some_and(|it| Some(it) != producer)
-        {
+        if self.aborted_producer().is_some_and(|it| Some(it) != producer) {
             return None;
         }
         // A plan's account need not repeat the damage that the verdict has counted.
-        let of_start = state
-            .world
-            .logs
-            .start_loss()
-            .filter(|_| entry.batch().is_none());
+        let of_start = state.world.logs.start_loss().filter(|_| entry.batch().is_none());
         let accounts = self.account(state).into_iter().chain(of_start);
         let mut losses = accounts.flat_map(|it| &it.entries);
         losses.find(|it| it.partition == self.partition.name && entry.is_in(it))
@@ -156,9 +149,7 @@ impl State {
             (Overlay::Plan(dialog), Some(shown), _) if shown.hash == dialog.hash => {
                 Some(dialogs.facts_of(shown).loss.clone())
             }
-            (Overlay::Plan(dialog), _, Some(made)) if made.hash == dialog.hash => {
-                Some(made.loss.clone())
-            }
+            (Overlay::Plan(dialog), _, Some(made)) if made.hash == dialog.hash => Some(made.loss.clone()),
             _ => None,
         }
     }

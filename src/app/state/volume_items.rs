@@ -33,11 +33,7 @@ impl UsageKey {
     pub(crate) fn name(&self) -> String {
         match self {
             Self::Kind(kind) => kind_name(*kind).to_owned(),
-            Self::Entry(path) => path
-                .split_inclusive('/')
-                .next_back()
-                .unwrap_or_default()
-                .to_owned(),
+            Self::Entry(path) => path.split_inclusive('/').next_back().unwrap_or_default().to_owned(),
             Self::Topic(name) | Self::Log(name) | Self::File(name) => name.clone(),
             Self::Segment(base) => format!("{base:020}"),
         }
@@ -129,14 +125,7 @@ pub(super) struct Entry {
 
 impl Entry {
     pub(super) fn new(key: UsageKey) -> Self {
-        let item = UsageItem {
-            key,
-            usage: Usage::default(),
-            logs: 0,
-            segments: 0,
-            written_at: None,
-            note: None,
-        };
+        let item = UsageItem { key, usage: Usage::default(), logs: 0, segments: 0, written_at: None, note: None };
         let data = ItemData::default();
         Self { item, data }
     }
@@ -169,11 +158,7 @@ pub(crate) fn topic_of(log: &LogUsage) -> String {
 }
 
 /// Returns the contents at the end of `path` in a log dir, in any order.
-pub(super) fn entries_of(
-    row: &VolumeRow,
-    path: &[UsageKey],
-    files: Option<&FilesOfLog>,
-) -> Vec<Entry> {
+pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&FilesOfLog>) -> Vec<Entry> {
     let usage = &row.facts.usage;
     // A partition dir on another file system uses no space on this one.
     let logs_with = |kind: UsageKind| {
@@ -211,10 +196,9 @@ pub(super) fn entries_of(
             }
             topics.into_values().collect()
         }
-        [UsageKey::Kind(kind), UsageKey::Topic(topic)] => logs_with(*kind)
-            .filter(|log| topic_of(log) == *topic)
-            .map(|log| Entry::of_log(log, *kind))
-            .collect(),
+        [UsageKey::Kind(kind), UsageKey::Topic(topic)] => {
+            logs_with(*kind).filter(|log| topic_of(log) == *topic).map(|log| Entry::of_log(log, *kind)).collect()
+        }
         [UsageKey::Kind(kind), .., UsageKey::Log(name)] => {
             let is_open = |of: &&FilesOfLog| of.dir == row.facts.dir && of.name == *name;
             match files.filter(is_open).map(|of| &of.files) {
@@ -234,9 +218,7 @@ fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<Entry> {
             Some(base) => UsageKey::Segment(base),
             None => UsageKey::File(file.name.clone()),
         };
-        let Entry { item, data } = entries
-            .entry(key)
-            .or_insert_with_key(|key| Entry::new(key.clone()));
+        let Entry { item, data } = entries.entry(key).or_insert_with_key(|key| Entry::new(key.clone()));
         item.usage.add(file.usage);
         item.written_at = item.written_at.max(Some(file.written_at));
         if file.is_log {
@@ -258,11 +240,7 @@ mod tests {
             kind: UsageKind::Topics,
             base_offset,
             is_log,
-            usage: Usage {
-                files: 1,
-                len: allocated,
-                allocated,
-            },
+            usage: Usage { files: 1, len: allocated, allocated },
             written_at: Timestamp(5),
         };
         let files = [
@@ -277,13 +255,7 @@ mod tests {
             .map(|entry| &entry.item)
             .map(|item| (item.name(), item.usage.allocated, item.usage.files))
             .collect();
-        assert_eq!(
-            sums,
-            [
-                ("00000000000000000007".to_owned(), 13, 2),
-                ("partition.metadata".to_owned(), 1, 1)
-            ]
-        );
+        assert_eq!(sums, [("00000000000000000007".to_owned(), 13, 2), ("partition.metadata".to_owned(), 1, 1)]);
         assert!(of_files(&files, UsageKind::DeletedFiles).is_empty());
     }
 }

@@ -85,22 +85,15 @@ impl Work {
 
     /// Records the counters that were reported at the time `at`.
     pub fn on_progress(&mut self, progress: Progress, at: Timestamp) {
-        let sample = Sample {
-            at,
-            bytes: progress.dirs.iter().map(|dir| dir.bytes_done).collect(),
-            steps: progress.steps_done,
-        };
+        let sample =
+            Sample { at, bytes: progress.dirs.iter().map(|dir| dir.bytes_done).collect(), steps: progress.steps_done };
         let same_dirs = |last: &Sample| last.bytes.len() == sample.bytes.len();
         if !self.samples.back().is_none_or(same_dirs) {
             self.samples.clear();
         }
         self.samples.push_back(sample);
         // One sample older than the window stays, so that the window is always covered.
-        while self
-            .samples
-            .get(1)
-            .is_some_and(|sample| at.0.saturating_sub(sample.at.0) > WINDOW_MS)
-        {
+        while self.samples.get(1).is_some_and(|sample| at.0.saturating_sub(sample.at.0) > WINDOW_MS) {
             self.samples.pop_front();
         }
         self.progress = progress;
@@ -110,10 +103,7 @@ impl Work {
     /// Returns the recent bytes per second of one log dir, not counting the time it waited; `None` without enough samples.
     pub fn dir_rate(&self, dir: usize) -> Option<u64> {
         let of = |sample: &Sample| sample.bytes.get(dir).copied();
-        let begun = self
-            .samples
-            .iter()
-            .rposition(|sample| of(sample).is_none_or(|bytes| bytes == 0));
+        let begun = self.samples.iter().rposition(|sample| of(sample).is_none_or(|bytes| bytes == 0));
         self.slope(begun.unwrap_or(0), of)
     }
 
@@ -131,10 +121,7 @@ impl Work {
     /// Returns the seconds until one log dir is read, at its rate.
     pub fn dir_left(&self, dir: usize) -> Option<u64> {
         let progress = self.progress.dirs.get(dir)?;
-        seconds(
-            progress.bytes_total.saturating_sub(progress.bytes_done),
-            self.dir_rate(dir)?,
-        )
+        seconds(progress.bytes_total.saturating_sub(progress.bytes_done), self.dir_rate(dir)?)
     }
 
     /// Returns the seconds left. For a scan that is the time of the slowest log dir, or of all log dirs in sequence if
@@ -160,18 +147,13 @@ impl Work {
         let left = progress.steps_total.saturating_sub(progress.steps_done);
         let begun = self.samples.iter().rposition(|sample| sample.steps == 0);
         // A thousandth of a step, so that slow ones count too.
-        let rate = self.slope(begun.unwrap_or(0), |sample| {
-            Some(sample.steps.saturating_mul(1000))
-        })?;
+        let rate = self.slope(begun.unwrap_or(0), |sample| Some(sample.steps.saturating_mul(1000)))?;
         seconds(left.saturating_mul(1000), rate)
     }
 
     fn slope(&self, first: usize, of: impl Fn(&Sample) -> Option<u64>) -> Option<u64> {
         let (begin, end) = (self.samples.get(first)?, self.samples.back()?);
-        per_second(
-            of(end)?.saturating_sub(of(begin)?),
-            end.at.0.saturating_sub(begin.at.0),
-        )
+        per_second(of(end)?.saturating_sub(of(begin)?), end.at.0.saturating_sub(begin.at.0))
     }
 }
 
@@ -198,11 +180,7 @@ mod tests {
             phase: Phase::Scanning,
             dirs: done
                 .iter()
-                .map(|&(bytes_done, bytes_total)| DirProgress {
-                    bytes_done,
-                    bytes_total,
-                    ..DirProgress::default()
-                })
+                .map(|&(bytes_done, bytes_total)| DirProgress { bytes_done, bytes_total, ..DirProgress::default() })
                 .collect(),
             ..Progress::default()
         }
@@ -231,12 +209,7 @@ mod tests {
     fn steps_have_an_end_too() {
         let mut work = Work::new(WorkKind::Scan, Timestamp(0));
         for (second, steps_done) in [(0, 0), (1, 0), (2, 5), (3, 10)] {
-            let progress = Progress {
-                phase: Phase::Applying,
-                steps_done,
-                steps_total: 60,
-                ..Progress::default()
-            };
+            let progress = Progress { phase: Phase::Applying, steps_done, steps_total: 60, ..Progress::default() };
             work.on_progress(progress, Timestamp(second * 1000));
         }
         assert_eq!(work.left(), Some(10));
@@ -258,11 +231,7 @@ mod tests {
     fn a_rate_forgets_what_is_older_than_its_window() {
         let mut work = Work::new(WorkKind::Scan, Timestamp(0));
         for second in 0..=30_i64 {
-            let done = if second <= 10 {
-                second.unsigned_abs() * 1000
-            } else {
-                10_000
-            };
+            let done = if second <= 10 { second.unsigned_abs() * 1000 } else { 10_000 };
             work.on_progress(progress(&[(done, 100_000)]), Timestamp(second * 1000));
         }
         assert_eq!(work.rate(), Some(0));

@@ -94,9 +94,7 @@ impl ShownPlan {
     pub fn fate(&self) -> &'static str {
         match self.applied {
             true => "applied",
-            false if self.beside == BrokerActivity::LiveBroker => {
-                "read while the broker is running"
-            }
+            false if self.beside == BrokerActivity::LiveBroker => "read while the broker is running",
             false if self.changes_nothing() => "nothing to do",
             false => "not applied",
         }
@@ -192,8 +190,7 @@ impl World {
         let history = self.past_boots.as_ref()?;
         let supervision = &history.supervision;
         let restarts = supervision.unit.as_ref().and_then(|unit| unit.restarts);
-        let tells =
-            !history.failed.is_empty() || !supervision.kills.is_empty() || restarts > Some(0);
+        let tells = !history.failed.is_empty() || !supervision.kills.is_empty() || restarts > Some(0);
         (tells && matches!(self.presence(), Some(Presence::Down))).then_some(history)
     }
 
@@ -262,14 +259,7 @@ impl State {
         if setup.armed && session.arm(setup.now).is_err() {
             session.disarm();
         }
-        Self {
-            now: setup.now,
-            session,
-            world: World::default(),
-            frozen: None,
-            view: View::default(),
-            setup,
-        }
+        Self { now: setup.now, session, world: World::default(), frozen: None, view: View::default(), setup }
     }
 
     /// Sorts the rows again where the facts have changed. Call it before each frame.
@@ -290,9 +280,7 @@ impl State {
 
     /// Returns the facts on screen: the current ones, or the snapshot while the screen is frozen.
     pub fn shown(&self) -> &World {
-        self.frozen
-            .as_ref()
-            .map_or(&self.world, |frozen| &frozen.world)
+        self.frozen.as_ref().map_or(&self.world, |frozen| &frozen.world)
     }
 
     /// Returns the space that a live plan has freed so far; `None` before the first measurement.
@@ -307,8 +295,7 @@ impl State {
             || self.world.mirror.is_some()
             || self.world.logs.has_mirror_topic();
         let all = PaneId::ALL.into_iter();
-        all.filter(|it| *it != PaneId::Mirror || has_mirror)
-            .collect()
+        all.filter(|it| *it != PaneId::Mirror || has_mirror).collect()
     }
 
     /// Returns the partition that is open or under the cursor.

@@ -82,11 +82,7 @@ fn take_progress(state: &mut State, report: &mut BootReport) {
         {
             row.state = Some(LogState::Done);
             row.bytes_read = row.boot_reads.unwrap_or(0);
-            row.segments_read = row
-                .boot
-                .as_ref()
-                .and_then(|boot| boot.segments)
-                .unwrap_or(0);
+            row.segments_read = row.boot.as_ref().and_then(|boot| boot.segments).unwrap_or(0);
         }
     }
     for work in &report.works {
@@ -108,18 +104,9 @@ fn take_progress(state: &mut State, report: &mut BootReport) {
     }
 }
 
-fn on_trouble(
-    state: &mut State,
-    report: &BootReport,
-    trouble: &BootProblem,
-    effects: &mut Effects,
-) {
+fn on_trouble(state: &mut State, report: &BootReport, trouble: &BootProblem, effects: &mut Effects) {
     let told = TroubleText::of(trouble);
-    let severity = if trouble.is_loss() {
-        Severity::Loss
-    } else {
-        Severity::Warning
-    };
+    let severity = if trouble.is_loss() { Severity::Loss } else { Severity::Warning };
     let dir = told.dir.as_ref().and_then(|path| {
         let mut dirs = report.dirs.iter();
         dirs.position(|dir| dir.path == *path)
@@ -127,38 +114,26 @@ fn on_trouble(
     let name = told.partition.as_deref();
     let log = name.and_then(|name| find(state, report, dir, name));
     if let Some(row) = log.and_then(|id| state.world.logs.row_mut(id)) {
-        row.boot
-            .get_or_insert_default()
-            .record_event(severity, &told);
+        row.boot.get_or_insert_default().record_event(severity, &told);
     }
     let place = name.map_or_else(String::new, |name| format!("{name}: "));
     effects.push(Effect::Log {
         target: Target::Finding,
-        level: if severity == Severity::Loss {
-            Level::Error
-        } else {
-            Level::Warn
-        },
+        level: if severity == Severity::Loss { Level::Error } else { Level::Warn },
         text: format!("{place}{}", told.text),
     });
     if let Some(next) = remedy::urgent(trouble) {
         notify(state, effects, Level::Error, next);
     }
     if let Some(boot) = &mut state.world.boot {
-        boot.troubles.push(StartupProblem {
-            log,
-            severity,
-            told,
-        });
+        boot.troubles.push(StartupProblem { log, severity, told });
     }
 }
 
 /// Returns the partition `name` in the report's log dir `dir`, or in any log dir if `dir` is unknown.
 fn find(state: &State, report: &BootReport, dir: Option<usize>, name: &str) -> Option<LogId> {
     let logs = &state.world.logs;
-    let path = dir
-        .and_then(|dir| report.dirs.get(dir))
-        .map(|dir| &dir.path);
+    let path = dir.and_then(|dir| report.dirs.get(dir)).map(|dir| &dir.path);
     let mut dirs = logs.dirs.iter().enumerate();
     match path {
         Some(path) => {

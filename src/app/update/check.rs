@@ -63,20 +63,9 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
 /// Takes the diagnoses of the running broker, and logs each new one with its whole step.
 pub(super) fn on_diagnosed(state: &mut State, found: Vec<Diagnosis>, effects: &mut Effects) {
     let known = state.world.logs.diagnoses();
-    for new in found
-        .iter()
-        .filter(|new| known.iter().all(|it| it.step != new.step))
-    {
-        let level = if new.harm == Harm::Note {
-            Level::Note
-        } else {
-            Level::Warn
-        };
-        effects.push(log(
-            Target::Krescue,
-            level,
-            format!("{} {}", new.reason, new.step_text()),
-        ));
+    for new in found.iter().filter(|new| known.iter().all(|it| it.step != new.step)) {
+        let level = if new.harm == Harm::Note { Level::Note } else { Level::Warn };
+        effects.push(log(Target::Krescue, level, format!("{} {}", new.reason, new.step_text())));
     }
     state.world.logs.on_diagnosed(found);
 }
@@ -108,9 +97,7 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Effec
         }
         CheckEvent::Rules(rules) => on_rules(state, rules, effects),
         CheckEvent::ScanStarted(at) => {
-            world
-                .logs
-                .on_check_scan_started(state.session.forbidden().is_some());
+            world.logs.on_check_scan_started(state.session.forbidden().is_some());
             world.work = Some(Work::new(WorkKind::Scan, at));
             state.view.table.touch();
         }
@@ -143,20 +130,9 @@ pub(super) fn on_report(
     advice: Option<Arc<Advice>>,
     effects: &mut Effects,
 ) {
-    if report.stage == Stage::Rules
-        && state
-            .world
-            .presence()
-            .is_none_or(|it| *it == Presence::Down)
-    {
-        let problems = report
-            .problems
-            .iter()
-            .filter(|it| Impact::of(it) != Impact::Note);
-        let rules = RuleResults {
-            problems: problems.cloned().collect(),
-            ..RuleResults::default()
-        };
+    if report.stage == Stage::Rules && state.world.presence().is_none_or(|it| *it == Presence::Down) {
+        let problems = report.problems.iter().filter(|it| Impact::of(it) != Impact::Note);
+        let rules = RuleResults { problems: problems.cloned().collect(), ..RuleResults::default() };
         on_rules(state, Arc::new(rules), effects);
     }
     state.world.logs.on_report(report, advice);
@@ -195,14 +171,8 @@ fn new_problems(before: Option<&RuleResults>, rules: &RuleResults) -> Vec<Effect
 fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
     let logs = &state.world.logs;
     let verdict = logs.assessment().verdict;
-    let scanned = plan
-        .partitions()
-        .filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
-    let text = format!(
-        "Checked {}: {}.",
-        plural(scanned.count() as u64, "partition", "partitions"),
-        verdict.label()
-    );
+    let scanned = plan.partitions().filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
+    let text = format!("Checked {}: {}.", plural(scanned.count() as u64, "partition", "partitions"), verdict.label());
     let level = match verdict {
         StartVerdict::SafeToStart => Level::Note,
         StartVerdict::StartWithCare | StartVerdict::DoNotStart => Level::Warn,
@@ -211,9 +181,5 @@ fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
 }
 
 fn log(target: Target, level: Level, text: String) -> Effect {
-    Effect::Log {
-        target,
-        level,
-        text,
-    }
+    Effect::Log { target, level, text }
 }

@@ -5,13 +5,7 @@ use crate::app::state::{HostKey, State, log_key};
 use crate::app::{Effects, PaneId, command};
 
 /// Shows `pane` with the cursor on a row, which had this index and name in the clicked table.
-pub(super) fn on_row(
-    state: &mut State,
-    pane: PaneId,
-    index: usize,
-    name: &str,
-    effects: &mut Effects,
-) {
+pub(super) fn on_row(state: &mut State, pane: PaneId, index: usize, name: &str, effects: &mut Effects) {
     let is_overview = state.view.pane == PaneId::Overview;
     keys::show(state, pane, effects);
     if is_overview {
@@ -37,9 +31,7 @@ pub(super) fn on_row(
             view.cluster_volumes = None;
             view.volumes.select_named(&facts.report, name);
         }
-        PaneId::Replicas => view
-            .replicas
-            .select_listed(&world.cluster, is_overview, index, name),
+        PaneId::Replicas => view.replicas.select_listed(&world.cluster, is_overview, index, name),
         _ => {}
     }
 }

@@ -10,9 +10,7 @@ use crate::app::operation::Operation;
 use crate::app::state::advice::Offer;
 use crate::app::state::forms::CleanupSelection;
 use crate::app::state::free_space::{ADD_RECORDS, AfterRead, CANCEL, FreeFacts, FreeFocus};
-use crate::app::state::{
-    Field, FreeDialog, FreeStage, Overlay, Pending, State, Subject, Work, row_of,
-};
+use crate::app::state::{Field, FreeDialog, FreeStage, Overlay, Pending, State, Subject, Work, row_of};
 use crate::app::verdict::HostVerdict;
 use crate::app::{Effects, menu, volume_pane};
 use crate::plan::cleanup::{LiveWay, Way};
@@ -33,12 +31,7 @@ fn form(state: &mut State) -> Option<&mut FreeDialog> {
 }
 
 /// Opens the form. Without `dir` it uses the selected volume, the one with marks, that of the selected partition, or else the fullest one.
-pub(super) fn open(
-    state: &mut State,
-    target: Option<u64>,
-    dir: Option<PathBuf>,
-    effects: &mut Effects,
-) {
+pub(super) fn open(state: &mut State, target: Option<u64>, dir: Option<PathBuf>, effects: &mut Effects) {
     if let Some(refusal) = refusal(state) {
         return notify(state, effects, Level::Warn, refusal);
     }
@@ -75,28 +68,16 @@ pub(super) fn start_if_waiting(state: &mut State, effects: &mut Effects) {
     let report = world.volumes.as_ref().map(|facts| &facts.report);
     let selected = report.and_then(|report| state.view.volumes.dir(report));
     let selected = selected.filter(|_| is_in_front).map(|row| &*row.facts.dir);
-    let error = state
-        .view
-        .volumes
-        .error
-        .as_ref()
-        .or(world.list_error.as_ref());
+    let error = state.view.volumes.error.as_ref().or(world.list_error.as_ref());
     let marks = state.view.volumes.marks_in(|_| true);
     let marked = marks.first().map(|it| it.log_dir.as_path());
     // A next step that asks for this form means the fullest volume, whatever row is selected.
-    let partition =
-        menu::selected_partition(state).filter(|_| HostVerdict::of(state).next.key != Some('F'));
+    let partition = menu::selected_partition(state).filter(|_| HostVerdict::of(state).next.key != Some('F'));
     let of_partition = partition.and_then(|row| row_of(report?, &world.logs.dir_of(row)?.path));
-    match selected
-        .or(marked)
-        .or(of_partition.map(|row| &*row.facts.dir))
-        .or_else(|| volume_pane::fullest_dir(world))
-    {
+    match selected.or(marked).or(of_partition.map(|row| &*row.facts.dir)).or_else(|| volume_pane::fullest_dir(world)) {
         Some(dir) => read(state, dir.to_owned(), effects),
         None if report.is_some() || error.is_some() => {
-            let error = error
-                .map_or("This broker has no log dir.", String::as_str)
-                .to_owned();
+            let error = error.map_or("This broker has no log dir.", String::as_str).to_owned();
             if let Some(dialog) = form(state) {
                 dialog.error = Some(error);
             }
@@ -142,9 +123,7 @@ pub(super) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effect
         Some(Offer::Admin { request, .. }) => Some(request),
         _ => None,
     };
-    let Some(dialog) =
-        form(state).filter(|it| it.stage == FreeStage::Looking && it.dir == facts.dir)
-    else {
+    let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking && it.dir == facts.dir) else {
         return;
     };
     dialog.fields.real_dirs = facts.real_dirs;
@@ -180,11 +159,7 @@ pub(super) fn on_alternatives(state: &mut State, complete: FreeOffer) {
 }
 
 /// Takes the offer, if the form still waits for it.
-pub(super) fn on_offer(
-    state: &mut State,
-    offer: Result<Arc<FreeOffer>, String>,
-    effects: &mut Effects,
-) {
+pub(super) fn on_offer(state: &mut State, offer: Result<Arc<FreeOffer>, String>, effects: &mut Effects) {
     let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking) else {
         return;
     };
@@ -247,8 +222,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         }
         (Action::Choose(' ' | '+' | 'l'), FreeFocus::Volume) => next_volume(state, 1, effects),
         (Action::Choose('-' | 'h'), FreeFocus::Volume) => next_volume(state, -1, effects),
-        (Action::Choose(' ' | '+' | '-' | 'h' | 'l'), FreeFocus::Backup)
-        | (Action::Choose('n'), _) => {
+        (Action::Choose(' ' | '+' | '-' | 'h' | 'l'), FreeFocus::Backup) | (Action::Choose('n'), _) => {
             dialog.fields.backup = Some(match dialog.copies {
                 Copies::Kept => Copies::None,
                 Copies::None => Copies::Kept,
@@ -307,9 +281,7 @@ fn next_section(dialog: &mut FreeDialog, step: isize) {
     };
     let current = sections.iter().position(|it| *it == focus);
     let next = current.unwrap_or(sections.len() - 1).cast_signed() + step;
-    let next = next
-        .rem_euclid(sections.len().cast_signed())
-        .cast_unsigned();
+    let next = next.rem_euclid(sections.len().cast_signed()).cast_unsigned();
     match sections.get(next).copied().unwrap_or_default() {
         FreeFocus::Lines => dialog.focus_row(0),
         focus => set_focus(dialog, focus),
@@ -342,25 +314,16 @@ fn move_cursor(dialog: &mut FreeDialog, rows: isize) {
 /// Switches to the next or previous file system.
 fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
     let current = form(state).map(|dialog| dialog.dir.clone());
-    let next = state
-        .world
-        .volumes
-        .as_ref()
-        .zip(current)
-        .and_then(|(facts, dir)| {
-            let row = row_of(&facts.report, &dir)?;
-            let first = row.shares_with.as_ref().unwrap_or(&dir);
-            let firsts = facts
-                .report
-                .rows
-                .iter()
-                .filter(|it| it.shares_with.is_none());
-            let dirs: Vec<&PathBuf> = firsts.map(|row| &row.facts.dir).collect();
-            let at = dirs.iter().position(|dir| *dir == first)?;
-            let next = (at.cast_signed() + step).rem_euclid(dirs.len().cast_signed());
-            let next = *dirs.get(next.cast_unsigned())?;
-            (next != first).then(|| next.clone())
-        });
+    let next = state.world.volumes.as_ref().zip(current).and_then(|(facts, dir)| {
+        let row = row_of(&facts.report, &dir)?;
+        let first = row.shares_with.as_ref().unwrap_or(&dir);
+        let firsts = facts.report.rows.iter().filter(|it| it.shares_with.is_none());
+        let dirs: Vec<&PathBuf> = firsts.map(|row| &row.facts.dir).collect();
+        let at = dirs.iter().position(|dir| *dir == first)?;
+        let next = (at.cast_signed() + step).rem_euclid(dirs.len().cast_signed());
+        let next = *dirs.get(next.cast_unsigned())?;
+        (next != first).then(|| next.clone())
+    });
     if let Some(dir) = next {
         read(state, dir, effects);
     }

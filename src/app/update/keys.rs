@@ -13,8 +13,8 @@ use crate::present::records::Grain;
 use crate::present::service::ServiceAction;
 
 use super::{
-    acts, forms, free_space, leaders, live, mirror, notify, overlays, recovery, replicas, segments,
-    sorting, tasks, viewer, volumes,
+    acts, forms, free_space, leaders, live, mirror, notify, overlays, recovery, replicas, segments, sorting, tasks,
+    viewer, volumes,
 };
 
 /// Handles an action. An open dialog gets it first.
@@ -93,10 +93,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::Refresh => refresh(state, effects),
         Action::Freeze => freeze(state),
         Action::SaveScreen => save_screen(state, effects),
-        Action::Record(file) => effects.push(Effect::Record {
-            file,
-            known: known(&state.world),
-        }),
+        Action::Record(file) => effects.push(Effect::Record { file, known: known(&state.world) }),
         Action::Quit => quit(state, effects),
         Action::Do(act) => acts::on_operation(state, act, effects),
         Action::SetHandOver(hand_over) => acts::on_hand_over(state, hand_over, effects),
@@ -175,17 +172,11 @@ fn open_filter(state: &mut State, effects: &mut Effects) {
         _ => {}
     }
     let before = filter(state).clone();
-    state.view.overlays.push(Overlay::Filter {
-        input: tui_input::Input::default(),
-        before,
-    });
+    state.view.overlays.push(Overlay::Filter { input: tui_input::Input::default(), before });
 }
 
 pub(super) fn open_help(state: &mut State) {
-    state.view.overlays.push(Overlay::Help {
-        input: tui_input::Input::default(),
-        scroll: 0,
-    });
+    state.view.overlays.push(Overlay::Help { input: tui_input::Input::default(), scroll: 0 });
 }
 
 /// Saves the screen, unless the viewer's records are on it.
@@ -200,10 +191,7 @@ pub(super) fn save_screen(state: &mut State, effects: &mut Effects) {
 /// Opens the command line.
 pub(super) fn open_command(state: &mut State) {
     let candidates = command::complete("", state);
-    let line = CommandLine {
-        candidates,
-        ..CommandLine::default()
-    };
+    let line = CommandLine { candidates, ..CommandLine::default() };
     state.view.overlays.push(Overlay::Command(line));
 }
 
@@ -260,10 +248,7 @@ pub(super) fn quit(state: &mut State, effects: &mut Effects) {
 
 pub(super) fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
     // The partition that is open in the Recovery pane opens in the Segments pane too.
-    if pane == PaneId::Segments
-        && state.view.pane == PaneId::Recovery
-        && state.view.detail.is_some()
-    {
+    if pane == PaneId::Segments && state.view.pane == PaneId::Recovery && state.view.detail.is_some() {
         let world = state.shown();
         let key = state.selected_log().and_then(|row| {
             let dir = world.logs.dir_of(row)?;
@@ -330,11 +315,7 @@ pub(super) fn read_bytes(state: &mut State, effects: &mut Effects) {
     detail.asked.clone_from(&place);
     detail.bytes = None;
     if let Some((file, position)) = place {
-        effects.push(Effect::ReadBytes {
-            log: detail.log,
-            file,
-            position,
-        });
+        effects.push(Effect::ReadBytes { log: detail.log, file, position });
     }
 }
 
@@ -383,12 +364,7 @@ fn back(state: &mut State) {
 
 fn jump(state: &mut State, name: &str, effects: &mut Effects) {
     let Some(id) = command::find_log(name, state) else {
-        notify(
-            state,
-            effects,
-            Level::Warn,
-            &format!("There is no partition named {name} on this host."),
-        );
+        notify(state, effects, Level::Warn, &format!("There is no partition named {name} on this host."));
         return;
     };
     state.view.pane = PaneId::Recovery;
@@ -403,10 +379,7 @@ fn jump(state: &mut State, name: &str, effects: &mut Effects) {
 fn freeze(state: &mut State) {
     state.frozen = match state.frozen.take() {
         Some(_) => None,
-        None => Some(Box::new(Frozen {
-            world: state.world.clone(),
-            since: state.now,
-        })),
+        None => Some(Box::new(Frozen { world: state.world.clone(), since: state.now })),
     };
     state.view.table.touch();
     state.view.replicas.touch();

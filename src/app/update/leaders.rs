@@ -22,11 +22,7 @@ const MAX_CHANGES: usize = 3;
 /// Plans the election for the partition with this dir name, or for all that have no leader.
 pub(super) fn elect(state: &mut State, selected: Option<&str>, effects: &mut Effects) {
     let partition = selected.and_then(|it| parse_partition(it).ok());
-    plan(
-        state,
-        ClusterRequest::Elect(Vec::from_iter(partition)),
-        effects,
-    );
+    plan(state, ClusterRequest::Elect(Vec::from_iter(partition)), effects);
 }
 
 pub(super) fn plan(state: &mut State, request: ClusterRequest, effects: &mut Effects) {
@@ -88,9 +84,6 @@ pub(super) fn apply(state: &mut State, made: &ClusterReview, effects: &mut Effec
     state.view.overlays.clear();
     // A demo's hint describes the cluster before the change.
     state.view.hint = None;
-    state.world.live_work = Some(LiveWork {
-        what: leaders::action_text(&made.plan),
-        since: state.now,
-    });
+    state.world.live_work = Some(LiveWork { what: leaders::action_text(&made.plan), since: state.now });
     effects.push(AppEffect::ApplyElection(made.hash.clone()));
 }

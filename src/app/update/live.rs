@@ -26,10 +26,7 @@ const THROTTLES: [u64; 5] = [200 << 20, 100 << 20, 50 << 20, 10 << 20, 1 << 20];
 /// Requests a plan with the effect that makes it.
 pub(super) fn plan(state: &mut State, make: impl Into<AppEffect>, effects: &mut Effects) {
     state.view.overlays.clear();
-    state.world.live_work = Some(LiveWork {
-        what: "preparing a plan".to_owned(),
-        since: state.now,
-    });
+    state.world.live_work = Some(LiveWork { what: "preparing a plan".to_owned(), since: state.now });
     let text = "Asking the brokers for the effect of the change…";
     state.view.tell(Level::Note, text, state.now);
     effects.push(make);
@@ -43,10 +40,7 @@ pub(super) fn next_throttle(state: &mut State, effects: &mut Effects) {
         && state.world.live_work.is_none()
     {
         let is_lower = |rate: &u64| planned.throttle.is_none_or(|it| *rate < it);
-        let request = AppEffect::PlanBalance {
-            broker: planned.broker,
-            throttle: THROTTLES.into_iter().find(is_lower),
-        };
+        let request = AppEffect::PlanBalance { broker: planned.broker, throttle: THROTTLES.into_iter().find(is_lower) };
         // The dialog stays until the new plan replaces it, so that the next key does not reach the pane.
         let overlays = std::mem::take(&mut state.view.overlays);
         plan(state, request, effects);
@@ -55,13 +49,7 @@ pub(super) fn next_throttle(state: &mut State, effects: &mut Effects) {
 }
 
 /// Shows a plan. `command` does the same with Kafka's own tools.
-pub(super) fn show(
-    state: &mut State,
-    plan: Arc<LivePlan>,
-    hash: String,
-    command: String,
-    effects: &mut Effects,
-) {
+pub(super) fn show(state: &mut State, plan: Arc<LivePlan>, hash: String, command: String, effects: &mut Effects) {
     state.world.live_work = None;
     state.view.dialogs.is_lasting = matches!(state.view.dialogs.origin, Some(Overlay::WhatIf))
         && state.may_last(&plan)
@@ -77,12 +65,8 @@ fn is_short_of_space(state: &State) -> bool {
     let world = &state.world;
     let rows = world.volumes.iter().flat_map(|it| &it.report.rows);
     let mut others = world.cluster.facts.iter().flat_map(|it| &it.volumes);
-    rows.filter_map(|row| volume_pane::pressure(state, row))
-        .any(|it| it.is_tight())
-        || world
-            .logs
-            .report()
-            .is_some_and(|it| it.pressure.iter().any(Pressure::is_tight))
+    rows.filter_map(|row| volume_pane::pressure(state, row)).any(|it| it.is_tight())
+        || world.logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight))
         || others.any(|it| it.used_percent.is_some_and(|used| used >= NEARLY_FULL))
 }
 
@@ -154,15 +138,7 @@ pub(super) fn obstacle(state: &State, dialog: &LiveDialog) -> Option<String> {
         .session
         .refusal()
         .or_else(|| live_actions::busy(state))
-        .or_else(|| {
-            state
-                .view
-                .dialogs
-                .admin_checks
-                .get(&dialog.hash)?
-                .refusal
-                .clone()
-        })
+        .or_else(|| state.view.dialogs.admin_checks.get(&dialog.hash)?.refusal.clone())
 }
 
 /// Sends the confirmed plan to the brokers.
@@ -171,10 +147,7 @@ pub(super) fn apply(state: &mut State, effects: &mut Effects) {
         return;
     };
     dialog.applied = true;
-    state.world.live_work = Some(LiveWork {
-        what: dialog.plan.description(),
-        since: state.now,
-    });
+    state.world.live_work = Some(LiveWork { what: dialog.plan.description(), since: state.now });
     let hash = dialog.hash.clone();
     if state.view.dialogs.is_lasting {
         effects.push(AppEffect::ApplyLasting(hash));
@@ -184,22 +157,13 @@ pub(super) fn apply(state: &mut State, effects: &mut Effects) {
 }
 
 /// Reports the result of an applied plan.
-pub(super) fn on_applied(
-    state: &mut State,
-    hash: &str,
-    result: Result<Vec<String>, String>,
-    effects: &mut Effects,
-) {
+pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<String>, String>, effects: &mut Effects) {
     state.world.live_work = None;
     let (level, text) = match &result {
         Ok(lines) => (Level::Note, format!("Applied: {}", lines.join("; "))),
         Err(cause) => (Level::Error, cause.clone()),
     };
-    effects.push(Effect::Log {
-        target: Target::Audit,
-        level,
-        text: text.clone(),
-    });
+    effects.push(Effect::Log { target: Target::Audit, level, text: text.clone() });
     match open_dialog(state, hash) {
         Some(dialog) => (dialog.outcome, dialog.scroll) = (Some(result), 0),
         None => state.view.tell(level, text, state.now),
@@ -218,12 +182,8 @@ pub(super) fn on_applied(
     let is_election = (state.view.dialogs.cluster_plan.as_ref()).is_some_and(|it| it.hash == hash);
     // A move, a limit or a quota changes the next step for a volume.
     let logs = &state.world.logs;
-    let is_about_space = logs
-        .advice()
-        .is_some_and(|it| matches!(it.offer, Some(Offer::Admin { .. })))
-        || logs
-            .report()
-            .is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
+    let is_about_space = logs.advice().is_some_and(|it| matches!(it.offer, Some(Offer::Admin { .. })))
+        || logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
     if is_about_space || is_election && state.world.presence() == Some(&Presence::Down) {
         state.world.logs.on_check_started();
         effects.push(Effect::List);
@@ -265,11 +225,7 @@ pub(super) fn on_freed(state: &mut State, freeing: Freeing, effects: &mut Effect
         }
     }
     let deleted = |of: &Freeing| of.so_far.brokers.iter().map(|it| it.records).sum::<u64>();
-    let earlier = state
-        .world
-        .freeing
-        .iter()
-        .find(|of| of.hash == freeing.hash);
+    let earlier = state.world.freeing.iter().find(|of| of.hash == freeing.hash);
     let has_deleted_more = deleted(&freeing) > earlier.map_or(0, deleted);
     if freeing.stays.is_some() || has_deleted_more && state.world.retention.is_some() {
         segments::read(state, effects);

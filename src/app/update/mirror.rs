@@ -82,17 +82,13 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Choose('d'), _) => replicas::show_details(state, &details(state)),
         (Action::Choose('C'), _) => request_checklist(state, OffsetFiles::Skip, effects),
         (Action::Choose('E'), _) => request_checklist(state, OffsetFiles::Write, effects),
-        (Action::Choose('f'), MirrorPage::Groups(flow, None))
-            if !is_running(state, &flow.target) =>
-        {
+        (Action::Choose('f'), MirrorPage::Groups(flow, None)) if !is_running(state, &flow.target) => {
             request_checklist(state, OffsetFiles::Write, effects);
         }
-        (Action::Choose('f'), MirrorPage::Groups(_, None)) => {
-            match failover_actions::parse(&["set"], state) {
-                Ok(request) => acts::on_operation(state, Operation::Failover(request), effects),
-                Err(reason) => notify(state, effects, Level::Warn, &reason),
-            }
-        }
+        (Action::Choose('f'), MirrorPage::Groups(_, None)) => match failover_actions::parse(&["set"], state) {
+            Ok(request) => acts::on_operation(state, Operation::Failover(request), effects),
+            Err(reason) => notify(state, effects, Level::Warn, &reason),
+        },
         (Action::Choose('f'), _) => failover(state, effects),
         (Action::Choose('n'), MirrorPage::Flows) => {
             if let Some(Ok(world)) = state.shown().mirror.clone() {

@@ -129,10 +129,7 @@ fn on_released(state: &mut State, event: Event, effects: &mut Effects) {
         Event::Bytes { log, view } => {
             if let Some(detail) = &mut state.view.detail
                 && detail.log == log
-                && detail
-                    .asked
-                    .as_ref()
-                    .is_some_and(|(file, at)| *file == view.file && *at == view.position)
+                && detail.asked.as_ref().is_some_and(|(file, at)| *file == view.file && *at == view.position)
             {
                 detail.bytes = Some(view);
             }
@@ -198,9 +195,7 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     segments::on_tick(state, now, effects);
     // The result of a job waits for a key, however long the next check takes.
     let (world, notice) = (&state.world, state.view.notice.as_ref());
-    let is_result = notice
-        .zip(world.ended.as_ref())
-        .is_some_and(|(it, job)| it.at == job.at);
+    let is_result = notice.zip(world.ended.as_ref()).is_some_and(|(it, job)| it.at == job.at);
     if !is_result || world.presence() != Some(&Presence::Down) {
         expire_notice(state);
     }
@@ -219,9 +214,5 @@ fn list_failed(state: &mut State, cause: String, effects: &mut Effects) {
 /// Shows a notice and writes it to the log.
 fn notify(state: &mut State, effects: &mut Effects, level: Level, text: &str) {
     state.view.tell(level, text, state.now);
-    effects.push(Effect::Log {
-        target: Target::Krescue,
-        level,
-        text: text.to_owned(),
-    });
+    effects.push(Effect::Log { target: Target::Krescue, level, text: text.to_owned() });
 }

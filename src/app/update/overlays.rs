@@ -16,11 +16,7 @@ use super::{forms, free_space, keys, segments};
 const MAX_HELP_LINES: usize = 200;
 
 /// Gives `action` to the dialog on top. Returns it if no dialog is open.
-pub(super) fn on_action(
-    state: &mut State,
-    action: Action,
-    effects: &mut Effects,
-) -> Option<Action> {
+pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Effects) -> Option<Action> {
     let Some(top) = state.view.top() else {
         return Some(action);
     };
@@ -119,25 +115,11 @@ fn move_or_edit(state: &mut State, action: &Action) {
     let brokers = state.world.choices.len();
     match (state.view.top_mut(), action) {
         (Some(Overlay::Chooser { cursor }), _) => shift(cursor, action, brokers),
-        (
-            Some(Overlay::Kept {
-                items,
-                cursor,
-                refused,
-            }),
-            _,
-        ) => {
+        (Some(Overlay::Kept { items, cursor, refused }), _) => {
             *refused = None;
             shift(cursor, action, items.len());
         }
-        (
-            Some(Overlay::Acts {
-                items,
-                cursor,
-                refused,
-            }),
-            _,
-        ) => {
+        (Some(Overlay::Acts { items, cursor, refused }), _) => {
             *refused = None;
             shift(cursor, action, items.len());
         }
@@ -188,10 +170,7 @@ fn on_command(state: &mut State, mut line: CommandLine, action: &Action, effects
         Action::Complete(step) => complete(&mut line, *step, state),
         Action::MoveBy(rows) => {
             // Unlike Tab, this stops at both ends of the list.
-            let (from, last) = (
-                line.picked.map_or(-1, usize::cast_signed),
-                line.candidates.len().cast_signed() - 1,
-            );
+            let (from, last) = (line.picked.map_or(-1, usize::cast_signed), line.candidates.len().cast_signed() - 1);
             let step = (from + rows).min(last).max(0);
             line.picked = Some(0);
             complete(&mut line, step, state);

@@ -49,9 +49,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Effec
             view.open_list();
             return false;
         }
-        Action::SortBeside(_) | Action::SortReplicas { .. } | Action::TurnOrder
-            if shows_brokers =>
-        {
+        Action::SortBeside(_) | Action::SortReplicas { .. } | Action::TurnOrder if shows_brokers => {
             view.open_list();
             return false;
         }

@@ -6,12 +6,8 @@ use crate::app::state::{State, VolumeSort};
 /// Sorts the table of the pane in front.
 pub(super) fn on_action(state: &mut State, action: &Action) {
     let pane = state.view.pane;
-    let (table, replicas, volumes, mirror) = (
-        &mut state.view.table,
-        &mut state.view.replicas,
-        &mut state.view.volumes,
-        &mut state.view.mirror,
-    );
+    let (table, replicas, volumes, mirror) =
+        (&mut state.view.table, &mut state.view.replicas, &mut state.view.volumes, &mut state.view.mirror);
     match (action, pane) {
         (Action::SortBeside(step), PaneId::Volumes) => volumes.sort_beside(*step),
         (Action::SortBeside(step), PaneId::Mirror) => mirror.sort_beside(*step),

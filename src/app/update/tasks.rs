@@ -54,14 +54,7 @@ pub(super) fn save(state: &mut State, mut arguments: Vec<String>, effects: &mut 
         return state.view.tell(Level::Warn, text, state.now);
     }
     arguments.splice(..0, ["quarantine", "save"].map(str::to_owned));
-    run(
-        state,
-        Task::Report(Report {
-            title: "Save deleted records",
-            arguments,
-        }),
-        effects,
-    );
+    run(state, Task::Report(Report { title: "Save deleted records", arguments }), effects);
 }
 
 pub(super) fn ask(question: Question, effects: &mut Effects) {

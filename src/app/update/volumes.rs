@@ -63,26 +63,14 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
     };
     if has_changed_much(state) || state.view.volumes.loads.needs_walk {
         let took = state.view.volumes.polling.walk_ms;
-        walk_ms = took
-            .saturating_mul(PAUSE_PER_WALK)
-            .clamp(RECOUNT_MS, walk_ms);
+        walk_ms = took.saturating_mul(PAUSE_PER_WALK).clamp(RECOUNT_MS, walk_ms);
     }
     let view = &mut state.view.volumes;
     // The time is cleared until the answer arrives, so that a hanging disk does not collect threads.
-    if view
-        .polling
-        .sampled_at
-        .take_if(|at| is_older(*at, SAMPLE_MS))
-        .is_some()
-    {
+    if view.polling.sampled_at.take_if(|at| is_older(*at, SAMPLE_MS)).is_some() {
         effects.push(Effect::SampleVolumes);
     }
-    if !view.is_reading
-        && view
-            .polling
-            .walked_at
-            .is_some_and(|at| is_older(at, walk_ms))
-    {
+    if !view.is_reading && view.polling.walked_at.is_some_and(|at| is_older(at, walk_ms)) {
         read(state, effects);
     }
 }
@@ -90,10 +78,7 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
 /// Checks whether the usage of a volume is far from what it was when its files were counted.
 fn has_changed_much(state: &State) -> bool {
     let has_changed = |row: &VolumeRow| {
-        let (space, counted) = (
-            row.facts.space?,
-            state.view.volumes.counted.get(&row.facts.dir)?,
-        );
+        let (space, counted) = (row.facts.space?, state.view.volumes.counted.get(&row.facts.dir)?);
         Some(space.used().abs_diff(*counted) > space.total / VolumesView::RECOUNT_SHARE)
     };
     let mut rows = state.world.volumes.iter().flat_map(|it| &it.report.rows);
@@ -101,11 +86,7 @@ fn has_changed_much(state: &State) -> bool {
 }
 
 /// Takes the partial or complete result of a walk.
-pub(super) fn on_read(
-    state: &mut State,
-    result: Result<Arc<VolumesFacts>, String>,
-    effects: &mut Effects,
-) {
+pub(super) fn on_read(state: &mut State, result: Result<Arc<VolumesFacts>, String>, effects: &mut Effects) {
     let is_done = result.as_ref().map_or(true, |it| it.report.is_whole());
     state.view.volumes.is_reading = !is_done;
     state.view.volumes.error = result.as_ref().err().cloned();
@@ -137,9 +118,7 @@ pub(super) fn on_read(
 /// Puts the cursor on a failed log dir, or else on the fullest, until the operator moves it.
 fn select_worst(state: &mut State) {
     let mut rows = state.world.volumes.iter().flat_map(|it| &it.report.rows);
-    let failed = rows
-        .find(|it| volume_pane::needs_repair(it))
-        .map(|it| it.facts.dir.as_path());
+    let failed = rows.find(|it| volume_pane::needs_repair(it)).map(|it| it.facts.dir.as_path());
     if !state.view.volumes.has_selection()
         && let Some(dir) = failed.or_else(|| volume_pane::fullest_dir(&state.world))
     {
@@ -175,13 +154,11 @@ fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFact
     for facts in &mut walked {
         facts.space = dirs.get(&facts.dir).copied();
     }
-    view.samples.extend(walked.iter().filter_map(|facts| {
-        Some(UsedSample {
-            at,
-            volume: facts.volume.clone()?,
-            used: facts.space?.used(),
-        })
-    }));
+    view.samples.extend(
+        walked
+            .iter()
+            .filter_map(|facts| Some(UsedSample { at, volume: facts.volume.clone()?, used: facts.space?.used() })),
+    );
     *report = VolumeReport::of(walked, &view.samples.to_vec(), at, report.full_at);
     for (row, other) in report.rows.iter_mut().zip(other_bytes) {
         row.foreign = other;
@@ -194,12 +171,7 @@ fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFact
 }
 
 /// Takes the files of a partition, or of a directory outside the log dirs.
-pub(super) fn on_files(
-    state: &mut State,
-    dir: PathBuf,
-    name: String,
-    files: Result<Vec<FileUsage>, String>,
-) {
+pub(super) fn on_files(state: &mut State, dir: PathBuf, name: String, files: Result<Vec<FileUsage>, String>) {
     let view = &mut state.view.volumes;
     if is_outside_dir(name.as_ref()) {
         view.outside.insert(name, files);
@@ -281,11 +253,7 @@ fn details(state: &State) -> Option<Overlay> {
         lines.push(String::new());
     }
     lines.extend(volume_pane::figures(state, row));
-    Some(Overlay::Lines {
-        title: format!("Log dir {}", volume_pane::label(world, &row.facts.dir)),
-        lines,
-        scroll: 0,
-    })
+    Some(Overlay::Lines { title: format!("Log dir {}", volume_pane::label(world, &row.facts.dir)), lines, scroll: 0 })
 }
 
 /// Returns the dir name of the selected partition, or of the first partition of the selected topic.

@@ -18,23 +18,14 @@ pub(crate) fn details(state: &State) -> Overlay {
         lines.extend([String::new(), format!("Next: {}", verdict.next.text)]);
     }
     if let (Label::Start(_), Some(report)) = (verdict.kind, state.shown().logs.report()) {
-        let mut problems: Vec<_> = report
-            .problems
-            .iter()
-            .filter(|it| Impact::of(it) < Impact::Note)
-            .collect();
+        let mut problems: Vec<_> = report.problems.iter().filter(|it| Impact::of(it) < Impact::Note).collect();
         problems.order_by_key(|it| Impact::of(it));
         if !problems.is_empty() {
             lines.extend([String::new(), "# Problems".to_owned()]);
         }
         lines.extend(problems.into_iter().map(|it| {
-            let place = subject(it)
-                .map(|name| format!("{name}: "))
-                .unwrap_or_default();
-            format!(
-                "{place}{}",
-                finding_sentence(first_sentence(&it.finding.text))
-            )
+            let place = subject(it).map(|name| format!("{name}: ")).unwrap_or_default();
+            format!("{place}{}", finding_sentence(first_sentence(&it.finding.text)))
         }));
     }
     let scope = match verdict.kind {
@@ -43,14 +34,7 @@ pub(crate) fn details(state: &State) -> Overlay {
         _ => None,
     };
     if let Some(scope) = scope {
-        lines.extend([
-            String::new(),
-            format!("{scope} To check all segments, type :verify."),
-        ]);
+        lines.extend([String::new(), format!("{scope} To check all segments, type :verify.")]);
     }
-    Overlay::Lines {
-        title: "Verdict".to_owned(),
-        lines,
-        scroll: 0,
-    }
+    Overlay::Lines { title: "Verdict".to_owned(), lines, scroll: 0 }
 }

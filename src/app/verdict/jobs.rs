@@ -23,9 +23,7 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
     };
     let reason = match work.map(|it| (it, it.progress.phase)) {
         None => "krescue is comparing the plan with the disk.".to_owned(),
-        Some((work, _)) if work.stopping => {
-            "krescue is stopping the job after its current step.".to_owned()
-        }
+        Some((work, _)) if work.stopping => "krescue is stopping the job after its current step.".to_owned(),
         Some((_, Phase::Syncing | Phase::HandingOver | Phase::Ended)) => {
             "krescue is syncing its changes to disk.".to_owned()
         }
@@ -33,12 +31,8 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
     };
     let next = "wait for the job.";
     let label = match world.presence() {
-        Some(Presence::Running { .. }) if plan.is_some_and(|it| it.is_outside_only()) => {
-            Label::DiskFilling
-        }
-        Some(Presence::Running { .. }) if plan.is_some_and(|it| it.beside_broker) => {
-            Label::DiskFull
-        }
+        Some(Presence::Running { .. }) if plan.is_some_and(|it| it.is_outside_only()) => Label::DiskFilling,
+        Some(Presence::Running { .. }) if plan.is_some_and(|it| it.beside_broker) => Label::DiskFull,
         _ => Label::DO_NOT_START,
     };
     Some(HostVerdict::new(label, reason, next).with_urgency(Urgency::Busy))
@@ -80,10 +74,7 @@ pub(super) fn with_last_job(world: &World, disk: HostVerdict) -> HostVerdict {
     } else {
         disk.next
     };
-    let verdict = HostVerdict {
-        brief: disk.brief,
-        ..HostVerdict::new(label, disk.reason, next)
-    };
+    let verdict = HostVerdict { brief: disk.brief, ..HostVerdict::new(label, disk.reason, next) };
     verdict.after(&job.text)
 }
 
@@ -128,9 +119,7 @@ fn killed(world: &World, job: &KilledJob) -> Option<Unfinished> {
 }
 
 fn interrupted(world: &World, ended: &FinishedJob) -> Option<Unfinished> {
-    let was_cleanup = ended
-        .did
-        .is_some_and(|did| did.freed_bytes > 0 && did.moved_bytes == 0);
+    let was_cleanup = ended.did.is_some_and(|did| did.freed_bytes > 0 && did.moved_bytes == 0);
     let text = match &ended.outcome {
         _ if is_dismissed(world, ended.at) => return None,
         JobOutcome::Stopped => "The job was stopped before it finished.".to_owned(),
@@ -140,8 +129,7 @@ fn interrupted(world: &World, ended: &FinishedJob) -> Option<Unfinished> {
     Some(Unfinished {
         text,
         needs_command: world.plan.as_ref().is_some_and(|shown| {
-            shown.plan.undoes.is_some()
-                || !matches!(shown.plan.act, PlanKind::Recover | PlanKind::CleanUp)
+            shown.plan.undoes.is_some() || !matches!(shown.plan.act, PlanKind::Recover | PlanKind::CleanUp)
         }),
         needs_check: !was_cleanup,
     })

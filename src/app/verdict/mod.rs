@@ -70,9 +70,7 @@ impl HostVerdict {
             // A step without a key holds a command, which the header must not shorten.
             return match key {
                 Some(_) => verdict.before(reason).before(step),
-                None if verdict.is(Label::DO_NOT_START) => {
-                    verdict.with_detail(reason).with_detail(step)
-                }
+                None if verdict.is(Label::DO_NOT_START) => verdict.with_detail(reason).with_detail(step),
                 None => verdict.before(reason).with_detail(step),
             };
         }
@@ -126,11 +124,7 @@ impl HostVerdict {
     fn after(self, sentence: &str) -> Self {
         let reason = format!("{sentence} {}", self.reason);
         let brief = format!("{sentence} {}", self.brief);
-        Self {
-            reason,
-            brief,
-            ..self
-        }
+        Self { reason, brief, ..self }
     }
 
     /// Puts `sentence` after the reason.
@@ -164,17 +158,9 @@ fn old_facts(state: &State) -> Option<String> {
         return None;
     }
     let (what, at, limit) = match world.presence()? {
-        Presence::Down => (
-            "The partitions were read",
-            world.logs.checked_at()?,
-            OLD_SCAN_MS,
-        ),
+        Presence::Down => ("The partitions were read", world.logs.checked_at()?, OLD_SCAN_MS),
         _ if world.cluster.lost.is_some() => return None,
-        _ => (
-            "The cluster last answered",
-            world.cluster.facts.as_ref()?.at,
-            OLD_SAMPLE_MS,
-        ),
+        _ => ("The cluster last answered", world.cluster.facts.as_ref()?.at, OLD_SAMPLE_MS),
     };
     (state.now.0 - at.0 >= limit).then(|| format!("{what} {}.", age(at, state.now)))
 }
@@ -189,8 +175,7 @@ fn unlisted(state: &State, cause: &str) -> HostVerdict {
     HostVerdict::new(
         label,
         reason,
-        next::advised(state)
-            .unwrap_or_else(|| press('r', "to check again.").after("fix the cause, then")),
+        next::advised(state).unwrap_or_else(|| press('r', "to check again.").after("fix the cause, then")),
     )
 }
 
@@ -198,11 +183,9 @@ fn without_broker(state: &State) -> HostVerdict {
     let world = state.shown();
     let has_cluster = world.cluster.facts.is_some() || world.cluster.lost.is_some();
     match world.choices.len() as u64 {
-        0 if world.mirror.is_some() => HostVerdict::new(
-            Label::NoBroker,
-            "This host has no Kafka broker, so only MirrorMaker 2 is shown.",
-            "",
-        ),
+        0 if world.mirror.is_some() => {
+            HostVerdict::new(Label::NoBroker, "This host has no Kafka broker, so only MirrorMaker 2 is shown.", "")
+        }
         0 if has_cluster => running::verdict(state),
         0 | 1 => HostVerdict::new(Label::Checking, "Inspecting the broker.", ""),
         found => HostVerdict::new(
@@ -222,12 +205,7 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
             let stops = || world.logs.dirs.iter().map(|dir| dir.stop);
             let is_unclean = stops().any(|stop| stop == Some(StopState::Unclean));
             // Log dirs that were only formatted look like those of a crash.
-            if is_unclean
-                && world
-                    .logs
-                    .rows()
-                    .all(|row| row.dir_name == METADATA_LOG_DIR)
-            {
+            if is_unclean && world.logs.rows().all(|row| row.dir_name == METADATA_LOG_DIR) {
                 ("STOPPED", Urgency::Work)
             } else if is_unclean && world.logs.last_stop().is_some_and(LastStop::was_asked_for) {
                 ("STOPPED (unclean)", Urgency::Danger)

@@ -23,21 +23,13 @@ pub(crate) struct Next {
 
 impl<T: Into<String>> From<T> for Next {
     fn from(text: T) -> Self {
-        Self {
-            text: text.into(),
-            key: None,
-            in_pane: None,
-        }
+        Self { text: text.into(), key: None, in_pane: None }
     }
 }
 
 /// Returns the step of a key. `purpose` follows the key: `to check again.`
 pub(super) fn press(key: char, purpose: &str) -> Next {
-    Next {
-        text: format!("press {key} {purpose}"),
-        key: Some(key),
-        in_pane: None,
-    }
+    Next { text: format!("press {key} {purpose}"), key: Some(key), in_pane: None }
 }
 
 /// Returns the step that opens `pane`. `then` is the step for an operator who is already there.
@@ -55,11 +47,7 @@ pub(super) fn fix_and_check() -> Next {
 }
 
 pub(super) fn see_full_volume() -> Next {
-    open(
-        PaneId::Volumes,
-        "to see what fills it.",
-        "press F to free space, or enlarge the volume.",
-    )
+    open(PaneId::Volumes, "to see what fills it.", "press F to free space, or enlarge the volume.")
 }
 
 /// Returns the step for the newest temporary change. Restoring a size limit would fill the volume again.
@@ -75,10 +63,7 @@ pub(super) fn settle_setting(state: &State) -> Next {
     if plan.limits_size() {
         return format!("type :{keep} to keep this limit.").into();
     }
-    press(
-        'U',
-        &format!("to restore it once its cause is gone, or type :{keep}"),
-    )
+    press('U', &format!("to restore it once its cause is gone, or type :{keep}"))
 }
 
 impl Next {
@@ -105,22 +90,12 @@ impl Next {
 pub(super) fn advised(state: &State) -> Option<Next> {
     let advice = state.shown().logs.advice()?;
     Some(match (&advice.offer, &advice.step) {
-        (Some(Offer::Plan { action, .. } | Offer::Admin { action, .. }), _)
-            if state.session.forbidden().is_some() =>
-        {
-            press(
-                'R',
-                &format!("to preview the plan to {action}. This session cannot apply it."),
-            )
+        (Some(Offer::Plan { action, .. } | Offer::Admin { action, .. }), _) if state.session.forbidden().is_some() => {
+            press('R', &format!("to preview the plan to {action}. This session cannot apply it."))
         }
-        (Some(Offer::Version), _) => press(
-            'R',
-            "to enter the broker's Kafka version. The repair depends on it.",
-        ),
+        (Some(Offer::Version), _) => press('R', "to enter the broker's Kafka version. The repair depends on it."),
         (Some(offer), _) => press('R', &format!("to {}.", offer.action())),
-        (None, _) if advice.asks_about_files => {
-            press('F', "to move or delete files that are not Kafka's.")
-        }
+        (None, _) if advice.asks_about_files => press('F', "to move or delete files that are not Kafka's."),
         (None, StepKind::Outside(text)) => service_step(state).unwrap_or_else(|| text.into()),
         (None, _) => return None,
     })
@@ -133,36 +108,22 @@ pub(super) fn free_served_volume(state: &State) -> Next {
         return "wait. Kafka is freeing space. F lists more ways.".into();
     }
     let has_plan = logs.advice().is_some_and(|it| it.offer.is_some());
-    advised(state)
-        .filter(|_| has_plan)
-        .unwrap_or_else(|| press('F', "to free space."))
+    advised(state).filter(|_| has_plan).unwrap_or_else(|| press('F', "to free space."))
 }
 
 /// Returns the check's step with its key, if it ends in a start or is a stop, and this session can run that.
 fn service_step(state: &State) -> Option<Next> {
-    let report = state
-        .shown()
-        .logs
-        .report()
-        .filter(|_| state.can_start_and_stop())?;
+    let report = state.shown().logs.report().filter(|_| state.can_start_and_stop())?;
     match report.next.as_ref()?.code.as_deref()? {
-        STOP_BROKER => Some(press(
-            STOP_KEY,
-            "to stop the broker now, before it is restarted.",
-        )),
-        NextStep::DIR_OFFLINE => Some(press(
-            STOP_KEY,
-            "to stop the broker. Only a restart brings its offline log dir back.",
-        )),
-        _ if report.assessment.verdict == StartVerdict::DoNotStart => None,
-        NextStep::STOP_PRODUCERS => {
-            Some(press(START_KEY, "to start the broker.").after("stop the producers, then"))
+        STOP_BROKER => Some(press(STOP_KEY, "to stop the broker now, before it is restarted.")),
+        NextStep::DIR_OFFLINE => {
+            Some(press(STOP_KEY, "to stop the broker. Only a restart brings its offline log dir back."))
         }
+        _ if report.assessment.verdict == StartVerdict::DoNotStart => None,
+        NextStep::STOP_PRODUCERS => Some(press(START_KEY, "to start the broker.").after("stop the producers, then")),
         code => {
-            let failure = report
-                .problems
-                .iter()
-                .find(|it| it.rule == LAST_STOP && code_name(it.finding.code) == code)?;
+            let failure =
+                report.problems.iter().find(|it| it.rule == LAST_STOP && code_name(it.finding.code) == code)?;
             Some(remedy_then_start(failure, Some(&format!("press {START_KEY}."))).into())
         }
     }
@@ -178,10 +139,7 @@ pub(super) fn start_command(state: &State) -> String {
     }
     let broker = state.shown().broker.as_ref();
     match broker.and_then(|broker| broker.supervisor.as_ref()) {
-        Some(unit) => format!(
-            "start the broker: systemctl start {}",
-            shell::quote(&unit.name)
-        ),
+        Some(unit) => format!("start the broker: systemctl start {}", shell::quote(&unit.name)),
         None => "start the broker.".to_owned(),
     }
 }

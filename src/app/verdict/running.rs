@@ -15,9 +15,7 @@ use crate::present::admin::report::readable_description;
 use crate::plan::volumes::{DirState, VolumeRow};
 use crate::present::facts::Presence;
 use crate::present::health::cluster::{ClusterHealth, Membership};
-use crate::present::health::{
-    Activity, ClusterAnswer, DirHealth, Health, HealthFacts, HealthStep, Startup,
-};
+use crate::present::health::{Activity, ClusterAnswer, DirHealth, Health, HealthFacts, HealthStep, Startup};
 use crate::present::text::{age, clock, recent_age};
 use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;
@@ -36,8 +34,7 @@ pub(super) fn phase(state: &State) -> Option<Phase> {
     let is_current = world.presence() == Some(&Presence::Running { pid: seen.pid });
     let is_over = match seen.phase {
         Phase::Launching(at) => {
-            state.now.0 - at.0 > MAX_LAUNCH_MS
-                || world.boot.as_ref().is_some_and(|it| it.seen >= at)
+            state.now.0 - at.0 > MAX_LAUNCH_MS || world.boot.as_ref().is_some_and(|it| it.seen >= at)
         }
         Phase::Running => true,
         Phase::Stopping(_) | Phase::OtherKrescue(_) => false,
@@ -48,8 +45,7 @@ pub(super) fn phase(state: &State) -> Option<Phase> {
 /// Returns the sums, unless the cluster has stopped answering or the broker was still starting when it answered.
 fn health(world: &World) -> Option<&ClusterHealth> {
     let facts = world.cluster.facts.as_ref()?;
-    (world.cluster.lost.is_none() && !world.logs.is_before_startup(facts.at))
-        .then_some(&world.health)
+    (world.cluster.lost.is_none() && !world.logs.is_before_startup(facts.at)).then_some(&world.health)
 }
 
 /// Returns what the local metadata log shows about a broker that has just started.
@@ -79,12 +75,9 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
         }
         _ => key_of(state, health.step),
     };
-    let mut verdict =
-        HostVerdict::new(health.label, health.reason, next).with_urgency(health.urgency);
+    let mut verdict = HostVerdict::new(health.label, health.reason, next).with_urgency(health.urgency);
     if is_setting {
-        verdict
-            .brief
-            .truncate(first_sentence(&verdict.reason).len());
+        verdict.brief.truncate(first_sentence(&verdict.reason).len());
     }
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
     if let Some(Phase::Stopping(at)) = phase(state) {
@@ -96,8 +89,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
         let reason = "Kafka has started. The recording holds no answer from the cluster.";
         HostVerdict::new(Label::Started, reason, "")
     } else if is_unrecorded {
-        let reason =
-            "The broker is running. The recording has no answer from the cluster up to this point.";
+        let reason = "The broker is running. The recording has no answer from the cluster up to this point.";
         HostVerdict::new(Label::Unknown, reason, "")
     } else {
         verdict
@@ -128,10 +120,7 @@ fn facts(state: &State) -> HealthFacts<'_> {
             (_, None) => Activity::Serving,
         },
         check: world.logs.startup_check(),
-        startup_problems: world
-            .booting()
-            .map(|it| it.once.troubles.as_slice())
-            .unwrap_or_default(),
+        startup_problems: world.booting().map(|it| it.once.troubles.as_slice()).unwrap_or_default(),
         startup_losses: boot.map_or(0, Boot::losses),
         dirs: dirs.collect(),
         cluster: match health(world) {
@@ -142,12 +131,7 @@ fn facts(state: &State) -> HealthFacts<'_> {
         is_remote: world.broker.is_none(),
         has_hidden_topics: !world.cluster.hidden.is_empty(),
         in_sync_in: local_broker(state).map(|broker| broker.eta),
-        replicas: world
-            .cluster
-            .facts
-            .as_ref()
-            .map(|it| &*it.rows)
-            .unwrap_or_default(),
+        replicas: world.cluster.facts.as_ref().map(|it| &*it.rows).unwrap_or_default(),
         diagnoses: world.logs.diagnoses(),
         catch_up: catch_up(world).cloned(),
         emergency_settings: settings.collect(),
@@ -173,24 +157,17 @@ fn key_of(state: &State, step: HealthStep) -> Next {
     let partitions = |purpose| open(PaneId::Recovery, purpose, "select a partition for details.");
     let volumes = |purpose, then| open(PaneId::Volumes, purpose, then);
     match step {
-        HealthStep::FreeSpace
-        | HealthStep::SeeDamage
-        | HealthStep::RepairDisk(DirState::Offline)
+        HealthStep::FreeSpace | HealthStep::SeeDamage | HealthStep::RepairDisk(DirState::Offline)
             if let Some(next) = advised(state) =>
         {
             next
         }
-        HealthStep::StopNow(_) if state.can_start_and_stop() => {
-            press(STOP_KEY, "to stop the broker now.")
-        }
+        HealthStep::StopNow(_) if state.can_start_and_stop() => press(STOP_KEY, "to stop the broker now."),
         HealthStep::RecoverOffline(_) if state.can_start_and_stop() => {
             press(STOP_KEY, "to stop the broker for an offline recovery.")
         }
         HealthStep::Diagnosed(found) => {
-            let (key, words) = found
-                .on_screen
-                .clone()
-                .unwrap_or_else(|| (None, found.step_text()));
+            let (key, words) = found.on_screen.clone().unwrap_or_else(|| (None, found.step_text()));
             let mut next = Next::from(words);
             next.key = key;
             next
@@ -198,21 +175,18 @@ fn key_of(state: &State, step: HealthStep) -> Next {
         HealthStep::Nothing => "".into(),
         HealthStep::Plain(text) | HealthStep::StopNow(text) => text.into(),
         HealthStep::Replicas(purpose, then) => open(PaneId::Replicas, &purpose, &then),
-        HealthStep::FollowStartup => press('2', "to watch each partition.")
-            .after("wait, or")
-            .in_pane(PaneId::Recovery, "wait for the startup."),
+        HealthStep::FollowStartup => {
+            press('2', "to watch each partition.").after("wait, or").in_pane(PaneId::Recovery, "wait for the startup.")
+        }
         HealthStep::RecoverOffline(Some(command)) => {
             format!("stop the broker for an offline recovery: {command}").into()
         }
-        HealthStep::RecoverOffline(None) => {
-            press('R', "to recover it offline.").after("stop the broker, then")
-        }
+        HealthStep::RecoverOffline(None) => press('R', "to recover it offline.").after("stop the broker, then"),
         HealthStep::FreeWhileServed => free_served_volume(state),
         HealthStep::FreeSpace => see_full_volume(),
-        HealthStep::RepairDisk(_) => volumes(
-            "to see the cause.",
-            "repair or replace the disk, then restart the broker.",
-        ),
+        HealthStep::RepairDisk(_) => {
+            volumes("to see the cause.", "repair or replace the disk, then restart the broker.")
+        }
         HealthStep::RestoreSetting => super::next::settle_setting(state),
         HealthStep::SeeLosses => partitions("to see what was lost."),
         HealthStep::SeeDamage => partitions("for details."),

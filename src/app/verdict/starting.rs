@@ -27,9 +27,7 @@ pub(super) fn with_failures(state: &State, disk: HostVerdict) -> HostVerdict {
     // Only the watch knows of a kill by the kernel, but the report has any error that was logged.
     let is_reported = last_stop.is_some_and(|it| it.brief.is_some() && (it.is_error || is_blocked));
     match label {
-        _ if world.logs.is_judged_by_rows() && !is_blocked => {
-            HostVerdict::new(label, reason, fix_and_check())
-        }
+        _ if world.logs.is_judged_by_rows() && !is_blocked => HostVerdict::new(label, reason, fix_and_check()),
         Label::CrashLoop => disk.after("The broker is in a crash loop."),
         _ if is_reported => disk,
         _ if is_blocked => disk.after("The last startup failed."),
@@ -38,21 +36,12 @@ pub(super) fn with_failures(state: &State, disk: HostVerdict) -> HostVerdict {
 }
 
 fn failure(world: &World) -> Option<(Label, String)> {
-    let repaired = world.ended.as_ref().filter(|ended| {
-        matches!(
-            ended.outcome,
-            JobOutcome::Done | JobOutcome::DoneButLeft { .. }
-        )
-    });
-    let settled_at: Option<Timestamp> = repaired
-        .map(|ended| ended.at)
-        .max(world.logs.failures_dismissed_at());
+    let repaired =
+        world.ended.as_ref().filter(|ended| matches!(ended.outcome, JobOutcome::Done | JobOutcome::DoneButLeft { .. }));
+    let settled_at: Option<Timestamp> = repaired.map(|ended| ended.at).max(world.logs.failures_dismissed_at());
     let Some(boot) = world.boot.as_ref().filter(|boot| !boot.is_up()) else {
         let history = world.failed_boots().filter(|_| settled_at.is_none())?;
-        return Some((
-            Label::CrashLoop,
-            sentence(without_label(&while_down(history)?)),
-        ));
+        return Some((Label::CrashLoop, sentence(without_label(&while_down(history)?))));
     };
     if settled_at.is_some_and(|at| at >= boot.report.at) {
         return None;

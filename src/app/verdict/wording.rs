@@ -28,10 +28,7 @@ pub(crate) fn gist(text: &str) -> String {
 pub(super) fn failure_gist(text: &str) -> String {
     let suffix = text.rfind("Exception:").max(text.rfind("Error:"));
     let exception = suffix.and_then(|at| text.get(text.get(..at)?.rfind(['.', ' '])? + 1..));
-    exception.map_or_else(
-        || text.to_owned(),
-        |it| format!("Kafka failed: {}", first_sentence(it)),
-    )
+    exception.map_or_else(|| text.to_owned(), |it| format!("Kafka failed: {}", first_sentence(it)))
 }
 
 /// Returns the short name of the partition, file or log dir that a problem is in.
@@ -50,9 +47,11 @@ pub(super) fn dir_label(world: &World, path: &Path) -> String {
 
 /// Replaces the path of each log dir in `text` with its short name.
 pub(crate) fn with_dir_labels(world: &World, text: &str) -> String {
-    world.logs.dirs.iter().fold(text.to_owned(), |text, dir| {
-        replace_path(&text, &dir.path.to_string_lossy(), &dir.label)
-    })
+    world
+        .logs
+        .dirs
+        .iter()
+        .fold(text.to_owned(), |text, dir| replace_path(&text, &dir.path.to_string_lossy(), &dir.label))
 }
 
 /// Replaces `path` where it is a whole path or the parent of one.
@@ -87,27 +86,18 @@ mod tests {
     fn a_sentence_keeps_the_spelling_of_names() {
         assert_eq!(sentence("the disk is full"), "The disk is full.");
         assert_eq!(sentence("orders-1 is locked"), "orders-1 is locked.");
-        assert_eq!(
-            sentence("krescue cannot read it."),
-            "krescue cannot read it."
-        );
+        assert_eq!(sentence("krescue cannot read it."), "krescue cannot read it.");
         assert_eq!(sentence("/data is missing"), "/data is missing.");
     }
 
     #[test]
     fn only_the_log_dir_itself_gets_its_label() {
         let text = "/k/d1/t-0, /k/d10, /old/k/d1, /k/d1.bak and /k/d1.";
-        assert_eq!(
-            replace_path(text, "/k/d1", "d1"),
-            "d1/t-0, /k/d10, /old/k/d1, /k/d1.bak and d1."
-        );
+        assert_eq!(replace_path(text, "/k/d1", "d1"), "d1/t-0, /k/d10, /old/k/d1, /k/d1.bak and d1.");
     }
 
     #[test]
     fn a_period_in_a_file_name_ends_no_sentence() {
-        assert_eq!(
-            first_sentence("0.log is short. Kafka trims it."),
-            "0.log is short."
-        );
+        assert_eq!(first_sentence("0.log is short. Kafka trims it."), "0.log is short.");
     }
 }

@@ -29,10 +29,7 @@ impl From<HandOverArg> for HandOver {
 
 /// Whether to apply a plan, and how it is confirmed.
 #[derive(Debug, Clone, Default, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct Answers {
     /// Apply the plan after you confirm it
     #[arg(long, visible_alias = "execute")]

@@ -43,6 +43,5 @@ pub struct BalanceArgs {
 fn parse_throttle(text: &str) -> Result<u64, String> {
     let rate = parse_rate(text)?;
     let fits = i64::try_from(rate).is_ok();
-    fits.then_some(rate)
-        .ok_or_else(|| "the rate is too large".to_owned())
+    fits.then_some(rate).ok_or_else(|| "the rate is too large".to_owned())
 }

@@ -16,10 +16,7 @@ use crate::terms::shell;
 
 /// What to delete. Exactly one field is set.
 #[derive(Debug, Clone, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 #[group(required = true, multiple = false)]
 pub struct CleanupWhat {
     /// Free at least this much (50GiB, 10%) on the volume of --on: stale files first, valid records last
@@ -38,10 +35,7 @@ pub struct CleanupWhat {
 
 /// Arguments of `cleanup`.
 #[derive(Debug, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct CleanupArgs {
     /// The files or segments to delete.
     #[command(flatten)]
@@ -50,11 +44,7 @@ pub struct CleanupArgs {
     #[arg(long, value_name = "DIR")]
     pub on: Option<PathBuf>,
     /// Work on the log dir of --on while the broker is running. That dir must be offline, unless --select names only files that are not Kafka's
-    #[arg(
-        long = "while-running",
-        requires = "on",
-        visible_alias = "beside-broker"
-    )]
+    #[arg(long = "while-running", requires = "on", visible_alias = "beside-broker")]
     pub beside_broker: bool,
     /// Delete by other limits, such as retention.ms=3d. This loses valid records
     #[arg(long, value_name = "KEY=VALUE,..", requires = "past_retention", value_parser = WhatIf::parse)]
@@ -132,26 +122,14 @@ impl CleanupArgs {
             Some(Quarantine::None) => Copies::None,
             Some(Quarantine::Dir(_)) | None => Copies::Kept,
         };
-        let ask = match (
-            self.what.past_retention.clone(),
-            self.what_if,
-            self.what.free,
-        ) {
-            (Some(names), Some(limits), _) => CleanupAsk::Shorten(Shorten {
-                names,
-                limits,
-                copies,
-            }),
+        let ask = match (self.what.past_retention.clone(), self.what_if, self.what.free) {
+            (Some(names), Some(limits), _) => CleanupAsk::Shorten(Shorten { names, limits, copies }),
             (Some(names), None, _) => CleanupAsk::PastRetention(names),
             (None, _, Some(bytes)) => CleanupAsk::Free(bytes),
             (None, _, None) if self.what.strays => CleanupAsk::Strays,
             (None, _, None) => CleanupAsk::Leftovers,
         };
-        CleanupRequest {
-            ask,
-            on: self.on.clone(),
-            copies,
-        }
+        CleanupRequest { ask, on: self.on.clone(), copies }
     }
 
     /// Returns the arguments that make the same plan again, quoted for a shell.

@@ -6,12 +6,11 @@ use clap::Subcommand;
 
 use super::demo::DemoArgs;
 use super::{
-    AcceptLossArgs, AuditArgs, BalanceArgs, CleanupArgs, CleanupChoiceArgs, CompletionsArgs,
-    CordonArgs, DeleteRecordsArgs, DumpArgs, ElectArgs, EvacuateArgs, ExportArgs, GroupsArgs,
-    JobArgs, JobsArgs, MetadataArgs, MirrorArgs, MoveArgs, PreflightArgs, PrescanArgs,
-    QuarantineAction, QuotaArgs, ReassignmentArgs, RecoverArgs, RecoverDonorArgs, ReplayArgs,
-    ReplicasArgs, RescuePodArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs, StatusArgs,
-    StopArgs, TransactionsArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
+    AcceptLossArgs, AuditArgs, BalanceArgs, CleanupArgs, CleanupChoiceArgs, CompletionsArgs, CordonArgs,
+    DeleteRecordsArgs, DumpArgs, ElectArgs, EvacuateArgs, ExportArgs, GroupsArgs, JobArgs, JobsArgs, MetadataArgs,
+    MirrorArgs, MoveArgs, PreflightArgs, PrescanArgs, QuarantineAction, QuotaArgs, ReassignmentArgs, RecoverArgs,
+    RecoverDonorArgs, ReplayArgs, ReplicasArgs, RescuePodArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs,
+    StatusArgs, StopArgs, TransactionsArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
 };
 use crate::terms::TopicPartition;
 

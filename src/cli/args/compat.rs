@@ -3,10 +3,10 @@
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 
 use super::{
-    AuditArgs, CleanupArgs, CompletionsArgs, CordonArgs, DeleteRecordsArgs, DumpArgs, GlobalArgs,
-    JobArgs, JobsArgs, MirrorArgs, MoveArgs, PreflightArgs, QuarantineArgs, QuotaArgs, RecoverArgs,
-    ReplayArgs, ReplicasArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs, StatusArgs,
-    StopArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
+    AuditArgs, CleanupArgs, CompletionsArgs, CordonArgs, DeleteRecordsArgs, DumpArgs, GlobalArgs, JobArgs, JobsArgs,
+    MirrorArgs, MoveArgs, PreflightArgs, QuarantineArgs, QuotaArgs, RecoverArgs, ReplayArgs, ReplicasArgs,
+    RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs, StatusArgs, StopArgs, TruncateArgs, UndoArgs, VerifyArgs,
+    VolumesArgs, WatchArgs,
 };
 use crate::settings::parse_size;
 

@@ -5,10 +5,7 @@ use std::path::PathBuf;
 use clap::Args as ClapArgs;
 
 /// Arguments of `dump`.
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 #[derive(Debug, ClapArgs)]
 pub struct DumpArgs {
     /// The file to decode. Its name gives its format

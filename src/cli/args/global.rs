@@ -11,10 +11,7 @@ use crate::terms::{KafkaVersion, Timestamp};
 /// The options that may come before or after the command.
 #[derive(Debug, Clone, Default, ClapArgs)]
 #[command(next_help_heading = "Global options")]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct GlobalArgs {
     /// The broker's server.properties
     ///
@@ -31,12 +28,7 @@ pub struct GlobalArgs {
     /// Brokers to connect to (or --bootstrap-server)
     ///
     /// The list is comma-separated. The default is the listener of this host's broker.
-    #[arg(
-        long,
-        global = true,
-        value_name = "HOST:PORT",
-        alias = "bootstrap-server"
-    )]
+    #[arg(long, global = true, value_name = "HOST:PORT", alias = "bootstrap-server")]
     pub bootstrap: Option<String>,
 
     /// Client properties (TLS, SASL), as for Kafka's tools

@@ -18,68 +18,28 @@ const COMMANDS: [(&str, &str); 10] = [
         "repair fix rescue",
         "krescue preflight names the repair that is needed; krescue recover plans the one after a crash",
     ),
-    (
-        "lag isr urp",
-        "krescue replicas shows the lag of replicas, and krescue groups that of consumers",
-    ),
-    (
-        "health info describe",
-        "krescue status shows the state of the broker",
-    ),
-    (
-        "df du disk disks space usage",
-        "krescue volumes shows what fills the disks",
-    ),
-    (
-        "free clean prune purge delete",
-        "krescue cleanup lists the ways to free space",
-    ),
-    (
-        "ls list topics partitions",
-        "krescue segments lists the topics of this broker",
-    ),
-    (
-        "rollback revert restore",
-        "krescue undo lists the plans that can be undone",
-    ),
-    (
-        "start restart",
-        "krescue preflight checks whether the broker may start; krescue watch follows its startup",
-    ),
-    (
-        "dashboard tui ui top",
-        "krescue without a command opens the dashboard",
-    ),
+    ("lag isr urp", "krescue replicas shows the lag of replicas, and krescue groups that of consumers"),
+    ("health info describe", "krescue status shows the state of the broker"),
+    ("df du disk disks space usage", "krescue volumes shows what fills the disks"),
+    ("free clean prune purge delete", "krescue cleanup lists the ways to free space"),
+    ("ls list topics partitions", "krescue segments lists the topics of this broker"),
+    ("rollback revert restore", "krescue undo lists the plans that can be undone"),
+    ("start restart", "krescue preflight checks whether the broker may start; krescue watch follows its startup"),
+    ("dashboard tui ui top", "krescue without a command opens the dashboard"),
 ];
 const OPTIONS: [(&str, &str); 5] = [
     (
         "--delete-from --delete-after --delete-before --delete-before-time",
         "truncate --delete-from deletes the newest records, and delete-records --delete-before the oldest",
     ),
-    (
-        "-o --output --format",
-        "for JSON, add --json after the command",
-    ),
-    (
-        "-y -f --force",
-        "a plan is applied with --apply; scripts confirm it with --yes-to-all",
-    ),
-    (
-        "-t --topic --topics",
-        "a command that can be narrowed takes the topic without an option: krescue scan orders",
-    ),
-    (
-        "--dry-run",
-        "a command that has a plan takes --dry-run after its name: krescue recover --dry-run",
-    ),
+    ("-o --output --format", "for JSON, add --json after the command"),
+    ("-y -f --force", "a plan is applied with --apply; scripts confirm it with --yes-to-all"),
+    ("-t --topic --topics", "a command that can be narrowed takes the topic without an option: krescue scan orders"),
+    ("--dry-run", "a command that has a plan takes --dry-run after its name: krescue recover --dry-run"),
 ];
 
 /// Replaces clap's suggestions, which go by spelling, if the meaning of the wrong word is known.
-pub(super) fn with_hint(
-    mut error: clap::Error,
-    root: &clap::Command,
-    words: &[OsString],
-) -> clap::Error {
+pub(super) fn with_hint(mut error: clap::Error, root: &clap::Command, words: &[OsString]) -> clap::Error {
     let (context, known): (_, &[(&str, &str)]) = match error.kind() {
         ErrorKind::InvalidSubcommand => (ContextKind::InvalidSubcommand, &COMMANDS),
         ErrorKind::UnknownArgument => (ContextKind::InvalidArg, &OPTIONS),
@@ -90,37 +50,26 @@ pub(super) fn with_hint(
         return error;
     };
     let applies = match context {
-        ContextKind::InvalidSubcommand => words
-            .iter()
-            .take_while(|it| **it != *word)
-            .all(|it| root.find_subcommand(it).is_none()),
-        ContextKind::InvalidValue => error
-            .get(ContextKind::InvalidArg)
-            .is_some_and(|it| it.to_string().contains("TOPIC[-N]")),
+        ContextKind::InvalidSubcommand => {
+            words.iter().take_while(|it| **it != *word).all(|it| root.find_subcommand(it).is_none())
+        }
+        ContextKind::InvalidValue => {
+            error.get(ContextKind::InvalidArg).is_some_and(|it| it.to_string().contains("TOPIC[-N]"))
+        }
         _ => true,
     };
-    let guessed = known
-        .iter()
-        .find(|(guesses, _)| guesses.split(' ').any(|it| it == word));
-    if applies
-        && let Some(hint) = guessed
-            .map(|(_, hint)| (*hint).to_owned())
-            .or_else(|| path_hint(&word))
-    {
+    let guessed = known.iter().find(|(guesses, _)| guesses.split(' ').any(|it| it == word));
+    if applies && let Some(hint) = guessed.map(|(_, hint)| (*hint).to_owned()).or_else(|| path_hint(&word)) {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
-        error.insert(
-            ContextKind::Suggested,
-            ContextValue::StyledStrs(vec![hint.into()]),
-        );
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
     }
     error
 }
 
 fn path_hint(word: &str) -> Option<String> {
     let path = Some(Path::new(word)).filter(|it| word.contains('/') || it.exists())?;
-    let is_config =
-        path.extension().is_some_and(|it| it == "properties") && !path.ends_with("meta.properties");
+    let is_config = path.extension().is_some_and(|it| it == "properties") && !path.ends_with("meta.properties");
     let start = if is_config {
         "to open the broker of this file: krescue --config"
     } else if path.is_file() {

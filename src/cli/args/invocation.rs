@@ -45,21 +45,15 @@ pub(in crate::cli) struct Invocation {
 
 impl Invocation {
     /// Parses the command line, whose first word is the program's name.
-    pub(in crate::cli) fn parse(
-        words: impl IntoIterator<Item = OsString>,
-    ) -> Result<Self, clap::Error> {
+    pub(in crate::cli) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
         let words: Vec<OsString> = words.into_iter().flat_map(split_positional_alias).collect();
         let mut parser = help::parser().color(color_for_help(&words));
         if words.iter().any(|it| it == "-h") {
             parser = help::with_short_overview(parser);
         }
         let words = super::words::normalize(&parser, words)?;
-        let matches = parser
-            .try_get_matches_from_mut(&words)
-            .map_err(|error| with_hint(error, &parser, &words))?;
-        let names = matches
-            .subcommand()
-            .and_then(|(_, it)| it.try_get_many::<String>(NAMES).ok()?);
+        let matches = parser.try_get_matches_from_mut(&words).map_err(|error| with_hint(error, &parser, &words))?;
+        let names = matches.subcommand().and_then(|(_, it)| it.try_get_many::<String>(NAMES).ok()?);
         Ok(Self {
             name: matches.subcommand_name().unwrap_or_default().to_owned(),
             partition_paths: partition_paths(&matches),
@@ -79,8 +73,7 @@ impl Invocation {
     }
 
     fn parse_incomplete(words: &[OsString]) -> Option<Self> {
-        let optional =
-            |group| move |command: clap::Command| command.mut_group(group, |it| it.required(false));
+        let optional = |group| move |command: clap::Command| command.mut_group(group, |it| it.required(false));
         let parser = help::parser()
             .mut_subcommand("undo", |undo| undo.mut_arg("plan", |it| it.required(false)))
             .mut_subcommand("cleanup", optional("goal"))
@@ -90,9 +83,7 @@ impl Invocation {
         let (name, inner) = matches.subcommand()?;
         let incomplete = match name {
             "undo" => Incomplete::Undo,
-            "cleanup" if !inner.contains_id(NAMES) => {
-                Incomplete::Cleanup(inner.get_one("on").cloned())
-            }
+            "cleanup" if !inner.contains_id(NAMES) => Incomplete::Cleanup(inner.get_one("on").cloned()),
             "truncate" => Incomplete::Truncate(inner.get_one("partition").cloned()?),
             _ => return None,
         };
@@ -113,12 +104,7 @@ impl Invocation {
         self.json
             || matches!(
                 self.command,
-                Some(
-                    Command::Dump(_)
-                        | Command::RescuePod(_)
-                        | Command::Completions(_)
-                        | Command::Man
-                )
+                Some(Command::Dump(_) | Command::RescuePod(_) | Command::Completions(_) | Command::Man)
             )
     }
 
@@ -153,11 +139,7 @@ impl Invocation {
             _ if self.console() == Console::Dashboard => None,
             // These wait for input or for time to pass, or have no reader.
             Some(
-                Command::Demo(_)
-                | Command::Job(_)
-                | Command::Prescan(_)
-                | Command::Replay(_)
-                | Command::RescuePod(_),
+                Command::Demo(_) | Command::Job(_) | Command::Prescan(_) | Command::Replay(_) | Command::RescuePod(_),
             ) => None,
             Some(Command::Balance(args)) if args.as_guard => None,
             // Its JSON report goes to standard error, and its records bypass the status line.
@@ -216,9 +198,7 @@ fn split_positional_alias(word: OsString) -> Vec<OsString> {
 
 fn is_positional_alias(option: &str) -> bool {
     let name = option.strip_prefix("--");
-    help::POSITIONAL_ALIASES
-        .iter()
-        .any(|(_, alias)| name == Some(*alias))
+    help::POSITIONAL_ALIASES.iter().any(|(_, alias)| name == Some(*alias))
 }
 
 /// Finds `--color` before parsing, because clap prints help and usage errors instead of returning the options.
@@ -226,9 +206,7 @@ fn color_for_help(words: &[OsString]) -> ColorChoice {
     let mut words = words.iter().filter_map(|word| word.to_str());
     let value = words.find_map(|word| word.strip_prefix("--color"));
     let value = value.and_then(|rest| rest.strip_prefix('=').or_else(|| words.next()));
-    value
-        .and_then(|value| value.parse().ok())
-        .unwrap_or_default()
+    value.and_then(|value| value.parse().ok()).unwrap_or_default()
 }
 
 /// Returns the values of all partition arguments that contain a directory.
@@ -254,17 +232,11 @@ fn partition_paths(matches: &ArgMatches) -> Vec<PathBuf> {
 
 fn has_flag(matches: &ArgMatches, id: &str) -> bool {
     matches!(matches.try_get_one::<bool>(id), Ok(Some(true)))
-        || matches
-            .subcommand()
-            .is_some_and(|(_, inner)| has_flag(inner, id))
+        || matches.subcommand().is_some_and(|(_, inner)| has_flag(inner, id))
 }
 
 /// Returns the `ascii` setting, which follows the locale by default. The command reports settings that are invalid.
 fn terminal_needs_ascii() -> bool {
-    Settings::read(
-        Path::new(SYSTEM_FILE),
-        std::env::vars_os(),
-        &Flags::default(),
-    )
-    .is_ok_and(|settings| settings.ascii.value)
+    Settings::read(Path::new(SYSTEM_FILE), std::env::vars_os(), &Flags::default())
+        .is_ok_and(|settings| settings.ascii.value)
 }

@@ -25,10 +25,7 @@ pub(in crate::cli) struct ElectArgs {
 
 /// Arguments of `groups`.
 #[derive(Debug, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 #[command(mut_arg("apply", |apply| apply.requires("reset")))]
 pub(in crate::cli) struct GroupsArgs {
     /// Only these groups, topics or partitions. With --reset and no --group, each is a group

@@ -11,10 +11,7 @@ use crate::terms::{Timestamp, TopicPartition};
 /// Arguments of `retention`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct RetentionArgs {
     /// The topic to show or change (--topic TOPIC works too)
     // In the protocol, an empty name means the default for all topics.
@@ -72,10 +69,7 @@ pub struct DeleteRecordsArgs {
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[command(group(clap::ArgGroup::new("cap").required(true).args(["producer_rate", "none", "restore"])))]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct QuotaArgs {
     /// The most that a client may write to each broker, such as 10MiB/s
     #[arg(long, value_name = "RATE", value_parser = parse_rate, visible_alias = "producer-byte-rate")]
@@ -101,10 +95,7 @@ pub struct QuotaArgs {
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[command(group(clap::ArgGroup::new("where").required(true).args(["to", "cancel"])))]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct MoveArgs {
     /// The partition, such as orders-7
     #[arg(value_name = "PARTITION", value_parser = parse_partition)]
@@ -129,10 +120,7 @@ pub struct MoveArgs {
 /// Arguments of `cordon`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct CordonArgs {
     /// The log dir: its path in log.dirs, or on its host a short name such as data1
     #[arg(value_name = "DIR")]

@@ -96,12 +96,9 @@ pub struct MetadataPlanArgs {
 }
 
 fn parse_feature(text: &str) -> Result<(String, i16), String> {
-    let parsed = text
-        .split_once('=')
-        .and_then(|(name, level)| Some((name.to_owned(), parse_level(name, level)?)));
+    let parsed = text.split_once('=').and_then(|(name, level)| Some((name.to_owned(), parse_level(name, level)?)));
     parsed.ok_or_else(|| {
-        "write a feature and its level, such as metadata.version=21 or metadata.version=3.9-IV0"
-            .to_owned()
+        "write a feature and its level, such as metadata.version=21 or metadata.version=3.9-IV0".to_owned()
     })
 }
 
@@ -109,9 +106,9 @@ impl MetadataArgs {
     /// Returns the value of `--quarantine`.
     pub(crate) fn quarantine(&self) -> Option<Quarantine> {
         match &self.command {
-            MetadataCommand::Repair { plan, .. }
-            | MetadataCommand::Rebuild(plan)
-            | MetadataCommand::Quorum(plan) => plan.quarantine.clone(),
+            MetadataCommand::Repair { plan, .. } | MetadataCommand::Rebuild(plan) | MetadataCommand::Quorum(plan) => {
+                plan.quarantine.clone()
+            }
             MetadataCommand::Check
             | MetadataCommand::Show
             | MetadataCommand::Export

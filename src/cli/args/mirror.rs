@@ -66,10 +66,7 @@ pub struct TranslateArgs {
 /// Arguments of `mirror failover`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct FailoverArgs {
     /// The flow, such as "primary->secondary"
     #[arg(value_name = "FLOW", value_parser = parse_flow)]
@@ -100,7 +97,5 @@ pub struct PromoteArgs {
 }
 
 fn parse_flow(text: &str) -> Result<FlowName, String> {
-    FlowName::parse(text).ok_or_else(|| {
-        "expected SOURCE->TARGET in quotes, such as \"primary->secondary\"".to_owned()
-    })
+    FlowName::parse(text).ok_or_else(|| "expected SOURCE->TARGET in quotes, such as \"primary->secondary\"".to_owned())
 }

@@ -56,8 +56,7 @@ impl ClapArgs for MirrorSources {
 }
 
 fn parse_cluster(text: &str) -> Result<ClusterSource, String> {
-    let form =
-        || "expected ALIAS=DIR[,DIR] or ALIAS=HOST:PORT, such as primary=/data1,/data2".to_owned();
+    let form = || "expected ALIAS=DIR[,DIR] or ALIAS=HOST:PORT, such as primary=/data1,/data2".to_owned();
     let (alias, place) = text.split_once('=').ok_or_else(form)?;
     let entries = place.split(',').map(str::trim);
     let entries: Vec<&str> = entries.filter(|entry| !entry.is_empty()).collect();
@@ -88,10 +87,7 @@ mod tests {
         let dirs = ["/data1", "/data2"].map(PathBuf::from);
         assert_eq!(place.at, ClusterLocation::LogDirs(dirs.to_vec()));
         let live = parse_cluster("b=kafka-1:9092, kafka-2:9092").unwrap();
-        assert_eq!(
-            live.at,
-            ClusterLocation::Live("kafka-1:9092,kafka-2:9092".to_owned())
-        );
+        assert_eq!(live.at, ClusterLocation::Live("kafka-1:9092,kafka-2:9092".to_owned()));
         let odd = parse_cluster("b=data:1/x").unwrap();
         assert_eq!(odd.at, ClusterLocation::LogDirs(vec!["data:1/x".into()]));
         for bad in ["/data1", "=/data1", "a=", "a=,"] {

@@ -65,9 +65,7 @@ pub use jobs::{JobArgs, JobsArgs, StopArgs};
 pub(super) use leaders::{ElectArgs, GroupsArgs, ReassignmentArgs};
 pub use live::{CordonArgs, DeleteRecordsArgs, MoveArgs, QuotaArgs, RetentionArgs};
 pub use metadata::{MetadataArgs, MetadataCommand, MetadataPlanArgs};
-pub use mirror::{
-    FailoverArgs, MirrorArgs, MirrorCommand, MirrorFlowsArgs, PromoteArgs, TranslateArgs,
-};
+pub use mirror::{FailoverArgs, MirrorArgs, MirrorCommand, MirrorFlowsArgs, PromoteArgs, TranslateArgs};
 pub(super) use output::OutputArgs;
 pub use preflight::{FailOn, PreflightArgs};
 pub(super) use prescan::PrescanArgs;
@@ -115,26 +113,18 @@ mod tests {
         for released in Args::command().get_subcommands() {
             let command = binary.find_subcommand(released.get_name()).unwrap();
             for arg in released.get_arguments() {
-                assert!(
-                    command.get_arguments().any(|it| it == arg),
-                    "{}",
-                    arg.get_id()
-                );
+                assert!(command.get_arguments().any(|it| it == arg), "{}", arg.get_id());
             }
         }
     }
 
     #[test]
     fn global_options_go_before_or_after_the_command() {
-        for words in [
-            ["--log-dirs", "/a,/b", "scan", "--threads", "1"],
-            ["scan", "--log-dirs", "/a,/b", "--threads", "1"],
-        ] {
+        for words in
+            [["--log-dirs", "/a,/b", "scan", "--threads", "1"], ["scan", "--log-dirs", "/a,/b", "--threads", "1"]]
+        {
             let args = parse(&words).unwrap();
-            assert_eq!(
-                args.global.log_dirs,
-                Some(vec![PathBuf::from("/a"), PathBuf::from("/b")])
-            );
+            assert_eq!(args.global.log_dirs, Some(vec![PathBuf::from("/a"), PathBuf::from("/b")]));
             assert_eq!(args.global.threads.map(NonZeroUsize::get), Some(1));
             assert!(matches!(args.command, Some(Command::Scan(_))));
         }
@@ -151,14 +141,7 @@ mod tests {
             &["scan", "--threads", "0"],
             &["truncate", "orders-7"],
             &["truncate", "orders-7", "--to-offset", "-1"],
-            &[
-                "truncate",
-                "orders-7",
-                "--to-offset",
-                "1",
-                "--to-epoch",
-                "1",
-            ],
+            &["truncate", "orders-7", "--to-offset", "1", "--to-epoch", "1"],
             &["truncate", "orders", "--to-last-stable"],
         ] {
             let error = parse(words).unwrap_err();
@@ -187,9 +170,7 @@ mod tests {
             "--yes-to-all",
         ])
         .unwrap();
-        let Some(Command::Recover { args: recover, .. }) = args.command else {
-            panic!("not recover")
-        };
+        let Some(Command::Recover { args: recover, .. }) = args.command else { panic!("not recover") };
         assert!(recover.answers.apply && recover.answers.yes_to_all && recover.like_kafka);
         assert_eq!(recover.hand_over, Some(HandOverArg::None));
         assert_eq!(recover.quarantine, Some(Quarantine::None));
@@ -199,21 +180,13 @@ mod tests {
     #[test]
     fn each_truncation_point_has_one_option() {
         for (words, target) in [
-            (
-                &["--delete-from", "5"][..],
-                TruncationTarget::Offset(Offset(5)),
-            ),
-            (
-                &["--to-epoch", "3"],
-                TruncationTarget::Epoch(LeaderEpoch(3)),
-            ),
+            (&["--delete-from", "5"][..], TruncationTarget::Offset(Offset(5))),
+            (&["--to-epoch", "3"], TruncationTarget::Epoch(LeaderEpoch(3))),
             (&["--to-high-watermark"], TruncationTarget::HighWatermark),
             (&["--to-last-stable"], TruncationTarget::LastStable),
         ] {
             let all = [&["truncate", "a-b-0"], words].concat();
-            let Some(Command::Truncate(truncate)) = parse(&all).unwrap().command else {
-                panic!("not truncate")
-            };
+            let Some(Command::Truncate(truncate)) = parse(&all).unwrap().command else { panic!("not truncate") };
             assert_eq!(truncate.target.target(), target);
             assert_eq!(truncate.target.words(), words.join(" "));
             assert_eq!(truncate.partition.to_string(), "a-b-0");
@@ -231,31 +204,13 @@ mod tests {
                 "replicas --bootstrap-server k:1 --topic a --topic=b --broker-id 1",
                 "replicas --bootstrap k:1 a b --broker 1",
             ),
-            (
-                "retention --add-config retention.ms=1 --topic a --execute",
-                "retention a --set retention.ms=1 --apply",
-            ),
-            (
-                "retention --topic a --delete-config x,y",
-                "retention a --reset x y",
-            ),
-            (
-                "delete-records a-0 --offset 5",
-                "delete-records a-0 --to-offset 5",
-            ),
-            (
-                "dump --files 0.log --print-data-log",
-                "dump 0.log --records",
-            ),
+            ("retention --add-config retention.ms=1 --topic a --execute", "retention a --set retention.ms=1 --apply"),
+            ("retention --topic a --delete-config x,y", "retention a --reset x y"),
+            ("delete-records a-0 --offset 5", "delete-records a-0 --to-offset 5"),
+            ("dump --files 0.log --print-data-log", "dump 0.log --records"),
             ("mirror translate --group g", "mirror translate g"),
-            (
-                "cleanup --stale-files --on /d --while-running",
-                "cleanup --leftovers --on /d --beside-broker",
-            ),
-            (
-                "recover --after-recovery clean --ignore-clean-shutdown",
-                "recover --hand-over clean --distrust-marker",
-            ),
+            ("cleanup --stale-files --on /d --while-running", "cleanup --leftovers --on /d --beside-broker"),
+            ("recover --after-recovery clean --ignore-clean-shutdown", "recover --hand-over clean --distrust-marker"),
         ] {
             assert_eq!(parsed(alias), parsed(option));
         }
@@ -264,9 +219,7 @@ mod tests {
     #[test]
     fn partitions_are_listed_with_spaces_or_commas() {
         let args = parse(&["recover", "--partition", "a-0,b-1", "c-2", "--json"]).unwrap();
-        let Some(Command::Recover { args: recover, .. }) = args.command else {
-            panic!("not recover")
-        };
+        let Some(Command::Recover { args: recover, .. }) = args.command else { panic!("not recover") };
         let names: Vec<String> = recover.partition.iter().map(ToString::to_string).collect();
         assert_eq!(names, ["a-0", "b-1", "c-2"]);
     }

@@ -10,10 +10,7 @@ use crate::settings::Quarantine;
 
 /// Arguments of `preflight`.
 #[derive(Debug, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct PreflightArgs {
     /// Print JSON lines
     #[arg(long)]

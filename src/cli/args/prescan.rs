@@ -24,10 +24,7 @@ pub(in crate::cli) struct PrescanArgs {
 /// Parses a number of seconds, or a duration with units.
 fn parse_interval(text: &str) -> Result<Duration, String> {
     let seconds = text.trim().parse::<i32>();
-    match seconds
-        .map(|it| i64::from(it) * 1000)
-        .or_else(|_| parse_duration_ms(text))?
-    {
+    match seconds.map(|it| i64::from(it) * 1000).or_else(|_| parse_duration_ms(text))? {
         ..=0 => Err("the interval must be greater than 0".to_owned()),
         ms => Ok(Duration::from_millis(ms.unsigned_abs())),
     }

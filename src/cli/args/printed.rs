@@ -34,8 +34,7 @@ pub(super) fn ungroup_digits(word: &mut Word<'_>) {
         return;
     };
     let mut groups = text.split('=').next().unwrap_or(text).split(',');
-    if groups.next().is_some_and(|it| (1..=3).contains(&it.len())) && groups.all(|it| it.len() == 3)
-    {
+    if groups.next().is_some_and(|it| (1..=3).contains(&it.len())) && groups.all(|it| it.len() == 3) {
         word.text = text.replace(',', "").into();
     }
 }
@@ -54,16 +53,8 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
     if words.iter().any(|it| it.is_value_of("broker")) {
         return Ok(());
     }
-    let values = |long: &'static str| {
-        words
-            .iter()
-            .filter(move |it| it.is_value_of(long))
-            .map(|it| it.text.as_os_str())
-    };
-    let log_dirs: Vec<_> = values("log-dirs")
-        .flat_map(items)
-        .map(PathBuf::from)
-        .collect();
+    let values = |long: &'static str| words.iter().filter(move |it| it.is_value_of(long)).map(|it| it.text.as_os_str());
+    let log_dirs: Vec<_> = values("log-dirs").flat_map(items).map(PathBuf::from).collect();
     let global = GlobalArgs {
         config: values("config").next().map(PathBuf::from),
         state_dir: values("state-dir").next().map(PathBuf::from),
@@ -71,17 +62,10 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
         ..GlobalArgs::default()
     };
     for word in words {
-        if !word
-            .value_of
-            .is_some_and(|it| LOG_DIR_ARGUMENTS.contains(&(word.command, it.get_id().as_str())))
-        {
+        if !word.value_of.is_some_and(|it| LOG_DIR_ARGUMENTS.contains(&(word.command, it.get_id().as_str()))) {
             continue;
         }
-        let names = if word.is_list() {
-            items(&word.text).collect()
-        } else {
-            vec![word.text.as_os_str()]
-        };
+        let names = if word.is_list() { items(&word.text).collect() } else { vec![word.text.as_os_str()] };
         let mut paths = Vec::new();
         for name in names {
             let path = log_dir_named(&global, word.command, Path::new(name))?;
@@ -92,16 +76,9 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
     Ok(())
 }
 
-fn log_dir_named(
-    global: &GlobalArgs,
-    command: &str,
-    name: &Path,
-) -> Result<Option<PathBuf>, clap::Error> {
+fn log_dir_named(global: &GlobalArgs, command: &str, name: &Path) -> Result<Option<PathBuf>, clap::Error> {
     // A path that exists keeps its meaning, but a running broker knows its log dirs only by their full paths.
-    if name.is_absolute()
-        || name.as_os_str().is_empty()
-        || name.exists() && !matches!(command, "move" | "cordon")
-    {
+    if name.is_absolute() || name.as_os_str().is_empty() || name.exists() && !matches!(command, "move" | "cordon") {
         return Ok(None);
     }
     // The command reports invalid settings.
@@ -113,11 +90,8 @@ fn log_dir_named(
         dirs.retain(|dir| dir.canonicalize().is_ok_and(|it| it == real));
     }
     if dirs.len() > 1 {
-        let message = format!(
-            "several log dirs are named {}; give one of: {}\n",
-            shell::quote(name),
-            shell::join(&dirs)
-        );
+        let message =
+            format!("several log dirs are named {}; give one of: {}\n", shell::quote(name), shell::join(&dirs));
         return Err(clap::Error::raw(ErrorKind::ValueValidation, message));
     }
     Ok(dirs.pop())

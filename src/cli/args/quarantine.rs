@@ -59,10 +59,7 @@ pub struct LsArgs {
 /// Arguments of `quarantine purge`.
 #[derive(Debug, ClapArgs)]
 #[command(group(clap::ArgGroup::new("which").required(true).multiple(true).args(["older_than", "plan"])))]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct PurgeArgs {
     /// Delete only backups older than this, such as 30d, 12h or 90m
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]

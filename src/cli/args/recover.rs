@@ -20,10 +20,7 @@ pub(in crate::cli) struct RecoverDonorArgs {
 
 /// Arguments of `recover`.
 #[derive(Debug, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct RecoverArgs {
     /// Print JSON lines
     #[arg(long)]
@@ -32,13 +29,7 @@ pub struct RecoverArgs {
     #[command(flatten)]
     pub answers: Answers,
     /// What to write after recovery: none, verify or clean (see below) [default: verify]
-    #[arg(
-        long,
-        value_enum,
-        value_name = "MODE",
-        visible_alias = "after-recovery",
-        hide_possible_values = true
-    )]
+    #[arg(long, value_enum, value_name = "MODE", visible_alias = "after-recovery", hide_possible_values = true)]
     pub hand_over: Option<HandOverArg>,
     /// Back up truncated data here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]

@@ -6,10 +6,7 @@ use crate::cli::value::parse_duration;
 
 /// Arguments of `replicas`.
 #[derive(Debug, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct ReplicasArgs {
     /// Show only these topics or partitions
     #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = crate::cli::value::parse_topic)]

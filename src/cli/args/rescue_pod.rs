@@ -29,17 +29,9 @@ pub struct RescuePodArgs {
 fn parse_user(text: &str) -> Result<RunAs, String> {
     // Kubernetes accepts ids up to the largest `i32`.
     let id = |text: &str| {
-        let id = text
-            .parse::<i32>()
-            .ok()
-            .and_then(|id| u64::try_from(id).ok());
+        let id = text.parse::<i32>().ok().and_then(|id| u64::try_from(id).ok());
         id.ok_or_else(|| "expected numeric ids, such as 1001 or 1001:0".to_owned())
     };
-    let (user, group) = text
-        .split_once(':')
-        .map_or((text, None), |(user, group)| (user, Some(group)));
-    Ok(RunAs {
-        user: id(user)?,
-        group: group.map(id).transpose()?,
-    })
+    let (user, group) = text.split_once(':').map_or((text, None), |(user, group)| (user, Some(group)));
+    Ok(RunAs { user: id(user)?, group: group.map(id).transpose()? })
 }

@@ -14,10 +14,7 @@ use crate::terms::{Offset, TopicPartition};
 /// Arguments of `salvage`.
 #[derive(Debug, ClapArgs)]
 #[non_exhaustive]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct SalvageArgs {
     /// The partition, such as orders-7
     #[arg(value_name = "PARTITION", value_parser = parse_partition)]

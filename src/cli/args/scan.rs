@@ -8,10 +8,7 @@ use crate::terms::TopicPartition;
 
 /// Arguments of `scan`.
 #[derive(Debug, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct ScanArgs {
     /// Print JSON lines
     #[arg(long)]

@@ -12,10 +12,7 @@ use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 /// Where to truncate. Exactly one field is set.
 #[derive(Debug, Clone, ClapArgs)]
 #[group(required = true, multiple = false)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct TargetArgs {
     /// Delete this offset and all later ones. A batch that contains it is deleted whole
     #[arg(long = "delete-from", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset", alias = "offset")]
@@ -64,13 +61,7 @@ pub struct TruncateArgs {
     #[command(flatten)]
     pub answers: Answers,
     /// What to write afterwards: none, verify or clean (see below) [default: clean after a clean shutdown, else verify]
-    #[arg(
-        long,
-        value_enum,
-        value_name = "MODE",
-        visible_alias = "after-recovery",
-        hide_possible_values = true
-    )]
+    #[arg(long, value_enum, value_name = "MODE", visible_alias = "after-recovery", hide_possible_values = true)]
     pub hand_over: Option<HandOverArg>,
     /// Back up truncated data here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]

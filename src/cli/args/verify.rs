@@ -9,10 +9,7 @@ use crate::terms::TopicPartition;
 
 /// Arguments of `verify`.
 #[derive(Debug, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct VerifyArgs {
     /// Print JSON lines
     #[arg(long)]

@@ -6,10 +6,7 @@ use clap::Args as ClapArgs;
 
 /// Arguments of `watch`.
 #[derive(Debug, ClapArgs)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub struct WatchArgs {
     /// The broker's server.log. "-" reads standard input [default: the file that the broker logs to]
     #[arg(long, value_name = "FILE|-")]

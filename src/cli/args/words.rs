@@ -45,10 +45,7 @@ impl Word<'_> {
 
     pub(super) fn is_list(&self) -> bool {
         self.value_of.is_some_and(|arg| {
-            arg.get_value_delimiter() == Some(',')
-                || arg
-                    .get_long()
-                    .is_some_and(|long| SELF_SPLITTING.contains(&long))
+            arg.get_value_delimiter() == Some(',') || arg.get_long().is_some_and(|long| SELF_SPLITTING.contains(&long))
         })
     }
 }
@@ -60,10 +57,7 @@ pub fn normalized(words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
 }
 
 /// Returns the rewritten `words`, whose first is the program's name.
-pub(super) fn normalize(
-    root: &Command,
-    words: Vec<OsString>,
-) -> Result<Vec<OsString>, clap::Error> {
+pub(super) fn normalize(root: &Command, words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
     let mut words = classify(root, words);
     for word in words.iter_mut().filter(|word| word.is_list()) {
         let list = items(&word.text).collect::<Vec<_>>().join(OsStr::new(","));
@@ -95,11 +89,7 @@ pub(super) fn normalize(
         }
         let long = word.value_of.and_then(Arg::get_long).unwrap_or_default();
         let is_bare = word.prefix.is_empty() && word.value_of.is_some_and(takes_many);
-        let prefix = if is_bare {
-            String::new()
-        } else {
-            format!("--{long}=")
-        };
+        let prefix = if is_bare { String::new() } else { format!("--{long}=") };
         for text in texts {
             push(OsStr::new(&prefix), text);
         }
@@ -116,13 +106,8 @@ fn classify(root: &Command, words: Vec<OsString>) -> Vec<Word<'_>> {
     let mut is_escaped = false;
     for text in words {
         let command = commands.last().copied().unwrap_or(root);
-        let mut word = Word {
-            prefix: OsString::new(),
-            text,
-            value_of: None,
-            command: command.get_name(),
-            depth: commands.len(),
-        };
+        let mut word =
+            Word { prefix: OsString::new(), text, value_of: None, command: command.get_name(), depth: commands.len() };
         let bytes = word.text.as_bytes();
         is_escaped |= bytes == b"--";
         if is_escaped || classified.is_empty() {
@@ -177,10 +162,7 @@ fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
     let dashed: Vec<&Arg> = dashed.filter_map(|it| it.value_of).collect();
     let (mut escaped, mut positionals) = (Vec::<Word<'_>>::new(), Vec::new());
     for mut word in words {
-        match word
-            .value_of
-            .filter(|arg| is_bare(&word) && dashed.contains(arg))
-        {
+        match word.value_of.filter(|arg| is_bare(&word) && dashed.contains(arg)) {
             Some(arg) if arg.is_positional() => positionals.push(word),
             Some(arg) => {
                 escaped.pop_if(|option| option.value_of.is_none());
@@ -191,17 +173,9 @@ fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
         }
     }
     if !positionals.is_empty() {
-        let end = escaped
-            .iter()
-            .position(|word| word.prefix.is_empty() && word.text == "--");
+        let end = escaped.iter().position(|word| word.prefix.is_empty() && word.text == "--");
         let after = end.map(|end| escaped.split_off(end)).unwrap_or_default();
-        escaped.push(Word {
-            prefix: OsString::new(),
-            text: "--".into(),
-            value_of: None,
-            command: "",
-            depth: 0,
-        });
+        escaped.push(Word { prefix: OsString::new(), text: "--".into(), value_of: None, command: "", depth: 0 });
         escaped.extend(positionals.into_iter().chain(after.into_iter().skip(1)));
     }
     escaped
@@ -211,23 +185,19 @@ fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
 fn option<'a>(commands: &[&'a Command], word: &[u8]) -> Option<&'a Arg> {
     let name = std::str::from_utf8(word.strip_prefix(b"--")?).ok()?;
     let mut args = commands.iter().rev().flat_map(|&it| it.get_arguments());
-    let arg = args.find(|arg| {
-        arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name))
-    })?;
+    let arg =
+        args.find(|arg| arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name)))?;
     arg.get_action().takes_values().then_some(arg)
 }
 
 fn takes_many(arg: &Arg) -> bool {
-    arg.get_num_args()
-        .is_some_and(|range| range.max_values() > 1)
+    arg.get_num_args().is_some_and(|range| range.max_values() > 1)
 }
 
 /// Returns the items of a comma-separated list, without blanks and empty items.
 pub(super) fn items(list: &OsStr) -> impl Iterator<Item = &OsStr> {
     let items = list.as_bytes().split(|byte| *byte == b',');
-    let items = items
-        .map(<[u8]>::trim_ascii)
-        .filter(|item| !item.is_empty());
+    let items = items.map(<[u8]>::trim_ascii).filter(|item| !item.is_empty());
     items.map(OsStr::from_bytes)
 }
 
@@ -249,20 +219,13 @@ fn settings(list: &str) -> Vec<OsString> {
 }
 
 /// Adds the values that a repeatable global option had before the last command, if `word` is its first value after it.
-fn with_earlier_values(
-    word: &Word<'_>,
-    earlier: &[Word<'_>],
-    texts: Vec<OsString>,
-) -> Vec<OsString> {
-    let is_repeatable =
-        |arg: &&Arg| arg.is_global_set() && matches!(arg.get_action(), ArgAction::Append);
+fn with_earlier_values(word: &Word<'_>, earlier: &[Word<'_>], texts: Vec<OsString>) -> Vec<OsString> {
+    let is_repeatable = |arg: &&Arg| arg.is_global_set() && matches!(arg.get_action(), ArgAction::Append);
     let Some(arg) = word.value_of.filter(is_repeatable) else {
         return texts;
     };
     let earlier = earlier.iter().rev();
-    let mut earlier = earlier
-        .filter(|it| it.value_of.is_some_and(|of| of.get_id() == arg.get_id()))
-        .peekable();
+    let mut earlier = earlier.filter(|it| it.value_of.is_some_and(|of| of.get_id() == arg.get_id())).peekable();
     if earlier.peek().is_none_or(|last| last.depth == word.depth) {
         return texts;
     }
@@ -293,9 +256,7 @@ fn check_single_values(words: &[Word<'_>]) -> Result<(), clap::Error> {
         };
         let earlier = *first.entry(long).or_insert(word);
         if earlier.depth != word.depth && earlier.text != word.text {
-            let message = format!(
-                "'--{long}' has one value before the command and another after it; keep one\n"
-            );
+            let message = format!("'--{long}' has one value before the command and another after it; keep one\n");
             return Err(clap::Error::raw(ErrorKind::ArgumentConflict, message));
         }
     }
@@ -319,10 +280,7 @@ fn resolve_percentage(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
         let hundredths = parse_percent(text).map_err(invalid)?;
         let space = VolumeSpace::of(Path::new(&on)).map_err(|error| {
             let cause = error.to_string();
-            invalid(format!(
-                "the size of the volume of --on is unknown: {}",
-                cause.escape_debug()
-            ))
+            invalid(format!("the size of the volume of --on is unknown: {}", cause.escape_debug()))
         })?;
         word.text = share_of(space.total, hundredths).to_string().into();
     }
@@ -339,10 +297,7 @@ mod tests {
         let words = std::iter::once("krescue").chain(line.split('|'));
         let invocation = Invocation::parse(words.map(Into::into));
         let invocation = invocation.unwrap_or_else(|error| panic!("{line}: {error}"));
-        format!(
-            "{:?}",
-            (invocation.global, invocation.command, invocation.names)
-        )
+        format!("{:?}", (invocation.global, invocation.command, invocation.names))
     }
 
     #[test]
@@ -352,35 +307,14 @@ mod tests {
             ("--log-dirs|a,|b,|status", "--log-dirs|a,b|status"),
             ("--log-dirs=a,|b|status", "--log-dirs|a,b|status"),
             ("--log-dirs|a|status|--log-dirs|b", "--log-dirs|a,b|status"),
-            (
-                "--log-dirs=a,b|status|--log-dirs=b|--log-dirs|c",
-                "--log-dirs|a,b,c|status",
-            ),
-            (
-                "--log-dirs|a|mirror|--log-dirs|b|flows|--log-dirs|c",
-                "--log-dirs|a,b,c|mirror|flows",
-            ),
-            (
-                "mirror|--cluster|a=/x,|/y|flows|--cluster|b=/z",
-                "mirror|flows|--cluster|a=/x,/y|--cluster|b=/z",
-            ),
-            (
-                "mirror|--facts=a|flows|--facts|b|c",
-                "mirror|flows|--facts|a|b|c",
-            ),
-            (
-                "replicas|--bootstrap-server|a:1,|b:2|x,|y",
-                "replicas|--bootstrap|a:1,b:2|x|y",
-            ),
+            ("--log-dirs=a,b|status|--log-dirs=b|--log-dirs|c", "--log-dirs|a,b,c|status"),
+            ("--log-dirs|a|mirror|--log-dirs|b|flows|--log-dirs|c", "--log-dirs|a,b,c|mirror|flows"),
+            ("mirror|--cluster|a=/x,|/y|flows|--cluster|b=/z", "mirror|flows|--cluster|a=/x,/y|--cluster|b=/z"),
+            ("mirror|--facts=a|flows|--facts|b|c", "mirror|flows|--facts|a|b|c"),
+            ("replicas|--bootstrap-server|a:1,|b:2|x,|y", "replicas|--bootstrap|a:1,b:2|x|y"),
             ("segments|a-0,|b:1,|c-2/", "segments|a-0|b:1|c:2"),
-            (
-                "scan|--partition|a-0, b-1|--json",
-                "scan|--partition|a-0|b-1|--json",
-            ),
-            (
-                "cleanup|--past-retention|a,|b",
-                "cleanup|--past-retention|a|b",
-            ),
+            ("scan|--partition|a-0, b-1|--json", "scan|--partition|a-0|b-1|--json"),
+            ("cleanup|--past-retention|a,|b", "cleanup|--past-retention|a|b"),
             (
                 "segments|--what-if|retention.ms=1w,|retention.bytes=50Gi",
                 "segments|--what-if|retention.ms=604800000,retention.bytes=53687091200",
@@ -389,10 +323,7 @@ mod tests {
                 "retention|t|--add-config=retention.ms=PT1H, cleanup.policy=[compact,delete]",
                 "retention|t|--set|retention.ms=3600000|cleanup.policy=compact,delete",
             ),
-            (
-                "preflight|--stop|--grace|5m",
-                "preflight|--stop|--grace|300",
-            ),
+            ("preflight|--stop|--grace|5m", "preflight|--stop|--grace|300"),
             ("volumes|--full-at|90%", "volumes|--full-at|90"),
             ("--now|1700000000|status", "--now|1700000000000|status"),
         ] {

@@ -14,11 +14,7 @@ use crate::present::audit::{action_text, group_heading, is_same_group, step_text
 use crate::present::loss::partitions;
 use crate::present::text::plural;
 
-pub(in crate::cli) fn audit(
-    context: &Context,
-    args: &AuditArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn audit(context: &Context, args: &AuditArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
     let (mut entries, damaged) = read_audit_records(state_dir)?;
     if let Some(wanted) = &args.plan {
@@ -48,19 +44,10 @@ pub(in crate::cli) fn audit(
     match (warning, &args.plan) {
         (Some(warning), _) => paragraph(out, 0, output::warning(warning))?,
         _ if !entries.is_empty() => {}
-        (None, Some(plan)) => paragraph(
-            out,
-            0,
-            format!(
-                "The audit log in {state_dir} has no entry for plan {}.",
-                plan.0
-            ),
-        )?,
-        (None, None) => paragraph(
-            out,
-            0,
-            format!("The audit log in {state_dir} has no entries."),
-        )?,
+        (None, Some(plan)) => {
+            paragraph(out, 0, format!("The audit log in {state_dir} has no entry for plan {}.", plan.0))?
+        }
+        (None, None) => paragraph(out, 0, format!("The audit log in {state_dir} has no entries."))?,
     }
     write_entries(out, &entries)?;
     Ok(Exit::Ok)
@@ -68,9 +55,7 @@ pub(in crate::cli) fn audit(
 
 fn write_entries(out: &mut dyn Write, entries: &[AuditRecord]) -> io::Result<()> {
     let zone = TimeZone::system();
-    let groups: Vec<&[AuditRecord]> = entries
-        .chunk_by(|a, b| is_same_group(&a.entry, &b.entry))
-        .collect();
+    let groups: Vec<&[AuditRecord]> = entries.chunk_by(|a, b| is_same_group(&a.entry, &b.entry)).collect();
     if !groups.is_empty() {
         let actions = plural(groups.len() as u64, "action is", "actions are");
         writeln!(out, "{actions} in the audit log, oldest first.")?;
@@ -82,20 +67,12 @@ fn write_entries(out: &mut dyn Write, entries: &[AuditRecord]) -> io::Result<()>
             paragraph(out, 0, heading(group_heading(&first.entry, &zone)))?;
         }
         has_files |= write_partitions(out, group)?;
-        for AuditRecord {
-            entry,
-            loss_account,
-        } in group
-        {
+        for AuditRecord { entry, loss_account } in group {
             if !matches!(entry.act, AuditAction::Log { .. }) {
                 paragraph(out, 2, action_text(&entry.act, output::verbose()))?;
             }
             if let Some(loss) = loss_account.as_ref().filter(|it| !it.entries.is_empty()) {
-                let lines = if output::verbose() {
-                    account::detail_lines(loss)
-                } else {
-                    account::lines(loss)
-                };
+                let lines = if output::verbose() { account::detail_lines(loss) } else { account::lines(loss) };
                 write_lines(out, &lines)?;
             }
         }
@@ -110,32 +87,20 @@ fn write_entries(out: &mut dyn Write, entries: &[AuditRecord]) -> io::Result<()>
 fn write_partitions(out: &mut dyn Write, group: &[AuditRecord]) -> io::Result<bool> {
     let mut names = Vec::new();
     for AuditRecord { entry, .. } in group {
-        let AuditAction::Log {
-            partition,
-            steps,
-            lost_offsets,
-            ..
-        } = &entry.act
-        else {
+        let AuditAction::Log { partition, steps, lost_offsets, .. } = &entry.act else {
             continue;
         };
         names.push(partition);
         if output::verbose() {
             paragraph(out, 2, action_text(&entry.act, output::verbose()))?;
-            steps
-                .iter()
-                .try_for_each(|step| paragraph(out, 4, step_text(step)))?;
+            steps.iter().try_for_each(|step| paragraph(out, 4, step_text(step)))?;
         } else if !lost_offsets.is_empty() {
             paragraph(out, 2, action_text(&entry.act, false))?;
         }
     }
     if !names.is_empty() && !output::verbose() {
         let count = partitions(names.len());
-        paragraph(
-            out,
-            2,
-            format!("Changed {count}: {}.", name_some(&names, MAX_NAMES)),
-        )?;
+        paragraph(out, 2, format!("Changed {count}: {}.", name_some(&names, MAX_NAMES)))?;
     }
     Ok(!names.is_empty())
 }

@@ -24,18 +24,11 @@ use crate::terms::shell;
 const GUARD_TIMEOUT: Duration = Duration::from_mins(15);
 const GUARD_PAUSE: Duration = Duration::from_secs(5);
 
-pub(in crate::cli) fn balance(
-    context: &Context,
-    args: &BalanceArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.remove_throttle {
         return remove_throttle(context, args, out);
     }
-    let pace = Pace {
-        at_once: args.at_once,
-        throttle: args.throttle,
-    };
+    let pace = Pace { at_once: args.at_once, throttle: args.throttle };
     // Only a running broker can be addressed by its id.
     if args.broker.is_none()
         && let Some(local) = inspect_local_broker(context)?
@@ -43,32 +36,18 @@ pub(in crate::cli) fn balance(
     {
         if pace != Pace::default() {
             let text = "--throttle and --at-once need a running broker, but this one is stopped";
-            return Err(
-                OpError::usage(text).hint("Leave them out. krescue then copies the files itself.")
-            );
+            return Err(OpError::usage(text).hint("Leave them out. krescue then copies the files itself."));
         }
-        let request = Request::Balance {
-            tolerance: args.tolerance,
-        };
+        let request = Request::Balance { tolerance: args.tolerance };
         return PlanRun::new(context, request, (&args.answers, args.json), out).run();
     }
     let live = BlockingClient::new(context)?;
     let (broker, tolerance) = (live.broker(args.broker)?, args.tolerance);
     let request = AdminRequest::Balance { broker, tolerance };
     let mut arguments = request.arguments();
-    arguments.extend(
-        pace.at_once
-            .iter()
-            .flat_map(|it| shell::option("--at-once", it)),
-    );
-    arguments.extend(
-        pace.throttle
-            .iter()
-            .flat_map(|it| shell::option("--throttle", it)),
-    );
-    throttle::reminders(context)
-        .into_iter()
-        .for_each(output::warn);
+    arguments.extend(pace.at_once.iter().flat_map(|it| shell::option("--at-once", it)));
+    arguments.extend(pace.throttle.iter().flat_map(|it| shell::option("--throttle", it)));
+    throttle::reminders(context).into_iter().for_each(output::warn);
     let mut run = AdminRun {
         context,
         live: &live,
@@ -100,11 +79,7 @@ pub(in crate::cli) fn balance(
     }
 }
 
-fn remove_throttle(
-    context: &Context,
-    args: &BalanceArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+fn remove_throttle(context: &Context, args: &BalanceArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.as_guard {
         // An error ends the input as well.
         let _ = io::copy(&mut io::stdin(), &mut io::sink());

@@ -13,8 +13,7 @@ use crate::engine::CleanupDraft;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::ops::cleanup::{
-    CleanupInspection, depends_on_given_time, dirs_of_volume, shortfall_text, space_needs,
-    still_missing, ways_for,
+    CleanupInspection, depends_on_given_time, dirs_of_volume, shortfall_text, space_needs, still_missing, ways_for,
 };
 use crate::ops::deleted::deleted_topics;
 use crate::ops::next_step::Advisor;
@@ -42,18 +41,12 @@ pub(in crate::cli) fn cleanup(
             && let Some(hash) = lists::parse_name(name)
         {
             let list = lists::load(context, hash)?;
-            choices
-                .rows
-                .extend(list.iter().map(|it| RowName::Move(it.to_string())));
+            choices.rows.extend(list.iter().map(|it| RowName::Move(it.to_string())));
         } else {
             choices.rows.push(row);
         }
     }
-    let request = Request::Cleanup {
-        request: more.request(args),
-        choices,
-        beside_broker: args.beside_broker,
-    };
+    let request = Request::Cleanup { request: more.request(args), choices, beside_broker: args.beside_broker };
     PlanRun::new(context, request, (&args.answers, args.json), out).run()
 }
 
@@ -64,10 +57,7 @@ pub(super) fn report(
     cleanup: &CleanupInspection,
     made: &CleanupDraft,
 ) -> Result<(), OpError> {
-    let Request::Cleanup {
-        request, choices, ..
-    } = run.request.clone()
-    else {
+    let Request::Cleanup { request, choices, .. } = run.request.clone() else {
         return Ok(());
     };
     // "Nothing to delete" is not an all-clear while a topic's retention is unknown.
@@ -79,8 +69,8 @@ pub(super) fn report(
     }
     write_offer(run, inspection, &request, cleanup, made)?;
     if run.live_step.is_none() {
-        let better = Advisor::new(run.context, inspection, None, &mut Unobserved)
-            .with_less_loss((&request, &choices), cleanup);
+        let better =
+            Advisor::new(run.context, inspection, None, &mut Unobserved).with_less_loss((&request, &choices), cleanup);
         run.better_step = better.map(|it| it.shown);
     }
     if depends_on_given_time(run.context, made) {
@@ -91,33 +81,18 @@ pub(super) fn report(
 }
 
 /// Prints the ways that need no stop, if the request is for an amount on a volume that the broker serves.
-pub(super) fn report_live_ways(
-    run: &mut PlanRun<'_>,
-    inspection: &Inspection,
-) -> Result<(), OpError> {
+pub(super) fn report_live_ways(run: &mut PlanRun<'_>, inspection: &Inspection) -> Result<(), OpError> {
     let Some(ways) = ways_for(run.context, inspection, &run.request) else {
         return Ok(());
     };
-    let write = if run.json {
-        live_ways::write_json
-    } else {
-        live_ways::write_text
-    };
+    let write = if run.json { live_ways::write_json } else { live_ways::write_text };
     write(run.out, run.context, &ways)?;
-    run.live_step = Some(
-        Advisor::new(run.context, inspection, None, &mut Unobserved)
-            .after_list(&ways)
-            .shown,
-    );
+    run.live_step = Some(Advisor::new(run.context, inspection, None, &mut Unobserved).after_list(&ways).shown);
     Ok(())
 }
 
 /// Checks whether `request` is for the stale files, while the records of a deleted topic can still be saved.
-pub(super) fn ends_deleted_topic(
-    context: &Context,
-    inspection: &Inspection,
-    request: &Request,
-) -> bool {
+pub(super) fn ends_deleted_topic(context: &Context, inspection: &Inspection, request: &Request) -> bool {
     matches!(request, Request::Cleanup { request, .. } if matches!(request.ask, CleanupAsk::Leftovers))
         && deleted_topics(context, inspection, inspection.topics.image.as_deref()).is_some()
 }
@@ -143,9 +118,7 @@ fn write_offer(
     let is_listed = matches!(request.ask, CleanupAsk::Free(_) | CleanupAsk::Marked(_));
     if run.json && is_listed {
         offer.ways = cleanup.single_commands(made, offer.target);
-        offer
-            .costless
-            .extend(cleanup.selection.ways.iter().filter_map(file_finding));
+        offer.costless.extend(cleanup.selection.ways.iter().filter_map(file_finding));
     } else if is_listed && cleanup.selection.deletes_records() {
         // The rows that lose records can push the dump's row out of the list.
         let ways = cleanup.selection.ways.iter();
@@ -166,11 +139,7 @@ fn write_offer(
         let findings = findings.map(|(_, finding)| finding);
         let findings: Vec<_> = findings.chain(too_full.iter().map(|(_, it)| it)).collect();
         let text = CleanupText {
-            least_risk: if ends_deleted_topic(run.context, inspection, &run.request) {
-                Class::B
-            } else {
-                Class::A
-            },
+            least_risk: if ends_deleted_topic(run.context, inspection, &run.request) { Class::B } else { Class::A },
             ask: &request.ask,
             made,
             offer: &offer,
@@ -185,11 +154,7 @@ fn write_offer(
     }
     for stale in &made.leftovers {
         if let StaleProof::Missing(why) = &stale.proof {
-            let text = format!(
-                "{} ({}) is kept: {why}",
-                stale.dir_name,
-                bytes(stale.allocated)
-            );
+            let text = format!("{} ({}) is kept: {why}", stale.dir_name, bytes(stale.allocated));
             let finding = Finding::new(FindingCode::Leftover, Severity::Routine, text);
             json.finding(Some(&stale.log_dir), None, &finding)?;
         }
@@ -209,37 +174,21 @@ fn file_finding(way: &Way) -> Option<Finding> {
     let RowName::File(path) = way.name() else {
         return None;
     };
-    let text = format!(
-        "{} is used by {path}, which is not Kafka's",
-        bytes(way.freed)
-    );
+    let text = format!("{} is used by {path}, which is not Kafka's", bytes(way.freed));
     let finding = Finding::new(FindingCode::Volume, Severity::Routine, text);
     Some(finding.next(format!("rm {}", shell::quote(&path))))
 }
 
 /// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
-pub(super) fn warn_if_still_full(
-    run: &mut PlanRun<'_>,
-    inspection: &Inspection,
-) -> Result<(), OpError> {
+pub(super) fn warn_if_still_full(run: &mut PlanRun<'_>, inspection: &Inspection) -> Result<(), OpError> {
     let Request::Cleanup { request, .. } = &run.request else {
         return Ok(());
     };
     let on = dirs_of_volume(inspection, request.on.as_deref())?;
-    let needs = space_needs(
-        inspection,
-        &startup_facts(run.context, inspection, Ports::Leave),
-    );
+    let needs = space_needs(inspection, &startup_facts(run.context, inspection, Ports::Leave));
     let options = planning_options(run.context);
-    for need in needs
-        .iter()
-        .filter(|it| it.dirs.iter().any(|dir| on.contains(dir)))
-    {
-        if let Some(it) = still_missing(
-            "Do not start the broker yet:",
-            (need, need.missing_after(0)),
-            &options,
-        ) {
+    for need in needs.iter().filter(|it| it.dirs.iter().any(|dir| on.contains(dir))) {
+        if let Some(it) = still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &options) {
             run.note(&format!("{} {}", it.text, it.next))?;
         }
     }

@@ -14,21 +14,10 @@ use crate::present::volumes::{CAVEAT, cells, cluster_headline, is_nearly_full};
 const BAR_CELLS: usize = 10;
 
 /// Asks every broker and prints its log dirs, the fullest first.
-pub(super) fn cluster_volumes(
-    context: &Context,
-    args: &VolumesArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(super) fn cluster_volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let cluster = ClusterVolumes::read(context)?;
-    let has_problems = cluster
-        .dirs
-        .iter()
-        .any(|dir| dir.needs_attention(args.full_at));
-    let exit = if has_problems || !cluster.unanswered.is_empty() {
-        Exit::Findings
-    } else {
-        Exit::Ok
-    };
+    let has_problems = cluster.dirs.iter().any(|dir| dir.needs_attention(args.full_at));
+    let exit = if has_problems || !cluster.unanswered.is_empty() { Exit::Findings } else { Exit::Ok };
     if args.json {
         let mut json = JsonReport::new(out);
         for line in cluster.dirs {
@@ -46,22 +35,14 @@ pub(super) fn cluster_volumes(
                 next: "krescue replicas",
             }))?;
         }
-        json.end(&Summary {
-            exit,
-            ..Summary::empty()
-        })?;
+        json.end(&Summary { exit, ..Summary::empty() })?;
         return Ok(exit);
     }
     write_text(out, &cluster, args.full_at, exit)?;
     Ok(exit)
 }
 
-fn write_text(
-    out: &mut dyn Write,
-    cluster: &ClusterVolumes,
-    full_at: u8,
-    exit: Exit,
-) -> io::Result<()> {
+fn write_text(out: &mut dyn Write, cluster: &ClusterVolumes, full_at: u8, exit: Exit) -> io::Result<()> {
     let is_fine = exit == Exit::Ok && !cluster.dirs.iter().any(is_nearly_full);
     let style = if is_fine { Style::Good } else { Style::Warning };
     let answer = cluster_headline(&cluster.dirs, cluster.unanswered.len(), full_at);
@@ -79,16 +60,10 @@ fn write_text(
     ]);
     for volume in &cluster.dirs {
         let [broker, dir, state, size, free, mut used, kafka, replicas] = cells(volume);
-        let style = if volume.needs_attention(full_at) || is_nearly_full(volume) {
-            Style::Danger
-        } else {
-            Style::Plain
-        };
+        let style =
+            if volume.needs_attention(full_at) || is_nearly_full(volume) { Style::Danger } else { Style::Plain };
         if let Some(percent) = volume.used_percent {
-            used = format!(
-                "{} {used:>4}",
-                style.paint(output::bar(percent, 100, BAR_CELLS))
-            );
+            used = format!("{} {used:>4}", style.paint(output::bar(percent, 100, BAR_CELLS)));
         }
         let state = style.paint(state).to_string();
         table.row(vec![broker, dir, state, used, free, size, kafka, replicas]);
@@ -102,11 +77,7 @@ fn write_text(
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
     }
     if !is_fine {
-        output::next_command(
-            out,
-            "On the host of an affected broker, find the cause:",
-            "krescue volumes",
-        )?;
+        output::next_command(out, "On the host of an affected broker, find the cause:", "krescue volumes")?;
     }
     Ok(())
 }

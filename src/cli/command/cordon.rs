@@ -8,16 +8,8 @@ use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::AdminRequest;
 
-pub(in crate::cli) fn cordon(
-    context: &Context,
-    args: &CordonArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn cordon(context: &Context, args: &CordonArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let live = BlockingClient::new(context)?;
-    let request = AdminRequest::Cordon {
-        broker: live.broker(args.broker)?,
-        dir: args.dir.clone(),
-        on: !args.lift,
-    };
+    let request = AdminRequest::Cordon { broker: live.broker(args.broker)?, dir: args.dir.clone(), on: !args.lift };
     Ok(run_request(context, &live, &request, &args.answers, args.json, out)?.exit)
 }

@@ -42,12 +42,7 @@ pub(super) fn show_mirror(mut context: Context, sources: MirrorSources) -> Resul
 }
 
 /// Opens the dashboard at `start`. The `note` is logged as a warning.
-pub(super) fn open(
-    context: Context,
-    show: Show,
-    note: Option<String>,
-    start: Start,
-) -> Result<Exit, OpError> {
+pub(super) fn open(context: Context, show: Show, note: Option<String>, start: Start) -> Result<Exit, OpError> {
     let mut found = find_candidates(&context)?;
     // The mirror demo is about two clusters, and its broker's files only mark it as a demo.
     if context.whose == DataOrigin::Demo && !context.mirror.is_empty() {
@@ -58,10 +53,7 @@ pub(super) fn open(
         only_candidate(found)?;
         return Ok(Exit::Usage);
     }
-    let SearchResult {
-        candidates,
-        mut notes,
-    } = found;
+    let SearchResult { candidates, mut notes } = found;
     notes.extend(note);
     let opening = Opening {
         look: appearance(&context)?,
@@ -71,12 +63,10 @@ pub(super) fn open(
         context,
         show,
     };
-    let job = run_from(opening, start)
-        .map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
+    let job = run_from(opening, start).map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
     if let Some(job) = job {
-        let text = format!(
-            "krescue: job {job} is still running. Run krescue to watch it, or krescue stop {job} to stop it."
-        );
+        let text =
+            format!("krescue: job {job} is still running. Run krescue to watch it, or krescue stop {job} to stop it.");
         let _ = writeln!(std::io::stderr().lock(), "{text}");
     }
     Ok(Exit::Ok)
@@ -87,11 +77,7 @@ pub(super) fn open(
 /// # Errors
 ///
 /// No terminal.
-pub(in crate::cli) fn show_recording(
-    recording: Recording,
-    speed: u32,
-    global: &GlobalArgs,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn show_recording(recording: Recording, speed: u32, global: &GlobalArgs) -> Result<Exit, OpError> {
     open_recording(recording, speed, Start::default(), global)
 }
 
@@ -103,10 +89,7 @@ pub(super) fn open_recording(
     global: &GlobalArgs,
 ) -> Result<Exit, OpError> {
     // A recording needs no broker, so only the flags of the appearance apply.
-    let flags = GlobalArgs {
-        ascii: global.ascii,
-        ..GlobalArgs::default()
-    };
+    let flags = GlobalArgs { ascii: global.ascii, ..GlobalArgs::default() };
     let mut context = Context::read(&flags, Flags::default())?;
     context.host.clone_from(&recording.header.host);
     let opening = Opening {
@@ -117,8 +100,7 @@ pub(super) fn open_recording(
         context,
         show: Show::Recording { recording, speed },
     };
-    run_from(opening, start)
-        .map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
+    run_from(opening, start).map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
     Ok(Exit::Ok)
 }
 
@@ -134,16 +116,8 @@ fn appearance(context: &Context) -> Result<Appearance, OpError> {
     } else {
         Theme::built_in(false)
     };
-    let charset = if settings.ascii.value {
-        Charset::Ascii
-    } else {
-        Charset::Unicode
-    };
-    Ok(Appearance {
-        theme,
-        charset,
-        log_times: true,
-    })
+    let charset = if settings.ascii.value { Charset::Ascii } else { Charset::Unicode };
+    Ok(Appearance { theme, charset, log_times: true })
 }
 
 fn theme_file(path: &str) -> Result<Theme, OpError> {

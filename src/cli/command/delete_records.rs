@@ -22,13 +22,9 @@ pub(in crate::cli) fn delete_records(
         (None, Some(time), _) => RecordsTo::Time(time),
         (None, None, bytes) => RecordsTo::Free(bytes.unwrap_or(0)),
     };
-    let request = AdminRequest::DeleteRecords {
-        partition: args.partition.clone(),
-        to,
-    };
+    let request = AdminRequest::DeleteRecords { partition: args.partition.clone(), to };
     let live = BlockingClient::new(context)?;
-    let RequestOutcome { exit, applied } =
-        run_request(context, &live, &request, &args.answers, args.json, out)?;
+    let RequestOutcome { exit, applied } = run_request(context, &live, &request, &args.answers, args.json, out)?;
     let (Some(seconds), Some(change), Exit::Ok) = (args.wait_freed, applied, exit) else {
         return Ok(exit);
     };
@@ -36,12 +32,7 @@ pub(in crate::cli) fn delete_records(
     let Some(watch) = watch else {
         return Ok(exit);
     };
-    let report = FreedReport {
-        context,
-        live: &live,
-        watch: &watch,
-        json: args.json,
-    };
+    let report = FreedReport { context, live: &live, watch: &watch, json: args.json };
     report.write(Some(Duration::from_secs(seconds)), out)?;
     Ok(exit)
 }

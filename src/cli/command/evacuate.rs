@@ -11,19 +11,10 @@ use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 
-pub(in crate::cli) fn evacuate(
-    context: &Context,
-    args: &EvacuateArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
-    if let Some(from) = args
-        .from
-        .as_ref()
-        .filter(|it| !it.join("meta.properties").is_file())
-    {
+pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    if let Some(from) = args.from.as_ref().filter(|it| !it.join("meta.properties").is_file()) {
         let text = format!("--from {}: this is not a log dir", from.display());
-        return Err(OpError::usage(text)
-            .hint("Name the directory that has the other broker's meta.properties."));
+        return Err(OpError::usage(text).hint("Name the directory that has the other broker's meta.properties."));
     }
     let request = EvacuationRequest {
         from: args.from.clone(),

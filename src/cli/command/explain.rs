@@ -23,11 +23,7 @@ struct ExplanationLine<'a> {
 }
 
 /// Explains `code`, or lists all codes. Reads no configuration and needs no broker.
-pub(in crate::cli) fn explain(
-    code: Option<&str>,
-    json: bool,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn explain(code: Option<&str>, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     match code {
         Some(code) => {
             let (group, entry) = catalog::find(code).ok_or_else(|| unknown_code(code))?;
@@ -163,11 +159,7 @@ mod tests {
         assert!(lines.len() > 100, "{lines:?}");
         let mut wrong = Vec::new();
         for line in lines {
-            let filled = EXAMPLES
-                .iter()
-                .fold(line.to_owned(), |line, (name, value)| {
-                    line.replace(name, value)
-                });
+            let filled = EXAMPLES.iter().fold(line.to_owned(), |line, (name, value)| line.replace(name, value));
             assert!(!has_placeholder(&filled), "{filled}");
             let words = filled.split(' ').take_while(|word| *word != ">");
             match Invocation::parse(words.map(OsString::from)) {

@@ -25,11 +25,7 @@ const MAX_SUBJECT_WIDTH: usize = 26;
 
 /// Returns the layout that `--verbose` selects.
 pub(super) fn layout() -> Layout {
-    if output::verbose() {
-        Layout::Verbose
-    } else {
-        Layout::Brief
-    }
+    if output::verbose() { Layout::Verbose } else { Layout::Brief }
 }
 
 /// Returns the color of a verdict.
@@ -68,9 +64,7 @@ pub(super) fn headline(report: &HostReport) -> Option<(Style, String)> {
 
 /// Prints what has filled a volume of a stopped broker.
 pub(super) fn write_filled_volume(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
-    report.filled_volume().map_or(Ok(()), |it| {
-        write_answer(out, Style::Warning, &filled_text(it))
-    })
+    report.filled_volume().map_or(Ok(()), |it| write_answer(out, Style::Warning, &filled_text(it)))
 }
 
 /// Prints the diagnoses that the verdict does not show, each after an empty line.
@@ -148,11 +142,8 @@ fn write_rows(out: &mut dyn Write, rows: &[Row], rank: usize) -> io::Result<()> 
                 writeln!(out, "  {}", row.subject)?;
                 output::paragraph(out, indent, text)?;
             }
-            Fold::Detail(2).write(out, |out| {
-                row.details
-                    .iter()
-                    .try_for_each(|line| output::paragraph(out, indent, line))
-            })
+            Fold::Detail(2)
+                .write(out, |out| row.details.iter().try_for_each(|line| output::paragraph(out, indent, line)))
         })?;
     }
     Ok(())
@@ -169,12 +160,7 @@ pub(super) fn write_provenance(out: &mut dyn Write, run: &RunLine) -> io::Result
 
 /// Prints the next step after an empty line. `words` are a subcommand and its arguments. The options that selected this
 /// broker are added.
-pub(super) fn write_next(
-    out: &mut dyn Write,
-    context: &Context,
-    text: &str,
-    words: &str,
-) -> io::Result<()> {
+pub(super) fn write_next(out: &mut dyn Write, context: &Context, text: &str, words: &str) -> io::Result<()> {
     let command = format!("krescue{} {words}", repeated_options(context));
     writeln!(out)?;
     output::next_command(out, text, command)
@@ -200,15 +186,7 @@ pub(super) fn write_account(out: &mut dyn Write, loss: &LossAccount) -> io::Resu
     if loss.entries.is_empty() {
         return Ok(());
     }
-    let lines = if output::verbose() {
-        account::detail_lines(loss)
-    } else {
-        account::lines(loss)
-    };
-    writeln!(
-        out,
-        "\n{}",
-        output::heading("Records lost if the broker starts now")
-    )?;
+    let lines = if output::verbose() { account::detail_lines(loss) } else { account::lines(loss) };
+    writeln!(out, "\n{}", output::heading("Records lost if the broker starts now"))?;
     write_lines(out, &lines)
 }

@@ -7,10 +7,7 @@ use crate::cli::help;
 use crate::ops::{Exit, OpError};
 
 /// Writes the completion script of a shell.
-pub(in crate::cli) fn completions(
-    args: &CompletionsArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn completions(args: &CompletionsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     // The generator panics if its writer fails, as on a closed pipe, so it writes to memory.
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut help::documented(), "krescue", &mut script);

@@ -24,11 +24,7 @@ use crate::terms::{Order, shell};
 /// The number of commits in the table without `--verbose`.
 const MAX_ROWS: usize = 40;
 
-pub(in crate::cli) fn groups(
-    context: &Context,
-    args: &GroupsArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.reset {
         let request = ClusterRequest::reset(args.group.clone(), args.only.clone());
         return run_cluster_request(context, &request, (&args.answers, args.json), out);
@@ -37,37 +33,20 @@ pub(in crate::cli) fn groups(
         Ok(answer) => answer,
         Err(error) => read_disk(context, args, error)?,
     };
-    let exit = if report.has_findings() {
-        Exit::Findings
-    } else {
-        Exit::Ok
-    };
+    let exit = if report.has_findings() { Exit::Findings } else { Exit::Ok };
     let unknown = report.unknown.iter().map(|why| (Severity::Warning, why));
-    let unknown = unknown.chain(
-        report
-            .share_groups
-            .iter()
-            .map(|why| (Severity::Routine, why)),
-    );
-    let unknown =
-        unknown.map(|(severity, why)| (severity, sentence(&format!("not checked: {why}"))));
+    let unknown = unknown.chain(report.share_groups.iter().map(|why| (Severity::Routine, why)));
+    let unknown = unknown.map(|(severity, why)| (severity, sentence(&format!("not checked: {why}"))));
     if args.json {
         let mut json = JsonReport::new(out);
         for row in &report.rows {
-            json.line(&Line::Group(Box::new(GroupLine::of(
-                row,
-                report.is_from_disk,
-            ))))?;
+            json.line(&Line::Group(Box::new(GroupLine::of(row, report.is_from_disk))))?;
         }
         for (severity, text) in unknown {
             let finding = Finding::new(FindingCode::ClusterNotAsked, severity, text);
             json.finding(None, None, &finding)?;
         }
-        json.end(&Summary {
-            exit,
-            advice: Advice::of(&next, None),
-            ..Summary::empty()
-        })?;
+        json.end(&Summary { exit, advice: Advice::of(&next, None), ..Summary::empty() })?;
     } else {
         write_table(&report, out)?;
         for (severity, text) in unknown {
@@ -105,15 +84,8 @@ fn ask_cluster(context: &Context, args: &GroupsArgs) -> Result<(GroupReport, Nex
 }
 
 /// Reads this host's broker if it is stopped and no cluster was named. Otherwise returns the cluster's `error`.
-fn read_disk(
-    context: &Context,
-    args: &GroupsArgs,
-    error: OpError,
-) -> Result<(GroupReport, NextStep), OpError> {
-    let is_away = matches!(
-        error.code,
-        ErrorCode::ClusterUnreachable | ErrorCode::BrokerNotFound
-    );
+fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(GroupReport, NextStep), OpError> {
+    let is_away = matches!(error.code, ErrorCode::ClusterUnreachable | ErrorCode::BrokerNotFound);
     if context.bootstrap.is_some() || !is_away {
         return Err(error);
     }
@@ -125,26 +97,19 @@ fn read_disk(
     let reset = narrow(&mut report, args)?;
     let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
         let command = krescue_command(context, &shell::join(reset.arguments()));
-        let text = format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {command}");
+        let text =
+            format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {command}");
         NextStep::outside(Some("commit_beyond_cut"), text)
     });
     Ok((report, next.unwrap_or(NextStep::NOTHING)))
 }
 
 fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
-    let style = if report.has_findings() {
-        Style::Warning
-    } else {
-        Style::Good
-    };
+    let style = if report.has_findings() { Style::Warning } else { Style::Good };
     write_answer(out, style, &report.headline())?;
     let mut rows: Vec<_> = report.rows.iter().collect();
     rows.order_by_key(|it| it.state());
-    let shown = if output::verbose() {
-        rows.len()
-    } else {
-        MAX_ROWS
-    };
+    let shown = if output::verbose() { rows.len() } else { MAX_ROWS };
     let mut table = Table::new(&[
         ("GROUP", Align::Left),
         ("PARTITION", Align::Left),
@@ -158,8 +123,7 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
             row.group.clone(),
             row.partition.to_string(),
             offset(row.commit.offset),
-            row.log
-                .map_or_else(|| "unknown".to_owned(), |it| offset(it.1)),
+            row.log.map_or_else(|| "unknown".to_owned(), |it| offset(it.1)),
             row.lag().map_or_else(|| "-".to_owned(), count),
             row.state().label().to_owned(),
         ]);
@@ -173,11 +137,7 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
     }
     if rows.len() > shown {
         let more = count((rows.len() - shown) as u64);
-        writeln!(
-            out,
-            "{}",
-            output::dim(format!("{more} more. Show them with --verbose."))
-        )?;
+        writeln!(out, "{}", output::dim(format!("{more} more. Show them with --verbose.")))?;
     }
     Ok(())
 }

@@ -64,9 +64,7 @@ impl Observer for Freeable {
 fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<(), OpError> {
     let inspection = match stopped_broker(context) {
         Ok(inspection) => inspection,
-        Err(error)
-            if error.code == ErrorCode::BrokerRunning && list_live_ways(context, on, err)? =>
-        {
+        Err(error) if error.code == ErrorCode::BrokerRunning && list_live_ways(context, on, err)? => {
             return Ok(());
         }
         Err(error) => {
@@ -93,15 +91,8 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
         let has_list = matches!(ask, CleanupAsk::Free(_));
         let attempt = |copies| {
             let request = Request::Cleanup {
-                request: CleanupRequest {
-                    ask: ask.clone(),
-                    on: on.map(Path::to_owned),
-                    copies,
-                },
-                choices: Choices {
-                    is_lossless: has_list,
-                    ..Choices::default()
-                },
+                request: CleanupRequest { ask: ask.clone(), on: on.map(Path::to_owned), copies },
+                choices: Choices { is_lossless: has_list, ..Choices::default() },
                 beside_broker: false,
             };
             let mut found = Freeable::default();
@@ -111,11 +102,7 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
         let (request, found) = match attempt(Copies::Kept).or_else(|_| attempt(Copies::None)) {
             Ok(tried) => tried,
             Err(error) => {
-                paragraph(
-                    err,
-                    0,
-                    format!("{label}: {}", sentence(&error.in_one_line())),
-                )?;
+                paragraph(err, 0, format!("{label}: {}", sentence(&error.in_one_line())))?;
                 continue;
             }
         };
@@ -133,18 +120,11 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
 }
 
 /// Lists the ways to free the volume of `on`, or the fullest one. Returns `false` if the broker does not serve it.
-fn list_live_ways(
-    context: &Context,
-    on: Option<&Path>,
-    err: &mut dyn Write,
-) -> Result<bool, OpError> {
+fn list_live_ways(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<bool, OpError> {
     let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
     inspection.take_snapshot();
     let volumes = pressures(context, &inspection);
-    let fullest = volumes
-        .first()
-        .and_then(|it| it.dirs.first())
-        .map(PathBuf::as_path);
+    let fullest = volumes.first().and_then(|it| it.dirs.first()).map(PathBuf::as_path);
     let Some(dir) = on.or(fullest).filter(|dir| is_served(&inspection, dir)) else {
         return Ok(false);
     };
@@ -153,27 +133,13 @@ fn list_live_ways(
     Ok(true)
 }
 
-fn list_truncations(
-    context: &Context,
-    partition: &TopicPartition,
-    err: &mut dyn Write,
-) -> Result<(), OpError> {
+fn list_truncations(context: &Context, partition: &TopicPartition, err: &mut dyn Write) -> Result<(), OpError> {
     let inspection = stopped_broker(context).map_err(|error| {
-        when_running(
-            error,
-            "To delete the oldest records on a running cluster, use krescue delete-records.",
-        )
+        when_running(error, "To delete the oldest records on a running cluster, use krescue delete-records.")
     })?;
     let mut range = None;
-    for target in [
-        TruncationTarget::HighWatermark,
-        TruncationTarget::LastStable,
-    ] {
-        let request = Request::Truncate {
-            partition: partition.clone(),
-            target,
-            hand_over: None,
-        };
+    for target in [TruncationTarget::HighWatermark, TruncationTarget::LastStable] {
+        let request = Request::Truncate { partition: partition.clone(), target, hand_over: None };
         let plan = try_plan(context, &inspection, &request, &mut Unobserved)?;
         let mut logs = plan.iter().flat_map(RecoveryPlan::partitions);
         let Some(log) = logs.find(|it| it.topic_partition.as_ref() == Some(partition)) else {
@@ -186,9 +152,7 @@ fn list_truncations(
                 let effect = format!("offset {}, which deletes {lost}", offset(cut.offset));
                 (effect, Some(cut.end_before))
             }
-            Verdict::Nothing | Verdict::Recover => {
-                ("this deletes no record".to_owned(), log.log_end_offset)
-            }
+            Verdict::Nothing | Verdict::Recover => ("this deletes no record".to_owned(), log.log_end_offset),
             _ => {
                 let effect = "the partition needs a repair first, which krescue preflight names";
                 (effect.to_owned(), None)
@@ -223,11 +187,7 @@ fn stopped_broker(context: &Context) -> Result<Inspection, OpError> {
 
 /// Adds `alternative` to the refusal for a running broker.
 fn when_running(error: OpError, alternative: &str) -> OpError {
-    if error.code == ErrorCode::BrokerRunning {
-        error.hint(alternative)
-    } else {
-        error
-    }
+    if error.code == ErrorCode::BrokerRunning { error.hint(alternative) } else { error }
 }
 
 fn try_plan(
@@ -237,17 +197,8 @@ fn try_plan(
     observer: &mut dyn Observer,
 ) -> Result<Option<RecoveryPlan>, OpError> {
     // A trial passes the checks of an apply, which refuse `--now`. This list is only a preview for that time.
-    let context = &Context {
-        now_given: false,
-        ..context.clone()
-    };
-    let mut planner = Planner {
-        context,
-        inspection,
-        purpose: Purpose::Trial,
-        earlier: None,
-        observer,
-    };
+    let context = &Context { now_given: false, ..context.clone() };
+    let mut planner = Planner { context, inspection, purpose: Purpose::Trial, earlier: None, observer };
     Ok(planner.plan(request)?.map(|draft| draft.made.plan))
 }
 

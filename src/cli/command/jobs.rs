@@ -7,8 +7,7 @@ use crate::cli::args::{JobArgs, JobsArgs, StopArgs};
 use crate::cli::output::{self, Align, Style, Table, bar, next_command, paragraph};
 use crate::cli::report::{BootFindingLine, JobLine, JsonReport, Line, ProgressLine, time};
 use crate::engine::{
-    JobId, JobOutcome, JobState, JobSummary, ParseJobIdError, PlanStore, list_jobs, request_stop,
-    run_job,
+    JobId, JobOutcome, JobState, JobSummary, ParseJobIdError, PlanStore, list_jobs, request_stop, run_job,
 };
 use crate::log::Severity;
 use crate::ops::offline::{exit_of, killed_job_advice, location_options};
@@ -23,11 +22,7 @@ const BAR_CELLS: usize = 20;
 /// This many of the newest jobs are described. Each needs its whole plan read.
 const MAX_DESCRIBED: usize = 10;
 
-pub(in crate::cli) fn jobs(
-    context: &Context,
-    args: &JobsArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn jobs(context: &Context, args: &JobsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = context.state_dir()?;
     let jobs = list_jobs(&state_dir.value)?;
     let unreadable = JobSummary::unreadable(&state_dir.value);
@@ -44,31 +39,18 @@ pub(in crate::cli) fn jobs(
     if !jobs.is_empty() {
         write_jobs(context, &state_dir.value, &jobs, out)?;
     } else if unreadable.is_empty() {
-        paragraph(
-            out,
-            0,
-            format!("There are no jobs in {}.", state_dir.value.display()),
-        )?;
+        paragraph(out, 0, format!("There are no jobs in {}.", state_dir.value.display()))?;
     }
     report_unreadable(&unreadable, false, out)
 }
 
-fn write_jobs(
-    context: &Context,
-    state_dir: &Path,
-    jobs: &[JobSummary],
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let running: Vec<&JobSummary> = jobs
-        .iter()
-        .filter(|job| job.state == JobState::Running)
-        .collect();
+fn write_jobs(context: &Context, state_dir: &Path, jobs: &[JobSummary], out: &mut dyn Write) -> io::Result<()> {
+    let running: Vec<&JobSummary> = jobs.iter().filter(|job| job.state == JobState::Running).collect();
     match running.len() as u64 {
         0 => writeln!(out, "No job is running.\n")?,
         number => writeln!(out, "{} running.\n", plural(number, "job is", "jobs are"))?,
     }
-    let mut table =
-        Table::new(&["JOB", "PLAN", "STATE", "STARTED", "BY"].map(|name| (name, Align::Left)));
+    let mut table = Table::new(&["JOB", "PLAN", "STATE", "STARTED", "BY"].map(|name| (name, Align::Left)));
     let store = PlanStore::new(state_dir);
     for (index, job) in jobs.iter().enumerate() {
         let line = job_line(context, state_dir, job);
@@ -78,28 +60,17 @@ fn write_jobs(
             JobState::Ended(JobOutcome::DoneButLeft { .. }) => Style::Warning.paint("partly done"),
             _ => Style::Danger.paint(line.state),
         };
-        let (plan, started) = (
-            short_hash(&line.plan).to_owned(),
-            age(job.spec.started_at, context.now),
-        );
+        let (plan, started) = (short_hash(&line.plan).to_owned(), age(job.spec.started_at, context.now));
         table.row(vec![line.id, plan, state.to_string(), started, line.who]);
         if jobs.len() - index <= MAX_DESCRIBED
             && let Ok(stored) = store.find(&job.spec.plan)
         {
             table.under(format!("  {}", title(&stored.plan)));
         }
-        if let Some(progress) = job
-            .progress
-            .as_ref()
-            .filter(|_| job.state == JobState::Running)
-        {
+        if let Some(progress) = job.progress.as_ref().filter(|_| job.state == JobState::Running) {
             let (done, total) = (progress.steps_done, progress.steps_total);
             let steps = plural(total, "step", "steps");
-            table.under(format!(
-                "  {} {} of {steps}",
-                bar(done, total, BAR_CELLS),
-                count(done)
-            ));
+            table.under(format!("  {} {} of {steps}", bar(done, total, BAR_CELLS), count(done)));
         }
         if let Some(cause) = &line.cause {
             table.under(format!("  {}", sentence(cause)));
@@ -108,21 +79,13 @@ fn write_jobs(
     table.write(out)?;
     if let Some(job) = running.first() {
         let stop = format!("krescue{} stop {}", location_options(context), job.id);
-        writeln!(
-            out,
-            "\nTo stop it after its current step: {}",
-            output::command(stop)
-        )?;
+        writeln!(out, "\nTo stop it after its current step: {}", output::command(stop))?;
     }
     Ok(())
 }
 
 /// Prints a warning for each record of the state dir that cannot be read, and returns the exit status for them.
-pub(super) fn report_unreadable(
-    messages: &[String],
-    json: bool,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(super) fn report_unreadable(messages: &[String], json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     for text in messages {
         if json {
             JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
@@ -139,24 +102,14 @@ pub(super) fn report_unreadable(
             paragraph(out, 0, output::warning(text))?;
         }
     }
-    Ok(if messages.is_empty() {
-        Exit::Ok
-    } else {
-        Exit::Findings
-    })
+    Ok(if messages.is_empty() { Exit::Ok } else { Exit::Findings })
 }
 
-pub(in crate::cli) fn stop(
-    context: &Context,
-    args: &StopArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn stop(context: &Context, args: &StopArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
     let id = parse_id(&args.id)?;
     request_stop(state_dir, &id)?;
-    let running = list_jobs(state_dir)?
-        .into_iter()
-        .any(|job| job.id == id && job.state == JobState::Running);
+    let running = list_jobs(state_dir)?.into_iter().any(|job| job.id == id && job.state == JobState::Running);
     if running {
         writeln!(out, "Job {id} will stop after its current step.")?;
         let jobs = format!("krescue{} jobs", location_options(context));
@@ -183,19 +136,11 @@ fn parse_id(text: &str) -> Result<JobId, OpError> {
 fn job_line(context: &Context, state_dir: &Path, job: &JobSummary) -> JobLine {
     let (state, cause) = match &job.state {
         JobState::Running => ("running", None),
-        JobState::Killed => (
-            "killed",
-            Some(killed_job_advice(context, state_dir, &job.spec)),
-        ),
+        JobState::Killed => ("killed", Some(killed_job_advice(context, state_dir, &job.spec))),
         JobState::Ended(JobOutcome::Done) => ("done", None),
-        JobState::Ended(JobOutcome::DoneButLeft { left }) => (
-            "done_but_left",
-            Some(plural(
-                *left,
-                "partition was left unchanged",
-                "partitions were left unchanged",
-            )),
-        ),
+        JobState::Ended(JobOutcome::DoneButLeft { left }) => {
+            ("done_but_left", Some(plural(*left, "partition was left unchanged", "partitions were left unchanged")))
+        }
         JobState::Ended(JobOutcome::Refused { cause }) => ("refused", Some(cause.clone())),
         JobState::Ended(JobOutcome::Stopped) => ("stopped", None),
         JobState::Ended(JobOutcome::Failed { cause }) => ("failed", Some(cause.clone())),

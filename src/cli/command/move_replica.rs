@@ -12,23 +12,12 @@ use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::AdminRequest;
 
-pub(in crate::cli) fn move_replica(
-    context: &Context,
-    args: &MoveArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     // Only a running broker can cancel a move, or be addressed by its id.
-    let local = if args.cancel || args.broker.is_some() {
-        None
-    } else {
-        inspect_local_broker(context)?
-    };
+    let local = if args.cancel || args.broker.is_some() { None } else { inspect_local_broker(context)? };
     let presence = match local {
         Some(broker) if broker.presence == Presence::Down => {
-            let request = Request::Move {
-                partition: args.partition.clone(),
-                to: args.to.clone().unwrap_or_default(),
-            };
+            let request = Request::Move { partition: args.partition.clone(), to: args.to.clone().unwrap_or_default() };
             return PlanRun::new(context, request, (&args.answers, args.json), out).run();
         }
         Some(broker) if let Some(refusal) = offline_refusal(&broker, &args.partition) => {

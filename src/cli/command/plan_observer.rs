@@ -22,11 +22,7 @@ pub(super) struct Printer<'a, 'run> {
 
 impl<'a, 'run> Printer<'a, 'run> {
     pub(super) fn new(run: &'a mut PlanRun<'run>, inspection: &'a Inspection) -> Self {
-        Self {
-            run,
-            inspection,
-            balance: None,
-        }
+        Self { run, inspection, balance: None }
     }
 }
 
@@ -43,8 +39,7 @@ impl Observer for Printer<'_, '_> {
         self.run.with_report(|report| {
             for dir in &plan.log_dirs {
                 for log in &dir.partitions {
-                    refusals(log)
-                        .try_for_each(|it| report.finding(Some(&dir.path), Some(log), it))?;
+                    refusals(log).try_for_each(|it| report.finding(Some(&dir.path), Some(log), it))?;
                 }
             }
             Ok(())
@@ -61,10 +56,6 @@ impl Observer for Printer<'_, '_> {
     }
 
     fn on_nodes(&mut self, nodes: &[&NodeFacts]) -> Result<(), OpError> {
-        Ok(super::metadata::write_nodes(
-            self.run.out,
-            nodes,
-            self.run.json,
-        )?)
+        Ok(super::metadata::write_nodes(self.run.out, nodes, self.run.json)?)
     }
 }

@@ -5,9 +5,7 @@ use std::io::{self, Write};
 use super::cleanup::ends_deleted_topic;
 use super::findings::write_next_step;
 use crate::cli::apply::Applied;
-use crate::cli::output::{
-    self, danger, good, heading, name_some, next, next_command, paragraph, warning,
-};
+use crate::cli::output::{self, danger, good, heading, name_some, next, next_command, paragraph, warning};
 use crate::cli::report::{MAX_NAMES, PartitionState, write_review};
 use crate::log::FindingCode;
 use crate::ops::broker::{Inspection, VersionBasis};
@@ -48,11 +46,7 @@ impl PlanText<'_> {
         }
         let answer = heading(summary::headline(self.plan, self.hash));
         if is_preview && has_work(self.plan) {
-            paragraph(
-                self.out,
-                0,
-                format!("{answer} Nothing has been changed yet."),
-            )?;
+            paragraph(self.out, 0, format!("{answer} Nothing has been changed yet."))?;
         } else {
             paragraph(self.out, 0, answer)?;
         }
@@ -60,14 +54,9 @@ impl PlanText<'_> {
             paragraph(self.out, 0, danger(text))?;
         }
         self.unresolved()?;
-        if is_preview
-            && self.plan.needs_kafka_version()
-            && self.inspection.version.basis == VersionBasis::Assumed
-        {
+        if is_preview && self.plan.needs_kafka_version() && self.inspection.version.basis == VersionBasis::Assumed {
             let version = self.plan.kafka_version;
-            let text = format!(
-                "The Kafka version is unknown, so this assumes {version}. Set it with --kafka-version."
-            );
+            let text = format!("The Kafka version is unknown, so this assumes {version}. Set it with --kafka-version.");
             paragraph(self.out, 0, warning(text))?;
         }
         Ok(())
@@ -78,10 +67,7 @@ impl PlanText<'_> {
         if !has_work(self.plan) {
             return Ok(());
         }
-        let broker = self
-            .inspection
-            .node_id()
-            .map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
+        let broker = self.inspection.node_id().map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
         let version = if self.plan.needs_kafka_version() {
             format!(" (Kafka {})", self.plan.kafka_version)
         } else {
@@ -92,11 +78,7 @@ impl PlanText<'_> {
         if ends_deleted_topic(self.context, self.inspection, self.request) {
             review.note_deleted_topic(self.loss);
         }
-        write_review(
-            self.out,
-            (&review, self.loss),
-            &format!("Plan {hash} for {broker} on {host}{version}"),
-        )
+        write_review(self.out, (&review, self.loss), &format!("Plan {hash} for {broker} on {host}{version}"))
     }
 
     /// Names the same recovery with the clean hand-over, if the operator chose no mode and that one is faster.
@@ -105,20 +87,12 @@ impl PlanText<'_> {
             return Ok(());
         };
         let faster = recovery.clone().preferring(HandOver::Clean);
-        if recovery.hand_over.is_some()
-            || faster == *recovery
-            || !has_work(self.plan)
-            || reread_bytes(self.plan) == 0
-        {
+        if recovery.hand_over.is_some() || faster == *recovery || !has_work(self.plan) || reread_bytes(self.plan) == 0 {
             return Ok(());
         }
         let arguments = Request::Recover(faster).arguments(self.context);
         writeln!(self.out)?;
-        paragraph(
-            self.out,
-            0,
-            "Faster, because Kafka does not reread these segments:",
-        )?;
+        paragraph(self.out, 0, "Faster, because Kafka does not reread these segments:")?;
         writeln!(self.out, "      krescue {}", shell::join(&arguments))
     }
 
@@ -169,34 +143,16 @@ impl PlanText<'_> {
                 paragraph(self.out, 0, text)?;
             }
         } else {
-            paragraph(
-                self.out,
-                0,
-                danger(format!(
-                    "Plan {} was not applied completely.",
-                    short_hash(self.hash)
-                )),
-            )?;
+            paragraph(self.out, 0, danger(format!("Plan {} was not applied completely.", short_hash(self.hash))))?;
         }
         if !unfinished.is_empty() {
-            let (count, names) = (
-                partitions(unfinished.len()),
-                name_some(&unfinished, MAX_NAMES),
-            );
-            paragraph(
-                self.out,
-                0,
-                format!("The job did not finish {count}: {names}."),
-            )?;
+            let (count, names) = (partitions(unfinished.len()), name_some(&unfinished, MAX_NAMES));
+            paragraph(self.out, 0, format!("The job did not finish {count}: {names}."))?;
         }
         output::detail(self.out, format!("Job: {}", applied.job))?;
         self.unresolved()?;
         if let Some(command) = self.way_back(applied) {
-            let when = if self.plan.is_outside_only() {
-                ", once the broker is stopped"
-            } else {
-                ""
-            };
+            let when = if self.plan.is_outside_only() { ", once the broker is stopped" } else { "" };
             writeln!(self.out, "To undo{when}: {}", output::command(command))?;
         }
         if is_done
@@ -211,18 +167,14 @@ impl PlanText<'_> {
 
     fn unresolved(&mut self) -> io::Result<()> {
         let lines = summary::unresolved(self.plan);
-        lines
-            .iter()
-            .try_for_each(|line| paragraph(self.out, 0, warning(line)))
+        lines.iter().try_for_each(|line| paragraph(self.out, 0, warning(line)))
     }
 
     /// Returns the partitions that the plan changes and the job did not finish.
     fn unfinished(&self, applied: &Applied) -> Vec<String> {
         let of_dirs = self.plan.log_dirs.iter().flat_map(|dir| {
             let logs = dir.partitions.iter();
-            logs.filter(move |log| {
-                is_changed(log) && applied.reached(dir, log) == PartitionState::Unfinished
-            })
+            logs.filter(move |log| is_changed(log) && applied.reached(dir, log) == PartitionState::Unfinished)
         });
         of_dirs.map(|log| log.dir_name.clone()).collect()
     }
@@ -242,29 +194,18 @@ impl PlanText<'_> {
             return next_command(self.out, "Check the broker:", status);
         }
         if self.plan.beside_broker {
-            return next(
-                self.out,
-                "Restart the broker. Kafka brings an offline log dir back only at startup.",
-            );
+            return next(self.out, "Restart the broker. Kafka brings an offline log dir back only at startup.");
         }
         let findings = self.plan.partitions().flat_map(|log| &log.findings);
         for step in findings.filter(|it| it.code == FindingCode::ManualStep) {
-            paragraph(
-                self.out,
-                0,
-                warning(format!("{} {}", step.text, step.next).trim_end()),
-            )?;
+            paragraph(self.out, 0, warning(format!("{} {}", step.text, step.next).trim_end()))?;
             writeln!(self.out)?;
         }
         if service::is_unattended() {
             return Ok(());
         }
         let preflight = format!("krescue{} preflight", repeated_options(self.context));
-        next_command(
-            self.out,
-            "Check that it is safe to start the broker:",
-            preflight,
-        )?;
+        next_command(self.out, "Check that it is safe to start the broker:", preflight)?;
         if let Some(start) = service::command_line(self.inspection, ServiceAction::Start) {
             writeln!(self.out, "Then start it:")?;
             writeln!(self.out, "      {}", output::command(start))?;

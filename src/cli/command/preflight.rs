@@ -5,8 +5,8 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 use super::findings::{
-    layout, verdict_style, worst_style, write_account, write_answer, write_findings,
-    write_last_stop, write_next_step, write_provenance,
+    layout, verdict_style, worst_style, write_account, write_answer, write_findings, write_last_stop, write_next_step,
+    write_provenance,
 };
 use super::plan_run::PlanRun;
 use crate::cli::args::{FailOn, PreflightArgs};
@@ -45,11 +45,7 @@ const TABLE_LINES: usize = 9;
 /// How long the scan may take before the risk of a start, or a step that is already certain, is printed.
 const EARLY_STEP_DELAY: Duration = Duration::from_secs(1);
 
-pub(in crate::cli) fn preflight(
-    context: &Context,
-    args: &PreflightArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let mut run = PlanRun::new(context, Request::Fix, (&args.answers, args.json), out);
     if let Some(exit) = run.begin()? {
         return Ok(exit);
@@ -83,48 +79,23 @@ fn wants_plan(args: &PreflightArgs) -> bool {
 }
 
 /// Checks whether the broker can be started, and plans the repairs on request.
-fn start(
-    run: &mut PlanRun<'_>,
-    inspection: &mut Inspection,
-    args: &PreflightArgs,
-) -> Result<Exit, OpError> {
-    let depth = if args.structure || wants_plan(args) {
-        Depth::Structure
-    } else {
-        Depth::Batches
-    };
+fn start(run: &mut PlanRun<'_>, inspection: &mut Inspection, args: &PreflightArgs) -> Result<Exit, OpError> {
+    let depth = if args.structure || wants_plan(args) { Depth::Structure } else { Depth::Batches };
     let (context, reading) = (run.context, depth.reading(inspection));
     if reading != Reading::Structure {
         inspection.ask_cluster(context);
     }
     let line = inspection.run_line(context, "preflight", reading);
     write_json(run, Some(&line), &[])?;
-    let mut printer = Printer {
-        run,
-        wants_step: !wants_plan(args),
-        early_step: None,
-        start_risk: None,
-    };
-    let Checked {
-        report, by_rules, ..
-    } = check(
-        &HostFacts::read(context, inspection, Ports::Try),
-        depth,
-        &mut printer,
-    )?;
+    let mut printer = Printer { run, wants_step: !wants_plan(args), early_step: None, start_risk: None };
+    let Checked { report, by_rules, .. } =
+        check(&HostFacts::read(context, inspection, Ports::Try), depth, &mut printer)?;
     if !run.json {
         write_account(run.out, &report.loss)?;
         run.print_skipped(report.skipped_bytes)?;
         let settings = &context.settings;
-        if settings.config.is_none()
-            && settings.log_dirs.is_none()
-            && !crate::cli::output::verbose()
-        {
-            writeln!(
-                run.out,
-                "\nChecked: {}",
-                printable(&inspection.candidate.label())
-            )?;
+        if settings.config.is_none() && settings.log_dirs.is_none() && !crate::cli::output::verbose() {
+            writeln!(run.out, "\nChecked: {}", printable(&inspection.candidate.label()))?;
         }
         write_provenance(run.out, &line)?;
     }
@@ -140,11 +111,7 @@ fn start(
     if run.json {
         let mut advice = Advice::of_report(&report);
         advice.set_verdict(&report.assessment);
-        JsonReport::new(run.out).end(&Summary {
-            exit,
-            advice,
-            ..Summary::empty()
-        })?;
+        JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
     } else {
         write_next_step(run.out, report.next_step())?;
     }
@@ -185,17 +152,10 @@ impl Observer for Printer<'_, '_> {
 
 impl CheckObserver for Printer<'_, '_> {
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        if let Some(note) = self
-            .early_step
-            .take()
-            .filter(|_| outlasts(&handle, EARLY_STEP_DELAY))
-        {
+        if let Some(note) = self.early_step.take().filter(|_| outlasts(&handle, EARLY_STEP_DELAY)) {
             self.run.note(&printable(&note))?;
             flush_keeping(self.run.out, 0)?;
-        } else if let Some(risk) = self
-            .start_risk
-            .filter(|_| outlasts(&handle, EARLY_STEP_DELAY))
-        {
+        } else if let Some(risk) = self.start_risk.filter(|_| outlasts(&handle, EARLY_STEP_DELAY)) {
             // Like the progress, it is no part of the result, and a closed stderr must not end the scan.
             let _ = writeln!(crate::cli::output::stderr(), "{}", risk.text());
         }
@@ -211,22 +171,14 @@ impl CheckObserver for Printer<'_, '_> {
             _ => write_verdict(self.run, partial)?,
         }
         let has_table = !self.wants_step || !report.loss.entries.is_empty();
-        Ok(flush_keeping(
-            self.run.out,
-            CLOSING_LINES + if has_table { TABLE_LINES } else { 0 },
-        )?)
+        Ok(flush_keeping(self.run.out, CLOSING_LINES + if has_table { TABLE_LINES } else { 0 })?)
     }
 
     fn on_late(&mut self, problems: &[Problem]) -> Result<(), OpError> {
         if self.run.json {
             return write_json(self.run, None, problems);
         }
-        Ok(write_findings(
-            self.run.out,
-            problems,
-            Occasion::Startup,
-            layout(),
-        )?)
+        Ok(write_findings(self.run.out, problems, Occasion::Startup, layout())?)
     }
 
     fn wants_step(&self) -> bool {
@@ -248,9 +200,7 @@ fn outlasts(handle: &PlanHandle, time: Duration) -> bool {
 fn early_step(report: &HostReport) -> Option<String> {
     let step = report.next_step();
     let verdict = report.verdict().map(|_| report.assessment.headline() + " ");
-    let command = step
-        .command()
-        .map(|it| format!(" Stop the scan with Ctrl-C, and run: {it}"));
+    let command = step.command().map(|it| format!(" Stop the scan with Ctrl-C, and run: {it}"));
     Some(format!(
         "{}This step need not wait for the scan: {}{}",
         verdict.unwrap_or_default(),
@@ -291,12 +241,7 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
     super::findings::write_filled_volume(run.out, report)?;
     write_last_stop(run.out, report.last_stop.as_ref())?;
     super::findings::write_diagnoses(run.out, report)?;
-    Ok(write_findings(
-        run.out,
-        &listed,
-        Occasion::Startup,
-        layout(),
-    )?)
+    Ok(write_findings(run.out, &listed, Occasion::Startup, layout())?)
 }
 
 /// Prints the result of `--stop` or `--failed`. Their notes are part of the answer, so none is hidden.
@@ -321,11 +266,7 @@ fn write_checked(
             && let Some(stop) = service::command_line(inspection, ServiceAction::Stop)
         {
             writeln!(run.out)?;
-            next_command(
-                run.out,
-                "When the broker may stop, this command stops it:",
-                stop,
-            )?;
+            next_command(run.out, "When the broker may stop, this command stops it:", stop)?;
         }
         write_provenance(run.out, &line)?;
     }
@@ -333,11 +274,7 @@ fn write_checked(
 }
 
 /// With `--json`, prints the lines as soon as they are known.
-fn write_json(
-    run: &mut PlanRun<'_>,
-    line: Option<&RunLine>,
-    problems: &[Problem],
-) -> Result<(), OpError> {
+fn write_json(run: &mut PlanRun<'_>, line: Option<&RunLine>, problems: &[Problem]) -> Result<(), OpError> {
     if run.json {
         let mut report = JsonReport::new(run.out);
         if let Some(line) = line {
@@ -351,11 +288,7 @@ fn write_json(
 }
 
 /// Plans the repairs, and applies them on request.
-fn fix(
-    run: &mut PlanRun<'_>,
-    inspection: &Inspection,
-    problems: &[Problem],
-) -> Result<Exit, OpError> {
+fn fix(run: &mut PlanRun<'_>, inspection: &Inspection, problems: &[Problem]) -> Result<Exit, OpError> {
     let remains = |it: &&Problem| it.finding.severity > Severity::Routine && it.fixes.is_empty();
     run.unfixed_problems = problems.iter().filter(remains).count();
     if !run.json {
@@ -364,9 +297,7 @@ fn fix(
     let exit = run.plan_and_show(inspection)?;
     if run.unfixed_problems > 0 {
         let problems = plural(run.unfixed_problems as u64, "problem", "problems");
-        run.note(&format!(
-            "The plan does not repair {problems}. Follow the steps in the list above."
-        ))?;
+        run.note(&format!("The plan does not repair {problems}. Follow the steps in the list above."))?;
     }
     Ok(exit)
 }

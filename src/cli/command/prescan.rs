@@ -13,11 +13,7 @@ use crate::ops::{Context, Exit, OpError};
 use crate::present::prescan::PassReport;
 use crate::settings::state_dir_warning;
 
-pub(in crate::cli) fn prescan(
-    context: &Context,
-    args: &PrescanArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn prescan(context: &Context, args: &PrescanArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let stop = StopSignal::on_signals();
     let candidate = only_candidate_with_notes(find_candidates(context)?)?;
     if let Some(warning) = state_dir_warning(&context.state_dir()?.value) {
@@ -28,11 +24,8 @@ pub(in crate::cli) fn prescan(
         for problem in pass.problems.iter().filter(|it| !reported.contains(*it)) {
             warn(&problem.text);
         }
-        let written = if args.json {
-            JsonReport::new(out).line(&Line::Pass(&pass))
-        } else {
-            writeln!(out, "{}", pass.text())
-        };
+        let written =
+            if args.json { JsonReport::new(out).line(&Line::Pass(&pass)) } else { writeln!(out, "{}", pass.text()) };
         // The scans matter more than their log, whose volume may be full.
         let _ = written.and_then(|()| out.flush());
         reported = pass.problems;

@@ -20,11 +20,7 @@ use crate::present::command_line::short_hash;
 use crate::present::text::{age, bytes, plural, topic_list, with_period};
 use crate::terms::shell;
 
-pub(in crate::cli) fn quarantine_ls(
-    context: &Context,
-    args: &LsArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
     let plans = backups::select(context, None, None)?;
     if args.json {
@@ -35,28 +31,17 @@ pub(in crate::cli) fn quarantine_ls(
         return Ok(Exit::Ok);
     }
     let Some(newest) = plans.last() else {
-        paragraph(
-            out,
-            0,
-            format!("The plans in {} have no backups.", state_dir.display()),
-        )?;
+        paragraph(out, 0, format!("The plans in {} have no backups.", state_dir.display()))?;
         return Ok(Exit::Ok);
     };
     writeln!(out, "The quarantine holds {}.\n", total_text(&plans))?;
     write_table(context, &plans, out)?;
     writeln!(out)?;
     if let Some(kept) = plans.iter().rfind(|kept| kept.why_not.is_none()) {
-        writeln!(
-            out,
-            "To undo a plan:     {}",
-            output::command(undo_command(context, &kept.plan))
-        )?;
+        writeln!(out, "To undo a plan:     {}", output::command(undo_command(context, &kept.plan)))?;
     }
     let oldest = short_hash(&plans.first().unwrap_or(newest).plan);
-    let purge = format!(
-        "krescue{} quarantine purge --plan {oldest}",
-        location_options(context)
-    );
+    let purge = format!("krescue{} quarantine purge --plan {oldest}", location_options(context));
     writeln!(out, "To delete a backup: {}", output::command(purge))?;
     Ok(Exit::Ok)
 }
@@ -69,11 +54,7 @@ pub(in crate::cli) fn quarantine_purge(
 ) -> Result<Exit, OpError> {
     if !is_dry_run {
         let yes_to_all = context.settings.policy.forbids_yes_to_all();
-        check_may_change(
-            context,
-            "quarantine purge",
-            yes_to_all.filter(|_| args.yes_to_all),
-        )?;
+        check_may_change(context, "quarantine purge", yes_to_all.filter(|_| args.yes_to_all))?;
         if !args.yes_to_all {
             check_answer()?;
         }
@@ -99,10 +80,7 @@ pub(in crate::cli) fn quarantine_purge(
                 JsonReport::new(out).line(&Line::Kept(line(context, kept, false)))?;
             }
         } else {
-            writeln!(
-                out,
-                "Nothing was deleted. To delete, replace --dry-run with --apply."
-            )?;
+            writeln!(out, "Nothing was deleted. To delete, replace --dry-run with --apply.")?;
         }
         return Ok(Exit::Ok);
     }
@@ -140,23 +118,12 @@ pub(in crate::cli) fn quarantine_save(
     let _ = SigSet::from(Signal::SIGHUP).thread_block();
     let saved = save(context, args.topic.as_deref(), |size| {
         if !args.json {
-            let _ = writeln!(
-                out,
-                "The files are open. Copying {}: do not interrupt this.",
-                bytes(size)
-            );
+            let _ = writeln!(out, "The files are open. Copying {}: do not interrupt this.", bytes(size));
             let _ = out.flush();
         }
     })?;
-    let exit = if saved.failures.is_empty() {
-        Exit::Ok
-    } else {
-        Exit::Failed
-    };
-    let partitions = saved
-        .segments
-        .iter()
-        .filter_map(|it| it.dir_name().partition().cloned());
+    let exit = if saved.failures.is_empty() { Exit::Ok } else { Exit::Failed };
+    let partitions = saved.segments.iter().filter_map(|it| it.dir_name().partition().cloned());
     let topics: BTreeSet<_> = partitions.map(|it| it.topic).collect();
     let size: u64 = saved.segments.iter().map(|it| it.stat.len).sum();
     if args.json {
@@ -173,41 +140,22 @@ pub(in crate::cli) fn quarantine_save(
     }
     let count = plural(saved.segments.len() as u64, "segment", "segments");
     let names = topic_list(topics.iter().map(String::as_str));
-    paragraph(
-        out,
-        0,
-        format!("Saved {count} ({}) of {names}.", bytes(size)),
-    )?;
+    paragraph(out, 0, format!("Saved {count} ({}) of {names}.", bytes(size)))?;
     let topic_of = |it: &DeletedSegment| it.dir_name().partition().map(|it| it.topic.clone());
     let (removed, deleted): (Vec<_>, Vec<_>) = saved.segments.iter().partition(|it| it.is_served());
     let removed: BTreeSet<_> = removed.into_iter().filter_map(topic_of).collect();
     if !removed.is_empty() {
-        let (names, options) = (
-            topic_list(removed.iter().map(String::as_str)),
-            location_options(context),
-        );
+        let (names, options) = (topic_list(removed.iter().map(String::as_str)), location_options(context));
         let text = format!(
             "Unless another replica is in sync, copy the segments of {names} back once the broker is stopped. This then prints the command: krescue{options} preflight"
         );
         paragraph(out, 0, text)?;
     }
-    let Some(largest) = deleted
-        .into_iter()
-        .max_by_key(|it| it.stat.len)
-        .and_then(topic_of)
-    else {
-        write_next(
-            out,
-            context,
-            "Check whether the broker may stop now:",
-            "status",
-        )?;
+    let Some(largest) = deleted.into_iter().max_by_key(|it| it.stat.len).and_then(topic_of) else {
+        write_next(out, context, "Check whether the broker may stop now:", "status")?;
         return Ok(exit);
     };
-    let (from, topic) = (
-        shell::quote_path(&saved.dir),
-        shell::quote(shell::name_argument(&largest)),
-    );
+    let (from, topic) = (shell::quote_path(&saved.dir), shell::quote(shell::name_argument(&largest)));
     writeln!(out)?;
     let text = "Repeat this on the other brokers now. Then export each topic:";
     output::next_command(out, text, format!("krescue export --from {from} {topic}"))?;
@@ -245,10 +193,7 @@ fn state(kept: &PlanBackup) -> &'static str {
 /// Returns the number and the size of backups: `2 backups (1.20 MiB)`.
 fn total_text(plans: &[PlanBackup]) -> String {
     let size = bytes(plans.iter().map(PlanBackup::data_bytes).sum());
-    format!(
-        "{} ({size})",
-        plural(plans.len() as u64, "backup", "backups")
-    )
+    format!("{} ({size})", plural(plans.len() as u64, "backup", "backups"))
 }
 
 fn write_table(context: &Context, plans: &[PlanBackup], out: &mut dyn Write) -> io::Result<()> {
@@ -267,10 +212,7 @@ fn write_table(context: &Context, plans: &[PlanBackup], out: &mut dyn Write) -> 
             bytes(kept.data_bytes()),
             name_some(&kept.partitions, MAX_NAMES),
         ]);
-        if !matches!(
-            kept.ended,
-            Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. })
-        ) {
+        if !matches!(kept.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. })) {
             table.under(format!("  The job did not finish ({}).", state(kept)));
         }
         if let Some(why) = &kept.why_not {

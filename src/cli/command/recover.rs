@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use super::plan_run::PlanRun;
-use crate::cli::args::{
-    AcceptLossArgs, RecoverArgs, RecoverDonorArgs, SalvageArgs, TruncateArgs, UndoArgs,
-};
+use crate::cli::args::{AcceptLossArgs, RecoverArgs, RecoverDonorArgs, SalvageArgs, TruncateArgs, UndoArgs};
 use crate::engine::plan_undo;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::lists;
@@ -22,25 +20,15 @@ pub(in crate::cli) fn recover(
     (args, donor): (&RecoverArgs, &RecoverDonorArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let (rest, given): (Vec<_>, Vec<_>) = args
-        .decide
-        .iter()
-        .cloned()
-        .partition(|(_, it)| *it == OnLoss::Ask);
+    let (rest, given): (Vec<_>, Vec<_>) = args.decide.iter().cloned().partition(|(_, it)| *it == OnLoss::Ask);
     if args.like_kafka && !rest.is_empty() {
-        return Err(
-            OpError::usage("--decide rest=best cannot be combined with --like-kafka")
-                .hint("Both choose for the remaining partitions. Leave out one of them."),
-        );
+        return Err(OpError::usage("--decide rest=best cannot be combined with --like-kafka")
+            .hint("Both choose for the remaining partitions. Leave out one of them."));
     }
     let mut decisions = Vec::new();
     for (partition, choice) in given {
         match lists::parse_name(&partition.topic) {
-            Some(hash) => decisions.extend(
-                lists::load(context, hash)?
-                    .into_iter()
-                    .map(|it| (it, choice)),
-            ),
+            Some(hash) => decisions.extend(lists::load(context, hash)?.into_iter().map(|it| (it, choice))),
             None => decisions.push((partition, choice)),
         }
     }
@@ -48,11 +36,7 @@ pub(in crate::cli) fn recover(
         hand_over: args.hand_over.map(Into::into),
         partitions: args.partition.clone(),
         decisions,
-        rest: if rest.is_empty() {
-            Rest::Undecided
-        } else {
-            Rest::Best
-        },
+        rest: if rest.is_empty() { Rest::Undecided } else { Rest::Best },
         like_kafka: args.like_kafka,
         distrusts_marker: args.distrust_marker,
         from: donor.from.clone(),
@@ -60,11 +44,7 @@ pub(in crate::cli) fn recover(
     PlanRun::new(context, request, (&args.answers, args.json), out).run()
 }
 
-pub(in crate::cli) fn truncate(
-    context: &Context,
-    args: &TruncateArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn truncate(context: &Context, args: &TruncateArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let request = Request::Truncate {
         partition: args.partition.clone(),
         target: args.target.target(),
@@ -73,20 +53,11 @@ pub(in crate::cli) fn truncate(
     PlanRun::new(context, request, (&args.answers, args.json), out).run()
 }
 
-pub(in crate::cli) fn salvage(
-    context: &Context,
-    args: &SalvageArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn salvage(context: &Context, args: &SalvageArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let mut transactions = BTreeMap::new();
     for (first, outcome) in &args.transaction {
-        if transactions
-            .insert(*first, *outcome)
-            .is_some_and(|it| it != *outcome)
-        {
-            return Err(OpError::usage(format!(
-                "--transaction gives both commit and abort for offset {first}"
-            )));
+        if transactions.insert(*first, *outcome).is_some_and(|it| it != *outcome) {
+            return Err(OpError::usage(format!("--transaction gives both commit and abort for offset {first}")));
         }
     }
     let choices = SalvageChoices {
@@ -106,20 +77,10 @@ pub(in crate::cli) fn accept_loss(
     args: &AcceptLossArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    PlanRun::new(
-        context,
-        Request::AcceptLoss,
-        (&args.answers, args.json),
-        out,
-    )
-    .run()
+    PlanRun::new(context, Request::AcceptLoss, (&args.answers, args.json), out).run()
 }
 
-pub(in crate::cli) fn undo(
-    context: &Context,
-    args: &UndoArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let undone = &args.plan.0;
     let request = Request::Undo(undone.clone());
     let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);

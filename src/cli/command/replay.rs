@@ -14,15 +14,8 @@ use crate::present::recording::{Fact, Recorded};
 use crate::present::startup::status;
 use crate::present::text::{clock, sentence};
 
-#[cfg_attr(
-    not(feature = "tui"),
-    expect(unused_variables, reason = "only the dashboard uses the flags")
-)]
-pub(in crate::cli) fn replay(
-    args: &ReplayArgs,
-    global: &GlobalArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+#[cfg_attr(not(feature = "tui"), expect(unused_variables, reason = "only the dashboard uses the flags"))]
+pub(in crate::cli) fn replay(args: &ReplayArgs, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let recording = Recording::open(&args.file)?;
     #[cfg(feature = "tui")]
     if super::has_terminal() {
@@ -50,11 +43,7 @@ fn print(recording: &Recording, out: &mut dyn Write) -> io::Result<()> {
                 if report.end != last_end {
                     last_end.clone_from(&report.end);
                     let kill = report.kernel_kill.as_ref();
-                    lines.extend(
-                        last_end
-                            .iter()
-                            .map(|end| sentence(&status::ended_by(end, kill))),
-                    );
+                    lines.extend(last_end.iter().map(|end| sentence(&status::ended_by(end, kill))));
                 }
             }
             Fact::HiddenTopics(now) => hidden.clone_from(now),

@@ -36,16 +36,11 @@ pub(in crate::cli) fn rescue_pod(
     let instructions = instructions(&rescue);
     let manifest = yaml(&rescue.manifest);
     // A line break in a value would end a comment, and add to the manifest.
-    let lines = instructions
-        .iter()
-        .map(String::as_str)
-        .chain(manifest.iter().map(String::as_str));
+    let lines = instructions.iter().map(String::as_str).chain(manifest.iter().map(String::as_str));
     if lines.flat_map(str::chars).any(is_unprintable) {
-        return Err(
-            OpError::usage("a name or a path in the pod contains a control character")
-                .code(ErrorCode::FileInvalid)
-                .hint("Use the unchanged output of: kubectl get pod NAME -o json"),
-        );
+        return Err(OpError::usage("a name or a path in the pod contains a control character")
+            .code(ErrorCode::FileInvalid)
+            .hint("Use the unchanged output of: kubectl get pod NAME -o json"));
     }
     if args.json {
         serde_json::to_writer(&mut *out, &Line::RescuePod(&rescue)).map_err(io::Error::from)?;
@@ -75,10 +70,8 @@ fn read(file: Option<&Path>, request: &RescueRequest) -> Result<RescuePod, OpErr
             })?;
             RescuePod::make(&mut file, &path.display().to_string(), request)
         }
-        None if io::stdin().is_terminal() => {
-            Err(OpError::usage("rescue-pod needs the broker's pod as JSON")
-                .hint("Run: kubectl get pod NAME -o json | krescue rescue-pod > rescue-pod.yaml"))
-        }
+        None if io::stdin().is_terminal() => Err(OpError::usage("rescue-pod needs the broker's pod as JSON")
+            .hint("Run: kubectl get pod NAME -o json | krescue rescue-pod > rescue-pod.yaml")),
         None => RescuePod::make(&mut io::stdin().lock(), "standard input", request),
     }
 }
@@ -86,19 +79,10 @@ fn read(file: Option<&Path>, request: &RescueRequest) -> Result<RescuePod, OpErr
 /// Returns the warnings and the numbered steps, line by line.
 fn instructions(rescue: &RescuePod) -> Vec<String> {
     let mut lines = vec![format!("A rescue pod for the broker in {}.", rescue.pod)];
-    lines.extend(
-        rescue
-            .warnings
-            .iter()
-            .map(|text| format!("Warning: {text}")),
-    );
+    lines.extend(rescue.warnings.iter().map(|text| format!("Warning: {text}")));
     for (number, step) in (1..).zip(&rescue.steps) {
         lines.extend([String::new(), format!("{number}. {}", step.text)]);
-        lines.extend(
-            step.commands
-                .iter()
-                .map(|command| format!("     {command}")),
-        );
+        lines.extend(step.commands.iter().map(|command| format!("     {command}")));
     }
     lines
 }
@@ -123,11 +107,7 @@ fn yaml(value: &Value) -> Vec<String> {
         Value::Array(items) if !items.is_empty() => {
             for item in items {
                 let marks = std::iter::once('-').chain(std::iter::repeat(' '));
-                lines.extend(
-                    marks
-                        .zip(yaml(item))
-                        .map(|(mark, line)| format!("{mark} {line}")),
-                );
+                lines.extend(marks.zip(yaml(item)).map(|(mark, line)| format!("{mark} {line}")));
             }
         }
         Value::String(text) => lines.push(yaml_text(text)),
@@ -139,17 +119,10 @@ fn yaml(value: &Value) -> Vec<String> {
 
 /// Quotes `text` unless it is a plain word. `kubectl` reads YAML 1.1, where `1_000`, `0b1` and `no` are not text.
 fn yaml_text(text: &str) -> String {
-    const KEYWORDS: [&str; 12] = [
-        "y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan", "inf", "infinity",
-    ];
+    const KEYWORDS: [&str; 12] =
+        ["y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan", "inf", "infinity"];
     let is_plain = text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/')
-        && text
-            .chars()
-            .all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c))
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c))
         && !KEYWORDS.iter().any(|word| word.eq_ignore_ascii_case(text));
-    if is_plain {
-        text.to_owned()
-    } else {
-        Value::from(text).to_string()
-    }
+    if is_plain { text.to_owned() } else { Value::from(text).to_string() }
 }

@@ -56,12 +56,7 @@ pub(in crate::cli) fn retention(
         return Ok(exit);
     }
     if let Some(watch) = live.run(FreedWatch::of_newest(&live.client, measured))? {
-        let report = FreedReport {
-            context,
-            live: &live,
-            watch: &watch,
-            json: args.json,
-        };
+        let report = FreedReport { context, live: &live, watch: &watch, json: args.json };
         report.write(args.wait_freed.map(Duration::from_secs), out)?;
     } else if !args.json {
         writeln!(out, "No segments will be deleted because of this.")?;
@@ -89,20 +84,11 @@ fn change_request(args: &RetentionArgs) -> Option<AdminRequest> {
     if args.restore {
         return Some(AdminRequest::Restore { topic });
     }
-    let only_shows =
-        args.set.is_empty() && args.reset.is_empty() && args.answers.stored().is_none();
-    (!only_shows).then(|| AdminRequest::Configs {
-        topic,
-        set: args.set.clone(),
-        reset: args.reset.clone(),
-    })
+    let only_shows = args.set.is_empty() && args.reset.is_empty() && args.answers.stored().is_none();
+    (!only_shows).then(|| AdminRequest::Configs { topic, set: args.set.clone(), reset: args.reset.clone() })
 }
 
-fn write_configs(
-    live: &BlockingClient,
-    args: &RetentionArgs,
-    out: &mut dyn Write,
-) -> Result<(), OpError> {
+fn write_configs(live: &BlockingClient, args: &RetentionArgs, out: &mut dyn Write) -> Result<(), OpError> {
     let configs = live.run(retention_configs(&live.client, &args.topic))?;
     if args.json {
         for config in configs {
@@ -122,11 +108,7 @@ fn write_configs(
             Some(readable) => format!("{} ({readable})", config.value),
             None => config.value,
         };
-        table.row(vec![
-            config.key.to_owned(),
-            value,
-            config.source_label.to_owned(),
-        ]);
+        table.row(vec![config.key.to_owned(), value, config.source_label.to_owned()]);
     }
     writeln!(out)?;
     Ok(table.write(out)?)

@@ -4,17 +4,14 @@ use std::io::Write;
 use std::sync::Arc;
 
 use super::findings::{
-    layout, worst_style, write_answer, write_findings, write_next, write_next_step,
-    write_provenance,
+    layout, worst_style, write_answer, write_findings, write_next, write_next_step, write_provenance,
 };
 use super::repair_options::write_options;
 use super::status::write_log_dirs;
 use crate::cli::args::ScanArgs;
 use crate::cli::output::{self, Style};
 use crate::cli::planning::{ScanProgress, follow};
-use crate::cli::report::{
-    Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan,
-};
+use crate::cli::report::{Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan};
 use crate::engine::Reading;
 use crate::ops::broker::{Inspection, inspection};
 use crate::ops::next_step::Advisor;
@@ -27,11 +24,7 @@ use crate::present::offline::decision::start_warning;
 use crate::present::scan::{scan_summary, unread_text};
 use crate::present::status::StatusLogDir;
 
-pub(in crate::cli) fn scan(
-    context: &Context,
-    args: &ScanArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let batches = match (args.structure, args.read_batches) {
         (true, _) => ReadBatches::Never,
         (false, true) => ReadBatches::Always,
@@ -51,11 +44,7 @@ pub(in crate::cli) fn scan(
         Ok(())
     })?;
     inspection::check_selection(&args.partition, &made.plan)?;
-    let scanned = Scanned {
-        inspection: &inspection,
-        plan: &made.plan,
-        reading,
-    };
+    let scanned = Scanned { inspection: &inspection, plan: &made.plan, reading };
     if args.json {
         scanned.write_json(out)?;
     } else {
@@ -77,13 +66,8 @@ impl Scanned<'_> {
         for (dir, finding) in inspection.findings() {
             report.finding(dir.as_deref(), None, &finding)?;
         }
-        write_plan(&mut report, plan, Parts::All(Detail::Segments), &|_, _| {
-            PartitionState::Planned
-        })?;
-        let summary = Summary {
-            exit: exit(inspection, plan),
-            ..Summary::empty()
-        };
+        write_plan(&mut report, plan, Parts::All(Detail::Segments), &|_, _| PartitionState::Planned)?;
+        let summary = Summary { exit: exit(inspection, plan), ..Summary::empty() };
         report.summary(plan, &summary)?;
         if let Some(danger) = start_warning(plan, &inspection.holders()) {
             report.note(&danger)?;
@@ -104,33 +88,21 @@ impl Scanned<'_> {
         if let Some(danger) = &danger {
             write_answer(out, Style::Danger, danger)?;
         }
-        let summary = scan_summary(
-            plan,
-            &args.partition,
-            has_problem,
-            &found,
-            self.reading == Reading::Structure,
-        );
+        let summary = scan_summary(plan, &args.partition, has_problem, &found, self.reading == Reading::Structure);
         write_answer(out, worst_style(&found), &summary)?;
         let presence = inspection.presence.summary();
         if let Some(text) = unread_text(&presence, self.reading == Reading::Structure) {
             output::paragraph(out, 0, text)?;
         }
         if args.partition.is_empty() {
-            let dirs: Vec<StatusLogDir> = plan
-                .log_dirs
-                .iter()
-                .map(|dir| StatusLogDir::of(dir, plan.kafka_version))
-                .collect();
+            let dirs: Vec<StatusLogDir> =
+                plan.log_dirs.iter().map(|dir| StatusLogDir::of(dir, plan.kafka_version)).collect();
             write_log_dirs(out, &dirs, &inspection.presence, self.reading)?;
         }
         write_findings(out, &found, Occasion::Startup, layout())?;
         write_provenance(out, run)?;
         if danger.is_some() {
-            let request = Recovery {
-                partitions: args.partition.clone(),
-                ..Recovery::default()
-            };
+            let request = Recovery { partitions: args.partition.clone(), ..Recovery::default() };
             let mut progress = ScanProgress(|_| Ok(()));
             let scan = Some(Arc::new(plan.clone()));
             let mut advisor = Advisor::new(context, inspection, scan, &mut progress);

@@ -8,9 +8,7 @@ use crate::cli::args::SegmentsArgs;
 use crate::cli::output;
 use crate::cli::report::retention_advice::{Explanation, write_host_explanations};
 use crate::cli::report::retention_text::{write_partition, write_topics};
-use crate::cli::report::{
-    JsonReport, Line, Report, Summary, TextReport, log_line, segment_lines, setting_lines,
-};
+use crate::cli::report::{JsonReport, Line, Report, Summary, TextReport, log_line, segment_lines, setting_lines};
 use crate::engine::Reading;
 use crate::log::{Finding, FindingCode};
 use crate::ops::broker::names::topic_arguments;
@@ -24,11 +22,7 @@ use crate::plan::retention::{HostRetention, LogRetention, RetainedLog, WhatIf, W
 use crate::present::retention::summary::RetentionSummary;
 use crate::terms::{TopicPartition, shell};
 
-pub(in crate::cli) fn segments(
-    context: &Context,
-    args: &SegmentsArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
     inspection.take_snapshot();
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
@@ -51,9 +45,7 @@ pub(in crate::cli) fn segments(
         }
         if !args.partition.is_empty() {
             let logs = read.host.logs.iter();
-            let topics: BTreeSet<&str> = logs
-                .map(|log| log.facts.topic_partition.topic.as_str())
-                .collect();
+            let topics: BTreeSet<&str> = logs.map(|log| log.facts.topic_partition.topic.as_str()).collect();
             for topic in topics {
                 for line in setting_lines(&read.settings, topic) {
                     report.line(&Line::Setting(line))?;
@@ -71,18 +63,11 @@ pub(in crate::cli) fn segments(
                 report.line(&Line::Judged(line))?;
             }
         }
-        report.end(&Summary {
-            exit,
-            ..Summary::empty()
-        })?;
+        report.end(&Summary { exit, ..Summary::empty() })?;
     } else {
         TextReport::new(out).run(&run)?;
         let summary = RetentionSummary::of(&read.host, &judged);
-        output::paragraph(
-            out,
-            0,
-            output::heading(output::lines(summary.headline(what_if).lines())),
-        )?;
+        output::paragraph(out, 0, output::heading(output::lines(summary.headline(what_if).lines())))?;
         write_tables(out, context, args, &read, &judged)?;
         for (index, (dir, mut finding)) in findings(&inspection, &read).into_iter().enumerate() {
             if index == 0 {
@@ -161,30 +146,12 @@ fn write_next(
         let mut words = vec!["cleanup --past-retention".to_owned()];
         // `a-1` would select a topic of that name.
         let partitions = args.partition.iter();
-        let each = || {
-            partitions
-                .map(|it| format!("{}:{}", it.topic, it.partition))
-                .collect()
-        };
-        words.extend(
-            topic_arguments(&args.partition)
-                .unwrap_or_else(each)
-                .iter()
-                .map(shell::quote),
-        );
-        (
-            "To free this space without starting the broker, preview a cleanup:",
-            words,
-        )
+        let each = || partitions.map(|it| format!("{}:{}", it.topic, it.partition)).collect();
+        words.extend(topic_arguments(&args.partition).unwrap_or_else(each).iter().map(shell::quote));
+        ("To free this space without starting the broker, preview a cleanup:", words)
     } else if let Some(log) = largest.filter(|_| shows_totals(args)) {
-        let words = vec![format!(
-            "segments {}",
-            shell::quote_display(&log.facts.topic_partition)
-        )];
-        (
-            "Show a partition segment by segment, such as the largest:",
-            words,
-        )
+        let words = vec![format!("segments {}", shell::quote_display(&log.facts.topic_partition))];
+        ("Show a partition segment by segment, such as the largest:", words)
     } else {
         return Ok(());
     };
@@ -196,18 +163,14 @@ fn write_next(
 
 /// Returns the findings about the host, the log dirs and the partitions, each with its dir.
 fn findings(inspection: &Inspection, read: &HostLogs) -> Vec<(Option<PathBuf>, Finding)> {
-    let broken = inspection
-        .findings()
-        .into_iter()
-        .filter(|(dir, _)| dir.is_some());
+    let broken = inspection.findings().into_iter().filter(|(dir, _)| dir.is_some());
     let of_logs = read.host.logs.iter().flat_map(|log| {
         let dir = log.facts.log_dir.join(&log.facts.dir_name);
         let findings = log.facts.findings.iter();
         findings.map(move |finding| (Some(dir.clone()), finding.clone()))
     });
     let all = broken.chain(read.findings.iter().cloned()).chain(of_logs);
-    all.map(|(dir, finding)| (dir, inspection.unknown_if_denied(finding)))
-        .collect()
+    all.map(|(dir, finding)| (dir, inspection.unknown_if_denied(finding))).collect()
 }
 
 fn exit(inspection: &Inspection, read: &HostLogs) -> Exit {

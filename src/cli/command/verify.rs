@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 
-use super::findings::{
-    headline, layout, worst_style, write_answer, write_findings, write_next_step, write_provenance,
-};
+use super::findings::{headline, layout, worst_style, write_answer, write_findings, write_next_step, write_provenance};
 use super::plan_run::PlanRun;
 use super::preflight::CheckProgress;
 use crate::cli::args::VerifyArgs;
@@ -32,11 +30,7 @@ use crate::present::next_step::{NextStep, StepKind};
 use crate::present::start_verdict::StartVerdict;
 use crate::terms::shell;
 
-pub(in crate::cli) fn verify(
-    context: &Context,
-    args: &VerifyArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let answers = &args.answers;
     let request = |wrong| Request::RebuildIndexes(args.partition.clone(), wrong);
     let mut run = PlanRun::new(context, request(BTreeSet::new()), (answers, args.json), out);
@@ -94,30 +88,16 @@ pub(in crate::cli) fn verify(
             advice = Advice::of_report(&report);
             advice.set_verdict(&report.assessment);
         }
-        JsonReport::new(run.out).end(&Summary {
-            exit,
-            advice,
-            ..Summary::empty()
-        })?;
+        JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
     } else {
         write_next_step(run.out, &next)?;
     }
     Ok(exit)
 }
 
-fn check_broker(
-    context: &Context,
-    inspection: &mut Inspection,
-    result: &VerifyResult,
-) -> Result<HostReport, OpError> {
+fn check_broker(context: &Context, inspection: &mut Inspection, result: &VerifyResult) -> Result<HostReport, OpError> {
     // A running broker has created and deleted partitions since its metadata was read.
-    let again = || {
-        Inspection::of_any_state(
-            context,
-            inspection.candidate.clone(),
-            ReadWhileRunning::StructureOnly,
-        )
-    };
+    let again = || Inspection::of_any_state(context, inspection.candidate.clone(), ReadWhileRunning::StructureOnly);
     let mut newer = inspection.presence.is_running().then(again).transpose()?;
     let inspection = newer.as_mut().unwrap_or(inspection);
     inspection.take_snapshot();
@@ -144,19 +124,10 @@ impl CheckObserver for Verified<'_> {
 }
 
 /// Verifies the partitions while showing the progress. SIGINT and SIGTERM stop it.
-fn read(
-    run: &mut PlanRun<'_>,
-    inspection: &Inspection,
-    args: &VerifyArgs,
-) -> Result<VerifyResult, OpError> {
+fn read(run: &mut PlanRun<'_>, inspection: &Inspection, args: &VerifyArgs) -> Result<VerifyResult, OpError> {
     let context = run.context;
-    let listing = follow(
-        inspection.start_plan(inspection.structure_spec(context))?,
-        |_| Ok(()),
-    )?
-    .plan;
-    let verification =
-        Verification::prepare(context, inspection, &listing, &args.partition, args.resume)?;
+    let listing = follow(inspection.start_plan(inspection.structure_spec(context))?, |_| Ok(()))?.plan;
+    let verification = Verification::prepare(context, inspection, &listing, &args.partition, args.resume)?;
     let stop = StopSignal::on_signals();
     let mut progress = ProgressReport::start();
     verification.run(|handle| {
@@ -172,11 +143,7 @@ fn read(
 
 fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {
     let problems = result.problems();
-    let style = if result.is_stopped {
-        Style::Warning
-    } else {
-        worst_style(&problems)
-    };
+    let style = if result.is_stopped { Style::Warning } else { worst_style(&problems) };
     write_answer(out, style, &result.headline())?;
     for note in result.notes() {
         output::paragraph(out, 0, note)?;
@@ -196,10 +163,7 @@ fn next_step(
     if result.is_stopped {
         let mut words = rebuild.arguments(context);
         words.retain(|word| word != "--fix");
-        let text = format!(
-            "Continue the verification: krescue {} --resume",
-            shell::join(words)
-        );
+        let text = format!("Continue the verification: krescue {} --resume", shell::join(words));
         return NextStep::outside(None, text);
     }
     let is_blocked = report.and_then(HostReport::verdict) == Some(StartVerdict::DoNotStart);

@@ -22,11 +22,7 @@ use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::volumes::VolumeRow;
 
-pub(in crate::cli) fn volumes(
-    context: &Context,
-    args: &VolumesArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if context.bootstrap.is_some() {
         return cluster_volumes(context, args, out);
     }
@@ -44,17 +40,9 @@ pub(in crate::cli) fn volumes(
     let pressures = read_pressures(context, &inspection, Examine::Always);
     let loads = loads(context, &inspection, &pressures, report.full_at);
     let run = inspection.run_line(context, "volumes", Reading::Structure);
-    let findings: Vec<(&VolumeRow, Vec<Finding>)> = report
-        .rows
-        .iter()
-        .map(|row| (row, report.findings(row)))
-        .collect();
+    let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();
     let has_problems = inspection::has_problems(findings.iter().flat_map(|(_, findings)| findings));
-    let exit = if has_problems {
-        Exit::Findings
-    } else {
-        Exit::Ok
-    };
+    let exit = if has_problems { Exit::Findings } else { Exit::Ok };
     let next = inspection
         .presence
         .is_running()
@@ -66,9 +54,7 @@ pub(in crate::cli) fn volumes(
         for (row, found) in &findings {
             let forecast = loads.get(&row.facts.dir).and_then(|it| it.forecast());
             let pressure = pressures.iter().find(|it| it.holds(&row.facts.dir));
-            json.line(&Line::Volume(Box::new(VolumeLine::of(
-                row, forecast, pressure,
-            ))))?;
+            json.line(&Line::Volume(Box::new(VolumeLine::of(row, forecast, pressure))))?;
             for finding in found {
                 json.finding(Some(&row.facts.dir), None, finding)?;
             }

@@ -16,12 +16,8 @@ const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
 const FOOTER: &str = "Global options: krescue help options. JSON fields: krescue help json.";
 
 /// Kafka's tools name these values with an option, where krescue takes them as positional arguments.
-pub(super) const POSITIONAL_ALIASES: [(&str, &str); 4] = [
-    ("retention", "topic"),
-    ("replicas", "topic"),
-    ("dump", "files"),
-    ("mirror translate", "group"),
-];
+pub(super) const POSITIONAL_ALIASES: [(&str, &str); 4] =
+    [("retention", "topic"), ("replicas", "topic"), ("dump", "files"), ("mirror translate", "group")];
 
 /// Returns every command and option with its help, for the manual and for completions.
 pub(super) fn documented() -> Command {
@@ -87,20 +83,14 @@ fn pages() -> impl Iterator<Item = (&'static str, &'static str)> {
 fn page(name: &str) -> Option<String> {
     let (_, text) = pages().find(|(title, _)| *title == name)?;
     let shared = pages().filter(|(title, _)| title.starts_with('{'));
-    Some(shared.fold(text.to_owned(), |text, (title, body)| {
-        text.replace(title, body)
-    }))
+    Some(shared.fold(text.to_owned(), |text, (title, body)| text.replace(title, body)))
 }
 
 /// Styles the short lines that end in a colon like clap's own headings.
 fn with_headings(text: &str) -> String {
-    let lines = text.lines().map(|line| {
-        if line.ends_with(':') && line.split(' ').count() <= 3 {
-            heading(line)
-        } else {
-            line.to_owned()
-        }
-    });
+    let lines = text
+        .lines()
+        .map(|line| if line.ends_with(':') && line.split(' ').count() <= 3 { heading(line) } else { line.to_owned() });
     lines.collect::<Vec<_>>().join("\n")
 }
 
@@ -117,10 +107,7 @@ mod tests {
     /// Returns every visible command with the words that select it.
     fn commands(command: &Command, path: &str) -> Vec<(String, Command)> {
         let mut all = vec![(path.to_owned(), command.clone())];
-        for inner in command
-            .get_subcommands()
-            .filter(|inner| !inner.is_hide_set())
-        {
+        for inner in command.get_subcommands().filter(|inner| !inner.is_hide_set()) {
             all.extend(commands(inner, &format!("{path} {}", inner.get_name())));
         }
         all
@@ -136,10 +123,7 @@ mod tests {
         for (path, command) in commands(&documented(), "krescue") {
             let page = command.get_after_help().expect(&path).to_string();
             assert!(!page.contains('{'), "{path}: a shared paragraph is missing");
-            let examples: Vec<&str> = page
-                .lines()
-                .filter(|line| line.starts_with("  krescue"))
-                .collect();
+            let examples: Vec<&str> = page.lines().filter(|line| line.starts_with("  krescue")).collect();
             assert!((2..=3).contains(&examples.len()), "{path}");
             for example in examples {
                 assert!(example.trim_start().starts_with(&path), "{example}");
@@ -165,10 +149,7 @@ mod tests {
     fn the_overview_lists_every_command_and_global_option() {
         let root = documented();
         let text = overview::overview(&root).to_string();
-        for command in root
-            .get_subcommands()
-            .filter(|command| !command.is_hide_set())
-        {
+        for command in root.get_subcommands().filter(|command| !command.is_hide_set()) {
             let start = format!("\n  {} ", command.get_name());
             assert_eq!(text.matches(&start).count(), 1, "{start}");
         }

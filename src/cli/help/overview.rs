@@ -6,63 +6,18 @@ use clap::{Arg, Command};
 use super::heading;
 
 const GROUPS: [(&str, &[&str]); 6] = [
-    (
-        "Inspect:",
-        &[
-            "status",
-            "preflight",
-            "scan",
-            "verify",
-            "watch",
-            "dump",
-            "export",
-        ],
-    ),
-    (
-        "Recover:",
-        &[
-            "recover",
-            "prescan",
-            "salvage",
-            "evacuate",
-            "accept-loss",
-            "truncate",
-            "metadata",
-            "undo",
-        ],
-    ),
-    (
-        "Free space:",
-        &["volumes", "segments", "cleanup", "move", "balance"],
-    ),
+    ("Inspect:", &["status", "preflight", "scan", "verify", "watch", "dump", "export"]),
+    ("Recover:", &["recover", "prescan", "salvage", "evacuate", "accept-loss", "truncate", "metadata", "undo"]),
+    ("Free space:", &["volumes", "segments", "cleanup", "move", "balance"]),
     (
         "Running cluster:",
-        &[
-            "replicas",
-            "elect",
-            "groups",
-            "retention",
-            "delete-records",
-            "quota",
-            "cordon",
-            "transactions",
-            "mirror",
-        ],
+        &["replicas", "elect", "groups", "retention", "delete-records", "quota", "cordon", "transactions", "mirror"],
     ),
-    (
-        "History:",
-        &["audit", "jobs", "stop", "quarantine", "replay"],
-    ),
-    (
-        "Other:",
-        &["demo", "rescue-pod", "explain", "completions", "man"],
-    ),
+    ("History:", &["audit", "jobs", "stop", "quarantine", "replay"]),
+    ("Other:", &["demo", "rescue-pod", "explain", "completions", "man"]),
 ];
 const MAIN_GROUPS: [(&str, &[&str]); 4] = [
-    (
-        "After a crash:",
-        &["preflight", "recover", "watch", "replicas"],
-    ),
+    ("After a crash:", &["preflight", "recover", "watch", "replicas"]),
     ("When a disk is full:", &["volumes", "cleanup", "move"]),
     ("To change retention:", &["segments", "retention"]),
     ("At any time:", &["status", "undo", "demo"]),
@@ -104,15 +59,8 @@ pub(super) fn overview(root: &Command) -> StyledStr {
         lines.push(String::new());
         lines.extend(group(root, it));
     }
-    lines.push(row(
-        "help",
-        COMMAND_WIDTH,
-        "Explain a command, or the topics \"options\" and \"json\"",
-    ));
-    lines.extend([
-        String::new(),
-        heading("Options (before or after the command):"),
-    ]);
+    lines.push(row("help", COMMAND_WIDTH, "Explain a command, or the topics \"options\" and \"json\""));
+    lines.extend([String::new(), heading("Options (before or after the command):")]);
     for arg in root.get_arguments() {
         lines.push(row(&option_name(arg), OPTION_WIDTH, &plain(arg.get_help())));
     }
@@ -127,10 +75,7 @@ pub(super) fn overview(root: &Command) -> StyledStr {
 pub(super) fn global_options(root: &Command) -> StyledStr {
     let args = root.get_arguments().map(|arg| {
         let text = plain(arg.get_long_help().or(arg.get_help())).replace("\n\n", ". ");
-        arg.clone()
-            .help(text)
-            .long_help(None::<&str>)
-            .help_heading(None::<&str>)
+        arg.clone().help(text).long_help(None::<&str>).help_heading(None::<&str>)
     });
     Command::new("options")
         .args(args)
@@ -153,9 +98,7 @@ fn row(name: &str, width: usize, text: &str) -> String {
 fn option_name(arg: &Arg) -> String {
     let short = arg.get_short().map(|short| format!("-{short},"));
     let long = arg.get_long().map(|long| format!("--{long}"));
-    let value = arg
-        .get_value_names()
-        .filter(|_| arg.get_action().takes_values());
+    let value = arg.get_value_names().filter(|_| arg.get_action().takes_values());
     let value = value.and_then(<[_]>::first).map(ToString::to_string);
     let words: Vec<String> = [short, long, value].into_iter().flatten().collect();
     words.join(" ")

@@ -13,8 +13,7 @@ use std::sync::LazyLock;
 use crate::terms::printable::printable;
 
 /// Stands for the `ESC [` of krescue's own escape sequences. Marked text is still valid for [`width`](super::width).
-static MARK: LazyLock<String> =
-    LazyLock::new(|| format!("\x1b[{};", RandomState::new().hash_one(0)));
+static MARK: LazyLock<String> = LazyLock::new(|| format!("\x1b[{};", RandomState::new().hash_one(0)));
 /// The rest of the marked sequence for a line break.
 const LINE_BREAK: &str = "E";
 
@@ -62,14 +61,9 @@ impl<W: Write> Write for TextWriter<W> {
         let (inner, after) = rest.split_at(rest.trim_end_matches('\n').len());
         let mut inner = escape(inner);
         if inner.contains('\x1b') {
-            inner = Cow::Owned(
-                inner
-                    .replace(&line_break(), "\n")
-                    .replace(MARK.as_str(), "\x1b["),
-            );
+            inner = Cow::Owned(inner.replace(&line_break(), "\n").replace(MARK.as_str(), "\x1b["));
         }
-        self.0
-            .write_all([before, &inner, after].concat().as_bytes())
+        self.0.write_all([before, &inner, after].concat().as_bytes())
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -83,10 +77,7 @@ pub(super) struct EventWriter<W>(pub(super) W);
 impl<W: Write> Write for EventWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let event = String::from_utf8_lossy(bytes);
-        let line = format!(
-            "{}\n",
-            printable(event.strip_suffix('\n').unwrap_or(&event))
-        );
+        let line = format!("{}\n", printable(event.strip_suffix('\n').unwrap_or(&event)));
         self.0.write_all(line.as_bytes())?;
         Ok(bytes.len())
     }

@@ -72,12 +72,7 @@ pub(in crate::cli) struct Page<W> {
 impl<W> Page<W> {
     pub(in crate::cli) fn new(out: W, folds: bool) -> Self {
         let random = || format!("{:x}:", RandomState::new().hash_one(0));
-        Self {
-            out,
-            mark: folds.then(|| MARK.get_or_init(random).as_str()),
-            held: Vec::new(),
-            used: 0,
-        }
+        Self { out, mark: folds.then(|| MARK.get_or_init(random).as_str()), held: Vec::new(), used: 0 }
     }
 }
 
@@ -131,15 +126,9 @@ impl<'a> MarkedText<'a> {
         let (mut parsed, mut open, mut list) = (Self::default(), Vec::<Turn>::new(), None);
         for (position, text) in all.split_inclusive('\n').enumerate() {
             let turn = open.last().copied().unwrap_or(ALWAYS);
-            let words = text
-                .strip_prefix(mark)
-                .and_then(|it| it.trim_end().split_once(' '));
+            let words = text.strip_prefix(mark).and_then(|it| it.trim_end().split_once(' '));
             match words.map(|(kind, number)| (kind, number.parse().unwrap_or(NEVER))) {
-                None => parsed.lines.push(MarkedLine {
-                    text,
-                    turn,
-                    list: list.take(),
-                }),
+                None => parsed.lines.push(MarkedLine { text, turn, list: list.take() }),
                 Some(("keep", lines)) => parsed.kept = Some(lines),
                 Some(("end", _)) => {
                     open.pop();
@@ -157,19 +146,12 @@ impl<'a> MarkedText<'a> {
 
     /// Returns the fullest text that has at most `max` lines, or else the shortest one.
     fn fit(&self, max: usize) -> Vec<String> {
-        let mut turns: Vec<Turn> = self
-            .lines
-            .iter()
-            .map(|it| it.turn)
-            .filter(|it| it.0 != NEVER)
-            .collect();
+        let mut turns: Vec<Turn> = self.lines.iter().map(|it| it.turn).filter(|it| it.0 != NEVER).collect();
         turns.order_by_key(|it| *it);
         turns.truncate(max);
         turns.dedup();
         let mut texts = turns.into_iter().rev().map(|last| self.up_to(last));
-        texts
-            .find(|it| it.len() <= max)
-            .unwrap_or_else(|| self.up_to(ALWAYS))
+        texts.find(|it| it.len() <= max).unwrap_or_else(|| self.up_to(ALWAYS))
     }
 
     /// Returns the lines whose turn is not after `until`, and those that say what is left out.
@@ -210,11 +192,7 @@ impl<'a> MarkedText<'a> {
                 0 => String::new(),
                 more => format!("{} more of this entry, then ", count(more)),
             };
-            shown.push(format!(
-                "{:indent$}... {above}{} more (--verbose)\n",
-                "",
-                count(items)
-            ));
+            shown.push(format!("{:indent$}... {above}{} more (--verbose)\n", "", count(items)));
             (run, is_counted) = (Some((list, indent, items)), true);
         }
         if let Some(gap) = gap.filter(|_| !is_counted) {
@@ -231,13 +209,11 @@ mod tests {
 
     #[test]
     fn the_highest_ranks_are_left_out_first_and_counted() {
-        let text = "top\n#item 0\n a\n#detail 9\n x\n y\n#end 0\n#end 0\n#item 2\n b\n#end 0\n#item 1\n c\n#end 0\n\nnext\n";
+        let text =
+            "top\n#item 0\n a\n#detail 9\n x\n y\n#end 0\n#end 0\n#item 2\n b\n#end 0\n#item 1\n c\n#end 0\n\nnext\n";
         let fit = |max| MarkedText::parse(text, "#").fit(max).concat();
         assert_eq!(fit(8), "top\n a\n x\n y\n b\n c\n\nnext\n");
-        assert_eq!(
-            fit(7),
-            "top\n a\n b\n c\n--verbose shows more details.\n\nnext\n"
-        );
+        assert_eq!(fit(7), "top\n a\n b\n c\n--verbose shows more details.\n\nnext\n");
         assert_eq!(fit(5), "top\n a\n ... 2 more (--verbose)\n\nnext\n");
         assert_eq!(fit(0), "top\n ... 3 more (--verbose)\n\nnext\n");
     }

@@ -39,22 +39,17 @@ pub(in crate::cli) fn start_logging(file: Option<&Path>, console: Console) -> Re
     let to_file = file.map(open).transpose()?.map(|file| {
         let layer = fmt::layer().with_ansi(false).log_internal_errors(false);
         let file = Arc::new(file);
-        layer
-            .with_writer(move || EventWriter(Arc::clone(&file)))
-            .with_filter(diagnostics::file_levels())
+        layer.with_writer(move || EventWriter(Arc::clone(&file))).with_filter(diagnostics::file_levels())
     });
     let to_stderr = stderr_level.map(|level| {
         let layer = fmt::layer().with_ansi(false).log_internal_errors(false);
-        layer
-            .with_writer(|| EventWriter(Shared(io::stderr())))
-            .with_filter(level)
+        layer.with_writer(|| EventWriter(Shared(io::stderr()))).with_filter(level)
     });
     let subscriber = tracing_subscriber::registry().with(to_file).with(to_stderr);
     // A process has one subscriber, so this one must also feed the Log pane.
     #[cfg(feature = "tui")]
     if console == Console::Dashboard {
-        let subscriber = subscriber
-            .with(tui_logger::TuiTracingSubscriberLayer.with_filter(diagnostics::pane_levels()));
+        let subscriber = subscriber.with(tui_logger::TuiTracingSubscriberLayer.with_filter(diagnostics::pane_levels()));
         if subscriber.try_init().is_ok() {
             let _ = tui_logger::init_logger(tui_logger::LevelFilter::Debug);
         }

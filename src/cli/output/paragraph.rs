@@ -37,15 +37,7 @@ const PROGRAMS: [&str; 15] = [
 /// Returns how many columns `text` takes on screen. Escape codes take none, and wide characters take two.
 pub(crate) fn width(text: &str) -> usize {
     let ascii = options().ascii;
-    anstream::adapter::strip_str(text)
-        .map(|part| {
-            if ascii {
-                to_ascii(part).width()
-            } else {
-                part.width()
-            }
-        })
-        .sum()
+    anstream::adapter::strip_str(text).map(|part| if ascii { to_ascii(part).width() } else { part.width() }).sum()
 }
 
 /// Writes `text` with every line indented by `indent` spaces.
@@ -54,11 +46,7 @@ pub(crate) fn paragraph(out: &mut dyn Write, indent: usize, text: impl Display) 
 }
 
 /// Writes `prefix` and then `text`, whose later lines start under its first. [`lines`](super::lines) joins several lines.
-pub(crate) fn hanging(
-    out: &mut dyn Write,
-    prefix: impl Display,
-    text: impl Display,
-) -> io::Result<()> {
+pub(crate) fn hanging(out: &mut dyn Write, prefix: impl Display, text: impl Display) -> io::Result<()> {
     for line in layout(&prefix.to_string(), &text.to_string(), options().columns) {
         writeln!(out, "{line}")?;
     }
@@ -153,17 +141,11 @@ mod tests {
 
     #[test]
     fn text_wraps_under_its_first_line_only_on_a_terminal() {
-        let text = &crate::cli::output::lines([
-            "The last batch is incomplete. Kafka will trim it.",
-            "No fix is needed.",
-        ]);
+        let text =
+            &crate::cli::output::lines(["The last batch is incomplete. Kafka will trim it.", "No fix is needed."]);
         assert_eq!(
             layout("a-0  ", text, Some(35)),
-            [
-                "a-0  The last batch is incomplete.",
-                "     Kafka will trim it.",
-                "     No fix is needed."
-            ]
+            ["a-0  The last batch is incomplete.", "     Kafka will trim it.", "     No fix is needed."]
         );
         assert_eq!(layout("a-0  ", text, None).len(), 2);
     }

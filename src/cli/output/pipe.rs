@@ -13,10 +13,7 @@ pub(in crate::cli) struct IgnoreBrokenPipe<W> {
 
 impl<W: Write> IgnoreBrokenPipe<W> {
     pub(in crate::cli) fn new(inner: W) -> Self {
-        Self {
-            inner,
-            closed: false,
-        }
+        Self { inner, closed: false }
     }
 
     /// Turns a broken pipe into the success `done`.

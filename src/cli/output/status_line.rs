@@ -51,12 +51,7 @@ static IS_TERMINAL: LazyLock<bool> = LazyLock::new(|| io::stderr().is_terminal()
 
 fn screen() -> MutexGuard<'static, Screen> {
     static SCREEN: LazyLock<Mutex<Screen>> = LazyLock::new(|| {
-        Mutex::new(Screen {
-            line: Line::Empty,
-            started: Instant::now(),
-            heartbeat: None,
-            next_beat: Instant::now(),
-        })
+        Mutex::new(Screen { line: Line::Empty, started: Instant::now(), heartbeat: None, next_beat: Instant::now() })
     });
     SCREEN.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -64,11 +59,7 @@ fn screen() -> MutexGuard<'static, Screen> {
 // A closed standard error must not stop the work, so failed writes are ignored.
 impl Screen {
     fn draw(&mut self, text: &str) {
-        let text = if options().ascii {
-            to_ascii(text)
-        } else {
-            text.into()
-        };
+        let text = if options().ascii { to_ascii(text) } else { text.into() };
         let text = match self.line {
             Line::Text => return,
             _ if *IS_TERMINAL => {
@@ -126,12 +117,7 @@ impl Drop for HeartbeatGuard {
 /// Starts the heartbeat of a command.
 pub(in crate::cli) fn start(heartbeat: Heartbeat) -> HeartbeatGuard {
     let started = Instant::now();
-    *screen() = Screen {
-        line: Line::Empty,
-        started,
-        heartbeat: Some(heartbeat),
-        next_beat: started + MAX_SILENCE,
-    };
+    *screen() = Screen { line: Line::Empty, started, heartbeat: Some(heartbeat), next_beat: started + MAX_SILENCE };
     // Without the thread, the command still works.
     let _ = spawn_without_signals("krescue-status", || {
         while screen().beat() {
@@ -177,8 +163,7 @@ pub(in crate::cli) fn question_answered() {
 /// Returns standard output.
 pub(in crate::cli) fn stdout() -> Box<dyn Write> {
     let out = io::stdout().lock();
-    let is_file =
-        fstat(&out).is_ok_and(|it| FileType::from_raw_mode(it.st_mode) == FileType::RegularFile);
+    let is_file = fstat(&out).is_ok_and(|it| FileType::from_raw_mode(it.st_mode) == FileType::RegularFile);
     if is_file && *IS_TERMINAL {
         // The operator does not see this output, so it is no sign of progress.
         return Box::new(out);
@@ -196,11 +181,7 @@ impl<W: Write> Write for Shared<W> {
         screen.erase();
         self.0.write_all(bytes)?;
         if let Some(last) = bytes.last() {
-            screen.line = if *last == b'\n' {
-                Line::Empty
-            } else {
-                Line::Text
-            };
+            screen.line = if *last == b'\n' { Line::Empty } else { Line::Text };
         }
         screen.heartbeat.take_if(|it| *it == Heartbeat::UntilOutput);
         screen.next_beat = Instant::now() + MAX_SILENCE;

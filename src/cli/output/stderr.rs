@@ -14,11 +14,7 @@ pub(crate) fn stderr() -> Box<dyn Write> {
         Colored::Stdout => Box::new(anstream::StripStream::new(shared)),
         Colored::Neither | Colored::Both => shared,
     };
-    if options.ascii {
-        Box::new(TextWriter(AsciiWriter(stream)))
-    } else {
-        Box::new(TextWriter(stream))
-    }
+    if options.ascii { Box::new(TextWriter(AsciiWriter(stream))) } else { Box::new(TextWriter(stream)) }
 }
 
 /// Writes `warning: ` and `text` to standard error. A failure to write is ignored.

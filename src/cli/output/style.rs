@@ -22,11 +22,7 @@ pub(crate) enum Style {
 impl Style {
     /// Returns `text` in this style.
     pub(crate) fn paint<T: Display>(self, text: T) -> Styled<T> {
-        Styled {
-            style: self,
-            text,
-            colored: has_color(),
-        }
+        Styled { style: self, text, colored: has_color() }
     }
 
     fn ansi(self) -> anstyle::Style {
@@ -99,10 +95,7 @@ mod tests {
     #[test]
     fn escape_codes_appear_only_with_color_and_take_no_padding() {
         assert_eq!(format!("{:<4}|", command("ls")), "ls  |");
-        let colored = Styled {
-            colored: true,
-            ..command("ls")
-        };
+        let colored = Styled { colored: true, ..command("ls") };
         assert_eq!(format!("{colored:<4}|"), own("\x1b[36mls  \x1b[0m|"));
     }
 }

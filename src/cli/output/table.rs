@@ -40,20 +40,12 @@ impl Table {
     pub(crate) fn new(columns: &[(&str, Align)]) -> Self {
         let names = columns.iter().map(|(name, _)| heading(name).to_string());
         let aligns: Vec<Align> = columns.iter().map(|(_, align)| *align).collect();
-        Self {
-            headings: Some(names.collect()),
-            ..Self::without_headings(&aligns)
-        }
+        Self { headings: Some(names.collect()), ..Self::without_headings(&aligns) }
     }
 
     /// Returns a table with no heading row, for a list or for labels and values.
     pub(crate) fn without_headings(aligns: &[Align]) -> Self {
-        Self {
-            aligns: aligns.to_vec(),
-            headings: None,
-            rows: Vec::new(),
-            indent: 0,
-        }
+        Self { aligns: aligns.to_vec(), headings: None, rows: Vec::new(), indent: 0 }
     }
 
     /// Indents every line by `indent` spaces.
@@ -67,11 +59,7 @@ impl Table {
                 *cell = escaped;
             }
         }
-        self.rows.push(Row {
-            cells,
-            under: Vec::new(),
-            fold: None,
-        });
+        self.rows.push(Row { cells, under: Vec::new(), fold: None });
     }
 
     /// Adds a line under the last row, outside the columns.
@@ -126,9 +114,7 @@ impl Table {
 
     fn row_lines(&self, cells: &[String], widths: &[usize], columns: Option<usize>) -> Vec<String> {
         let mut line = " ".repeat(self.indent);
-        for (index, ((cell, align), widest)) in
-            cells.iter().zip(&self.aligns).zip(widths).enumerate()
-        {
+        for (index, ((cell, align), widest)) in cells.iter().zip(&self.aligns).zip(widths).enumerate() {
             let padding = " ".repeat(widest.saturating_sub(width(cell)));
             match align {
                 Align::Left if index + 1 == widths.len() => return layout(&line, cell, columns),
@@ -168,12 +154,6 @@ mod tests {
         let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
         let text = "The last batch is incomplete. Kafka will trim it.";
         table.row(vec!["a-0".into(), text.into()]);
-        assert_eq!(
-            table.lines(Some(40)),
-            [
-                "  a-0  The last batch is incomplete.",
-                "       Kafka will trim it."
-            ]
-        );
+        assert_eq!(table.lines(Some(40)), ["  a-0  The last batch is incomplete.", "       Kafka will trim it."]);
     }
 }

@@ -22,11 +22,7 @@ pub(crate) struct BalanceLine {
 }
 
 /// Writes the answer, the log dirs before and after the moves, and what was left out.
-pub(crate) fn write_balance(
-    out: &mut dyn Write,
-    report: &BalanceReport,
-    json: bool,
-) -> io::Result<()> {
+pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<()> {
     let dirs = &report.balance.dirs;
     if json {
         let mut json = JsonReport::new(out);
@@ -65,21 +61,10 @@ pub(crate) fn write_balance(
 }
 
 /// Ends a run that has nothing to move, and returns its exit code.
-pub(crate) fn end_without_moves(
-    out: &mut dyn Write,
-    report: &BalanceReport,
-    json: bool,
-) -> io::Result<Exit> {
-    let exit = if report.balance.ends_even() && !report.lacks_dir {
-        Exit::Ok
-    } else {
-        Exit::Findings
-    };
+pub(crate) fn end_without_moves(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<Exit> {
+    let exit = if report.balance.ends_even() && !report.lacks_dir { Exit::Ok } else { Exit::Findings };
     if json {
-        JsonReport::new(out).end(&Summary {
-            exit,
-            ..Summary::empty()
-        })?;
+        JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })?;
     }
     Ok(exit)
 }

@@ -16,11 +16,7 @@ use crate::terms::Timestamp;
 
 /// Writes the warnings of an offer and what the next startup needs. With a `list`, its rows and the other ways
 /// to free space come first.
-pub(crate) fn write_json(
-    report: &mut JsonReport<'_>,
-    offer: &FreeOffer,
-    list: Option<&List<'_>>,
-) -> io::Result<()> {
+pub(crate) fn write_json(report: &mut JsonReport<'_>, offer: &FreeOffer, list: Option<&List<'_>>) -> io::Result<()> {
     if let Some(list) = list {
         let mut total = 0_u64;
         for row in list.rows() {
@@ -147,11 +143,7 @@ fn other_line(list: &List<'_>, row: Row<'_>, way: &Way) -> OtherLine {
 }
 
 /// Returns a line of the offer. `total` is what the plan has freed up to it.
-fn freeable_line<'a>(
-    list: &List<'_>,
-    (at, line): (usize, &'a FreeLine),
-    total: u64,
-) -> FreeableLine<'a> {
+fn freeable_line<'a>(list: &List<'_>, (at, line): (usize, &'a FreeLine), total: u64) -> FreeableLine<'a> {
     let shown = shown(line);
     let (cost, leftover) = match line.cost {
         DeletionCost::Leftover(kind) => ("leftover", Some(kind)),
@@ -188,21 +180,12 @@ fn freeable_line<'a>(
 fn alternative_lines(offer: &FreeOffer) -> Vec<AlternativeLine> {
     let line = |way| {
         let (text, command) = cleanup::way(way);
-        AlternativeLine {
-            class: way.class,
-            allocated: way.freed,
-            text,
-            command,
-        }
+        AlternativeLine { class: way.class, allocated: way.freed, text, command }
     };
     offer.ways.iter().map(line).collect()
 }
 
 /// Returns the part of a line that the plan selects, or the whole line if it selects none.
 fn shown(line: &FreeLine) -> FreeLine {
-    if line.marked > 0 {
-        line.clone()
-    } else {
-        line.whole_line()
-    }
+    if line.marked > 0 { line.clone() } else { line.whole_line() }
 }

@@ -12,9 +12,7 @@ use crate::plan::cleanup::DeletionCost;
 use crate::present::cleanup::list::List;
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::request::CleanupAsk;
-use crate::present::cleanup::summary::{
-    CleanupSummary, DeletionGroup, empty_headline, headline, record_class,
-};
+use crate::present::cleanup::summary::{CleanupSummary, DeletionGroup, empty_headline, headline, record_class};
 use crate::present::cleanup::{self, short_dir};
 use crate::present::confirm::class_word;
 use crate::present::text::{bytes, finding_sentence, sentence};
@@ -44,11 +42,7 @@ impl CleanupText<'_> {
         if made.chosen.choices.is_empty() && !self.list.ways.iter().any(|it| it.is_marked) {
             let is_about_segments = !matches!(self.ask, CleanupAsk::Leftovers | CleanupAsk::Strays);
             let has_exceptions = (is_about_segments && has_warnings) || !offer.kept.is_empty();
-            output::paragraph(
-                out,
-                0,
-                output::heading(empty_headline(self.ask, has_exceptions)),
-            )?;
+            output::paragraph(out, 0, output::heading(empty_headline(self.ask, has_exceptions)))?;
         } else {
             let class = record_class(&made.chosen, &made.leftovers).max(self.least_risk);
             let answer = headline(made.chosen.freed, Some(class));
@@ -72,10 +66,7 @@ impl CleanupText<'_> {
             let label = format!("{} ", output::warning("Warning:"));
             Fold::Item(index / 4).write(out, |out| output::hanging(out, label, note))?;
         }
-        output::detail(
-            out,
-            format!("The next startup {}.", cleanup::startup_needs(offer)),
-        )
+        output::detail(out, format!("The next startup {}.", cleanup::startup_needs(offer)))
     }
 
     fn write_alternatives(&self, out: &mut dyn Write) -> io::Result<()> {
@@ -102,28 +93,18 @@ pub(super) fn risk_style(class: Class) -> Style {
 }
 
 /// Writes groups under a title, with a subtitle for each risk.
-fn write_groups(
-    out: &mut dyn Write,
-    title: &str,
-    groups: &[DeletionGroup<'_>],
-    least_risk: Class,
-) -> io::Result<()> {
+fn write_groups(out: &mut dyn Write, title: &str, groups: &[DeletionGroup<'_>], least_risk: Class) -> io::Result<()> {
     if !groups.is_empty() {
         writeln!(out, "\n{}", output::heading(title))?;
     }
     for (class, groups) in output::group_by(groups, |group| group.cost.class().max(least_risk)) {
-        writeln!(
-            out,
-            "  {}",
-            risk_style(class).paint(class_word(Some(class)))
-        )?;
+        writeln!(out, "  {}", risk_style(class).paint(class_word(Some(class))))?;
         for (index, group) in groups.into_iter().enumerate() {
             let mut text = group.text();
             let is_harmless = matches!(group.cost, DeletionCost::Leftover(_));
             let is_named = group.dirs.len() == 1 && group.cost != DeletionCost::Stray;
             if output::verbose() || !(is_harmless || is_named) {
-                let names =
-                    output::name_some(group.dirs.iter().map(|dir| short_dir(dir)), MAX_NAMES);
+                let names = output::name_some(group.dirs.iter().map(|dir| short_dir(dir)), MAX_NAMES);
                 text = output::lines([text, output::dim(names).to_string()]);
             }
             let size = format!("{:>12}  ", bytes(group.freed));
@@ -143,13 +124,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
     writeln!(out)?;
     output::paragraph(out, 0, output::heading(title))?;
     let (left, right) = (Align::Left, Align::Right);
-    let columns = [
-        ("", left),
-        ("FREES", right),
-        ("RISK", left),
-        ("WHAT", left),
-        ("ROW", left),
-    ];
+    let columns = [("", left), ("FREES", right), ("RISK", left), ("WHAT", left), ("ROW", left)];
     let mut table = Table::new(&columns);
     for group in rows.chunk_by(|a, b| a.order() == b.order()) {
         let mut group = group.to_vec();
@@ -162,8 +137,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
                 bytes(row.freed()),
                 risk_style(class).paint(risk).to_string(),
                 row.what(),
-                list.remark(*row)
-                    .map_or(name.clone(), |it| format!("{name} ({it})")),
+                list.remark(*row).map_or(name.clone(), |it| format!("{name} ({it})")),
             ]);
             table.fold(Fold::Item(match (row.is_marked(), class) {
                 (true, Class::C) => index / 4,
@@ -191,8 +165,7 @@ fn write_kept(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
         let groups = output::group_by(&offer.kept, |kept| kept.why.clone());
         for (index, (why, kept)) in groups.into_iter().enumerate() {
             let size = bytes(kept.iter().map(|kept| kept.allocated).sum());
-            let names =
-                output::name_some(kept.iter().map(|kept| short_dir(&kept.dir_name)), MAX_NAMES);
+            let names = output::name_some(kept.iter().map(|kept| short_dir(&kept.dir_name)), MAX_NAMES);
             let text = output::lines([names, crate::present::text::capitalized(&why)]);
             let write = |out: &mut dyn Write| output::hanging(out, format!("{size:>12}  "), text);
             // The first group is shown whenever the heading is.

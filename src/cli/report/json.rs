@@ -4,8 +4,8 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use super::line::{
-    FindingLine, Line, LogDirLine, PartitionLine, ProblemLine, RunLine, SegmentLine, StepLine,
-    SummaryLine, Totals, path, time,
+    FindingLine, Line, LogDirLine, PartitionLine, ProblemLine, RunLine, SegmentLine, StepLine, SummaryLine, Totals,
+    path, time,
 };
 use super::range_line::range_lines;
 use super::{Advice, Detail, PartitionState, Parts, Report, Summary};
@@ -15,8 +15,7 @@ use crate::ops::next_step::Proposal;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::plan::{
-    LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Repair, SegmentSummary, Step, StepAction,
-    Verdict,
+    LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Repair, SegmentSummary, Step, StepAction, Verdict,
 };
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::known_ends;
@@ -79,31 +78,20 @@ impl Report for JsonReport<'_> {
                 if parts == Parts::All(Detail::Segments) {
                     self.segments(dir, log)?;
                 } else if parts != Parts::Steps || log.verdict.is_applied() {
-                    log.steps
-                        .iter()
-                        .try_for_each(|step| self.step(dir, log, step))?;
+                    log.steps.iter().try_for_each(|step| self.step(dir, log, step))?;
                 }
             }
         }
         Ok(())
     }
 
-    fn finding(
-        &mut self,
-        dir: Option<&Path>,
-        log: Option<&PartitionPlan>,
-        finding: &Finding,
-    ) -> io::Result<()> {
+    fn finding(&mut self, dir: Option<&Path>, log: Option<&PartitionPlan>, finding: &Finding) -> io::Result<()> {
         let partition = log.map(|log| log.dir_name.as_str());
         self.line(&Line::Finding(finding_line(dir, partition, finding)))
     }
 
     fn problem(&mut self, problem: &Problem) -> io::Result<()> {
-        let finding = finding_line(
-            problem.dir.as_deref(),
-            problem.partition.as_deref(),
-            &problem.finding,
-        );
+        let finding = finding_line(problem.dir.as_deref(), problem.partition.as_deref(), &problem.finding);
         self.line(&Line::Problem(Box::new(ProblemLine {
             finding,
             rule: problem.rule,
@@ -135,11 +123,7 @@ impl JsonReport<'_> {
             hand_over: dir.hand_over,
             removes_marker: dir.removes_marker,
             logs: dir.partitions.len() as u64,
-            segments: dir
-                .partitions
-                .iter()
-                .map(|log| log.segments.len() as u64)
-                .sum(),
+            segments: dir.partitions.iter().map(|log| log.segments.len() as u64).sum(),
             bytes: dir.partitions.iter().map(log_bytes).sum(),
             scan_bytes: dir.partitions.iter().map(|log| log.scan_bytes).sum(),
         }))
@@ -154,11 +138,7 @@ impl JsonReport<'_> {
         let (lost_bytes, lost_records, lost_segments) = match &log.verdict {
             Verdict::Ask(ask) => (ask.lost_bytes, ask.lost_records, ask.lost_segments),
             Verdict::Truncate(cut) => (cut.lost_bytes, cut.lost_records, cut.lost_segments),
-            Verdict::Delete(deletion) => (
-                deletion.lost_bytes,
-                deletion.lost_offsets,
-                deletion.deleted_segments,
-            ),
+            Verdict::Delete(deletion) => (deletion.lost_bytes, deletion.lost_offsets, deletion.deleted_segments),
             Verdict::Salvage(salvage) => (salvage.lost_bytes(), Some(salvage.lost_records()), 0),
             _ => (0, Some(0), 0),
         };
@@ -219,10 +199,7 @@ impl JsonReport<'_> {
     pub(crate) fn segments(&mut self, dir: &LogDirPlan, log: &PartitionPlan) -> io::Result<()> {
         let (topic, partition) = topic_partition(log);
         for segment in &log.segments {
-            let file = dir
-                .path
-                .join(&log.dir_name)
-                .join(format!("{:020}.log", segment.base_offset.0));
+            let file = dir.path.join(&log.dir_name).join(format!("{:020}.log", segment.base_offset.0));
             let read = segment.valid_bytes.is_some();
             self.line(&Line::Segment(SegmentLine {
                 dir: path(&dir.path),
@@ -247,9 +224,7 @@ impl JsonReport<'_> {
 
     pub(crate) fn mend(&mut self, dir: &LogDirPlan, mend: &Repair) -> io::Result<()> {
         let (action, from, to, new_name) = match mend {
-            Repair::Write { text, replaces, .. } => {
-                ("write", *replaces, Some(text.len() as u64), None)
-            }
+            Repair::Write { text, replaces, .. } => ("write", *replaces, Some(text.len() as u64), None),
             Repair::SetOwner { .. } => ("set_owner", None, None, None),
             Repair::RemoveDir { .. } => ("remove_dir", None, None, None),
             Repair::CreateDir { .. } => ("create_dir", None, None, None),
@@ -272,12 +247,8 @@ impl JsonReport<'_> {
         let (action, from, to, new_name) = match &step.action {
             StepAction::Remove { len } => ("remove", Some(*len), None, None),
             StepAction::SetLen { from, to } => ("set_len", Some(*from), Some(*to), None),
-            StepAction::Write { content, replaces } => {
-                ("write", *replaces, Some(content.len), None)
-            }
-            StepAction::CopyPart { len, replaces, .. } => {
-                ("copy_part", *replaces, Some(*len), None)
-            }
+            StepAction::Write { content, replaces } => ("write", *replaces, Some(content.len), None),
+            StepAction::CopyPart { len, replaces, .. } => ("copy_part", *replaces, Some(*len), None),
             StepAction::Allocate { len, replaces } => ("allocate", *replaces, Some(*len), None),
             StepAction::Rename { to } => ("rename", None, None, Some(to.as_str())),
             StepAction::RemoveDir => ("remove_dir", None, None, None),
@@ -301,12 +272,7 @@ impl JsonReport<'_> {
     }
 
     /// Prints a finding of a partition that has no plan.
-    pub(crate) fn log_finding(
-        &mut self,
-        log_dir: &Path,
-        dir_name: &str,
-        finding: &Finding,
-    ) -> io::Result<()> {
+    pub(crate) fn log_finding(&mut self, log_dir: &Path, dir_name: &str, finding: &Finding) -> io::Result<()> {
         let line = finding_line(Some(log_dir), Some(dir_name), finding);
         self.line(&Line::Finding(line))
     }
@@ -318,10 +284,7 @@ impl JsonReport<'_> {
 
     /// Prints the summary of a check whose answer is a sentence, and no verdict on a start.
     pub(crate) fn end_with_headline(&mut self, exit: Exit, text: &str) -> io::Result<()> {
-        let mut summary = Summary {
-            exit,
-            ..Summary::empty()
-        };
+        let mut summary = Summary { exit, ..Summary::empty() };
         summary.advice.verdict_text = Some(text.to_owned());
         self.end(&summary)
     }
@@ -347,11 +310,7 @@ impl JsonReport<'_> {
         plan: Option<&RecoveryPlan>,
         summary: Summary,
     ) -> io::Result<()> {
-        let summary = Summary {
-            exit: error.exit,
-            cause: Some(error.to_string()),
-            ..summary
-        };
+        let summary = Summary { exit: error.exit, cause: Some(error.to_string()), ..summary };
         self.line(&Line::Summary(SummaryLine {
             error_code: Some(error.code.name()),
             totals: plan.map(totals),
@@ -361,11 +320,7 @@ impl JsonReport<'_> {
     }
 }
 
-fn finding_line<'a>(
-    dir: Option<&Path>,
-    partition: Option<&'a str>,
-    finding: &'a Finding,
-) -> FindingLine<'a> {
+fn finding_line<'a>(dir: Option<&Path>, partition: Option<&'a str>, finding: &'a Finding) -> FindingLine<'a> {
     FindingLine {
         code: finding.code,
         severity: finding.severity,
@@ -391,10 +346,7 @@ fn summary_line(summary: &Summary) -> SummaryLine<'_> {
         job: summary.job.as_deref(),
         measured_freed_bytes: summary.freed,
         cause: summary.cause.as_deref(),
-        error_code: summary
-            .cause
-            .is_some()
-            .then(|| ErrorCode::general(summary.exit).name()),
+        error_code: summary.cause.is_some().then(|| ErrorCode::general(summary.exit).name()),
         totals: None,
         advice: &summary.advice,
     }
@@ -402,10 +354,7 @@ fn summary_line(summary: &Summary) -> SummaryLine<'_> {
 
 fn totals(plan: &RecoveryPlan) -> Totals {
     let sum = PlanSummary::of(plan);
-    let skipped = plan
-        .partitions()
-        .filter(|log| matches!(log.verdict, Verdict::Skipped { .. }))
-        .count();
+    let skipped = plan.partitions().filter(|log| matches!(log.verdict, Verdict::Skipped { .. })).count();
     let of_dirs: usize = plan.log_dirs.iter().map(|dir| dir.findings.len()).sum();
     let of_logs: usize = plan.partitions().map(|log| log.findings.len()).sum();
     Totals {
@@ -429,26 +378,17 @@ fn totals(plan: &RecoveryPlan) -> Totals {
 
 /// Returns how many steps an apply runs.
 fn applied_steps(plan: &RecoveryPlan) -> u64 {
-    plan.partitions()
-        .filter(|log| log.verdict.is_applied())
-        .map(|log| log.steps.len() as u64)
-        .sum()
+    plan.partitions().filter(|log| log.verdict.is_applied()).map(|log| log.steps.len() as u64).sum()
 }
 
 /// Returns the bytes of a partition's `.log` files.
 pub(crate) fn log_bytes(log: &PartitionPlan) -> u64 {
-    log.segments
-        .iter()
-        .map(|segment: &SegmentSummary| segment.bytes)
-        .sum()
+    log.segments.iter().map(|segment: &SegmentSummary| segment.bytes).sum()
 }
 
 fn topic_partition(log: &PartitionPlan) -> (Option<&str>, Option<i32>) {
     let named = log.topic_partition.as_ref();
-    (
-        named.map(|tp| tp.topic.as_str()),
-        named.map(|tp| tp.partition),
-    )
+    (named.map(|tp| tp.topic.as_str()), named.map(|tp| tp.partition))
 }
 
 fn verdict_name(verdict: &Verdict) -> &'static str {

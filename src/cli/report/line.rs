@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::boot_line::{BootEndLine, BootFindingLine, BootLine};
 use super::live::{
-    BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
-    MovingLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
+    BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine, MovingLine, QuorumLine,
+    ReplicaLine, ReplicasSummaryLine,
 };
 
 use crate::log::{FindingCode, Severity};
@@ -388,11 +388,7 @@ pub(crate) struct Advice {
 
 impl Advice {
     pub(crate) fn of(next: &NextStep, loss: Option<&LossAccount>) -> Self {
-        Self {
-            loss_account: loss.cloned(),
-            next: next.fields(),
-            ..Self::default()
-        }
+        Self { loss_account: loss.cloned(), next: next.fields(), ..Self::default() }
     }
 
     pub(crate) fn of_report(report: &HostReport) -> Self {

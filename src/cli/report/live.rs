@@ -106,11 +106,7 @@ pub(crate) struct ReplicaLine<'a> {
 }
 
 impl<'a> ReplicaLine<'a> {
-    pub(crate) fn of(
-        row: &'a ReplicaRow,
-        forecast: Option<&ReplicaForecast>,
-        now: Timestamp,
-    ) -> Self {
+    pub(crate) fn of(row: &'a ReplicaRow, forecast: Option<&ReplicaForecast>, now: Timestamp) -> Self {
         let cut = forecast.map(|forecast| forecast.forecast);
         let moving = row.moving.as_ref();
         Self {
@@ -280,9 +276,7 @@ impl ReplicasSummaryLine {
         let forecasts = report.rows.iter().filter_map(|row| report.forecast(row));
         Self {
             totals: report.totals(),
-            will_cut_records: forecasts
-                .map(|it| it.forecast.records)
-                .reduce(u64::saturating_add),
+            will_cut_records: forecasts.map(|it| it.forecast.records).reduce(u64::saturating_add),
             hidden_topics: hidden.topics.clone(),
             hidden_partitions: (!hidden.may_be_more).then_some(hidden.partitions),
             exit: exit.code(),

@@ -44,11 +44,7 @@ fn kind(way: &LiveWay) -> &'static str {
     }
 }
 
-pub(crate) fn write_json(
-    out: &mut dyn Write,
-    context: &Context,
-    list: &LiveWays,
-) -> io::Result<()> {
+pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<()> {
     let mut report = JsonReport::new(out);
     for (at, way) in list.ways.iter().enumerate() {
         report.line(&Line::LiveWay(LiveWayLine {
@@ -67,11 +63,7 @@ pub(crate) fn write_json(
 }
 
 /// Writes the rows, each with its command. Returns how many are hidden.
-pub(crate) fn write_rows(
-    out: &mut dyn Write,
-    context: &Context,
-    list: &LiveWays,
-) -> io::Result<usize> {
+pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<usize> {
     let (size, dir) = (bytes(list.target), list.dir.display());
     let title = if list.ways.is_empty() {
         format!("krescue found no way to free {dir} while the broker is running.")
@@ -82,11 +74,7 @@ pub(crate) fn write_rows(
         output::paragraph(out, 0, output::warning(text))?;
     }
     output::paragraph(out, 0, output::heading(title))?;
-    let limit = if output::verbose() {
-        usize::MAX
-    } else {
-        MAX_ROWS
-    };
+    let limit = if output::verbose() { usize::MAX } else { MAX_ROWS };
     let groups = list.ways.chunk_by(|a, b| kind(a) == kind(b));
     let shown: Vec<&LiveWay> = groups.flat_map(|it| it.iter().take(limit)).collect();
     for way in &shown {
@@ -94,33 +82,19 @@ pub(crate) fn write_rows(
         let rank = earlier.filter(|it| kind(it) == kind(way)).count();
         Fold::Detail(rank).write(out, |out| {
             let (risk, class) = live::risk(way);
-            let (what, risk) = (
-                sentence(&live::what(way)),
-                risk_style(class).paint(capitalized(risk)),
-            );
+            let (what, risk) = (sentence(&live::what(way)), risk_style(class).paint(capitalized(risk)));
             writeln!(out)?;
             output::paragraph(out, 2, what)?;
             let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
-            output::paragraph(
-                out,
-                4,
-                format!("{risk}. Frees {size} {when}. Affects {brokers}."),
-            )?;
-            let command = format!(
-                "krescue {}",
-                shell::join(way_arguments(context, &list.dir, way))
-            );
+            output::paragraph(out, 4, format!("{risk}. Frees {size} {when}. Affects {brokers}."))?;
+            let command = format!("krescue {}", shell::join(way_arguments(context, &list.dir, way)));
             writeln!(out, "    {}", output::command(command))
         })?;
     }
     Ok(list.ways.len() - shown.len())
 }
 
-pub(crate) fn write_text(
-    out: &mut dyn Write,
-    context: &Context,
-    list: &LiveWays,
-) -> io::Result<()> {
+pub(crate) fn write_text(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<()> {
     let hidden = write_rows(out, context, list)?;
     if output::verbose() {
         return writeln!(out, "\n{}", output::heading("If the broker were stopped"));
@@ -130,11 +104,5 @@ pub(crate) fn write_text(
         count => format!("{} and ", plural(count as u64, "more way", "more ways")),
     };
     writeln!(out)?;
-    output::paragraph(
-        out,
-        0,
-        output::dim(format!(
-            "Add --verbose to see {more}the plan for a stopped broker."
-        )),
-    )
+    output::paragraph(out, 0, output::dim(format!("Add --verbose to see {more}the plan for a stopped broker.")))
 }

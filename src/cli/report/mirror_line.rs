@@ -7,8 +7,7 @@ use serde::Serialize;
 use super::line::time;
 use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
-    FailoverPosition, Flow, FlowStatus, PartitionLag, Translated, Translation, TranslationReason,
-    VersionSource,
+    FailoverPosition, Flow, FlowStatus, PartitionLag, Translated, Translation, TranslationReason, VersionSource,
 };
 use crate::present::mirror::finding::MirrorFinding;
 use crate::terms::{Offset, Timestamp};
@@ -94,12 +93,7 @@ pub(crate) struct FlowLine {
 }
 
 impl FlowLine {
-    pub(crate) fn new(
-        flow: &Flow,
-        status: &FlowStatus,
-        rate: Option<FlowRate>,
-        source: VersionSource,
-    ) -> Self {
+    pub(crate) fn new(flow: &Flow, status: &FlowStatus, rate: Option<FlowRate>, source: VersionSource) -> Self {
         let (behind, unknown) = status.behind();
         let is_known = status.partitions.len() > unknown;
         let rfc = |at: Option<Timestamp>| at.and_then(time);

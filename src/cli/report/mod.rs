@@ -21,22 +21,17 @@ pub(super) mod transaction;
 mod volume;
 pub(super) mod volume_text;
 
-pub(super) use boot_line::{
-    BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine,
-};
+pub(super) use boot_line::{BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine};
 pub(super) use json::JsonReport;
 pub(super) use leaders::{ClusterPlanLine, GroupLine};
-pub(super) use line::{
-    Advice, BackupLine, JobLine, Line, ProgressLine, RunLine, VerifiedLine, time,
-};
+pub(super) use line::{Advice, BackupLine, JobLine, Line, ProgressLine, RunLine, VerifiedLine, time};
 pub(super) use live::{
-    BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
-    MovingLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
+    BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine, MovingLine, QuorumLine,
+    ReplicaLine, ReplicasSummaryLine,
 };
 pub(super) use mirror_line::{
-    ClusterLine, FlowLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, MirroredPartitionLine,
-    MirroredTopicLine, PositionLine, PromoteStepLine, SkippedCheckLine, SourceLine,
-    TranslationLine,
+    ClusterLine, FlowLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, MirroredPartitionLine, MirroredTopicLine,
+    PositionLine, PromoteStepLine, SkippedCheckLine, SourceLine, TranslationLine,
 };
 pub(super) use plan::{MAX_NAMES, write_lines, write_review};
 pub(super) use progress::ProgressReport;
@@ -59,11 +54,7 @@ pub(super) fn with_report(
     out: &mut dyn io::Write,
     f: impl FnOnce(&mut dyn Report) -> Result<(), OpError>,
 ) -> Result<(), OpError> {
-    if json {
-        f(&mut JsonReport::new(out))
-    } else {
-        f(&mut TextReport::new(out))
-    }
+    if json { f(&mut JsonReport::new(out)) } else { f(&mut TextReport::new(out)) }
 }
 
 /// The result of a run.
@@ -110,12 +101,7 @@ pub(super) trait Report {
         reached: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionState,
     ) -> io::Result<()>;
     /// Prints a finding of a partition, of a log dir (`log` is `None`) or of the host (`dir` is `None`).
-    fn finding(
-        &mut self,
-        dir: Option<&Path>,
-        log: Option<&PartitionPlan>,
-        finding: &Finding,
-    ) -> io::Result<()>;
+    fn finding(&mut self, dir: Option<&Path>, log: Option<&PartitionPlan>, finding: &Finding) -> io::Result<()>;
     /// Prints a problem that `preflight` found.
     fn problem(&mut self, problem: &Problem) -> io::Result<()>;
     /// Prints a message for people. With `--json` it goes to standard error.

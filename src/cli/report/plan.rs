@@ -21,13 +21,7 @@ use crate::present::text::{bytes, capitalized, plural, sentence};
 use crate::terms::Order;
 
 /// The lines of a review that a full page may leave out, unless they are about a loss of valid data.
-const SIDE_LINES: [&str; 5] = [
-    "Leader cuts",
-    "Retention",
-    "Refetch",
-    "Repairs",
-    "Next startup",
-];
+const SIDE_LINES: [&str; 5] = ["Leader cuts", "Retention", "Refetch", "Repairs", "Next startup"];
 /// How many names are listed before the rest is counted.
 pub(in crate::cli) const MAX_NAMES: usize = 3;
 
@@ -41,19 +35,12 @@ pub(super) fn write_log_dirs(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Re
         let mut body = output::TextWriter(Vec::new());
         write_findings(&mut body, 2, &dir.findings)?;
         for (index, repair) in dir.mends.iter().enumerate() {
-            let text = format!(
-                "{}: {}",
-                capitalized(&recovery::mend(repair)),
-                repair.reason()
-            );
+            let text = format!("{}: {}", capitalized(&recovery::mend(repair)), repair.reason());
             Fold::Item(2 * index).write(&mut body, |out| paragraph(out, 2, sentence(&text)))?;
         }
         write_partitions(&mut body, plan.act, dir)?;
         if !body.0.is_empty() || output::verbose() {
-            let is_notable = dir
-                .partitions
-                .iter()
-                .any(|log| worst(log) > Severity::Routine);
+            let is_notable = dir.partitions.iter().any(|log| worst(log) > Severity::Routine);
             Fold::Detail(usize::from(!is_notable)).write(out, |out| {
                 writeln!(out)?;
                 paragraph(out, 0, dir_heading(plan, dir))?;
@@ -68,10 +55,8 @@ fn write_warnings(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Result<()> {
     for dir in &plan.log_dirs {
         write_findings(out, 0, &dir.findings)?;
     }
-    let mut notable: Vec<_> = plan
-        .partitions()
-        .filter(|log| log.verdict.is_unresolved() || worst(log) > Severity::Routine)
-        .collect();
+    let mut notable: Vec<_> =
+        plan.partitions().filter(|log| log.verdict.is_unresolved() || worst(log) > Severity::Routine).collect();
     notable.order_by_cached_key(|log| std::cmp::Reverse((log.verdict.is_unresolved(), worst(log))));
     for (index, log) in notable.into_iter().enumerate() {
         Fold::Item(1 + 4 * index).write(out, |out| {
@@ -103,29 +88,18 @@ fn dir_heading(plan: &RecoveryPlan, dir: &LogDirPlan) -> String {
 }
 
 fn worst(log: &PartitionPlan) -> Severity {
-    log.findings
-        .iter()
-        .map(|it| it.severity)
-        .max()
-        .unwrap_or(Severity::Routine)
+    log.findings.iter().map(|it| it.severity).max().unwrap_or(Severity::Routine)
 }
 
 fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io::Result<()> {
     let (mut notable, mut routine) = (Vec::new(), Vec::new());
     let mut logs: Vec<&PartitionPlan> = dir.partitions.iter().collect();
     logs.order_by_key(|log| {
-        let lost = log
-            .findings
-            .iter()
-            .filter_map(|it| it.lost_records)
-            .fold(0, u64::saturating_add);
+        let lost = log.findings.iter().filter_map(|it| it.lost_records).fold(0, u64::saturating_add);
         std::cmp::Reverse((log.verdict.is_unresolved(), worst(log), lost))
     });
     for log in logs {
-        let is_ordinary = matches!(
-            log.verdict,
-            Verdict::Nothing | Verdict::Recover | Verdict::TakeBack
-        );
+        let is_ordinary = matches!(log.verdict, Verdict::Nothing | Verdict::Recover | Verdict::TakeBack);
         match worst(log) {
             Severity::Routine if matches!(log.verdict, Verdict::Skipped { .. }) => {}
             Severity::Routine if is_ordinary => routine.extend(is_changed(log).then_some(log)),
@@ -137,30 +111,20 @@ fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io:
         notable.append(&mut routine);
     }
     // Among many partitions, the findings of one stand for those with the same codes.
-    let (is_brief, mut seen) = (
-        notable.len() > MAX_NAMES && !output::verbose(),
-        HashSet::new(),
-    );
+    let (is_brief, mut seen) = (notable.len() > MAX_NAMES && !output::verbose(), HashSet::new());
     for (index, log) in notable.into_iter().enumerate() {
         let codes: Vec<_> = log.findings.iter().map(|it| it.code).collect();
         let is_repeat = is_brief && !seen.insert(codes);
         Fold::Item(4 * index).write(out, |out| {
-            paragraph(
-                out,
-                2,
-                format!("{}: {}", heading(&log.dir_name), planned_text(act, log)),
-            )?;
-            Fold::Detail(if is_repeat { usize::MAX } else { 0 })
-                .write(out, |out| write_details(out, log))
+            paragraph(out, 2, format!("{}: {}", heading(&log.dir_name), planned_text(act, log)))?;
+            Fold::Detail(if is_repeat { usize::MAX } else { 0 }).write(out, |out| write_details(out, log))
         })?;
     }
     if routine.is_empty() {
         return Ok(());
     }
-    let text = format!(
-        "{} with routine changes (indexes, snapshots and stale files)",
-        heading(partitions(routine.len()))
-    );
+    let text =
+        format!("{} with routine changes (indexes, snapshots and stale files)", heading(partitions(routine.len())));
     Fold::Detail(0).write(out, |out| paragraph(out, 2, text))
 }
 
@@ -168,9 +132,7 @@ fn write_details(out: &mut dyn Write, log: &PartitionPlan) -> io::Result<()> {
     let mut findings = log.findings.clone();
     if matches!(log.verdict, Verdict::Ask(_)) {
         // Each damaged segment advises choosing a repair. The options are explained once, after the plan.
-        let damaged = findings
-            .iter_mut()
-            .filter(|it| it.file.is_some() && it.severity == Severity::Loss);
+        let damaged = findings.iter_mut().filter(|it| it.file.is_some() && it.severity == Severity::Loss);
         damaged.for_each(|it| it.next.clear());
     }
     write_findings(out, 4, &findings)?;
@@ -182,20 +144,14 @@ fn write_details(out: &mut dyn Write, log: &PartitionPlan) -> io::Result<()> {
 
 fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> io::Result<()> {
     // The heading of a log dir says how it was shut down.
-    let is_shown = |it: &&Finding| {
-        it.code != FindingCode::UncleanStop
-            && (it.severity > Severity::Routine || output::verbose())
-    };
+    let is_shown =
+        |it: &&Finding| it.code != FindingCode::UncleanStop && (it.severity > Severity::Routine || output::verbose());
     for (code, group) in group_by(findings.iter().filter(is_shown), |it| it.code) {
         for (index, finding) in group.into_iter().enumerate() {
             let rank = match code {
                 // These findings do not repeat each other.
-                FindingCode::MetadataLost | FindingCode::FactsMissing | FindingCode::ManualStep => {
-                    0
-                }
-                FindingCode::RangeRepaired
-                | FindingCode::RangeDropped
-                | FindingCode::SalvageEffect => index,
+                FindingCode::MetadataLost | FindingCode::FactsMissing | FindingCode::ManualStep => 0,
+                FindingCode::RangeRepaired | FindingCode::RangeDropped | FindingCode::SalvageEffect => index,
                 FindingCode::SegmentDropped | FindingCode::EndBelowHighWatermark => 8 + 10 * index,
                 _ => 10 * index,
             };
@@ -238,10 +194,7 @@ pub(in crate::cli) fn write_lines<'a>(
             Tone::Warn => Style::Warning,
             Tone::Danger => Style::Danger,
         };
-        table.row(vec![
-            line.label.to_owned(),
-            style.paint(&line.text).to_string(),
-        ]);
+        table.row(vec![line.label.to_owned(), style.paint(&line.text).to_string()]);
         if !line.label.is_empty() {
             label = line.label;
         }

@@ -36,11 +36,7 @@ impl ProgressReport {
     /// Starts the clock.
     pub(crate) fn start() -> Self {
         let started = Instant::now();
-        Self {
-            started,
-            due: started + status_line::delay(),
-            follows_scan: HAS_SHOWN_TOTAL.get(),
-        }
+        Self { started, due: started + status_line::delay(), follows_scan: HAS_SHOWN_TOTAL.get() }
     }
 
     /// Writes an update if one is due. Returns its counters, so that the caller can print a JSON line too.
@@ -67,11 +63,7 @@ impl ProgressReport {
             HAS_SHOWN_TOTAL.set(true);
         }
         let text = text_of(progress, &line, clock::now(), &TimeZone::system());
-        status_line::show(&if status_line::is_terminal() {
-            with_bar(&line, &text)
-        } else {
-            text
-        });
+        status_line::show(&if status_line::is_terminal() { with_bar(&line, &text) } else { text });
         Some(line)
     }
 }
@@ -89,10 +81,7 @@ fn with_bar(line: &ProgressLine, text: &str) -> String {
         _ => (0, 0),
     };
     match percent(done, total) {
-        Some(percent) => format!(
-            "{} {percent:>3}% {text}",
-            output::bar(done, total, BAR_CELLS)
-        ),
+        Some(percent) => format!("{} {percent:>3}% {text}", output::bar(done, total, BAR_CELLS)),
         None => text.to_owned(),
     }
 }
@@ -133,9 +122,8 @@ fn text_of(progress: &Progress, line: &ProgressLine, now: Timestamp, zone: &Time
                 .bytes_per_s
                 .zip(seconds_left(line))
                 .map(|(per_second, left)| {
-                    let end = i64::try_from(left)
-                        .map_or(i64::MAX, |left| left.saturating_mul(1000))
-                        .saturating_add(now.0);
+                    let end =
+                        i64::try_from(left).map_or(i64::MAX, |left| left.saturating_mul(1000)).saturating_add(now.0);
                     format!(
                         ", about {} left (until {}), {}",
                         duration(left),
@@ -152,11 +140,9 @@ fn text_of(progress: &Progress, line: &ProgressLine, now: Timestamp, zone: &Time
             )
         }
         Phase::Checking => "Checking locks, space and permissions".to_owned(),
-        Phase::Applying => format!(
-            "Applying the plan: {} of {}",
-            line.steps_done,
-            plural(line.steps_total, "step", "steps")
-        ),
+        Phase::Applying => {
+            format!("Applying the plan: {} of {}", line.steps_done, plural(line.steps_total, "step", "steps"))
+        }
         Phase::Syncing => "Flushing the changes to disk".to_owned(),
         Phase::HandingOver => "Writing checkpoints and markers".to_owned(),
         Phase::Listing | Phase::Scanning | Phase::Ended => status_line::activity(),
@@ -187,12 +173,7 @@ mod tests {
         assert_eq!(line.bytes_per_s, Some(5 << 20));
         assert!(line.end_time.is_some());
         assert_eq!(
-            text_of(
-                &progress,
-                &line,
-                Timestamp(1_700_000_000_000),
-                &TimeZone::UTC
-            ),
+            text_of(&progress, &line, Timestamp(1_700_000_000_000), &TimeZone::UTC),
             "Reading 10.0/30.0 MiB, about 4 s left (until 22:13:24), 5.00 MiB/s, 1 of 3 partitions"
         );
         assert_eq!(with_bar(&line, "Reading"), "████░░░░░░░░  33% Reading");
@@ -203,28 +184,11 @@ mod tests {
     #[test]
     fn only_the_first_scan_and_the_job_report_a_total() {
         let reports = |phase| {
-            let dirs = vec![DirProgress {
-                bytes_total: 100,
-                ..DirProgress::default()
-            }];
-            let mut report = ProgressReport {
-                due: Instant::now(),
-                ..ProgressReport::start()
-            };
-            report
-                .tick(&Progress {
-                    phase,
-                    dirs,
-                    ..Progress::default()
-                })
-                .is_some()
+            let dirs = vec![DirProgress { bytes_total: 100, ..DirProgress::default() }];
+            let mut report = ProgressReport { due: Instant::now(), ..ProgressReport::start() };
+            report.tick(&Progress { phase, dirs, ..Progress::default() }).is_some()
         };
-        let phases = [
-            Phase::Scanning,
-            Phase::Listing,
-            Phase::Scanning,
-            Phase::Applying,
-        ];
+        let phases = [Phase::Scanning, Phase::Listing, Phase::Scanning, Phase::Applying];
         assert_eq!(phases.map(reports), [true, false, false, true]);
     }
 }

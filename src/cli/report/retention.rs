@@ -6,8 +6,8 @@ use super::line::path;
 use super::retention_advice::Explanation;
 use crate::cluster::SettingsTable;
 use crate::plan::retention::{
-    FactSources, HighWatermark, HostRetention, LogRetention, RetainedLog, RetentionReason,
-    RetentionTotals, RetentionVerdict, StaleSegment, StaleSegmentKind, TimeSource,
+    FactSources, HighWatermark, HostRetention, LogRetention, RetainedLog, RetentionReason, RetentionTotals,
+    RetentionVerdict, StaleSegment, StaleSegmentKind, TimeSource,
 };
 use crate::present::retention;
 use crate::terms::{Offset, Timestamp};
@@ -147,11 +147,7 @@ pub(crate) fn setting_lines<'a>(table: &SettingsTable, topic: &'a str) -> Vec<Se
             behind: of
                 .behind
                 .into_iter()
-                .map(|of| OverriddenLine {
-                    value: of.value,
-                    source: of.source.to_string(),
-                    source_key: of.key,
-                })
+                .map(|of| OverriddenLine { value: of.value, source: of.source.to_string(), source_key: of.key })
                 .collect(),
         })
         .collect()
@@ -204,8 +200,7 @@ pub(crate) fn log_line<'a>(
     explanation: Option<Explanation>,
 ) -> RetentionLine<'a> {
     let facts = &log.facts;
-    let source =
-        |was_asked: bool, fallback: &'static str| if was_asked { "broker" } else { fallback };
+    let source = |was_asked: bool, fallback: &'static str| if was_asked { "broker" } else { fallback };
     let topic = &facts.topic_partition.topic;
     let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
     RetentionLine {
@@ -234,10 +229,7 @@ pub(crate) fn log_line<'a>(
             HighWatermark::Checkpoint(_) => Some("checkpoint"),
             HighWatermark::Unknown => None,
         },
-        log_start_offset_source: source(
-            sources.log_starts.contains(&facts.topic_partition),
-            "checkpoint",
-        ),
+        log_start_offset_source: source(sources.log_starts.contains(&facts.topic_partition), "checkpoint"),
         settings_source: if log.limits.evidence.from_other_brokers {
             "other_brokers"
         } else if sources.from_zookeeper && sources.metadata.is_some() {
@@ -307,12 +299,7 @@ pub(crate) fn segment_lines<'a>(
     segments.chain(leftovers.map(move |of| stale_file_line(log, of, now, is_served)))
 }
 
-fn stale_file_line<'a>(
-    log: &'a RetainedLog,
-    of: &StaleSegment,
-    now: Timestamp,
-    is_served: bool,
-) -> JudgedLine<'a> {
+fn stale_file_line<'a>(log: &'a RetainedLog, of: &StaleSegment, now: Timestamp, is_served: bool) -> JudgedLine<'a> {
     let facts = &log.facts;
     let delay = log.config.file_delete_delay_ms.value;
     let unlinked = Timestamp(of.changed_at.0.saturating_add(delay));

@@ -36,12 +36,7 @@ struct ExplainedStep {
 
 impl Explanation {
     /// Returns the explanation of a partition that was judged by its own limits, if it needs one.
-    pub(crate) fn of(
-        context: &Context,
-        read: &HostLogs,
-        log: &RetainedLog,
-        judged: &LogRetention,
-    ) -> Option<Self> {
+    pub(crate) fn of(context: &Context, read: &HostLogs, log: &RetainedLog, judged: &LogRetention) -> Option<Self> {
         let advice = Advice::of(log, judged, &read.settings, read.host.now)?;
         let krescue = krescue_command(context, "");
         let address = context.bootstrap.as_deref().unwrap_or("HOST:PORT");
@@ -50,15 +45,11 @@ impl Explanation {
             client.extend(shell::option("--command-config", file.display()));
         }
         let client = shell::join(client);
-        let steps = advice.steps.into_iter().map(|step| ExplainedStep {
-            command: step.command(krescue.trim_end(), &client),
-            text: step.text,
-        });
-        Some(Self {
-            cause: advice.surprise.name(),
-            text: advice.cause,
-            steps: steps.collect(),
-        })
+        let steps = advice
+            .steps
+            .into_iter()
+            .map(|step| ExplainedStep { command: step.command(krescue.trim_end(), &client), text: step.text });
+        Some(Self { cause: advice.surprise.name(), text: advice.cause, steps: steps.collect() })
     }
 
     /// Writes the explanation below the tables.
@@ -84,19 +75,12 @@ pub(crate) fn write_host_explanations(
     judged: &[LogRetention],
 ) -> io::Result<()> {
     let logs = read.host.logs.iter().zip(judged);
-    let mut found: Vec<_> = logs
-        .filter_map(|(log, judged)| Some((Surprise::of(log, judged, read.host.now)?, log, judged)))
-        .collect();
-    found.order_by_cached_key(|(surprise, log, _)| {
-        (surprise.rank(), std::cmp::Reverse(log.facts.bytes()))
-    });
+    let mut found: Vec<_> =
+        logs.filter_map(|(log, judged)| Some((Surprise::of(log, judged, read.host.now)?, log, judged))).collect();
+    found.order_by_cached_key(|(surprise, log, _)| (surprise.rank(), std::cmp::Reverse(log.facts.bytes())));
     let mut topics = BTreeSet::new();
     found.retain(|(_, log, _)| topics.insert(log.facts.topic_partition.topic.clone()));
-    let explained = if output::verbose() {
-        found.len()
-    } else {
-        found.len().min(MAX_EXPLAINED)
-    };
+    let explained = if output::verbose() { found.len() } else { found.len().min(MAX_EXPLAINED) };
     let (shown, hidden) = found.split_at(explained);
     for (_, log, judged) in shown {
         if let Some(explanation) = Explanation::of(context, read, log, judged) {
@@ -106,9 +90,7 @@ pub(crate) fn write_host_explanations(
     if hidden.is_empty() {
         return Ok(());
     }
-    let names = hidden
-        .iter()
-        .map(|it| it.1.facts.topic_partition.topic.as_str());
+    let names = hidden.iter().map(|it| it.1.facts.topic_partition.topic.as_str());
     let count = plural(hidden.len() as u64, "more explanation", "more explanations");
     writeln!(out)?;
     let text = format!("Use --verbose to see {count}, for {}.", topic_list(names));

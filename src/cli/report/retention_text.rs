@@ -5,19 +5,13 @@ use std::io::{self, Write};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cluster::ConfigSource;
 use crate::ops::retention::HostLogs;
-use crate::plan::retention::{
-    Amount, HostRetention, LogRetention, RetainedLog, RetentionTotals, StaleSegmentKind,
-};
+use crate::plan::retention::{Amount, HostRetention, LogRetention, RetainedLog, RetentionTotals, StaleSegmentKind};
 use crate::present::retention::fate::{Fate, Tally, fate_label};
 use crate::present::{retention, text};
 use crate::terms::Timestamp;
 
 /// Writes the topics of a host, largest first. Sizes are disk space, index files included.
-pub(crate) fn write_topics(
-    out: &mut dyn Write,
-    host: &HostRetention,
-    judged: &[LogRetention],
-) -> io::Result<()> {
+pub(crate) fn write_topics(out: &mut dyn Write, host: &HostRetention, judged: &[LogRetention]) -> io::Result<()> {
     let mut columns = vec![("TOPIC", Align::Left)];
     if output::verbose() {
         columns.extend([("PARTITIONS", Align::Right), ("BLOCKED", Align::Right)]);
@@ -25,25 +19,20 @@ pub(crate) fn write_topics(
     columns.extend(["ON DISK", "TO DELETE", "IN 24 H"].map(|title| (title, Align::Right)));
     columns.push(("WHY THE REST IS KEPT", Align::Left));
     let mut table = Table::new(&columns);
-    let mut add =
-        |name: &str, logs: usize, totals: RetentionTotals, is_known: bool, why: String| {
-            let size = |amount: Amount, is_known: bool| match amount.segments {
-                0 if is_known => "-".to_owned(),
-                0 => "unknown".to_owned(),
-                _ => text::bytes(amount.bytes),
-            };
-            let mut cells = vec![name.to_owned()];
-            if output::verbose() {
-                cells.extend([text::count(logs as u64), size(totals.held, true)]);
-            }
-            cells.push(text::bytes(totals.all.bytes));
-            cells.extend([
-                size(totals.delete, is_known),
-                size(totals.next_day, is_known),
-                why,
-            ]);
-            table.row(cells);
+    let mut add = |name: &str, logs: usize, totals: RetentionTotals, is_known: bool, why: String| {
+        let size = |amount: Amount, is_known: bool| match amount.segments {
+            0 if is_known => "-".to_owned(),
+            0 => "unknown".to_owned(),
+            _ => text::bytes(amount.bytes),
         };
+        let mut cells = vec![name.to_owned()];
+        if output::verbose() {
+            cells.extend([text::count(logs as u64), size(totals.held, true)]);
+        }
+        cells.push(text::bytes(totals.all.bytes));
+        cells.extend([size(totals.delete, is_known), size(totals.next_day, is_known), why]);
+        table.row(cells);
+    };
     let is_known = |log: &RetainedLog| log.limits.evidence.is_sufficient();
     let mut all = RetentionTotals::default();
     for topic in host.topics(judged) {
@@ -57,13 +46,7 @@ pub(crate) fn write_topics(
         };
         add(&topic.topic, topic.logs.len(), topic.totals, is_known, why);
     }
-    add(
-        "Total",
-        host.logs.len(),
-        all,
-        host.logs.iter().all(is_known),
-        String::new(),
-    );
+    add("Total", host.logs.len(), all, host.logs.iter().all(is_known), String::new());
     table.write(out)
 }
 
@@ -85,17 +68,13 @@ pub(crate) fn write_partition(
         text::bytes(facts.bytes()),
     )?;
     write_settings(out, read, log)?;
-    let has_backlog =
-        judged.dirty.is_some_and(|dirty| dirty.dirty_bytes > 0) || log.gave_up.is_some();
+    let has_backlog = judged.dirty.is_some_and(|dirty| dirty.dirty_bytes > 0) || log.gave_up.is_some();
     if let Some(backlog) = retention::backlog(log, judged).filter(|_| has_backlog) {
         output::paragraph(out, 2, backlog)?;
     }
     writeln!(out)?;
     write_segments(out, &read.host, log, judged)?;
-    output::detail(
-        out,
-        format!("  {}", retention::sources(log, &read.sources, now)),
-    )
+    output::detail(out, format!("  {}", retention::sources(log, &read.sources, now)))
 }
 
 fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io::Result<()> {
@@ -107,16 +86,10 @@ fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io
         add(key, value.clone());
     }
     if log.limits.tiered {
-        add(
-            "Tiered storage",
-            "on; the limits above are the local ones".to_owned(),
-        );
+        add("Tiered storage", "on; the limits above are the local ones".to_owned());
         let until = log.limits.evidence.uploaded_until.map(text::offset);
         let unknown = || "unknown; ask the leader with --bootstrap HOST:PORT".to_owned();
-        add(
-            "Uploaded",
-            until.map_or_else(unknown, |it| format!("all records before offset {it}")),
-        );
+        add("Uploaded", until.map_or_else(unknown, |it| format!("all records before offset {it}")));
     }
     if let Some(budget) = retention::budget(log) {
         add("Topic size limit", budget);
@@ -124,20 +97,12 @@ fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io
     add("Log start offset", text::offset(facts.log_start_offset));
     let high_watermark = retention::high_watermark_text(facts.high_watermark);
     add("High watermark", high_watermark);
-    add(
-        "Log end offset",
-        retention::optional_offset(facts.log_end_offset),
-    );
+    add("Log end offset", retention::optional_offset(facts.log_end_offset));
     let settings = read.settings.of(&facts.topic_partition.topic);
-    let changed = settings
-        .iter()
-        .filter(|it| it.in_force.source != ConfigSource::Default);
+    let changed = settings.iter().filter(|it| it.in_force.source != ConfigSource::Default);
     for setting in changed.filter(|_| output::verbose()) {
         let origin = retention::setting_origin(setting);
-        add(
-            &setting.name,
-            format!("{} from {origin}", setting.in_force.value),
-        );
+        add(&setting.name, format!("{} from {origin}", setting.in_force.value));
     }
     table.write(out)
 }
@@ -166,9 +131,7 @@ fn write_segments(
             text::offset(segment.base_offset),
             text::bytes(segment.bytes),
             retention::largest(segment),
-            style
-                .paint(retention::segment(log, judged, index, host.now))
-                .to_string(),
+            style.paint(retention::segment(log, judged, index, host.now)).to_string(),
         ]);
     }
     for file in facts.leftovers.iter().filter(|_| output::verbose()) {
@@ -194,16 +157,8 @@ fn write_segments(
     };
     let counts: Vec<String> = Fate::ALL.into_iter().filter_map(count).collect();
     output::paragraph(out, 2, format!("Segments: {}.", counts.join(", ")))?;
-    if facts
-        .segments
-        .iter()
-        .any(|it| retention::largest(it).ends_with('*'))
-    {
-        output::paragraph(
-            out,
-            2,
-            "* No record has a timestamp, so Kafka uses the time of the file.",
-        )?;
+    if facts.segments.iter().any(|it| retention::largest(it).ends_with('*')) {
+        output::paragraph(out, 2, "* No record has a timestamp, so Kafka uses the time of the file.")?;
     }
     for (suffix, files) in output::group_by(&facts.leftovers, |file| retention::suffix(file.kind)) {
         let count = text::plural(files.len() as u64, "segment", "segments");
@@ -213,11 +168,7 @@ fn write_segments(
         } else {
             "Kafka removes such files by the next startup."
         };
-        output::paragraph(
-            out,
-            2,
-            format!("Stale: {count} in {suffix} files ({size}). {fate}"),
-        )?;
+        output::paragraph(out, 2, format!("Stale: {count} in {suffix} files ({size}). {fate}"))?;
     }
     Ok(())
 }

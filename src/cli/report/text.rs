@@ -27,27 +27,10 @@ impl<'a> TextReport<'a> {
 
 impl Report for TextReport<'_> {
     fn run(&mut self, run: &RunLine) -> io::Result<()> {
-        let broker = run
-            .node_id
-            .map_or_else(|| "unknown id".to_owned(), |id| id.to_string());
-        let process = run
-            .pid
-            .map(|pid| format!(" (process {pid})"))
-            .unwrap_or_default();
-        detail(
-            self.out,
-            format!(
-                "Broker: {broker} on {}, state {}{process}",
-                run.host, run.broker
-            ),
-        )?;
-        detail(
-            self.out,
-            format!(
-                "Kafka version: {} ({})",
-                run.kafka_version, run.version_source
-            ),
-        )?;
+        let broker = run.node_id.map_or_else(|| "unknown id".to_owned(), |id| id.to_string());
+        let process = run.pid.map(|pid| format!(" (process {pid})")).unwrap_or_default();
+        detail(self.out, format!("Broker: {broker} on {}, state {}{process}", run.host, run.broker))?;
+        detail(self.out, format!("Kafka version: {} ({})", run.kafka_version, run.version_source))?;
         let config = match &run.config {
             Some(path) => format!("{path} ({})", run.found_by),
             None => format!("none, the log dirs are from {}", run.found_by),
@@ -72,15 +55,10 @@ impl Report for TextReport<'_> {
         write_log_dirs(self.out, plan)
     }
 
-    fn finding(
-        &mut self,
-        _: Option<&Path>,
-        log: Option<&PartitionPlan>,
-        finding: &Finding,
-    ) -> io::Result<()> {
+    fn finding(&mut self, _: Option<&Path>, log: Option<&PartitionPlan>, finding: &Finding) -> io::Result<()> {
         static HAS_WARNED: AtomicBool = AtomicBool::new(false);
-        let is_noise = finding.code == FindingCode::UncleanStop
-            || finding.severity == Severity::Routine && log.is_some();
+        let is_noise =
+            finding.code == FindingCode::UncleanStop || finding.severity == Severity::Routine && log.is_some();
         if is_noise && !output::verbose() {
             return Ok(());
         }
@@ -88,18 +66,12 @@ impl Report for TextReport<'_> {
         let is_mistake = finding.severity > Severity::Routine
             && matches!(
                 finding.code,
-                FindingCode::TopicConfigUnused
-                    | FindingCode::TopicConfigUnknown
-                    | FindingCode::ConfigInvalid
+                FindingCode::TopicConfigUnused | FindingCode::TopicConfigUnknown | FindingCode::ConfigInvalid
             );
         if is_mistake && !HAS_WARNED.swap(true, Ordering::Relaxed) {
             return write_finding(self.out, 0, finding);
         }
-        let rank = if finding.severity == Severity::Routine {
-            8
-        } else {
-            1
-        };
+        let rank = if finding.severity == Severity::Routine { 8 } else { 1 };
         Fold::Item(rank).write(self.out, |out| write_finding(out, 0, finding))
     }
 
@@ -127,11 +99,7 @@ impl Report for TextReport<'_> {
 }
 
 /// Prints a finding with its severity, file, code and next step.
-pub(super) fn write_finding(
-    out: &mut dyn Write,
-    indent: usize,
-    finding: &Finding,
-) -> io::Result<()> {
+pub(super) fn write_finding(out: &mut dyn Write, indent: usize, finding: &Finding) -> io::Result<()> {
     let place = finding.file.as_ref().map(|file| match finding.position {
         Some(position) => format!("{file}, byte {}", count(position.0)),
         None => file.clone(),
@@ -139,12 +107,7 @@ pub(super) fn write_finding(
     write_at(out, indent, finding, place)
 }
 
-fn write_at(
-    out: &mut dyn Write,
-    indent: usize,
-    finding: &Finding,
-    place: Option<String>,
-) -> io::Result<()> {
+fn write_at(out: &mut dyn Write, indent: usize, finding: &Finding, place: Option<String>) -> io::Result<()> {
     let (style, label) = match finding.severity {
         _ if finding.code == FindingCode::RangeRepaired => (Style::Good, "Repair"),
         _ if finding.code == FindingCode::SalvageEffect => (Style::Plain, "Effect"),
@@ -158,9 +121,5 @@ fn write_at(
     if !finding.next.is_empty() {
         lines.push(format!("Fix: {}", finding.next));
     }
-    hanging(
-        out,
-        format!("{:indent$}{} ", "", style.paint(format!("{label}:"))),
-        output::lines(lines),
-    )
+    hanging(out, format!("{:indent$}{} ", "", style.paint(format!("{label}:"))), output::lines(lines))
 }

@@ -12,9 +12,7 @@ use crate::ops::admin::workflow::krescue_command;
 use crate::ops::{Context, Exit};
 use crate::plan::abort_arguments;
 use crate::present::text::{count, offset, sentence};
-use crate::present::transactions::{
-    TransactionReport, TransactionRow, TransactionState, idle_time,
-};
+use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState, idle_time};
 
 /// The number of transactions in the table without `--verbose`.
 const MAX_ROWS: usize = 30;
@@ -81,29 +79,14 @@ pub(crate) fn write_json(
         let finding = Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text);
         json.finding(None, None, &finding)?;
     }
-    json.end(&Summary {
-        exit,
-        ..Summary::empty()
-    })
+    json.end(&Summary { exit, ..Summary::empty() })
 }
 
 /// Writes the answer, a table of the transactions, and the commands that plan their aborts.
-pub(crate) fn write_text(
-    out: &mut dyn Write,
-    context: &Context,
-    report: &TransactionReport,
-) -> io::Result<()> {
-    let style = if report.has_findings() {
-        Style::Warning
-    } else {
-        Style::Good
-    };
+pub(crate) fn write_text(out: &mut dyn Write, context: &Context, report: &TransactionReport) -> io::Result<()> {
+    let style = if report.has_findings() { Style::Warning } else { Style::Good };
     output::paragraph(out, 0, style.paint(report.headline()))?;
-    let limit = if output::verbose() {
-        usize::MAX
-    } else {
-        MAX_ROWS
-    };
+    let limit = if output::verbose() { usize::MAX } else { MAX_ROWS };
     let shown = report.rows.get(..limit).unwrap_or(&report.rows);
     let mut table = Table::new(&[
         ("PARTITION", Align::Left),
@@ -132,11 +115,7 @@ pub(crate) fn write_text(
     }
     if report.rows.len() > limit {
         let more = count((report.rows.len() - limit) as u64);
-        writeln!(
-            out,
-            "{}",
-            output::dim(format!("{more} more. Show them with --verbose."))
-        )?;
+        writeln!(out, "{}", output::dim(format!("{more} more. Show them with --verbose.")))?;
     }
     for text in unchecked(report) {
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;

@@ -75,11 +75,7 @@ pub(crate) struct VolumeLine {
 }
 
 impl VolumeLine {
-    pub(crate) fn of(
-        row: &VolumeRow,
-        forecast: Option<Forecast>,
-        pressure: Option<&Pressure>,
-    ) -> Self {
+    pub(crate) fn of(row: &VolumeRow, forecast: Option<Forecast>, pressure: Option<&Pressure>) -> Self {
         let tight = pressure.filter(|it| it.is_tight());
         let share = tight.and_then(|it| it.fastest().or_else(|| it.largest()));
         let (filled_by, topic) = share.map(|it| cause_fields(&it.cause)).unzip();
@@ -87,9 +83,7 @@ impl VolumeLine {
         let space = facts.space;
         let kafka = row.kinds.kafka();
         let is_counted = facts.usage.is_whole && !row.has_unreadable_parts();
-        let rates = row
-            .growth
-            .map(|growth| growth.map(|growth| growth.bytes_per_s));
+        let rates = row.growth.map(|growth| growth.map(|growth| growth.bytes_per_s));
         let sources = row.growth.map(|growth| growth.map(|growth| growth.source));
         Self {
             dir: facts.dir.display().to_string(),
@@ -102,16 +96,10 @@ impl VolumeLine {
                 DirProblem::Offline { cause, .. } => cause.clone(),
                 _ => None,
             }),
-            mount: facts
-                .mount_point
-                .as_ref()
-                .map(|path| path.display().to_string()),
+            mount: facts.mount_point.as_ref().map(|path| path.display().to_string()),
             source: facts.source.clone(),
             fs: facts.fs_type.clone(),
-            shares_with: row
-                .shares_with
-                .as_ref()
-                .map(|path| path.display().to_string()),
+            shares_with: row.shares_with.as_ref().map(|path| path.display().to_string()),
             total: space.map(|space| space.total),
             free: space.map(|space| space.free),
             free_root: space.map(|space| space.free_root),
@@ -122,11 +110,7 @@ impl VolumeLine {
             kafka_logical: is_counted.then_some(kafka.len),
             foreign: row.foreign,
             foreign_in_dir: is_counted.then(|| row.kinds.of(UsageKind::Foreign).allocated),
-            kinds: row
-                .kinds
-                .kinds()
-                .map(|(kind, usage)| (kind, usage.allocated))
-                .collect(),
+            kinds: row.kinds.kinds().map(|(kind, usage)| (kind, usage.allocated)).collect(),
             leftovers: row.leftovers().allocated,
             sparse_indexes: row.sparse_indexes(),
             holes: row.holes(),

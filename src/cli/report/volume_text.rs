@@ -27,16 +27,10 @@ pub(crate) fn write_volumes(
 ) -> io::Result<()> {
     let worst = |findings: &[Finding]| findings.iter().map(|finding| finding.severity).max();
     let rows: Vec<&VolumeRow> = dirs.iter().map(|(row, _)| *row).collect();
-    let troubled = dirs
-        .iter()
-        .filter(|(_, findings)| worst(findings) > Some(Severity::Routine));
+    let troubled = dirs.iter().filter(|(_, findings)| worst(findings) > Some(Severity::Routine));
     let troubled: Vec<&VolumeRow> = troubled.map(|(row, _)| *row).collect();
     let filling = worst_text(&rows, pressures, loads);
-    let style = match dirs
-        .iter()
-        .filter_map(|(_, findings)| worst(findings))
-        .max()
-    {
+    let style = match dirs.iter().filter_map(|(_, findings)| worst(findings)).max() {
         None | Some(Severity::Routine) if filling.is_some() => Style::Warning,
         None | Some(Severity::Routine) => Style::Good,
         Some(Severity::Warning) => Style::Warning,
@@ -68,11 +62,7 @@ pub(crate) fn write_volumes(
     }
     if hidden > 0 {
         let notes = plural(hidden, "harmless note is", "harmless notes are");
-        writeln!(
-            out,
-            "\n{}",
-            output::dim(format!("{notes} hidden. Add --verbose to see all."))
-        )?;
+        writeln!(out, "\n{}", output::dim(format!("{notes} hidden. Add --verbose to see all.")))?;
     }
     Ok(())
 }
@@ -151,10 +141,9 @@ pub(crate) fn write_next(
     let tight = rows.iter().filter(|row| is_nearly_full(row));
     let tight = tight.filter_map(|row| Some((row, row.facts.space?)));
     let (text, arguments) = match tight.min_by_key(|(_, space)| space.free) {
-        Some((row, _)) if is_stopped && row.is_full() => (
-            "Find out what the startup needs, and how to free it with the least loss:",
-            "preflight".to_owned(),
-        ),
+        Some((row, _)) if is_stopped && row.is_full() => {
+            ("Find out what the startup needs, and how to free it with the least loss:", "preflight".to_owned())
+        }
         Some((row, space)) => {
             let size = cleanup::size((space.total / SUGGESTED_SHARE_DIVISOR).max(1));
             let dir = shell::quote(row.facts.dir.as_os_str());
@@ -163,14 +152,12 @@ pub(crate) fn write_next(
                 format!("cleanup --free {size} --on {dir} --also moves --lossless"),
             )
         }
-        None if is_uneven(report) => (
-            "The log dirs are uneven. Preview the moves that even them out:",
-            "balance".to_owned(),
-        ),
-        None if rows.iter().any(|row| row.leftovers().allocated > 0) => (
-            "Preview which stale files can be deleted:",
-            "cleanup --stale-files".to_owned(),
-        ),
+        None if is_uneven(report) => {
+            ("The log dirs are uneven. Preview the moves that even them out:", "balance".to_owned())
+        }
+        None if rows.iter().any(|row| row.leftovers().allocated > 0) => {
+            ("Preview which stale files can be deleted:", "cleanup --stale-files".to_owned())
+        }
         None => return Ok(()),
     };
     writeln!(out)?;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::{
-    DescribeAclsRequest, DescribeProducersRequest, DescribeProducersResponse,
-    DescribeTransactionsRequest, TopicName, TransactionalId,
+    DescribeAclsRequest, DescribeProducersRequest, DescribeProducersResponse, DescribeTransactionsRequest, TopicName,
+    TransactionalId,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -37,10 +37,7 @@ fn acls_of(resource_type: i8) -> DescribeAclsRequest {
 
 /// An ACL on a topic or a topic prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "Kafka reports two independent properties"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "Kafka reports two independent properties")]
 pub struct TopicAcl {
     /// The topic name or prefix. `*` matches all topics.
     pub topic: String,
@@ -91,9 +88,7 @@ impl Client {
             return Ok(None);
         }
         let message = response.error_message.as_deref();
-        check_error_code(response.error_code, message, || {
-            "listing topic ACLs".to_owned()
-        })?;
+        check_error_code(response.error_code, message, || "listing topic ACLs".to_owned())?;
         let mut rules = Vec::new();
         for resource in response.resources {
             rules.extend(resource.acls.iter().map(|acl| TopicAcl {
@@ -129,9 +124,7 @@ impl Client {
     ///
     /// Ids that match the same ACLs get the same answer. So one id for each ACL, and one that matches none, cover all.
     pub(crate) async fn transactions_may_be_hidden(&self) -> Result<bool, ClientError> {
-        let (acls, _) = self
-            .ask(Recipient::Any, |_| acls_of(TRANSACTIONAL_ID))
-            .await?;
+        let (acls, _) = self.ask(Recipient::Any, |_| acls_of(TRANSACTIONAL_ID)).await?;
         if let Some(error) = KafkaError::of(acls.error_code) {
             return Ok(error != KafkaError::SECURITY_DISABLED);
         }
@@ -155,19 +148,14 @@ impl Client {
         broker: i32,
         ids: &[String],
     ) -> Result<Option<KafkaError>, ClientError> {
-        const ABOUT_THE_ID: [KafkaError; 2] = [
-            KafkaError::TRANSACTIONAL_ID_NOT_FOUND,
-            KafkaError::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-        ];
+        const ABOUT_THE_ID: [KafkaError; 2] =
+            [KafkaError::TRANSACTIONAL_ID_NOT_FOUND, KafkaError::TRANSACTIONAL_ID_AUTHORIZATION_FAILED];
         let build = |_| {
-            let ids = ids
-                .iter()
-                .map(|id| TransactionalId(StrBytes::from_string(id.clone())));
+            let ids = ids.iter().map(|id| TransactionalId(StrBytes::from_string(id.clone())));
             DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
         };
         let (described, _) = self.ask(Recipient::Broker(broker), build).await?;
-        let mut errors =
-            (described.transaction_states.iter()).filter_map(|it| KafkaError::of(it.error_code));
+        let mut errors = (described.transaction_states.iter()).filter_map(|it| KafkaError::of(it.error_code));
         Ok(errors.find(|it| !ABOUT_THE_ID.contains(it)))
     }
 
@@ -188,12 +176,11 @@ impl Client {
         let mut found = BTreeMap::new();
         for topic in response.topics {
             for it in topic.partitions.iter().filter(|it| it.error_code == 0) {
-                let producer = |state: &kafka_protocol::messages::describe_producers_response::ProducerState| {
-                    ActiveProducer {
+                let producer =
+                    |state: &kafka_protocol::messages::describe_producers_response::ProducerState| ActiveProducer {
                         producer_id: ProducerId(state.producer_id.0),
                         last_timestamp: Timestamp(state.last_timestamp),
-                    }
-                };
+                    };
                 let key = TopicPartition::new(topic.name.to_string(), it.partition_index);
                 found.insert(key, it.active_producers.iter().map(producer).collect());
             }

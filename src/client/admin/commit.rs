@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kafka_protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
+use kafka_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use kafka_protocol::messages::{GroupId, OffsetCommitRequest, OffsetCommitResponse, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
@@ -18,12 +16,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if the group has members, a partition is unknown, or the client is not authorized.
-    pub async fn commit(
-        &self,
-        id: i32,
-        group: &str,
-        commits: &[Committed],
-    ) -> Result<(), ClientError> {
+    pub async fn commit(&self, id: i32, group: &str, commits: &[Committed]) -> Result<(), ClientError> {
         let text = |text: &str| StrBytes::from_string(text.to_owned());
         let mut topics: BTreeMap<&str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
         for commit in commits {
@@ -33,28 +26,19 @@ impl Client {
                 .with_committed_offset(commit.offset.0)
                 .with_committed_leader_epoch(epoch)
                 .with_committed_metadata(Some(text(&commit.metadata)));
-            topics
-                .entry(&commit.partition.topic)
-                .or_default()
-                .push(partition);
+            topics.entry(&commit.partition.topic).or_default().push(partition);
         }
         let build = |version: i16| {
             let topics = topics.iter().map(|(name, partitions)| {
                 let partitions = partitions.iter().cloned().map(|it| {
                     // The leader epoch field exists from version 6.
-                    if version < 6 {
-                        it.with_committed_leader_epoch(-1)
-                    } else {
-                        it
-                    }
+                    if version < 6 { it.with_committed_leader_epoch(-1) } else { it }
                 });
                 OffsetCommitRequestTopic::default()
                     .with_name(TopicName(text(name)))
                     .with_partitions(partitions.collect())
             });
-            OffsetCommitRequest::default()
-                .with_group_id(GroupId(text(group)))
-                .with_topics(topics.collect())
+            OffsetCommitRequest::default().with_group_id(GroupId(text(group))).with_topics(topics.collect())
         };
         let check = |response: &OffsetCommitResponse| {
             response.topics.iter().try_for_each(|topic| {
@@ -66,8 +50,6 @@ impl Client {
                 })
             })
         };
-        self.ask_with_retries(Recipient::Broker(id), RETRY_LIMIT, build, check)
-            .await
-            .map(|_| ())
+        self.ask_with_retries(Recipient::Broker(id), RETRY_LIMIT, build, check).await.map(|_| ())
     }
 }

@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsSynonym;
-use kafka_protocol::messages::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
+use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 use kafka_protocol::protocol::StrBytes;
 
@@ -164,8 +162,7 @@ impl Client {
         let (response, _) = self.ask(whom, build).await?;
         let mut found = BTreeMap::new();
         for result in response.results {
-            let Some(resource) = ConfigResource::of(result.resource_type, &result.resource_name)
-            else {
+            let Some(resource) = ConfigResource::of(result.resource_type, &result.resource_name) else {
                 continue;
             };
             let entries = result.configs.into_iter().map(|config| {
@@ -224,9 +221,7 @@ impl Client {
                 check_error_code(answer.error_code, answer.error_message.as_deref(), what)
             })
         };
-        self.ask_with_retries(whom, RETRY_LIMIT, build, check)
-            .await
-            .map(|_| ())
+        self.ask_with_retries(whom, RETRY_LIMIT, build, check).await.map(|_| ())
     }
 }
 
@@ -246,11 +241,7 @@ fn fallback_value(synonyms: &[DescribeConfigsSynonym]) -> Option<String> {
     };
     let number: i64 = value.trim().parse().ok()?;
     // A negative value means unlimited, in any unit.
-    let ms = if number < 0 {
-        -1
-    } else {
-        number.checked_mul(unit)?
-    };
+    let ms = if number < 0 { -1 } else { number.checked_mul(unit)? };
     Some(ms.to_string())
 }
 

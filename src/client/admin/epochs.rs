@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kafka_protocol::messages::offset_for_leader_epoch_request::{
-    OffsetForLeaderPartition, OffsetForLeaderTopic,
-};
+use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use kafka_protocol::messages::{BrokerId, OffsetForLeaderEpochRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
@@ -53,10 +51,7 @@ impl Client {
                 .with_partition(question.partition.partition)
                 .with_current_leader_epoch(-1)
                 .with_leader_epoch(question.epoch.0);
-            topics
-                .entry(&question.partition.topic)
-                .or_default()
-                .push(partition);
+            topics.entry(&question.partition.topic).or_default().push(partition);
         }
         let build = |version| {
             let topics = topics.iter().map(|(name, partitions)| {
@@ -79,8 +74,7 @@ impl Client {
                 let answer = match KafkaError::of(partition.error_code) {
                     Some(error) => Err(error),
                     None => Ok(EpochEnd {
-                        epoch: Some(LeaderEpoch(partition.leader_epoch))
-                            .filter(|epoch| epoch.0 >= 0),
+                        epoch: Some(LeaderEpoch(partition.leader_epoch)).filter(|epoch| epoch.0 >= 0),
                         end: Some(Offset(partition.end_offset)).filter(|end| end.0 >= 0),
                     }),
                 };

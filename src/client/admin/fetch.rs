@@ -47,8 +47,7 @@ impl Client {
         from: Offset,
         max_bytes: i32,
     ) -> Result<Fetched, ClientError> {
-        self.fetch_with(READ_COMMITTED, id, partition, from, max_bytes)
-            .await
+        self.fetch_with(READ_COMMITTED, id, partition, from, max_bytes).await
     }
 
     /// Fetches like [`Client::fetch`], but up to the high watermark.
@@ -59,8 +58,7 @@ impl Client {
         from: Offset,
         max_bytes: i32,
     ) -> Result<Fetched, ClientError> {
-        self.fetch_with(READ_UNCOMMITTED, id, partition, from, max_bytes)
-            .await
+        self.fetch_with(READ_UNCOMMITTED, id, partition, from, max_bytes).await
     }
 
     /// Like [`Client::epoch_ends`], but any replica answers, even without a leader. It needs Read on the topics.
@@ -91,9 +89,7 @@ impl Client {
                 .with_topics(topics.collect())
         };
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
-        check_error_code(response.error_code, None, || {
-            format!("reading the leader epochs of broker {id}")
-        })?;
+        check_error_code(response.error_code, None, || format!("reading the leader epochs of broker {id}"))?;
         let ends = response.responses.iter().flat_map(|topic| {
             topic.partitions.iter().map(|it| {
                 let diverging = &it.diverging_epoch;
@@ -106,10 +102,7 @@ impl Client {
                     None | Some(KafkaError::OFFSET_OUT_OF_RANGE) => Ok(end),
                     Some(error) => Err(error),
                 };
-                (
-                    TopicPartition::new(topic.topic.to_string(), it.partition_index),
-                    answer,
-                )
+                (TopicPartition::new(topic.topic.to_string(), it.partition_index), answer)
             })
         });
         Ok(ends.collect())
@@ -143,10 +136,7 @@ impl Client {
         let what = || format!("fetching records of {partition}");
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         check_error_code(response.error_code, None, what)?;
-        let mut all = response
-            .responses
-            .into_iter()
-            .flat_map(|topic| topic.partitions);
+        let mut all = response.responses.into_iter().flat_map(|topic| topic.partitions);
         let Some(answer) = all.next() else {
             return Ok(Fetched::default());
         };
@@ -161,9 +151,6 @@ fn convert(answer: PartitionData) -> Fetched {
         records: answer.records.unwrap_or_default(),
         log_start_offset: Some(Offset(answer.log_start_offset)).filter(|it| it.0 >= 0),
         last_stable_offset: Offset(answer.last_stable_offset),
-        aborted: aborted
-            .iter()
-            .map(|it| (ProducerId(it.producer_id.0), Offset(it.first_offset)))
-            .collect(),
+        aborted: aborted.iter().map(|it| (ProducerId(it.producer_id.0), Offset(it.first_offset))).collect(),
     }
 }

@@ -7,8 +7,8 @@ use kafka_protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
 use kafka_protocol::messages::{
-    DescribeGroupsRequest, FindCoordinatorRequest, FindCoordinatorResponse, GroupId,
-    ListGroupsRequest, OffsetFetchRequest, TopicName,
+    DescribeGroupsRequest, FindCoordinatorRequest, FindCoordinatorResponse, GroupId, ListGroupsRequest,
+    OffsetFetchRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -49,18 +49,11 @@ pub struct Committed {
 }
 
 /// Fails on a partition-level error, such as a missing ACL. A deleted partition has no commit and is not an error.
-fn check_partition_error(
-    code: i16,
-    group: &str,
-    topic: &str,
-    partition: i32,
-) -> Result<(), ClientError> {
+fn check_partition_error(code: i16, group: &str, topic: &str, partition: i32) -> Result<(), ClientError> {
     if KafkaError::of(code) == Some(KafkaError::UNKNOWN_TOPIC_OR_PARTITION) {
         return Ok(());
     }
-    check_error_code(code, None, || {
-        format!("reading the committed offset of group {group} on {topic}-{partition}")
-    })
+    check_error_code(code, None, || format!("reading the committed offset of group {group} on {topic}-{partition}"))
 }
 
 fn text(text: &str) -> StrBytes {
@@ -74,12 +67,8 @@ impl Client {
     ///
     /// Fails if the broker does not respond or the client is not authorized.
     pub async fn groups(&self, id: i32) -> Result<Vec<ListedGroup>, ClientError> {
-        let (response, version) = self
-            .ask(Recipient::Broker(id), |_| ListGroupsRequest::default())
-            .await?;
-        check_error_code(response.error_code, None, || {
-            format!("listing the groups of broker {id}")
-        })?;
+        let (response, version) = self.ask(Recipient::Broker(id), |_| ListGroupsRequest::default()).await?;
+        check_error_code(response.error_code, None, || format!("listing the groups of broker {id}"))?;
         Ok(response
             .groups
             .into_iter()
@@ -102,9 +91,7 @@ impl Client {
         let mut members = Vec::new();
         for described in response.groups {
             let message = described.error_message.as_deref();
-            check_error_code(described.error_code, message, || {
-                format!("listing the members of group {group}")
-            })?;
+            check_error_code(described.error_code, message, || format!("listing the members of group {group}"))?;
             let here = described.members.iter();
             members.extend(here.map(|member| member.client_id.to_string()));
         }
@@ -129,9 +116,7 @@ impl Client {
             Some(it) => check_error_code(it.error_code, it.error_message.as_deref(), what),
             None => check_error_code(response.error_code, response.error_message.as_deref(), what),
         };
-        let (response, _) = self
-            .ask_with_retries(Recipient::Any, RETRY_LIMIT, build, check)
-            .await?;
+        let (response, _) = self.ask_with_retries(Recipient::Any, RETRY_LIMIT, build, check).await?;
         let found = response.coordinators.first();
         Ok(found.map_or(response.node_id.0, |it| it.node_id.0))
     }
@@ -160,21 +145,15 @@ impl Client {
                     };
                     topics.into_iter().map(topic).collect()
                 });
-                return OffsetFetchRequest::default()
-                    .with_group_id(GroupId(text(group)))
-                    .with_topics(topics);
+                return OffsetFetchRequest::default().with_group_id(GroupId(text(group))).with_topics(topics);
             }
             let topics = topics.map(|topics| {
                 let topic = |(name, numbers)| {
-                    OffsetFetchRequestTopics::default()
-                        .with_name(TopicName(text(name)))
-                        .with_partition_indexes(numbers)
+                    OffsetFetchRequestTopics::default().with_name(TopicName(text(name))).with_partition_indexes(numbers)
                 };
                 topics.into_iter().map(topic).collect()
             });
-            let group = OffsetFetchRequestGroup::default()
-                .with_group_id(GroupId(text(group)))
-                .with_topics(topics);
+            let group = OffsetFetchRequestGroup::default().with_group_id(GroupId(text(group))).with_topics(topics);
             OffsetFetchRequest::default().with_groups(vec![group])
         };
         let (response, version) = self.ask(Recipient::Broker(id), build).await?;
@@ -195,21 +174,10 @@ impl Client {
             check_error_code(response.error_code, None, what)?;
             for topic in &response.topics {
                 for it in &topic.partitions {
-                    check_partition_error(
-                        it.error_code,
-                        group_id,
-                        &topic.name,
-                        it.partition_index,
-                    )?;
+                    check_partition_error(it.error_code, group_id, &topic.name, it.partition_index)?;
                     let metadata = it.metadata.as_deref().unwrap_or_default();
                     let epoch = it.committed_leader_epoch;
-                    add(
-                        &topic.name,
-                        it.partition_index,
-                        it.committed_offset,
-                        epoch,
-                        metadata,
-                    );
+                    add(&topic.name, it.partition_index, it.committed_offset, epoch, metadata);
                 }
             }
             return Ok(found);
@@ -222,21 +190,10 @@ impl Client {
             check_error_code(group.error_code, None, what)?;
             for topic in &group.topics {
                 for it in &topic.partitions {
-                    check_partition_error(
-                        it.error_code,
-                        group_id,
-                        &topic.name,
-                        it.partition_index,
-                    )?;
+                    check_partition_error(it.error_code, group_id, &topic.name, it.partition_index)?;
                     let metadata = it.metadata.as_deref().unwrap_or_default();
                     let epoch = it.committed_leader_epoch;
-                    add(
-                        &topic.name,
-                        it.partition_index,
-                        it.committed_offset,
-                        epoch,
-                        metadata,
-                    );
+                    add(&topic.name, it.partition_index, it.committed_offset, epoch, metadata);
                 }
             }
         }

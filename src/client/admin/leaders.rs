@@ -3,9 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use kafka_protocol::messages::alter_partition_reassignments_request::{
-    ReassignablePartition, ReassignableTopic,
-};
+use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, DescribeQuorumRequest, ElectLeadersRequest,
@@ -34,15 +32,11 @@ impl Client {
     }
 
     /// Returns the brokers that each running reassignment adds, and those that it removes.
-    pub(crate) async fn reassignments(
-        &self,
-    ) -> Result<BTreeMap<TopicPartition, (Vec<i32>, Vec<i32>)>, ClientError> {
+    pub(crate) async fn reassignments(&self) -> Result<BTreeMap<TopicPartition, (Vec<i32>, Vec<i32>)>, ClientError> {
         let build = |_| ListPartitionReassignmentsRequest::default().with_topics(None);
         let (response, _) = self.ask(Recipient::Controller, build).await?;
         let message = response.error_message.as_deref();
-        check_error_code(response.error_code, message, || {
-            "listing the reassignments".to_owned()
-        })?;
+        check_error_code(response.error_code, message, || "listing the reassignments".to_owned())?;
         let running = response.topics.iter().flat_map(|topic| {
             topic.partitions.iter().map(|it| {
                 let partition = TopicPartition::new(topic.name.to_string(), it.partition_index);
@@ -72,24 +66,19 @@ impl Client {
         let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
         for (partition, brokers) in targets {
             let replicas = (brokers.as_ref()).map(|it| it.iter().copied().map(BrokerId).collect());
-            let target = ReassignablePartition::default()
-                .with_partition_index(partition.partition)
-                .with_replicas(replicas);
+            let target =
+                ReassignablePartition::default().with_partition_index(partition.partition).with_replicas(replicas);
             topics.entry(&partition.topic).or_default().push(target);
         }
         let build = |_| {
             let topics = topics.iter().map(|(name, partitions)| {
-                ReassignableTopic::default()
-                    .with_name(topic_name(name))
-                    .with_partitions(partitions.clone())
+                ReassignableTopic::default().with_name(topic_name(name)).with_partitions(partitions.clone())
             });
             AlterPartitionReassignmentsRequest::default().with_topics(topics.collect())
         };
         let (response, _) = self.ask(Recipient::Controller, build).await?;
         let message = response.error_message.as_deref();
-        check_error_code(response.error_code, message, || {
-            "reassigning partitions".to_owned()
-        })?;
+        check_error_code(response.error_code, message, || "reassigning partitions".to_owned())?;
         let refusals = response.responses.iter().flat_map(|topic| {
             let answers = topic.partitions.iter();
             answers.filter_map(|it| refusal(&topic.name, it.partition_index, it.error_code))
@@ -98,10 +87,7 @@ impl Client {
     }
 
     /// Makes the first running replica of each partition its leader, whether or not that replica is in sync.
-    pub(crate) async fn elect_unclean(
-        &self,
-        partitions: &[TopicPartition],
-    ) -> Result<Refusals, ClientError> {
+    pub(crate) async fn elect_unclean(&self, partitions: &[TopicPartition]) -> Result<Refusals, ClientError> {
         let mut refusals = Refusals::new();
         for some in partitions.chunks(PARTITIONS_PER_REQUEST) {
             refusals.extend(self.send_elections(some).await?);
@@ -112,13 +98,9 @@ impl Client {
     async fn send_elections(&self, partitions: &[TopicPartition]) -> Result<Refusals, ClientError> {
         let build = |_| {
             let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
-                TopicPartitions::default()
-                    .with_topic(topic_name(name))
-                    .with_partitions(numbers)
+                TopicPartitions::default().with_topic(topic_name(name)).with_partitions(numbers)
             });
-            ElectLeadersRequest::default()
-                .with_election_type(UNCLEAN)
-                .with_topic_partitions(Some(topics.collect()))
+            ElectLeadersRequest::default().with_election_type(UNCLEAN).with_topic_partitions(Some(topics.collect()))
         };
         let (response, _) = self.ask(Recipient::Controller, build).await?;
         check_error_code(response.error_code, None, || "electing leaders".to_owned())?;

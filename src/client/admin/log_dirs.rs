@@ -45,22 +45,17 @@ impl Client {
     pub async fn log_dirs(&self, id: i32) -> Result<Vec<LogDirReport>, ClientError> {
         let build = |_| DescribeLogDirsRequest::default().with_topics(None);
         let (response, version) = self.ask(Recipient::Broker(id), build).await?;
-        check_error_code(response.error_code, None, || {
-            format!("listing the log dirs of broker {id}")
-        })?;
+        check_error_code(response.error_code, None, || format!("listing the log dirs of broker {id}"))?;
         let bytes = |count: i64| u64::try_from(count).ok();
         let reports = response.results.into_iter().map(|dir| {
             let replicas = dir.topics.into_iter().flat_map(|topic| {
                 let name = topic.name.to_string();
-                topic
-                    .partitions
-                    .into_iter()
-                    .map(move |partition| DirReplica {
-                        partition: TopicPartition::new(name.clone(), partition.partition_index),
-                        bytes: u64::try_from(partition.partition_size).unwrap_or(0),
-                        offset_lag: partition.offset_lag,
-                        is_future: partition.is_future_key,
-                    })
+                topic.partitions.into_iter().map(move |partition| DirReplica {
+                    partition: TopicPartition::new(name.clone(), partition.partition_index),
+                    bytes: u64::try_from(partition.partition_size).unwrap_or(0),
+                    offset_lag: partition.offset_lag,
+                    is_future: partition.is_future_key,
+                })
             });
             LogDirReport {
                 path: PathBuf::from(dir.log_dir.to_string()),

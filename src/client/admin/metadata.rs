@@ -75,10 +75,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if no broker responds.
-    pub async fn metadata(
-        &self,
-        topics: Option<&[String]>,
-    ) -> Result<ClusterMetadata, ClientError> {
+    pub async fn metadata(&self, topics: Option<&[String]>) -> Result<ClusterMetadata, ClientError> {
         let build = |version: i16| {
             let topics = topics.map(|topics| {
                 let topic = |name: &String| {
@@ -89,14 +86,10 @@ impl Client {
             });
             // In version 0 an empty list means all topics. Every supported broker has a later version.
             debug_assert!(version >= 1, "brokers from 2.8 on");
-            MetadataRequest::default()
-                .with_topics(topics)
-                .with_allow_auto_topic_creation(version < 4)
+            MetadataRequest::default().with_topics(topics).with_allow_auto_topic_creation(version < 4)
         };
         let (response, _) = self.ask(Recipient::Any, build).await?;
-        check_error_code(response.error_code, None, || {
-            "reading the cluster metadata".to_owned()
-        })?;
+        check_error_code(response.error_code, None, || "reading the cluster metadata".to_owned())?;
         let metadata = convert(response);
         self.set_brokers(&metadata.brokers, metadata.controller);
         Ok(metadata)
@@ -116,10 +109,7 @@ impl Client {
     }
 
     /// Returns those of `topics` that this client may not describe, whether or not they exist.
-    pub(crate) async fn denied_topics(
-        &self,
-        topics: &[String],
-    ) -> Result<BTreeSet<String>, ClientError> {
+    pub(crate) async fn denied_topics(&self, topics: &[String]) -> Result<BTreeSet<String>, ClientError> {
         if topics.is_empty() {
             return Ok(BTreeSet::new());
         }
@@ -153,11 +143,7 @@ impl Client {
     ) -> Result<BTreeMap<TopicPartition, (Vec<i32>, Vec<i32>)>, ClientError> {
         let mut found = BTreeMap::new();
         let mut cursor: Option<Cursor> = None;
-        let topics: Vec<_> = topics
-            .into_iter()
-            .flatten()
-            .map(|name| topic_request(name))
-            .collect();
+        let topics: Vec<_> = topics.into_iter().flatten().map(|name| topic_request(name)).collect();
         loop {
             let build = |_| {
                 DescribeTopicPartitionsRequest::default()
@@ -177,9 +163,7 @@ impl Client {
                 }
             }
             cursor = response.next_cursor.map(|next| {
-                Cursor::default()
-                    .with_topic_name(next.topic_name)
-                    .with_partition_index(next.partition_index)
+                Cursor::default().with_topic_name(next.topic_name).with_partition_index(next.partition_index)
             });
             // Stop if a page adds nothing, or a faulty cursor would loop forever.
             if cursor.is_none() || found.len() == before {
@@ -201,10 +185,7 @@ fn convert(response: MetadataResponse) -> ClusterMetadata {
     let brokers = response.brokers.iter().filter_map(|broker| {
         Some(BrokerNode {
             id: broker.node_id.0,
-            address: Address {
-                host: broker.host.to_string(),
-                port: u16::try_from(broker.port).ok()?,
-            },
+            address: Address { host: broker.host.to_string(), port: u16::try_from(broker.port).ok()? },
             rack: broker.rack.as_ref().map(ToString::to_string),
         })
     });
@@ -227,8 +208,7 @@ fn convert(response: MetadataResponse) -> ClusterMetadata {
             let key = TopicPartition::new(name.clone(), partition.partition_index);
             let known = PartitionMetadata {
                 leader: Some(partition.leader_id.0).filter(|id| *id >= 0),
-                leader_epoch: Some(LeaderEpoch(partition.leader_epoch))
-                    .filter(|epoch| epoch.0 >= 0),
+                leader_epoch: Some(LeaderEpoch(partition.leader_epoch)).filter(|epoch| epoch.0 >= 0),
                 replicas: ids(&partition.replica_nodes),
                 isr: ids(&partition.isr_nodes),
                 eligible: None,

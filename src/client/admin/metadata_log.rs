@@ -4,9 +4,7 @@
 
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
-use kafka_protocol::messages::fetch_snapshot_request::{
-    PartitionSnapshot, SnapshotId, TopicSnapshot,
-};
+use kafka_protocol::messages::fetch_snapshot_request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
 use kafka_protocol::messages::{BrokerId, FetchRequest, FetchSnapshotRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
@@ -16,9 +14,7 @@ use crate::client::cluster::{Client, check_error_code};
 use crate::client::connection::Connection;
 use crate::client::error::ClientError;
 use crate::client::message::METADATA_FETCH_VERSION;
-use crate::format::file_name::{
-    FileKind, METADATA_TOPIC, metadata_snapshot_name, segment_file_name,
-};
+use crate::format::file_name::{FileKind, METADATA_TOPIC, metadata_snapshot_name, segment_file_name};
 use crate::format::record_batch::UncheckedBatch;
 use crate::terms::{LeaderEpoch, Offset, limits};
 
@@ -49,11 +45,7 @@ impl Client {
             if answer.snapshot_id.end_offset > offset {
                 (offset, epoch) = (answer.snapshot_id.end_offset, answer.snapshot_id.epoch);
                 let name = metadata_snapshot_name(Offset(offset), LeaderEpoch(epoch));
-                (files, log, start) = (
-                    vec![(name, leader.snapshot(offset, epoch).await?)],
-                    Vec::new(),
-                    offset,
-                );
+                (files, log, start) = (vec![(name, leader.snapshot(offset, epoch).await?)], Vec::new(), offset);
             }
             let records = answer.records.unwrap_or_default();
             let mut rest: &[u8] = &records;
@@ -61,10 +53,7 @@ impl Client {
             while offset < quorum.high_watermark.0
                 && let Ok((batch, after)) = UncheckedBatch::split_first(rest)
             {
-                (offset, epoch) = (
-                    batch.header().next_offset().0,
-                    batch.header().partition_leader_epoch.0,
-                );
+                (offset, epoch) = (batch.header().next_offset().0, batch.header().partition_leader_epoch.0);
                 log.extend(rest.get(..rest.len() - after.len()).unwrap_or_default());
                 rest = after;
             }
@@ -87,28 +76,19 @@ struct Leader<'a> {
 
 impl Leader<'_> {
     fn malformed(&self, what: &'static str, cause: &str) -> ClientError {
-        ClientError::Malformed {
-            address: self.address.to_string(),
-            what,
-            cause: cause.to_owned(),
-        }
+        ClientError::Malformed { address: self.address.to_string(), what, cause: cause.to_owned() }
     }
 
     fn check_size(&self, what: &'static str, fetched: &[u8]) -> Result<(), ClientError> {
         let limit = limits::FETCHED_METADATA;
         if fetched.len() > limit.len() {
-            return Err(self.malformed(
-                what,
-                &format!("the metadata is larger than krescue's limit of {limit}"),
-            ));
+            return Err(self.malformed(what, &format!("the metadata is larger than krescue's limit of {limit}")));
         }
         Ok(())
     }
 
     fn check(&self, code: i16) -> Result<(), ClientError> {
-        check_error_code(code, None, || {
-            format!("reading the metadata log from {}", self.address)
-        })
+        check_error_code(code, None, || format!("reading the metadata log from {}", self.address))
     }
 
     async fn fetch(&mut self, offset: i64, last_epoch: i32) -> Result<PartitionData, ClientError> {
@@ -125,16 +105,9 @@ impl Leader<'_> {
             .with_replica_id(BrokerId(-1))
             .with_max_bytes(BYTES_PER_REQUEST)
             .with_topics(vec![topic]);
-        let response = self
-            .connection
-            .send(&request, METADATA_FETCH_VERSION)
-            .await?;
+        let response = self.connection.send(&request, METADATA_FETCH_VERSION).await?;
         self.check(response.error_code)?;
-        let answer = response
-            .responses
-            .into_iter()
-            .flat_map(|topic| topic.partitions)
-            .next();
+        let answer = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
         let answer = answer.ok_or_else(|| self.malformed("Fetch", "it contains no partition"))?;
         self.check(answer.error_code)?;
         Ok(answer)
@@ -146,11 +119,7 @@ impl Leader<'_> {
         loop {
             let partition = PartitionSnapshot::default()
                 .with_current_leader_epoch(self.epoch)
-                .with_snapshot_id(
-                    SnapshotId::default()
-                        .with_end_offset(end_offset)
-                        .with_epoch(epoch),
-                )
+                .with_snapshot_id(SnapshotId::default().with_end_offset(end_offset).with_epoch(epoch))
                 .with_position(position(&bytes));
             let topic = TopicSnapshot::default()
                 .with_name(TopicName(StrBytes::from_static_str(METADATA_TOPIC)))
@@ -162,13 +131,8 @@ impl Leader<'_> {
                 .with_topics(vec![topic]);
             let response = self.connection.send(&request, 0).await?;
             self.check(response.error_code)?;
-            let answer = response
-                .topics
-                .into_iter()
-                .flat_map(|topic| topic.partitions)
-                .next();
-            let answer = answer
-                .ok_or_else(|| self.malformed("FetchSnapshot", "it contains no partition"))?;
+            let answer = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
+            let answer = answer.ok_or_else(|| self.malformed("FetchSnapshot", "it contains no partition"))?;
             self.check(answer.error_code)?;
             bytes.extend_from_slice(&answer.unaligned_records);
             if position(&bytes) >= answer.size {

@@ -22,9 +22,7 @@ mod transactions;
 use topics::by_topic;
 
 pub use access::{ActiveProducer, TopicAcl};
-pub use configs::{
-    Alter, ConfigChange, ConfigEntry, ConfigOrigin, ConfigResource, ResourceConfigs,
-};
+pub use configs::{Alter, ConfigChange, ConfigEntry, ConfigOrigin, ConfigResource, ResourceConfigs};
 pub use epochs::{EpochEnd, EpochRequest};
 pub use fetch::Fetched;
 pub use groups::{Committed, ListedGroup};

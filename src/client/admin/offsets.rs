@@ -135,9 +135,7 @@ impl Client {
                     .with_name(TopicName(StrBytes::from_string(name.to_owned())))
                     .with_partitions(partitions.iter().map(partition).collect())
             });
-            ListOffsetsRequest::default()
-                .with_replica_id(BrokerId(special.replica()))
-                .with_topics(topics.collect())
+            ListOffsetsRequest::default().with_replica_id(BrokerId(special.replica())).with_topics(topics.collect())
         };
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         Ok(response)

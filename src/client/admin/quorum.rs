@@ -49,10 +49,7 @@ impl Quorum {
         let leader = self.voters.iter().find(|voter| voter.id == self.leader)?;
         let now = leader.last_fetch?;
         let is_current = |voter: &&QuorumReplica| {
-            voter.id == self.leader
-                || voter
-                    .last_fetch
-                    .is_some_and(|last| now.0.saturating_sub(last.0) <= SILENT_MS)
+            voter.id == self.leader || voter.last_fetch.is_some_and(|last| now.0.saturating_sub(last.0) <= SILENT_MS)
         };
         let current = self.voters.iter().filter(is_current);
         Some(current.map(|voter| voter.id).collect())
@@ -81,11 +78,7 @@ impl Client {
         let (response, version) = self.ask(Recipient::Any, build).await?;
         let what = || "reading the controller quorum".to_owned();
         check_error_code(response.error_code, response.error_message.as_deref(), what)?;
-        let first = response
-            .topics
-            .into_iter()
-            .flat_map(|topic| topic.partitions)
-            .next();
+        let first = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
         let Some(partition) = first else {
             return Err(ClientError::Malformed {
                 address: "the broker".to_owned(),
@@ -93,25 +86,17 @@ impl Client {
                 cause: "it contains no partition".to_owned(),
             });
         };
-        check_error_code(
-            partition.error_code,
-            partition.error_message.as_deref(),
-            what,
-        )?;
+        check_error_code(partition.error_code, partition.error_message.as_deref(), what)?;
         let time = |ms: i64| Some(Timestamp(ms)).filter(|_| version >= 1 && ms >= 0);
-        let replicas =
-            |list: Vec<kafka_protocol::messages::describe_quorum_response::ReplicaState>| {
-                let replica =
-                    |state: kafka_protocol::messages::describe_quorum_response::ReplicaState| {
-                        QuorumReplica {
-                            id: state.replica_id.0,
-                            log_end_offset: Offset(state.log_end_offset),
-                            last_fetch: time(state.last_fetch_timestamp),
-                            last_caught_up: time(state.last_caught_up_timestamp),
-                        }
-                    };
-                list.into_iter().map(replica).collect()
+        let replicas = |list: Vec<kafka_protocol::messages::describe_quorum_response::ReplicaState>| {
+            let replica = |state: kafka_protocol::messages::describe_quorum_response::ReplicaState| QuorumReplica {
+                id: state.replica_id.0,
+                log_end_offset: Offset(state.log_end_offset),
+                last_fetch: time(state.last_fetch_timestamp),
+                last_caught_up: time(state.last_caught_up_timestamp),
             };
+            list.into_iter().map(replica).collect()
+        };
         Ok(Quorum {
             leader: partition.leader_id.0,
             epoch: partition.leader_epoch,

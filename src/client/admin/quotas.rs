@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use kafka_protocol::messages::describe_client_quotas_request::ComponentData;
-use kafka_protocol::messages::{
-    AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest,
-};
+use kafka_protocol::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::client::cluster::{Client, Recipient, check_error_code};
@@ -24,10 +22,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if no broker responds or the client is not authorized.
-    pub async fn producer_quota(
-        &self,
-        client_id: Option<&str>,
-    ) -> Result<Option<u64>, ClientError> {
+    pub async fn producer_quota(&self, client_id: Option<&str>) -> Result<Option<u64>, ClientError> {
         const EXACT: i8 = 0;
         const DEFAULT: i8 = 1;
         let build = |_| {
@@ -35,21 +30,13 @@ impl Client {
                 .with_entity_type(StrBytes::from_static_str(CLIENT_ID))
                 .with_match_type(if client_id.is_some() { EXACT } else { DEFAULT })
                 .with_match(client_id.map(|id| StrBytes::from_string(id.to_owned())));
-            DescribeClientQuotasRequest::default()
-                .with_components(vec![component])
-                .with_strict(true)
+            DescribeClientQuotasRequest::default().with_components(vec![component]).with_strict(true)
         };
         let (response, _) = self.ask(Recipient::Any, build).await?;
-        check_error_code(
-            response.error_code,
-            response.error_message.as_deref(),
-            || "reading client quotas".to_owned(),
-        )?;
-        let values = response
-            .entries
-            .unwrap_or_default()
-            .into_iter()
-            .flat_map(|entry| entry.values);
+        check_error_code(response.error_code, response.error_message.as_deref(), || {
+            "reading client quotas".to_owned()
+        })?;
+        let values = response.entries.unwrap_or_default().into_iter().flat_map(|entry| entry.values);
         let mut rates = values.filter(|value| &*value.key == PRODUCER_RATE);
         #[expect(
             clippy::cast_possible_truncation,
@@ -73,17 +60,12 @@ impl Client {
             let entity = EntityData::default()
                 .with_entity_type(StrBytes::from_static_str(CLIENT_ID))
                 .with_entity_name(client_id.map(|id| StrBytes::from_string(id.to_owned())));
-            #[expect(
-                clippy::cast_precision_loss,
-                reason = "the protocol has no integer for it"
-            )]
+            #[expect(clippy::cast_precision_loss, reason = "the protocol has no integer for it")]
             let op = OpData::default()
                 .with_key(StrBytes::from_static_str(PRODUCER_RATE))
                 .with_value(bytes_per_s.unwrap_or(0) as f64)
                 .with_remove(bytes_per_s.is_none());
-            let entry = EntryData::default()
-                .with_entity(vec![entity])
-                .with_ops(vec![op]);
+            let entry = EntryData::default().with_entity(vec![entity]).with_ops(vec![op]);
             AlterClientQuotasRequest::default().with_entries(vec![entry])
         };
         let check = |response: &AlterClientQuotasResponse| {
@@ -92,8 +74,6 @@ impl Client {
                 check_error_code(entry.error_code, entry.error_message.as_deref(), what)
             })
         };
-        self.ask_with_retries(Recipient::Controller, RETRY_LIMIT, build, check)
-            .await
-            .map(|_| ())
+        self.ask_with_retries(Recipient::Controller, RETRY_LIMIT, build, check).await.map(|_| ())
     }
 }

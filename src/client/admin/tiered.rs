@@ -25,11 +25,7 @@ impl Client {
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, Offset>, ClientError> {
         let build = |version| {
-            let supported = if version >= MIN_VERSION {
-                partitions
-            } else {
-                &[]
-            };
+            let supported = if version >= MIN_VERSION { partitions } else { &[] };
             let mut request = ListOffsetsRequest::default().with_replica_id(BrokerId(-1));
             for (name, numbers) in by_topic(supported) {
                 let mut topic = ListOffsetsTopic::default();

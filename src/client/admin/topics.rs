@@ -8,10 +8,7 @@ use crate::terms::TopicPartition;
 pub(super) fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&str, Vec<i32>> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     for partition in partitions {
-        topics
-            .entry(&partition.topic)
-            .or_default()
-            .push(partition.partition);
+        topics.entry(&partition.topic).or_default().push(partition.partition);
     }
     topics
 }

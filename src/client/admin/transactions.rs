@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kafka_protocol::messages::write_txn_markers_request::{
-    WritableTxnMarker, WritableTxnMarkerTopic,
-};
+use kafka_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use kafka_protocol::messages::{
     self, DescribeTransactionsRequest, ListTransactionsRequest, TopicName, WriteTxnMarkersRequest,
 };
@@ -56,13 +54,11 @@ impl Client {
                         producer_id: ProducerId(state.producer_id.0),
                         producer_epoch: ProducerEpoch(i16::try_from(state.producer_epoch).ok()?),
                         coordinator_epoch: state.coordinator_epoch,
-                        start_offset: Some(Offset(state.current_txn_start_offset))
-                            .filter(|offset| offset.0 >= 0)?,
+                        start_offset: Some(Offset(state.current_txn_start_offset)).filter(|offset| offset.0 >= 0)?,
                         last_timestamp: Timestamp(state.last_timestamp),
                     })
                 });
-                let result =
-                    KafkaError::of(answer.error_code).map_or_else(|| Ok(open.collect()), Err);
+                let result = KafkaError::of(answer.error_code).map_or_else(|| Ok(open.collect()), Err);
                 let key = TopicPartition::new(topic.name.to_string(), answer.partition_index);
                 found.insert(key, result);
             }
@@ -102,10 +98,8 @@ impl Client {
             let producer = CoordinatedProducer {
                 transactional_id: state.transactional_id.to_string(),
                 partitions: partitions.collect(),
-                last_commit: (state.transaction_state.as_str() == "CompleteCommit").then_some((
-                    ProducerEpoch(state.producer_epoch),
-                    Timestamp(state.transaction_start_time_ms),
-                )),
+                last_commit: (state.transaction_state.as_str() == "CompleteCommit")
+                    .then_some((ProducerEpoch(state.producer_epoch), Timestamp(state.transaction_start_time_ms))),
             };
             found.insert(ProducerId(state.producer_id.0), producer);
         }

@@ -55,11 +55,7 @@ impl<'a> Element<'a> {
             }
             _ => return None,
         };
-        Some(Self {
-            tag,
-            content,
-            encoded: start.get(..start.len() - cursor.remaining())?,
-        })
+        Some(Self { tag, content, encoded: start.get(..start.len() - cursor.remaining())? })
     }
 
     /// Returns the elements of a sequence, a set or an explicit tag.
@@ -87,9 +83,8 @@ impl<'a> Element<'a> {
         }
         let mut arcs = Vec::new();
         for digits in self.content.split_inclusive(|byte| *byte < 0x80) {
-            let arc = digits.iter().try_fold(0_u128, |arc, digit| {
-                Some(arc.checked_mul(128)? + u128::from(digit & 0x7f))
-            })?;
+            let arc =
+                digits.iter().try_fold(0_u128, |arc, digit| Some(arc.checked_mul(128)? + u128::from(digit & 0x7f)))?;
             if arcs.is_empty() {
                 let first = (arc / 40).min(2);
                 arcs.extend([first, arc - 40 * first]);
@@ -131,9 +126,7 @@ impl<'a> Element<'a> {
 }
 
 fn number(digits: &[u8]) -> Option<u32> {
-    digits.iter().try_fold(0_u32, |number, digit| {
-        Some(number.checked_mul(256)? + u32::from(*digit))
-    })
+    digits.iter().try_fold(0_u32, |number, digit| Some(number.checked_mul(256)? + u32::from(*digit)))
 }
 
 /// Encodes one element in DER.
@@ -165,9 +158,7 @@ mod tests {
 
     #[test]
     fn an_element_without_a_length_ends_at_two_zeros() {
-        let bytes = [
-            0x30, 0x80, 0x24, 0x80, 4, 1, 9, 4, 2, 0, 0, 0, 0, 2, 1, 3, 0, 0,
-        ];
+        let bytes = [0x30, 0x80, 0x24, 0x80, 4, 1, 9, 4, 2, 0, 0, 0, 0, 2, 1, 3, 0, 0];
         let [pieces, number] = Element::first_in(&bytes).unwrap().fields().unwrap();
         assert_eq!(pieces.octets().unwrap(), [9, 0, 0]);
         assert_eq!(number.integer(), Some(3));

@@ -51,9 +51,7 @@ impl<'a> Certificate<'a> {
         let [signed, signature_algorithm, signature] = Element::first_in(bytes)?.fields()?;
         let fields = signed.items()?;
         let (version, fields) = match fields.split_first()? {
-            (version, rest) if version.tag == 0xa0 => {
-                (Element::first_in(version.content)?.integer()?, rest)
-            }
+            (version, rest) if version.tag == 0xa0 => (Element::first_in(version.content)?.integer()?, rest),
             _ => (0, fields.as_slice()),
         };
         let [_, algorithm, issuer, validity, subject, key_info, rest @ ..] = fields else {
@@ -125,9 +123,7 @@ impl Name {
         let normal = |part: &[(String, String)]| -> BTreeSet<_> {
             let words = |value: &str| value.split_whitespace().collect::<Vec<_>>().join(" ");
             let attributes = part.iter();
-            attributes
-                .map(|(id, value)| (id.clone(), words(value).to_lowercase()))
-                .collect()
+            attributes.map(|(id, value)| (id.clone(), words(value).to_lowercase())).collect()
         };
         let mut pairs = self.0.iter().zip(&base.0);
         self.0.len() >= base.0.len() && pairs.all(|(one, two)| normal(one) == normal(two))
@@ -168,9 +164,7 @@ pub(super) fn text(string: &Element<'_>) -> String {
         UNIVERSAL_STRING => {
             let units = string.content.as_chunks().0.iter().copied();
             let characters = units.map(|unit| char::from_u32(u32::from_be_bytes(unit)));
-            characters
-                .map(|it| it.unwrap_or(char::REPLACEMENT_CHARACTER))
-                .collect()
+            characters.map(|it| it.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
         }
         BMP_STRING => {
             let (pairs, _) = string.content.as_chunks();
@@ -189,8 +183,7 @@ fn time(element: Element<'_>) -> Option<Timestamp> {
         13 => "19",
         _ => "",
     };
-    let time =
-        jiff::civil::DateTime::strptime("%Y%m%d%H%M%SZ", format!("{century}{digits}")).ok()?;
+    let time = jiff::civil::DateTime::strptime("%Y%m%d%H%M%SZ", format!("{century}{digits}")).ok()?;
     // The last day of the year 9999 means "never expires", and is past the largest timestamp.
     Some(Offset::UTC.to_timestamp(time).unwrap_or(Timestamp::MAX)).filter(|_| time.year() >= 0)
 }
@@ -201,9 +194,7 @@ mod tests {
 
     #[test]
     fn names_are_compared_by_their_characters_in_every_string_type() {
-        let wrap = |tag: u8, content: &[u8]| {
-            [&[tag, u8::try_from(content.len()).unwrap()], content].concat()
-        };
+        let wrap = |tag: u8, content: &[u8]| [&[tag, u8::try_from(content.len()).unwrap()], content].concat();
         let name = |tag: u8, value: &[u8]| {
             let pair = [wrap(0x06, &[0x55, 0x04, 0x0a]), wrap(tag, value)].concat();
             Name::parse(&wrap(0x30, &wrap(0x31, &wrap(0x30, &pair)))).unwrap()

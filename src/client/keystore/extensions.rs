@@ -10,12 +10,8 @@ use super::certificate::{Name, text};
 /// The policy that stands for all others.
 pub(in crate::client) const ANY_POLICY: &str = "2.5.29.32.0";
 /// `serverAuth`, `anyExtendedKeyUsage`, and the two ids of Server Gated Cryptography that Java takes for `serverAuth`.
-const SERVER_PURPOSES: [&str; 4] = [
-    "1.3.6.1.5.5.7.3.1",
-    "2.5.29.37.0",
-    "1.3.6.1.4.1.311.10.3.3",
-    "2.16.840.1.113730.4.1",
-];
+const SERVER_PURPOSES: [&str; 4] =
+    ["1.3.6.1.5.5.7.3.1", "2.5.29.37.0", "1.3.6.1.4.1.311.10.3.3", "2.16.840.1.113730.4.1"];
 /// Bits in the first byte of a key usage.
 const DIGITAL_SIGNATURE: u8 = 0x80;
 const CERTIFICATE_SIGNING: u8 = 0x04;
@@ -173,9 +169,7 @@ impl Policies {
 
     fn read_mappings(&mut self, value: Option<Element<'_>>) -> Option<()> {
         for pair in value?.items()? {
-            let [from, to] = pair
-                .fields()?
-                .map(|id| id.oid().filter(|id| id != ANY_POLICY));
+            let [from, to] = pair.fields()?.map(|id| id.oid().filter(|id| id != ANY_POLICY));
             self.mappings.push((from?, to?));
         }
         Some(())
@@ -235,9 +229,7 @@ impl fmt::Display for GeneralName {
 
 pub(in crate::client) fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
     let version_4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
-    version_4
-        .or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from))
-        .ok()
+    version_4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
 fn permits(bits: Option<u8>, bit: u8) -> bool {

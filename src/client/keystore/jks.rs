@@ -78,10 +78,7 @@ fn sized(cursor: &mut Cursor<'_>) -> Option<Vec<u8>> {
 pub(super) fn decrypt_key(protected: &[u8], password: Option<&str>) -> Result<Vec<u8>, StoreError> {
     let fields = Element::first_in(protected).and_then(Element::fields);
     let [_, data] = fields.ok_or(Damaged)?;
-    let (salt, rest) = data
-        .content
-        .split_at_checked(SHA1_OUTPUT_LEN)
-        .ok_or(Damaged)?;
+    let (salt, rest) = data.content.split_at_checked(SHA1_OUTPUT_LEN).ok_or(Damaged)?;
     let (encrypted, check) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or(Damaged)?;
     let password = utf16(password.unwrap_or_default());
     let mut block = salt.to_vec();

@@ -56,9 +56,7 @@ impl Store {
     pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Self, StoreError> {
         match bytes {
             _ if bytes.starts_with(&jks::MAGIC) => jks::read(bytes, password),
-            _ if bytes.starts_with(&JCEKS_MAGIC) => {
-                Err(StoreError::Unsupported("the JCEKS format".to_owned()))
-            }
+            _ if bytes.starts_with(&JCEKS_MAGIC) => Err(StoreError::Unsupported("the JCEKS format".to_owned())),
             [SEQUENCE, 0x80..=0x84, ..] => pkcs12::read(bytes, password),
             _ => {
                 let text = String::from_utf8_lossy(bytes);

@@ -35,11 +35,7 @@ where
 }
 
 /// Decrypts an ASN.1 sequence with the scheme that `algorithm` names. Returns `None` if the password is wrong.
-pub(super) fn decrypt(
-    algorithm: Element<'_>,
-    data: &[u8],
-    password: &str,
-) -> Result<Option<Vec<u8>>, StoreError> {
+pub(super) fn decrypt(algorithm: Element<'_>, data: &[u8], password: &str) -> Result<Option<Vec<u8>>, StoreError> {
     let (id, parameters) = identified(algorithm)?;
     let plain = if id == "1.2.840.113549.1.5.13" {
         decrypt_pbes2(parameters, data, password)?
@@ -54,16 +50,10 @@ pub(super) fn decrypt(
         let [salt, count] = parameters.fields().ok_or(Damaged)?;
         let (hash, count) = (&digest::SHA1_FOR_LEGACY_USE_ONLY, iterations(count)?);
         let bytes = |purpose, len| derive(hash, password, salt.content, count, purpose, len);
-        cipher(
-            &bytes(Purpose::Key, key_len),
-            &bytes(Purpose::Vector, 8),
-            data,
-        )
+        cipher(&bytes(Purpose::Key, key_len), &bytes(Purpose::Vector, 8), data)
     };
     // One wrong password in 256 gives valid padding.
-    Ok(plain.filter(|plain| {
-        Element::first_in(plain).is_some_and(|it| it.tag == SEQUENCE && it.encoded == plain)
-    }))
+    Ok(plain.filter(|plain| Element::first_in(plain).is_some_and(|it| it.tag == SEQUENCE && it.encoded == plain)))
 }
 
 /// Decrypts a PKCS8 `EncryptedPrivateKeyInfo`.
@@ -74,11 +64,7 @@ pub(super) fn decrypt_key(encrypted: &[u8], password: Option<&str>) -> Result<Ve
     decrypt(algorithm, &data, password.unwrap_or_default())?.ok_or(StoreError::KeyPassword)
 }
 
-fn decrypt_pbes2(
-    parameters: Element<'_>,
-    data: &[u8],
-    password: &str,
-) -> Result<Option<Vec<u8>>, StoreError> {
+fn decrypt_pbes2(parameters: Element<'_>, data: &[u8], password: &str) -> Result<Option<Vec<u8>>, StoreError> {
     let [derivation, encryption] = parameters.fields().ok_or(Damaged)?;
     let (id, derivation) = identified(derivation)?;
     if id != "1.2.840.113549.1.5.12" {
@@ -123,9 +109,7 @@ pub(super) fn unsupported(id: &str) -> StoreError {
 pub(super) fn iterations(count: Element<'_>) -> Result<NonZeroU32, StoreError> {
     let count = count.integer().and_then(NonZeroU32::new).ok_or(Damaged)?;
     if count.get() > MAX_ITERATIONS {
-        return Err(Unsupported(format!(
-            "more than {MAX_ITERATIONS} iterations"
-        )));
+        return Err(Unsupported(format!("more than {MAX_ITERATIONS} iterations")));
     }
     Ok(count)
 }

@@ -28,14 +28,8 @@ pub(super) fn read(text: &str) -> Result<Store, StoreError> {
         };
         key.get_or_insert(found);
     }
-    let keys = key.map(|key| KeyEntry {
-        key,
-        chain: trusted.clone(),
-    });
-    Ok(Store {
-        keys: keys.into_iter().collect(),
-        trusted,
-    })
+    let keys = key.map(|key| KeyEntry { key, chain: trusted.clone() });
+    Ok(Store { keys: keys.into_iter().collect(), trusted })
 }
 
 /// Returns the first ASN.1 element of a section. OpenSSL may append its trust settings to a certificate.

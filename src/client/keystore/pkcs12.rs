@@ -70,8 +70,7 @@ fn open_safe(safe: Element<'_>, password: Option<&str>) -> Result<Vec<u8>, Store
             let [_, encrypted] = content.fields().ok_or(Damaged)?;
             let [_, algorithm, data] = encrypted.fields().ok_or(Damaged)?;
             let data = data.octets().ok_or(Damaged)?;
-            pbe::decrypt(algorithm, &data, password.unwrap_or_default())?
-                .ok_or(StoreError::Password)
+            pbe::decrypt(algorithm, &data, password.unwrap_or_default())?.ok_or(StoreError::Password)
         }
         _ => Err(pbe::unsupported(&id)),
     }
@@ -96,8 +95,7 @@ fn check_integrity(mac: Element<'_>, data: &[u8], password: &str) -> Result<(), 
     let hash = algorithm.digest_algorithm();
     let len = hash.output_len();
     let key = pbe::derive(hash, password, salt.content, count, Purpose::Integrity, len);
-    hmac::verify(&hmac::Key::new(algorithm, &key), data, expected.content)
-        .map_err(|_| StoreError::Password)
+    hmac::verify(&hmac::Key::new(algorithm, &key), data, expected.content).map_err(|_| StoreError::Password)
 }
 
 impl Bags {
@@ -107,10 +105,7 @@ impl Bags {
             return None;
         };
         let (mut key_id, mut is_trusted) = (None, false);
-        for attribute in attributes
-            .first()
-            .map_or(Some(Vec::new()), |it| it.items())?
-        {
+        for attribute in attributes.first().map_or(Some(Vec::new()), |it| it.items())? {
             let [id, values] = attribute.fields()?;
             match id.oid()?.as_str() {
                 LOCAL_KEY_ID => key_id = Element::first_in(values.content)?.octets(),

@@ -5,11 +5,10 @@
 use std::any::Any;
 
 use kafka_protocol::messages::{
-    ApiVersionsRequest, DescribeAclsRequest, DescribeConfigsRequest, DescribeConfigsResponse,
-    DescribeLogDirsRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest,
-    DescribeTopicPartitionsResponse, FetchRequest, FetchResponse, ListGroupsRequest,
-    ListOffsetsRequest, ListOffsetsResponse, ListPartitionReassignmentsRequest, MetadataRequest,
-    MetadataResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
+    ApiVersionsRequest, DescribeAclsRequest, DescribeConfigsRequest, DescribeConfigsResponse, DescribeLogDirsRequest,
+    DescribeQuorumRequest, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, FetchRequest,
+    FetchResponse, ListGroupsRequest, ListOffsetsRequest, ListOffsetsResponse, ListPartitionReassignmentsRequest,
+    MetadataRequest, MetadataResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
 };
 
 use super::RecordedBroker;
@@ -70,10 +69,7 @@ impl RecordedBroker<'_> {
         Some(all.with_topics(topics))
     }
 
-    fn partitions(
-        self,
-        request: &DescribeTopicPartitionsRequest,
-    ) -> Option<DescribeTopicPartitionsResponse> {
+    fn partitions(self, request: &DescribeTopicPartitionsRequest) -> Option<DescribeTopicPartitionsResponse> {
         let mut all = self.response::<DescribeTopicPartitionsRequest>("")?;
         if !request.topics.is_empty() {
             let is_wanted = |name| request.topics.iter().any(|it| it.name == name);
@@ -104,10 +100,7 @@ impl RecordedBroker<'_> {
         Some(all.with_topics(topics))
     }
 
-    fn epoch_ends(
-        self,
-        request: &OffsetForLeaderEpochRequest,
-    ) -> Option<OffsetForLeaderEpochResponse> {
+    fn epoch_ends(self, request: &OffsetForLeaderEpochRequest) -> Option<OffsetForLeaderEpochResponse> {
         let mut response = OffsetForLeaderEpochResponse::default();
         for wanted in &request.topics {
             for partition in &wanted.partitions {
@@ -129,10 +122,7 @@ impl RecordedBroker<'_> {
             for partition in &wanted.partitions {
                 let query = format!("epoch {}", partition.last_fetched_epoch);
                 let all = self.response::<FetchRequest>(&query)?;
-                let mut topic = all
-                    .responses
-                    .into_iter()
-                    .find(|it| it.topic == wanted.topic)?;
+                let mut topic = all.responses.into_iter().find(|it| it.topic == wanted.topic)?;
                 (topic.partitions).retain(|it| it.partition_index == partition.partition);
                 topic.partitions.first()?;
                 response.responses.push(topic);
@@ -145,9 +135,10 @@ impl RecordedBroker<'_> {
     fn configs(self, request: &DescribeConfigsRequest) -> Option<DescribeConfigsResponse> {
         let all = self.response::<DescribeConfigsRequest>("")?;
         let results = request.resources.iter().map(|wanted| {
-            let found = all.results.iter().find(|it| {
-                it.resource_type == wanted.resource_type && it.resource_name == wanted.resource_name
-            });
+            let found = all
+                .results
+                .iter()
+                .find(|it| it.resource_type == wanted.resource_type && it.resource_name == wanted.resource_name);
             let mut result = found?.clone();
             if let Some(keys) = &wanted.configuration_keys {
                 result.configs.retain(|config| keys.contains(&config.name));

@@ -70,11 +70,7 @@ pub(crate) fn installed() -> Option<&'static RecordedCluster> {
 
 impl RecordedCluster {
     /// Parses a recording. Each request gets the newest answer that was recorded at or before `clock`.
-    pub(crate) fn parse(
-        text: &str,
-        clock: fn() -> Timestamp,
-        journal: PathBuf,
-    ) -> serde_json::Result<Self> {
+    pub(crate) fn parse(text: &str, clock: fn() -> Timestamp, journal: PathBuf) -> serde_json::Result<Self> {
         let mut lines = text.lines();
         let header: Header = serde_json::from_str(lines.next().unwrap_or_default())?;
         Ok(Self {
@@ -100,20 +96,14 @@ impl RecordedCluster {
     }
 
     /// Returns the broker at `address`, or `None` if the address is not part of the recording.
-    pub(super) fn connect(
-        &self,
-        address: &Address,
-    ) -> Result<Option<RecordedBroker<'_>>, ClientError> {
+    pub(super) fn connect(&self, address: &Address) -> Result<Option<RecordedBroker<'_>>, ClientError> {
         let Some(&id) = self.brokers.get(&address.to_string()) else {
             return Ok(None);
         };
         if self.frames.iter().any(|frame| frame.broker == id) {
             return Ok(Some(RecordedBroker { cluster: self, id }));
         }
-        Err(ClientError::Connect {
-            address: address.to_string(),
-            source: io::ErrorKind::ConnectionRefused.into(),
-        })
+        Err(ClientError::Connect { address: address.to_string(), source: io::ErrorKind::ConnectionRefused.into() })
     }
 }
 
@@ -122,9 +112,11 @@ impl RecordedBroker<'_> {
     fn response<A: Api>(self, query: &str) -> Option<A::Response> {
         let now = (self.cluster.clock)().0;
         let changes = self.cluster.changes();
-        let mut frames = self.cluster.frames.iter().filter(|it| {
-            it.broker == self.id && it.api == A::NAME && it.query == query && it.changes <= changes
-        });
+        let mut frames = self
+            .cluster
+            .frames
+            .iter()
+            .filter(|it| it.broker == self.id && it.api == A::NAME && it.query == query && it.changes <= changes);
         let first = frames.next()?;
         // The answers after a change hold whenever that change is made.
         let frame = frames.rfind(|it| it.at <= now || it.changes > 0);
@@ -139,12 +131,8 @@ impl RecordedBroker<'_> {
             request.encode(&mut body, frame.version).is_ok() && from_hex(&frame.query) == Some(body)
         };
         let mut frames = self.cluster.frames.iter();
-        let frame =
-            frames.find(|it| it.changes == changes && it.api == A::NAME && is_request(it))?;
-        let journal = File::options()
-            .create(true)
-            .append(true)
-            .open(&self.cluster.journal);
+        let frame = frames.find(|it| it.changes == changes && it.api == A::NAME && is_request(it))?;
+        let journal = File::options().create(true).append(true).open(&self.cluster.journal);
         writeln!(journal.ok()?, "{}", A::NAME).ok()?;
         frame.decode::<A>()
     }

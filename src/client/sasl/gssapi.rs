@@ -115,10 +115,7 @@ impl Api {
     }
 
     /// Like [`Self::raw_call`], but turns a failure into the library's message.
-    fn call(
-        &self,
-        call: impl FnOnce(&mut u32, &mut Output) -> u32,
-    ) -> Result<(u32, Vec<u8>), String> {
+    fn call(&self, call: impl FnOnce(&mut u32, &mut Output) -> u32) -> Result<(u32, Vec<u8>), String> {
         let (major, minor, bytes) = self.raw_call(call);
         if major & ERROR_BITS == 0 {
             return Ok((major, bytes));
@@ -126,19 +123,15 @@ impl Api {
         // The minor status is Kerberos' own, and more precise.
         let (code, kind) = if minor == 0 { (major, 1) } else { (minor, 2) };
         // SAFETY: the references are valid for the call, and null selects the default mechanism.
-        let (_, _, text) = self.raw_call(|minor, out| unsafe {
-            (self.display_status)(minor, code, kind, null(), &mut 0, out)
-        });
-        Err(String::from_utf8_lossy(&text)
-            .trim_end_matches('\0')
-            .to_owned())
+        let (_, _, text) =
+            self.raw_call(|minor, out| unsafe { (self.display_status)(minor, code, kind, null(), &mut 0, out) });
+        Err(String::from_utf8_lossy(&text).trim_end_matches('\0').to_owned())
     }
 
     fn import(&self, name: &str, handle: &mut Handle) -> Result<(), String> {
         let (name, kind) = (Input::of(name.as_bytes()), Oid::of(PRINCIPAL_NAME));
         // SAFETY: the references are valid for the call, and the library copies the name.
-        self.call(|minor, _| unsafe { (self.import_name)(minor, &name, &kind, handle) })
-            .map(drop)
+        self.call(|minor, _| unsafe { (self.import_name)(minor, &name, &kind, handle) }).map(drop)
     }
 }
 
@@ -166,42 +159,22 @@ unsafe impl Send for Context {}
 
 impl Context {
     /// Acquires the credentials of `principal` for the principal `target`. It may wait for the KDC.
-    pub(super) fn new(
-        source: &TicketSource,
-        principal: Option<&str>,
-        target: &str,
-    ) -> Result<Self, String> {
+    pub(super) fn new(source: &TicketSource, principal: Option<&str>, target: &str) -> Result<Self, String> {
         let (api, none) = (Api::get()?, null_mut());
-        let mut this = Self {
-            api,
-            user: none,
-            target: none,
-            credential: none,
-            session: none,
-            is_established: false,
-        };
+        let mut this = Self { api, user: none, target: none, credential: none, session: none, is_established: false };
         api.import(target, &mut this.target)?;
         if let Some(principal) = principal {
             api.import(principal, &mut this.user)?;
         }
         let (count, cache, keytab) = match source {
-            TicketSource::Cache(file) => (
-                u32::from(file.is_some()),
-                file.clone().unwrap_or_default(),
-                "",
-            ),
-            TicketSource::Keytab(file) => (
-                2,
-                format!("MEMORY:{}:{file}", principal.unwrap_or_default()),
-                file.as_str(),
-            ),
+            TicketSource::Cache(file) => (u32::from(file.is_some()), file.clone().unwrap_or_default(), ""),
+            TicketSource::Keytab(file) => {
+                (2, format!("MEMORY:{}:{file}", principal.unwrap_or_default()), file.as_str())
+            }
         };
         let text = |text: String| CString::new(text).map_err(|_| "a name contains a NUL character");
         let (cache, keytab) = (text(cache)?, text(format!("FILE:{keytab}"))?);
-        let pairs = [
-            [c"ccache".as_ptr(), cache.as_ptr()],
-            [c"client_keytab".as_ptr(), keytab.as_ptr()],
-        ];
+        let pairs = [[c"ccache".as_ptr(), cache.as_ptr()], [c"client_keytab".as_ptr(), keytab.as_ptr()]];
         let (store, mechanism) = (Set(count, &pairs), Oid::of(KERBEROS));
         let (store, mechanisms) = ((count > 0).then_some(&store), Set(1, &mechanism));
         // SAFETY: the name is live or null, each set has at least as many items as its count, and the strings outlive the call.
@@ -254,9 +227,7 @@ impl Context {
     pub(super) fn seal(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
         let (api, message) = (self.api, Input::of(message));
         // SAFETY: as in `step`. The library rejects a null or unfinished session.
-        let sealed = api.call(|minor, out| unsafe {
-            (api.wrap)(minor, self.session, 0, 0, &message, null_mut(), out)
-        });
+        let sealed = api.call(|minor, out| unsafe { (api.wrap)(minor, self.session, 0, 0, &message, null_mut(), out) });
         sealed.map(|(_, bytes)| bytes)
     }
 
@@ -264,9 +235,8 @@ impl Context {
     pub(super) fn unseal(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
         let (api, message) = (self.api, Input::of(message));
         // SAFETY: as in `seal`.
-        let content = api.call(|minor, out| unsafe {
-            (api.unwrap)(minor, self.session, &message, out, null_mut(), null_mut())
-        });
+        let content =
+            api.call(|minor, out| unsafe { (api.unwrap)(minor, self.session, &message, out, null_mut(), null_mut()) });
         content.map(|(_, bytes)| bytes)
     }
 }

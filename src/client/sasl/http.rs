@@ -91,10 +91,7 @@ impl Url {
                 None => {}
             }
         }
-        Err(format!(
-            "the response is larger than {} MiB",
-            MAX_RESPONSE_LEN >> 20
-        ))
+        Err(format!("the response is larger than {} MiB", MAX_RESPONSE_LEN >> 20))
     }
 }
 
@@ -126,15 +123,8 @@ impl Response {
             }
         };
         let header = |name: &str| {
-            let found = head
-                .headers
-                .iter()
-                .find(|it| it.name.eq_ignore_ascii_case(name));
-            found.map(|it| {
-                String::from_utf8_lossy(it.value)
-                    .trim()
-                    .to_ascii_lowercase()
-            })
+            let found = head.headers.iter().find(|it| it.name.eq_ignore_ascii_case(name));
+            found.map(|it| String::from_utf8_lossy(it.value).trim().to_ascii_lowercase())
         };
         let body = if matches!(status, 101 | 204 | 304) {
             Some(Vec::new())
@@ -195,22 +185,13 @@ mod tests {
         ] {
             let bytes = whole.as_bytes();
             for len in 0..bytes.len() {
-                assert!(
-                    Response::parse(&bytes[..len], true).unwrap().is_none(),
-                    "{len}"
-                );
+                assert!(Response::parse(&bytes[..len], true).unwrap().is_none(), "{len}");
             }
-            assert_eq!(
-                Response::parse(bytes, false).unwrap().unwrap().body,
-                b"hello"
-            );
+            assert_eq!(Response::parse(bytes, false).unwrap().unwrap().body, b"hello");
         }
         let unsized_body = b"HTTP/1.0 401 No\r\n\r\nhello";
         assert!(Response::parse(unsized_body, false).unwrap().is_none());
-        assert_eq!(
-            Response::parse(unsized_body, true).unwrap().unwrap().status,
-            401
-        );
+        assert_eq!(Response::parse(unsized_body, true).unwrap().unwrap().status, 401);
         assert!(Response::parse(b"SSH-2.0-OpenSSH\r\n", false).is_err());
     }
 
@@ -220,13 +201,7 @@ mod tests {
         assert_eq!((url.address.host.as_str(), url.address.port), ("::1", 443));
         assert_eq!(url.target, "/token?key=secret");
         assert_eq!(url.to_string(), "https://[::1]/token");
-        for text in [
-            "ftp://a/",
-            "http://u:p@a/",
-            "http://a/b\r\nX: y",
-            "http://",
-            "http://a:x/",
-        ] {
+        for text in ["ftp://a/", "http://u:p@a/", "http://a/b\r\nX: y", "http://", "http://a:x/"] {
             assert!(Url::parse(text).is_none(), "{text}");
         }
     }

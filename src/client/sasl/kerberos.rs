@@ -45,20 +45,11 @@ impl Kerberos {
             )));
         }
         let options = jaas.options();
-        let service = options
-            .text("serviceName")
-            .or_else(|| keys.text(SERVICE_NAME));
+        let service = options.text("serviceName").or_else(|| keys.text(SERVICE_NAME));
         let service = service.ok_or_else(|| {
-            keys.invalid(
-                SERVICE_NAME,
-                "is not set. Set it to the first part of the brokers' principal, such as kafka",
-            )
+            keys.invalid(SERVICE_NAME, "is not set. Set it to the first part of the brokers' principal, such as kafka")
         })?;
-        let file = |option| {
-            options
-                .text(option)
-                .map(|path| path.trim_start_matches("file:").to_owned())
-        };
+        let file = |option| options.text(option).map(|path| path.trim_start_matches("file:").to_owned());
         let mut sources = Vec::new();
         if options.is_true("useTicketCache") {
             sources.push(TicketSource::Cache(file("ticketCache")));
@@ -77,15 +68,9 @@ impl Kerberos {
             }
         }
         if sources.is_empty() {
-            return Err(
-                jaas.invalid("set useKeyTab=true, or run kinit and set useTicketCache=true")
-            );
+            return Err(jaas.invalid("set useKeyTab=true, or run kinit and set useTicketCache=true"));
         }
-        Ok(Self {
-            service: service.to_owned(),
-            principal,
-            sources,
-        })
+        Ok(Self { service: service.to_owned(), principal, sources })
     }
 
     pub(super) async fn log_in(&self, exchange: &mut Exchange<'_>) -> Result<(), ClientError> {
@@ -95,14 +80,10 @@ impl Kerberos {
         let (mut context, mut token) = started.map_err(|cause| exchange.failed(cause))?;
         while !context.is_established() {
             let answer = exchange.send(token).await?;
-            token = context
-                .step(&answer)
-                .map_err(|cause| exchange.failed(cause))?;
+            token = context.step(&answer).map_err(|cause| exchange.failed(cause))?;
         }
         let offer = exchange.send(token).await?;
-        let offer = context
-            .unseal(&offer)
-            .map_err(|cause| exchange.failed(cause))?;
+        let offer = context.unseal(&offer).map_err(|cause| exchange.failed(cause))?;
         if !matches!(offer.as_slice(), [layers, _, _, _] if layers & 1 != 0) {
             return Err(exchange.failed("the broker requires a SASL security layer"));
         }
@@ -113,19 +94,14 @@ impl Kerberos {
 
     /// Runs [`Self::start`] on a thread of its own, because the library blocks while it waits for the KDC. A runtime
     /// would wait for one of its own blocking tasks when it is dropped.
-    async fn start_in_thread(
-        self,
-        host: String,
-        limit: Duration,
-    ) -> Result<(Context, Vec<u8>), String> {
+    async fn start_in_thread(self, host: String, limit: Duration) -> Result<(Context, Vec<u8>), String> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         std::thread::Builder::new()
             .name("kerberos".to_owned())
             .spawn(move || drop(sender.send(self.start(&host))))
             .map_err(|error| format!("cannot start a thread: {error}"))?;
         let answer = tokio::time::timeout(limit, receiver).await;
-        let answer =
-            answer.map_err(|_| format!("the KDC did not answer within {} s", limit.as_secs()))?;
+        let answer = answer.map_err(|_| format!("the KDC did not answer within {} s", limit.as_secs()))?;
         answer.map_err(|_| "the Kerberos thread ended without a result".to_owned())?
     }
 
@@ -163,22 +139,14 @@ impl Kerberos {
             match started {
                 Ok(started) => return Ok(started),
                 // The library speaks of a cache when it finds no key to fill one.
-                Err(cause)
-                    if matches!(source, TicketSource::Keytab(_)) && cause.contains("cache") =>
-                {
-                    causes.push(format!(
-                        "with {origin}: the file has no key of this principal ({cause})"
-                    ));
+                Err(cause) if matches!(source, TicketSource::Keytab(_)) && cause.contains("cache") => {
+                    causes.push(format!("with {origin}: the file has no key of this principal ({cause})"));
                 }
                 Err(cause) => causes.push(format!("with {origin}: {cause}")),
             }
         }
         let user = self.principal.as_deref().map(shown);
         let user = user.map(|name| format!(" as {name}")).unwrap_or_default();
-        Err(format!(
-            "cannot get a ticket for {}{user} {}",
-            shown(&target),
-            causes.join("; ")
-        ))
+        Err(format!("cannot get a ticket for {}{user} {}", shown(&target), causes.join("; ")))
     }
 }

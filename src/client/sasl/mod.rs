@@ -47,17 +47,10 @@ impl Authenticator {
     }
 
     /// Logs in. Returns the lifetime of the session, if the broker limits it.
-    pub(super) async fn log_in(
-        &self,
-        connection: &mut Connection,
-    ) -> Result<Option<Duration>, ClientError> {
+    pub(super) async fn log_in(&self, connection: &mut Connection) -> Result<Option<Duration>, ClientError> {
         let mechanism = self.mechanism();
         tracing::debug!(mechanism, "starting SASL authentication");
-        let mut exchange = Exchange {
-            connection,
-            mechanism,
-            lifetime: None,
-        };
+        let mut exchange = Exchange { connection, mechanism, lifetime: None };
         exchange.handshake().await?;
         match self {
             Self::Password(sasl) => send_password(&mut exchange, sasl).await?,
@@ -93,15 +86,8 @@ impl Exchange<'_> {
         let Some(code) = KafkaError::of(response.error_code) else {
             return Ok(());
         };
-        let offered: Vec<_> = response
-            .mechanisms
-            .iter()
-            .map(ToString::to_string)
-            .collect();
-        Err(self.failed(format!(
-            "{code}; the broker supports {}",
-            offered.join(", ")
-        )))
+        let offered: Vec<_> = response.mechanisms.iter().map(ToString::to_string).collect();
+        Err(self.failed(format!("{code}; the broker supports {}", offered.join(", "))))
     }
 
     /// Sends one token and returns the broker's.
@@ -124,25 +110,17 @@ async fn send_password(exchange: &mut Exchange<'_>, sasl: &Sasl) -> Result<(), C
     let hash = match sasl.mechanism {
         Mechanism::Plain => {
             let fields = ["", &login.username, login.password.expose()];
-            return exchange
-                .send(fields.join("\0").into_bytes())
-                .await
-                .map(drop);
+            return exchange.send(fields.join("\0").into_bytes()).await.map(drop);
         }
         Mechanism::ScramSha256 => Hash::Sha256,
         Mechanism::ScramSha512 => Hash::Sha512,
     };
     let mut nonce = [0; NONCE_LEN];
-    SystemRandom::new()
-        .fill(&mut nonce)
-        .map_err(|_| exchange.failed("the system's random number generator failed"))?;
+    SystemRandom::new().fill(&mut nonce).map_err(|_| exchange.failed("the system's random number generator failed"))?;
     let scram = Scram::new(hash, login, STANDARD_NO_PAD.encode(nonce));
     let first = exchange.send(scram.first().into_bytes()).await?;
-    let first = String::from_utf8(first)
-        .map_err(|_| exchange.failed("the broker's SCRAM message is not UTF-8"))?;
+    let first = String::from_utf8(first).map_err(|_| exchange.failed("the broker's SCRAM message is not UTF-8"))?;
     let (last, proof) = scram.last(&first).map_err(|cause| exchange.failed(cause))?;
     let answer = exchange.send(last.into_bytes()).await?;
-    proof
-        .check(&String::from_utf8_lossy(&answer))
-        .map_err(|cause| exchange.failed(cause))
+    proof.check(&String::from_utf8_lossy(&answer)).map_err(|cause| exchange.failed(cause))
 }

@@ -29,20 +29,10 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_REUSE: Duration = Duration::from_mins(1);
 /// The settings that name a Java class, each with the classes whose behavior krescue has.
 const PLUGINS: [(&str, &[&str]); 2] = [
-    (
-        "sasl.login.callback.handler.class",
-        &[
-            "OAuthBearerLoginCallbackHandler",
-            "JaasClientOauthLoginCallbackHandler",
-        ],
-    ),
+    ("sasl.login.callback.handler.class", &["OAuthBearerLoginCallbackHandler", "JaasClientOauthLoginCallbackHandler"]),
     (
         "sasl.oauthbearer.jwt.retriever.class",
-        &[
-            "DefaultJwtRetriever",
-            "ClientCredentialsJwtRetriever",
-            "FileJwtRetriever",
-        ],
+        &["DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "FileJwtRetriever"],
     ),
 ];
 
@@ -80,17 +70,12 @@ impl OAuth {
             if let Some(class) = keys.text(key)
                 && !known.contains(&class.rsplit('.').next().unwrap_or(class))
             {
-                let cause = format!(
-                    "krescue cannot run the Java class {}. {USE_KAFKAS_TOOLS}",
-                    shown(class)
-                );
+                let cause = format!("krescue cannot run the Java class {}. {USE_KAFKAS_TOOLS}", shown(class));
                 return Err(keys.invalid(key, cause));
             }
         }
         let options = jaas.options();
-        let url = keys
-            .text(ENDPOINT)
-            .or_else(|| options.text("oauth.token.endpoint.uri"));
+        let url = keys.text(ENDPOINT).or_else(|| options.text("oauth.token.endpoint.uri"));
         let file = url.and_then(|url| url.strip_prefix("file:"));
         let file = file.or_else(|| options.text("oauth.access.token.location"));
         let source = match (options.secret("oauth.access.token"), file, url) {
@@ -98,10 +83,7 @@ impl OAuth {
             (None, Some(file), _) => TokenSource::File(PathBuf::from(file)),
             (None, None, Some(url)) => TokenSource::Endpoint(Endpoint::read(url, keys, jaas)?),
             (None, None, None) => {
-                return Err(keys.invalid(
-                    ENDPOINT,
-                    "is not set, but OAUTHBEARER needs it to get a token",
-                ));
+                return Err(keys.invalid(ENDPOINT, "is not set, but OAUTHBEARER needs it to get a token"));
             }
         };
         let mut extensions = String::new();
@@ -111,11 +93,7 @@ impl OAuth {
                 let _ = write!(extensions, "{name}={value}\x01");
             }
         }
-        Ok(Self {
-            source,
-            extensions,
-            cached: Mutex::default(),
-        })
+        Ok(Self { source, extensions, cached: Mutex::default() })
     }
 
     pub(super) async fn log_in(&self, exchange: &mut Exchange<'_>) -> Result<(), ClientError> {
@@ -130,10 +108,7 @@ impl OAuth {
         // A broker refuses a token with a challenge, and an extension with an error code.
         let cause = match exchange.send(message.into_bytes()).await {
             Ok(challenge) if challenge.is_empty() => return Ok(()),
-            Ok(challenge) => format!(
-                "the broker rejected the token: {}",
-                String::from_utf8_lossy(&challenge)
-            ),
+            Ok(challenge) => format!("the broker rejected the token: {}", String::from_utf8_lossy(&challenge)),
             Err(ClientError::Login { cause, .. }) => cause,
             Err(error) => return Err(error),
         };
@@ -145,9 +120,7 @@ impl OAuth {
         let endpoint = match &self.source {
             TokenSource::Fixed(token) => return Ok(token.clone()),
             TokenSource::File(path) => {
-                return Ok(Secret::new(
-                    String::from_utf8_lossy(&read_file(path)?).trim(),
-                ));
+                return Ok(Secret::new(String::from_utf8_lossy(&read_file(path)?).trim()));
             }
             TokenSource::Endpoint(endpoint) => endpoint,
         };
@@ -172,42 +145,23 @@ impl OAuth {
 impl Endpoint {
     fn read(url: &str, keys: Keys<'_>, jaas: &Jaas<'_>) -> Result<Self, ClientError> {
         let url = Url::parse(url).ok_or_else(|| {
-            keys.invalid(
-                ENDPOINT,
-                "is invalid: expected https://HOST/PATH, http://HOST/PATH or file:/PATH",
-            )
+            keys.invalid(ENDPOINT, "is invalid: expected https://HOST/PATH, http://HOST/PATH or file:/PATH")
         })?;
         let options = jaas.options();
         // Kafka 4.1 moved these settings from the login module's options to the properties.
         let setting = |key: &str, kafka: &str, strimzi: &str| {
             let value = keys.text(&format!("sasl.oauthbearer.{key}"));
-            value
-                .or_else(|| options.text(kafka))
-                .or_else(|| options.text(strimzi))
+            value.or_else(|| options.text(kafka)).or_else(|| options.text(strimzi))
         };
-        let id = setting(
-            "client.credentials.client.id",
-            "clientId",
-            "oauth.client.id",
-        );
-        let secret = setting(
-            "client.credentials.client.secret",
-            "clientSecret",
-            "oauth.client.secret",
-        );
+        let id = setting("client.credentials.client.id", "clientId", "oauth.client.id");
+        let secret = setting("client.credentials.client.secret", "clientSecret", "oauth.client.secret");
         let (Some(id), Some(secret)) = (id, secret) else {
-            return Err(
-                jaas.invalid("the options clientId and clientSecret are needed to get a token")
-            );
+            return Err(jaas.invalid("the options clientId and clientSecret are needed to get a token"));
         };
-        if options
-            .text("oauth.username")
-            .or_else(|| options.text("oauth.refresh.token"))
-            .is_some()
-        {
-            return Err(jaas.invalid(&format!(
-                "krescue supports only the client credentials grant. {USE_KAFKAS_TOOLS}"
-            )));
+        if options.text("oauth.username").or_else(|| options.text("oauth.refresh.token")).is_some() {
+            return Err(
+                jaas.invalid(&format!("krescue supports only the client credentials grant. {USE_KAFKAS_TOOLS}"))
+            );
         }
         let pair = if keys.is_true("sasl.oauthbearer.header.urlencode") {
             format!("{}:{}", form_encoded(id), form_encoded(secret))
@@ -216,18 +170,12 @@ impl Endpoint {
         };
         let mut form = "grant_type=client_credentials".to_owned();
         let scope = setting("scope", "scope", "oauth.scope");
-        for (name, value) in [
-            ("scope", scope),
-            ("audience", options.text("oauth.audience")),
-        ] {
+        for (name, value) in [("scope", scope), ("audience", options.text("oauth.audience"))] {
             if let Some(value) = value {
                 let _ = write!(form, "&{name}={}", form_encoded(value));
             }
         }
-        let limit = |key| {
-            keys.millis(key)
-                .map(|limit| limit.unwrap_or(DEFAULT_TIMEOUT / 2))
-        };
+        let limit = |key| keys.millis(key).map(|limit| limit.unwrap_or(DEFAULT_TIMEOUT / 2));
         Ok(Self {
             tls: url.is_tls.then(|| endpoint_tls(keys, jaas)).transpose()?,
             url,
@@ -246,10 +194,7 @@ impl Endpoint {
         let request = self.url.post(self.tls.as_ref(), &authorization, &self.form);
         let response = tokio::time::timeout(self.timeout, request).await;
         let late = |_| format!("no answer within {} ms", self.timeout.as_millis());
-        let response = response
-            .map_err(late)
-            .flatten()
-            .map_err(Failure::Temporary)?;
+        let response = response.map_err(late).flatten().map_err(Failure::Temporary)?;
         let json: Value = serde_json::from_slice(&response.body).unwrap_or_default();
         let text = |name: &str| json.get(name).and_then(Value::as_str);
         if !matches!(response.status, 200 | 201) {
@@ -263,23 +208,17 @@ impl Endpoint {
             return Err(Failure::Temporary("the response is empty".to_owned()));
         }
         let token = text("access_token").or_else(|| text("id_token"));
-        let token = token
-            .ok_or_else(|| Failure::Permanent("the response has no access_token".to_owned()))?;
+        let token = token.ok_or_else(|| Failure::Permanent("the response has no access_token".to_owned()))?;
         let seconds = json.get("expires_in").and_then(Value::as_u64);
         let seconds = seconds.or_else(|| text("expires_in")?.parse().ok());
-        Ok((
-            Secret::new(token.trim()),
-            Duration::from_secs(seconds.unwrap_or(0)),
-        ))
+        Ok((Secret::new(token.trim()), Duration::from_secs(seconds.unwrap_or(0))))
     }
 
     /// Removes the credentials from an endpoint's message, which may repeat the request.
     fn without_secrets(&self, text: &str) -> String {
         let secret = self.client_secret.expose();
         let forms = [self.basic.expose(), secret, &form_encoded(secret)];
-        forms
-            .iter()
-            .fold(text.to_owned(), |text, form| text.replace(form, "(hidden)"))
+        forms.iter().fold(text.to_owned(), |text, form| text.replace(form, "(hidden)"))
     }
 }
 
@@ -287,19 +226,11 @@ impl Endpoint {
 /// brokers' trust store does not apply.
 fn endpoint_tls(keys: Keys<'_>, jaas: &Jaas<'_>) -> Result<Arc<rustls::ClientConfig>, ClientError> {
     let of_jvm = keys.0.entries.iter().filter(|it| it.key.starts_with("-D"));
-    let entries = of_jvm
-        .chain(&jaas.module.options.entries)
-        .map(|entry| Property {
-            key: entry
-                .key
-                .strip_prefix("oauth.")
-                .unwrap_or(&entry.key)
-                .to_owned(),
-            ..entry.clone()
-        });
-    let properties = Properties {
-        entries: entries.collect(),
-    };
+    let entries = of_jvm.chain(&jaas.module.options.entries).map(|entry| Property {
+        key: entry.key.strip_prefix("oauth.").unwrap_or(&entry.key).to_owned(),
+        ..entry.clone()
+    });
+    let properties = Properties { entries: entries.collect() };
     read_settings(Keys(&properties))
         .and_then(|(config, options)| rustls_config(&config, &options))
         .map_err(|error| jaas.invalid(&error.to_string()))

@@ -70,11 +70,7 @@ impl<'a> Scram<'a> {
 
     fn bare(&self) -> String {
         let name = self.login.username.replace('=', "=3D").replace(',', "=2C");
-        let token = if self.login.token {
-            ",tokenauth=true"
-        } else {
-            ""
-        };
+        let token = if self.login.token { ",tokenauth=true" } else { "" };
         format!("n={name},r={}{token}", self.nonce)
     }
 
@@ -97,9 +93,8 @@ impl<'a> Scram<'a> {
         }
         let salt = field("s").and_then(|salt| STANDARD.decode(salt).ok());
         let salt = salt.ok_or("the broker sent no salt")?;
-        let iterations: u32 = field("i")
-            .and_then(|text| text.parse().ok())
-            .ok_or("the broker sent no iteration count")?;
+        let iterations: u32 =
+            field("i").and_then(|text| text.parse().ok()).ok_or("the broker sent no iteration count")?;
         if !(MIN_ITERATIONS..=MAX_ITERATIONS).contains(&iterations) {
             return Err(format!(
                 "the broker requested {iterations} iterations, but krescue accepts {MIN_ITERATIONS} to {MAX_ITERATIONS}"
@@ -109,8 +104,7 @@ impl<'a> Scram<'a> {
         let mut salted = vec![0; self.hash.digest().output_len()];
         let password = self.login.password.expose().as_bytes();
         pbkdf2::derive(self.hash.pbkdf2(), iterations, &salt, password, &mut salted);
-        let sign =
-            |key: &[u8], text: &[u8]| hmac::sign(&hmac::Key::new(self.hash.hmac(), key), text);
+        let sign = |key: &[u8], text: &[u8]| hmac::sign(&hmac::Key::new(self.hash.hmac(), key), text);
         let client_key = sign(&salted, b"Client Key");
         let stored_key = digest::digest(self.hash.digest(), client_key.as_ref());
         let without_proof = format!("c=biws,r={nonce}");
@@ -120,10 +114,7 @@ impl<'a> Scram<'a> {
         let proof: Vec<u8> = pairs.map(|(key, signature)| key ^ signature).collect();
         let server_key = sign(&salted, b"Server Key");
         let key = hmac::Key::new(self.hash.hmac(), server_key.as_ref());
-        Ok((
-            format!("{without_proof},p={}", STANDARD.encode(proof)),
-            ServerProof { key, message },
-        ))
+        Ok((format!("{without_proof},p={}", STANDARD.encode(proof)), ServerProof { key, message }))
     }
 }
 
@@ -138,15 +129,10 @@ impl ServerProof {
         if let Some(error) = first.strip_prefix("e=") {
             return Err(error.to_owned());
         }
-        let proof = first
-            .strip_prefix("v=")
-            .and_then(|text| STANDARD.decode(text).ok());
+        let proof = first.strip_prefix("v=").and_then(|text| STANDARD.decode(text).ok());
         proof
             .and_then(|proof| hmac::verify(&self.key, self.message.as_bytes(), &proof).ok())
-            .ok_or_else(|| {
-                "the broker's SCRAM signature is invalid, so its identity is not confirmed"
-                    .to_owned()
-            })
+            .ok_or_else(|| "the broker's SCRAM signature is invalid, so its identity is not confirmed".to_owned())
     }
 }
 
@@ -156,11 +142,7 @@ mod tests {
     use crate::client::secret::Secret;
 
     fn login() -> Login {
-        Login {
-            username: "user".to_owned(),
-            password: Secret::new("pencil"),
-            token: false,
-        }
+        Login { username: "user".to_owned(), password: Secret::new("pencil"), token: false }
     }
 
     /// The exchange of RFC 7677, section 3.
@@ -175,19 +157,9 @@ mod tests {
             last,
             "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
         );
-        assert_eq!(
-            proof.check("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="),
-            Ok(())
-        );
-        assert!(
-            proof
-                .check("v=7rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=")
-                .is_err()
-        );
-        assert_eq!(
-            proof.check("e=invalid-proof"),
-            Err("invalid-proof".to_owned())
-        );
+        assert_eq!(proof.check("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="), Ok(()));
+        assert!(proof.check("v=7rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=").is_err());
+        assert_eq!(proof.check("e=invalid-proof"), Err("invalid-proof".to_owned()));
     }
 
     #[test]
@@ -209,11 +181,7 @@ mod tests {
 
     #[test]
     fn separators_in_a_name_are_escaped() {
-        let login = Login {
-            username: "a=b,c".to_owned(),
-            token: true,
-            ..login()
-        };
+        let login = Login { username: "a=b,c".to_owned(), token: true, ..login() };
         let scram = Scram::new(Hash::Sha256, &login, "n".to_owned());
         assert_eq!(scram.first(), "n,,n=a=3Db=2Cc,r=n,tokenauth=true");
     }

@@ -2,10 +2,7 @@
 //!
 //! Given a host, MIT's library would replace an alias with the name that DNS has for it. Java keeps the alias. So the
 //! library gets a whole principal, which it does not change.
-#![expect(
-    unsafe_code,
-    reason = "calls the resolver, and a C library that is loaded at run time"
-)]
+#![expect(unsafe_code, reason = "calls the resolver, and a C library that is loaded at run time")]
 
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::net::{IpAddr, SocketAddr};
@@ -37,9 +34,7 @@ pub(super) fn service_principal(service: &str, host: &str) -> Result<String, Str
 /// Returns the name that a reverse lookup gives for the address of `host`, if that name leads back to the address.
 fn registered_name(host: &str) -> Option<String> {
     // Java prefers IPv4.
-    let address = network::resolve((host, 0))
-        .into_iter()
-        .min_by_key(SocketAddr::is_ipv6)?;
+    let address = network::resolve((host, 0)).into_iter().min_by_key(SocketAddr::is_ipv6)?;
     let text = CString::new(address.ip().to_string()).ok()?;
     let (mut found, mut name) = (null_mut(), [0_u8; libc::NI_MAXHOST as usize]);
     // SAFETY: the null pointers are optional, and `name` has the given length. `getaddrinfo` only converts the address to
@@ -60,14 +55,9 @@ fn registered_name(host: &str) -> Option<String> {
         libc::freeaddrinfo(found);
         status
     };
-    let name = CStr::from_bytes_until_nul(&name)
-        .ok()
-        .filter(|_| status == 0)?;
+    let name = CStr::from_bytes_until_nul(&name).ok().filter(|_| status == 0)?;
     let name = name.to_str().ok()?;
-    network::resolve((name, 0))
-        .iter()
-        .any(|it| it.ip() == address.ip())
-        .then(|| name.to_ascii_lowercase())
+    network::resolve((name, 0)).iter().any(|it| it.ip() == address.ip()).then(|| name.to_ascii_lowercase())
 }
 
 /// Calls a function of `libkrb5`, with the C type of each argument and of the result.
@@ -89,9 +79,7 @@ impl Config {
         // SAFETY: the types are those of `krb5.h`, and the reference is valid for the call.
         match unsafe { call!(library, krb5_init_context(&mut context => &mut Handle) -> i32) }? {
             0 => Ok(Self(library, context)),
-            code => Err(format!(
-                "cannot read krb5.conf: Kerberos error {code}. Run klist to see the cause"
-            )),
+            code => Err(format!("cannot read krb5.conf: Kerberos error {code}. Run klist to see the cause")),
         }
     }
 
@@ -100,9 +88,7 @@ impl Config {
         let (mut profile, mut value) = (null_mut(), 1);
         // SAFETY: the types are those of `krb5.h` and `profile.h`. The profile is used only if there is one, and released once.
         unsafe {
-            if call!(self.0, krb5_get_profile(self.1 => Handle, &mut profile => &mut Handle) -> i32)?
-                == 0
-            {
+            if call!(self.0, krb5_get_profile(self.1 => Handle, &mut profile => &mut Handle) -> i32)? == 0 {
                 // The value `fallback` is an error here, which leaves the default. Java ignores it too.
                 call!(self.0, profile_get_boolean(
                     profile => Handle,

@@ -34,8 +34,7 @@ impl<'a> Jaas<'a> {
             return Ok(Self { module, keys, file });
         }
         let Some(file) = keys.text(FILE) else {
-            let cause =
-                format!("is not set. Add it, or name a JAAS file: export KAFKA_OPTS={FILE}=FILE");
+            let cause = format!("is not set. Add it, or name a JAAS file: export KAFKA_OPTS={FILE}=FILE");
             return Err(keys.invalid(INLINE, cause));
         };
         // A second `=` tells Java to use only this file, and the path may be a URL.
@@ -87,9 +86,8 @@ impl Authenticator {
                 return Ok(Self::OAuth(Box::new(oauth)));
             }
             _ => {
-                let expected = format!(
-                    "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI. {USE_KAFKAS_TOOLS}"
-                );
+                let expected =
+                    format!("PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI. {USE_KAFKAS_TOOLS}");
                 return Err(keys.unexpected(MECHANISM, &expected));
             }
         };

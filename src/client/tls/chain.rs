@@ -27,14 +27,7 @@ pub(super) fn check_chain(
     algorithms: &[Algorithm],
     now: Timestamp,
 ) -> Result<(), String> {
-    let mut search = Search {
-        sent,
-        trusted,
-        algorithms,
-        now,
-        tries: 0,
-        first_fault: None,
-    };
+    let mut search = Search { sent, trusted, algorithms, now, tries: 0, first_fault: None };
     if search.completes(&[server]) {
         return check_server(server);
     }
@@ -93,11 +86,7 @@ impl<'a> Search<'a> {
     }
 
     /// Checks that krescue can verify the signature of `issuer` on `certificate`.
-    fn check_algorithm(
-        &self,
-        issuer: &Certificate<'_>,
-        certificate: &Certificate<'_>,
-    ) -> Result<(), String> {
+    fn check_algorithm(&self, issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
         let is_known_key = |it: &Algorithm| it.public_key_alg_id().as_ref() == issuer.key_algorithm;
         let is_rsa = issuer.key_algorithm == alg_id::RSA_ENCRYPTION.as_ref();
         let means = if certificate.signature_algorithm == alg_id::ECDSA_SHA512.as_ref() {
@@ -138,8 +127,7 @@ impl<'a> Search<'a> {
             }
         }
         // Java ignores all limits of a trusted certificate. But its name constraints are why it may be trusted at all.
-        path.first()
-            .map_or(Ok(()), |server| check_names(root, server))?;
+        path.first().map_or(Ok(()), |server| check_names(root, server))?;
         check_policies(path)
     }
 }
@@ -156,23 +144,14 @@ pub(super) fn is_signed_by(
 }
 
 fn fault(certificate: &Certificate<'_>, problem: &str) -> Result<(), String> {
-    Err(format!(
-        "the certificate of {} {problem}",
-        certificate.subject
-    ))
+    Err(format!("the certificate of {} {problem}", certificate.subject))
 }
 
 pub(super) fn check_dates(certificate: &Certificate<'_>, now: Timestamp) -> Result<(), String> {
     if now > certificate.not_after {
-        fault(
-            certificate,
-            &format!("expired at {}", certificate.not_after),
-        )
+        fault(certificate, &format!("expired at {}", certificate.not_after))
     } else if now < certificate.not_before {
-        fault(
-            certificate,
-            &format!("is not valid before {}", certificate.not_before),
-        )
+        fault(certificate, &format!("is not valid before {}", certificate.not_before))
     } else {
         Ok(())
     }
@@ -181,15 +160,9 @@ pub(super) fn check_dates(certificate: &Certificate<'_>, now: Timestamp) -> Resu
 fn check_server(server: &Certificate<'_>) -> Result<(), String> {
     // In every key exchange of rustls, the server signs.
     if !server.extensions.may_sign_handshakes() {
-        fault(
-            server,
-            "is not for TLS: its key usage lacks digitalSignature",
-        )
+        fault(server, "is not for TLS: its key usage lacks digitalSignature")
     } else if !server.extensions.has_server_type() {
-        fault(
-            server,
-            "is not for servers: its Netscape certificate type lacks server",
-        )
+        fault(server, "is not for servers: its Netscape certificate type lacks server")
     } else {
         Ok(())
     }
@@ -203,10 +176,7 @@ fn check_issuer(issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> Resu
     } else {
         return Ok(());
     };
-    fault(
-        certificate,
-        &format!("is not trusted: its issuer ({}) {problem}", issuer.subject),
-    )
+    fault(certificate, &format!("is not trusted: its issuer ({}) {problem}", issuer.subject))
 }
 
 fn check_extensions(certificate: &Certificate<'_>) -> Result<(), String> {
@@ -217,24 +187,15 @@ fn check_extensions(certificate: &Certificate<'_>) -> Result<(), String> {
         Ok(())
     } else {
         // Unlike in Java, this holds for authorities too, so one that issues client certificates cannot vouch for a broker.
-        fault(
-            certificate,
-            "is not for servers: its extended key usage lacks serverAuth",
-        )
+        fault(certificate, "is not for servers: its extended key usage lacks serverAuth")
     }
 }
 
 /// Checks the path length and the name constraints of `authority`. `below` starts with the server's certificate.
 fn check_limits(authority: &Certificate<'_>, below: &[&Certificate<'_>]) -> Result<(), String> {
     let count = u32::try_from(below.len().saturating_sub(1)).unwrap_or(u32::MAX);
-    if let Some(limit) = authority
-        .extensions
-        .authority
-        .filter(|limit| count > *limit)
-    {
-        let problem = format!(
-            "has a path length of {limit}, but the number of authorities below it is {count}"
-        );
+    if let Some(limit) = authority.extensions.authority.filter(|limit| count > *limit) {
+        let problem = format!("has a path length of {limit}, but the number of authorities below it is {count}");
         return fault(authority, &problem);
     }
     below.iter().try_for_each(|it| check_names(authority, it))

@@ -25,16 +25,8 @@ pub(super) fn check_host(certificate: &Certificate<'_>, host: &str) -> Result<()
     if is_match {
         return Ok(());
     }
-    names.extend(
-        addresses
-            .iter()
-            .map(|address| format!("IP address {address}")),
-    );
-    let names = if names.is_empty() {
-        "no host".to_owned()
-    } else {
-        names.join(", ")
-    };
+    names.extend(addresses.iter().map(|address| format!("IP address {address}")));
+    let names = if names.is_empty() { "no host".to_owned() } else { names.join(", ") };
     Err(format!("the certificate is for {names}, not for {host}"))
 }
 
@@ -46,9 +38,7 @@ pub(super) fn normal(name: &str) -> String {
 /// Returns whether `pattern` covers `host`. A `*` stands for any part of the first label.
 pub(super) fn covers(pattern: &str, host: &str) -> bool {
     let (pattern, host) = (normal(pattern), normal(host));
-    let (Some((first, domain)), Some((label, host_domain))) =
-        (pattern.split_once('.'), host.split_once('.'))
-    else {
+    let (Some((first, domain)), Some((label, host_domain))) = (pattern.split_once('.'), host.split_once('.')) else {
         return pattern == host;
     };
     let Some((prefix, suffix)) = first.split_once('*') else {
@@ -64,17 +54,9 @@ mod tests {
 
     #[test]
     fn a_wildcard_covers_one_label() {
-        for pattern in [
-            "Kafka-1.example.com",
-            "*.example.com",
-            "kafka-*.example.com",
-        ] {
+        for pattern in ["Kafka-1.example.com", "*.example.com", "kafka-*.example.com"] {
             assert!(covers(pattern, "kafka-1.example.com."), "{pattern}");
-            for host in [
-                "example.com",
-                "a.kafka-1.example.com",
-                "kafka-1.example.org",
-            ] {
+            for host in ["example.com", "a.kafka-1.example.com", "kafka-1.example.org"] {
                 assert!(!covers(pattern, host), "{pattern} {host}");
             }
         }

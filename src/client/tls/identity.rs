@@ -29,11 +29,8 @@ struct Identity {
 impl Identities {
     /// Loads the keys of `key`. Inline text takes its certificates from `chain`, and so does a second file.
     pub(super) fn load(chain: &Pem, key: &Pem, options: &TlsOptions) -> Result<Self, ClientError> {
-        let source = |content| StoreSource {
-            prefix: KEY_STORE,
-            content,
-            password: options.key_store_password.as_ref(),
-        };
+        let source =
+            |content| StoreSource { prefix: KEY_STORE, content, password: options.key_store_password.as_ref() };
         let mut entries = source(key).open()?.keys;
         if !matches!((chain, key), (Pem::File(one), Pem::File(other)) if one == other) {
             let certificates = source(chain).open()?.into_trusted();
@@ -63,11 +60,7 @@ impl Identities {
 }
 
 impl Identity {
-    fn of(
-        entry: KeyEntry,
-        source: StoreSource<'_>,
-        password: Option<&Secret>,
-    ) -> Result<Self, ClientError> {
+    fn of(entry: KeyEntry, source: StoreSource<'_>, password: Option<&Secret>) -> Result<Self, ClientError> {
         let key = entry.private_key(password.map(Secret::expose));
         let key = PrivateKeyDer::try_from(key.map_err(|error| source.failed(&error))?).ok();
         let key = key.and_then(|key| any_supported_type(&key).ok()).ok_or_else(|| {
@@ -76,18 +69,11 @@ impl Identity {
                  and Ed25519, and the key must belong to the certificate",
             )
         })?;
-        let chain: Option<Vec<_>> = entry
-            .chain
-            .iter()
-            .map(|it| Certificate::parse(it))
-            .collect();
+        let chain: Option<Vec<_>> = entry.chain.iter().map(|it| Certificate::parse(it)).collect();
         let chain = chain.ok_or_else(|| source.invalid("has a certificate that cannot be read"))?;
         let own = chain.first();
         let own = own.ok_or_else(|| source.invalid("has a private key, but no certificate"))?;
-        if key
-            .public_key()
-            .is_some_and(|public| public.as_ref() != own.key_info)
-        {
+        if key.public_key().is_some_and(|public| public.as_ref() != own.key_info) {
             return Err(source.invalid(&format!(
                 "has a private key that does not belong to its first certificate ({})",
                 own.subject
@@ -95,10 +81,7 @@ impl Identity {
         }
         let issuers = chain.into_iter().map(|it| it.issuer).collect();
         let chain = entry.chain.into_iter().map(CertificateDer::from).collect();
-        Ok(Self {
-            key: Arc::new(CertifiedKey::new(chain, key)),
-            issuers,
-        })
+        Ok(Self { key: Arc::new(CertifiedKey::new(chain, key)), issuers })
     }
 }
 

@@ -60,23 +60,13 @@ pub(super) fn rustls_config(
         },
     })?;
     let builder = rustls::ClientConfig::builder_with_provider(provider)
-        .with_protocol_versions(
-            options
-                .versions
-                .as_deref()
-                .unwrap_or(rustls::DEFAULT_VERSIONS),
-        )
-        .map_err(|error| ClientError::Config {
-            key: "ssl.enabled.protocols".to_owned(),
-            cause: error.to_string(),
-        })?
+        .with_protocol_versions(options.versions.as_deref().unwrap_or(rustls::DEFAULT_VERSIONS))
+        .map_err(|error| ClientError::Config { key: "ssl.enabled.protocols".to_owned(), cause: error.to_string() })?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
     Ok(Arc::new(match &config.identity {
         None => builder.with_no_client_auth(),
-        Some((chain, key)) => {
-            builder.with_client_cert_resolver(Arc::new(Identities::load(chain, key, options)?))
-        }
+        Some((chain, key)) => builder.with_client_cert_resolver(Arc::new(Identities::load(chain, key, options)?)),
     }))
 }
 
@@ -88,17 +78,15 @@ pub(super) fn cause_of(error: &io::Error) -> Option<&rustls::Error> {
 /// Replaces the names of rustls's errors with a sentence, for the failures that a setting causes.
 pub(super) fn explain(error: io::Error) -> io::Error {
     let text = match cause_of(&error) {
-        Some(rustls::Error::InvalidCertificate(CertificateError::Other(refusal))) => {
-            refusal.to_string()
-        }
+        Some(rustls::Error::InvalidCertificate(CertificateError::Other(refusal))) => refusal.to_string(),
         Some(rustls::Error::AlertReceived(
             alert @ (AlertDescription::BadCertificate
             | AlertDescription::CertificateRequired
             | AlertDescription::CertificateUnknown
             | AlertDescription::UnknownCA),
-        )) => format!(
-            "the server requires a client certificate that it trusts ({alert:?}). Check ssl.keystore.location"
-        ),
+        )) => {
+            format!("the server requires a client certificate that it trusts ({alert:?}). Check ssl.keystore.location")
+        }
         _ => return error,
     };
     io::Error::new(error.kind(), text)

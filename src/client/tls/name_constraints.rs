@@ -7,16 +7,11 @@ use crate::client::keystore::certificate::Certificate;
 use crate::client::keystore::extensions::GeneralName;
 
 /// Checks that `authority` permits every name of `certificate`.
-pub(super) fn check_names(
-    authority: &Certificate<'_>,
-    certificate: &Certificate<'_>,
-) -> Result<(), String> {
+pub(super) fn check_names(authority: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
     for name in names_of(certificate) {
         let compare = |bases: &[GeneralName], is_exclusion| -> Option<Vec<bool>> {
             let bases = bases.iter().filter(|base| base.form() == name.form());
-            bases
-                .map(|base| is_within(&name, base, is_exclusion))
-                .collect()
+            bases.map(|base| is_within(&name, base, is_exclusion)).collect()
         };
         let permitted = compare(&authority.extensions.permitted, false);
         let excluded = compare(&authority.extensions.excluded, true);
@@ -41,19 +36,13 @@ pub(super) fn check_names(
 fn names_of(certificate: &Certificate<'_>) -> Vec<GeneralName> {
     let (subject, mut names) = (&certificate.subject, certificate.extensions.names.clone());
     if names.is_empty() {
-        names.extend(
-            subject
-                .email_addresses()
-                .map(|it| GeneralName::Email(it.to_owned())),
-        );
+        names.extend(subject.email_addresses().map(|it| GeneralName::Email(it.to_owned())));
     }
     let host = subject.common_name().and_then(|name| match name.parse() {
         Ok(IpAddr::V4(address)) => Some(GeneralName::Address(address.octets().into())),
         Ok(IpAddr::V6(address)) => Some(GeneralName::Address(address.octets().into())),
         Err(_) => {
-            let is_host = name
-                .bytes()
-                .all(|it| it.is_ascii_alphanumeric() || b"-._*".contains(&it));
+            let is_host = name.bytes().all(|it| it.is_ascii_alphanumeric() || b"-._*".contains(&it));
             is_host.then(|| GeneralName::Dns(name.to_owned()))
         }
     });
@@ -74,16 +63,15 @@ fn is_within(name: &GeneralName, base: &GeneralName, is_exclusion: bool) -> Opti
         (Directory(name), Directory(base)) => name.starts_with(base),
         (Dns(name), Dns(base)) => {
             let (name, base) = (normal(name), normal(base));
-            let is_below = name.strip_suffix(&base).is_some_and(|rest| {
-                base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('.')
-            });
+            let is_below = name
+                .strip_suffix(&base)
+                .is_some_and(|rest| base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('.'));
             is_below || is_exclusion && covers(&name, &base)
         }
         (Email(name), Email(base)) => {
             let (name, base) = (normal(name), normal(base));
-            name.strip_suffix(&base).is_some_and(|rest| {
-                base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('@')
-            })
+            name.strip_suffix(&base)
+                .is_some_and(|rest| base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('@'))
         }
         (Address(name), Address(base)) if matches!(base.len(), 8 | 32) => {
             let (network, mask) = base.split_at(base.len() / 2);

@@ -42,9 +42,7 @@ pub(super) fn check_policies(path: &[&Certificate<'_>]) -> Result<(), String> {
             (&mut until_no_mapping, policies.inhibit_mapping),
             (&mut until_no_any, policies.inhibit_any),
         ] {
-            *left = left
-                .saturating_sub(is_counted.into())
-                .min(limit.unwrap_or(u32::MAX));
+            *left = left.saturating_sub(is_counted.into()).min(limit.unwrap_or(u32::MAX));
         }
         if until_required == 0 && valid.is_empty() {
             return Err(format!(

@@ -25,13 +25,10 @@ pub(in crate::client) struct TlsOptions {
 }
 
 /// Reads the TLS settings among `keys`.
-pub(in crate::client) fn read_settings(
-    keys: Keys<'_>,
-) -> Result<(TlsConfig, TlsOptions), ClientError> {
+pub(in crate::client) fn read_settings(keys: Keys<'_>) -> Result<(TlsConfig, TlsOptions), ClientError> {
     let inline = |key| keys.text(key).map(|text| Pem::Text(Secret::new(text)));
     let file = |key| keys.text(key).map(|path| Pem::File(PathBuf::from(path)));
-    let mut trust =
-        inline("ssl.truststore.certificates").or_else(|| file("ssl.truststore.location"));
+    let mut trust = inline("ssl.truststore.certificates").or_else(|| file("ssl.truststore.location"));
     let mut trust_store_password = keys.secret("ssl.truststore.password");
     if trust.is_none() {
         trust = file("-Djavax.net.ssl.trustStore");
@@ -45,11 +42,7 @@ pub(in crate::client) fn read_settings(
         (Some(_), None) => return Err(unpaired(key, chain)),
         (None, Some(_)) => return Err(unpaired(chain, key)),
     };
-    let config = TlsConfig {
-        trust,
-        identity,
-        check_name: checks_name(keys)?,
-    };
+    let config = TlsConfig { trust, identity, check_name: checks_name(keys)? };
     let options = TlsOptions {
         trust_store_password,
         key_store_password: keys.secret("ssl.keystore.password"),
@@ -100,10 +93,8 @@ impl StoreSource<'_> {
     pub(super) fn open(self) -> Result<Store, ClientError> {
         let bytes = match self.content {
             Pem::Text(text) => text.expose().as_bytes().to_vec(),
-            Pem::File(path) => read_file(path).map_err(|cause| ClientError::Config {
-                key: format!("{}.location", self.prefix),
-                cause,
-            })?,
+            Pem::File(path) => read_file(path)
+                .map_err(|cause| ClientError::Config { key: format!("{}.location", self.prefix), cause })?,
         };
         Store::read(&bytes, self.password.map(Secret::expose)).map_err(|error| self.failed(&error))
     }
@@ -118,10 +109,7 @@ impl StoreSource<'_> {
 
     /// Returns an error that says `problem` about this store.
     pub(super) fn invalid(self, problem: &str) -> ClientError {
-        ClientError::Config {
-            key: self.prefix.to_owned(),
-            cause: format!("{} {problem}", self.name()),
-        }
+        ClientError::Config { key: self.prefix.to_owned(), cause: format!("{} {problem}", self.name()) }
     }
 
     pub(super) fn failed(self, error: &StoreError) -> ClientError {
@@ -129,10 +117,9 @@ impl StoreSource<'_> {
         let file = shell::quote(&name);
         let store_password = format!("{}.password", self.prefix);
         let (key, cause) = match error {
-            StoreError::Password if self.password.is_none() => (
-                store_password,
-                format!("is not set, but {name} is encrypted"),
-            ),
+            StoreError::Password if self.password.is_none() => {
+                (store_password, format!("is not set, but {name} is encrypted"))
+            }
             StoreError::Password => (
                 store_password,
                 format!(

@@ -6,18 +6,10 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use tokio_rustls::rustls::client::danger::{
-    HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
-};
-use tokio_rustls::rustls::crypto::{
-    WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key,
-};
-use tokio_rustls::rustls::pki_types::{
-    CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime,
-};
-use tokio_rustls::rustls::{
-    CertificateError, DigitallySignedStruct, Error, OtherError, SignatureScheme,
-};
+use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
+use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, SignatureScheme};
 
 use super::chain::{check_chain, check_dates, is_signed_by};
 use super::host_name::check_host;
@@ -46,18 +38,12 @@ impl Verifier {
         algorithms: WebPkiSupportedAlgorithms,
         check_name: bool,
     ) -> Option<Self> {
-        (!readable(&trusted).is_empty()).then_some(Self {
-            trusted,
-            algorithms,
-            check_name,
-        })
+        (!readable(&trusted).is_empty()).then_some(Self { trusted, algorithms, check_name })
     }
 }
 
 fn readable<'a>(list: &'a [CertificateDer<'_>]) -> Vec<Certificate<'a>> {
-    list.iter()
-        .filter_map(|it| Certificate::parse(it))
-        .collect()
+    list.iter().filter_map(|it| Certificate::parse(it)).collect()
 }
 
 fn parse<'a>(bytes: &'a CertificateDer<'_>) -> Result<Certificate<'a>, Error> {
@@ -99,12 +85,7 @@ impl ServerCertVerifier for Verifier {
         let algorithms = offered
             .filter(|(scheme, _)| *scheme == signed.scheme)
             .flat_map(|(_, algorithms)| algorithms.iter().copied());
-        if is_signed_by(
-            &parse(certificate)?,
-            algorithms,
-            message,
-            signed.signature(),
-        ) {
+        if is_signed_by(&parse(certificate)?, algorithms, message, signed.signature()) {
             return Ok(HandshakeSignatureValid::assertion());
         }
         Err(CertificateError::BadSignature.into())

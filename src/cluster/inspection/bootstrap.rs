@@ -50,20 +50,14 @@ pub(crate) fn inspect_bootstrap(bytes: &[u8]) -> BootstrapContents {
         }
         rest = after;
     }
-    metadata_version.map_or(BootstrapContents::NoMetadataVersion, |metadata_version| {
-        BootstrapContents::Readable {
-            metadata_version,
-            corrupt_at,
-        }
+    metadata_version.map_or(BootstrapContents::NoMetadataVersion, |metadata_version| BootstrapContents::Readable {
+        metadata_version,
+        corrupt_at,
     })
 }
 
 /// Decodes each record of a batch. Returns `None` if one is malformed.
-fn read_batch(
-    batch: &UncheckedBatch<'_>,
-    payload: &[u8],
-    metadata_version: &mut Option<i16>,
-) -> Option<()> {
+fn read_batch(batch: &UncheckedBatch<'_>, payload: &[u8], metadata_version: &mut Option<i16>) -> Option<()> {
     let header = batch.header();
     let plain = plain_records(header, payload, limits::BOOTSTRAP_CHECKPOINT.len()).ok()?;
     for record in Records::new(header, &plain) {

@@ -38,38 +38,22 @@ impl Files {
         let mut files = Self::default();
         for (name, bytes) in names_and_sizes.iter().cloned() {
             match PartitionFile::parse(&name) {
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Log,
-                } => files.segments.push(SegmentFile {
-                    name,
-                    base_offset: offset,
-                    bytes,
-                    has_index: false,
-                }),
+                PartitionFile::Segment { offset, kind: FileKind::Log } => {
+                    files.segments.push(SegmentFile { name, base_offset: offset, bytes, has_index: false })
+                }
                 PartitionFile::Segment { offset, kind } => {
                     files.companions.push((offset, kind, name));
                 }
                 PartitionFile::MetadataSnapshot { end_offset, epoch } => {
-                    files.snapshots.push(SnapshotFile {
-                        name,
-                        end_offset,
-                        epoch,
-                        bytes,
-                    });
+                    files.snapshots.push(SnapshotFile { name, end_offset, epoch, bytes });
                 }
                 _ => {}
             }
         }
         files.segments.order_by_key(|segment| segment.base_offset);
-        files
-            .snapshots
-            .order_by_key(|snapshot| (snapshot.end_offset, snapshot.epoch));
+        files.snapshots.order_by_key(|snapshot| (snapshot.end_offset, snapshot.epoch));
         files.companions.sort();
-        let indexes = files
-            .companions
-            .iter()
-            .filter(|(_, kind, _)| *kind == FileKind::Index);
+        let indexes = files.companions.iter().filter(|(_, kind, _)| *kind == FileKind::Index);
         let with_index: BTreeSet<Offset> = indexes.map(|(offset, ..)| *offset).collect();
         for segment in &mut files.segments {
             segment.has_index = with_index.contains(&segment.base_offset);
@@ -83,18 +67,11 @@ impl Files {
     /// cleanly, and deletes it when it truncates. An index without a segment shows that the segment
     /// was removed.
     pub(super) fn beyond(&self, end_offset: Offset) -> Option<(String, Offset)> {
-        let has_segment = |offset| {
-            self.segments
-                .iter()
-                .any(|segment| segment.base_offset == offset)
-        };
-        let found = self
-            .companions
-            .iter()
-            .rfind(|(offset, kind, _)| match kind {
-                FileKind::Snapshot => *offset > end_offset,
-                _ => *offset >= end_offset && !has_segment(*offset),
-            });
+        let has_segment = |offset| self.segments.iter().any(|segment| segment.base_offset == offset);
+        let found = self.companions.iter().rfind(|(offset, kind, _)| match kind {
+            FileKind::Snapshot => *offset > end_offset,
+            _ => *offset >= end_offset && !has_segment(*offset),
+        });
         found.map(|(offset, _, name)| (name.clone(), *offset))
     }
 }

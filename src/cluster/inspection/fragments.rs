@@ -5,9 +5,7 @@ use super::snapshot::FOOTER_BATCH_BYTES;
 use super::walk::{Item, walk};
 use super::{BadKind, SegmentFile, SnapshotFile};
 use crate::format::control_record::ControlType;
-use crate::format::metadata_record::{
-    MetadataRecord, Voter, decode_snapshot_header, decode_voters,
-};
+use crate::format::metadata_record::{MetadataRecord, Voter, decode_snapshot_header, decode_voters};
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::Batch;
 use crate::terms::{LeaderEpoch, Offset, Timestamp, limits};
@@ -41,8 +39,7 @@ impl Contents {
                     Some(Ok(ControlType::SnapshotFooter)) => self.has_footer = true,
                     _ => {}
                 }
-            } else if !MetadataRecord::decode_type(value).is_ok_and(|kind| kind.key == NO_OP_RECORD)
-            {
+            } else if !MetadataRecord::decode_type(value).is_ok_and(|kind| kind.key == NO_OP_RECORD) {
                 self.values.push(value.to_vec());
             }
         }
@@ -59,9 +56,7 @@ pub(super) fn read_snapshot<E>(
     walk(file.bytes, read, |position, item| match item {
         Item::Batch(batch) => contents.add(batch),
         Item::Bad(_) if contents.has_footer => {}
-        Item::Bad(bad)
-            if bad.batch_bytes == Some(FOOTER_BATCH_BYTES) && position + bad.len == file.bytes =>
-        {
+        Item::Bad(bad) if bad.batch_bytes == Some(FOOTER_BATCH_BYTES) && position + bad.len == file.bytes => {
             contents.has_footer = true;
         }
         Item::Bad(_) => has_loss = true,
@@ -117,11 +112,7 @@ impl Fragments {
         segments: &[SegmentFile],
         read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
     ) -> Result<Self, E> {
-        let mut this = Self {
-            all: Vec::new(),
-            bad_tail: None,
-            timestamp: Timestamp::NONE,
-        };
+        let mut this = Self { all: Vec::new(), bad_tail: None, timestamp: Timestamp::NONE };
         for segment in segments {
             // The checksum does not cover a base offset, so one is believed only if the next batch continues it.
             let (mut expected, mut claimed) = (Some(segment.base_offset), segment.base_offset);
@@ -157,13 +148,7 @@ impl Fragments {
             Some(last) if is_idle && last.epoch == epoch && last.next_offset == offset => {
                 last.next_offset = end;
             }
-            _ => self.all.push(Fragment {
-                epoch,
-                offset,
-                batch_end: end,
-                next_offset: end,
-                contents,
-            }),
+            _ => self.all.push(Fragment { epoch, offset, batch_end: end, next_offset: end, contents }),
         }
     }
 }

@@ -22,10 +22,7 @@ pub(super) struct IndexOrder {
 impl IndexOrder {
     pub(super) fn add(&mut self, position: u64, header: &BatchHeader) {
         let offset = header.last_offset();
-        if self
-            .max_timestamp
-            .is_none_or(|(max, _)| header.max_timestamp > max)
-        {
+        if self.max_timestamp.is_none_or(|(max, _)| header.max_timestamp > max) {
             self.max_timestamp = Some((header.max_timestamp, offset));
         }
         if position - self.last_entry_position > INDEX_INTERVAL_BYTES {

@@ -18,10 +18,7 @@ pub(super) struct Loader {
 
 impl Loader {
     pub(super) fn new() -> Self {
-        Self {
-            fold: ImageFold::traced(),
-            replayed: Replayed::default(),
-        }
+        Self { fold: ImageFold::traced(), replayed: Replayed::default() }
     }
 
     pub(super) fn snapshot_batch(&mut self, file: &str, position: u64, batch: &Batch<'_>) {
@@ -30,13 +27,7 @@ impl Loader {
     }
 
     /// Replays a batch of the log that belongs at `offset`.
-    pub(super) fn log_batch(
-        &mut self,
-        file: &str,
-        position: u64,
-        offset: Offset,
-        batch: &Batch<'_>,
-    ) {
+    pub(super) fn log_batch(&mut self, file: &str, position: u64, offset: Offset, batch: &Batch<'_>) {
         self.replayed.has_log_records |= !batch.header().attributes.is_control();
         self.fold.replay_batch(batch, offset);
         self.collect(file, position, Some(batch.header().max_timestamp));
@@ -46,11 +37,7 @@ impl Loader {
     fn collect(&mut self, file: &str, position: u64, at: Option<Timestamp>) {
         let replayed = &mut self.replayed;
         for (offset, event) in self.fold.take_events() {
-            let place = || BatchLocation {
-                file: file.to_owned(),
-                position,
-                offset,
-            };
+            let place = || BatchLocation { file: file.to_owned(), position, offset };
             match event {
                 ReplayEvent::Limit(limit) => replayed.new_limits.extend(at.map(|at| (at, limit))),
                 ReplayEvent::Duplicate(name) => {
@@ -59,18 +46,11 @@ impl Loader {
                 ReplayEvent::Fault(fault) => {
                     replayed.fault.get_or_insert_with(|| (place(), fault));
                 }
-                ReplayEvent::Feature { name, level }
-                    if replayed.feature_records.len() < MAX_REMEMBERED =>
-                {
-                    replayed
-                        .feature_records
-                        .entry((name, level))
-                        .or_insert_with(place);
+                ReplayEvent::Feature { name, level } if replayed.feature_records.len() < MAX_REMEMBERED => {
+                    replayed.feature_records.entry((name, level)).or_insert_with(place);
                 }
                 ReplayEvent::FirstOfType(kind) if replayed.record_types.len() < MAX_REMEMBERED => {
-                    replayed
-                        .record_types
-                        .insert((kind.key, kind.version), place());
+                    replayed.record_types.insert((kind.key, kind.version), place());
                 }
                 ReplayEvent::Feature { .. } | ReplayEvent::FirstOfType(_) => {}
             }

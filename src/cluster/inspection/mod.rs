@@ -171,16 +171,12 @@ pub(crate) struct ReadFailure {
 impl LogInspection {
     /// Returns the end offset of the newest snapshot, or 0 without one.
     pub(crate) fn snapshot_end(&self) -> Offset {
-        self.snapshots
-            .last()
-            .map_or(Offset::ZERO, |newest| newest.end_offset)
+        self.snapshots.last().map_or(Offset::ZERO, |newest| newest.end_offset)
     }
 
     /// Returns whether the newest snapshot covers all offsets of `damage`.
     pub(crate) fn is_covered(&self, damage: &Damage) -> bool {
-        damage
-            .next_offset
-            .is_some_and(|next| next <= self.snapshot_end())
+        damage.next_offset.is_some_and(|next| next <= self.snapshot_end())
     }
 
     /// Returns the first segment if it begins after the end of the newest snapshot.
@@ -205,9 +201,7 @@ impl LogInspection {
     fn loads_all_up_to(&self, end_offset: Offset) -> bool {
         let is_harmless = |damage: &Damage| match damage.kind {
             DamageKind::Gap => self.is_covered(damage),
-            DamageKind::Bytes(bad) => {
-                bad.kind == BadKind::Incomplete && damage.next_offset.is_none()
-            }
+            DamageKind::Bytes(bad) => bad.kind == BadKind::Incomplete && damage.next_offset.is_none(),
             _ => false,
         };
         self.snapshot_damage.is_none()
@@ -267,10 +261,7 @@ fn inspect_files<E>(
     {
         // A follower stopped between downloading a snapshot and emptying its outdated log. Kafka
         // empties that log at startup.
-        let without_log = Files {
-            snapshots: files.snapshots.clone(),
-            ..Files::default()
-        };
+        let without_log = Files { snapshots: files.snapshots.clone(), ..Files::default() };
         return inspect_files(&without_log, read);
     }
     inspection.file_beyond_end = files.beyond(inspection.end_offset);
@@ -298,45 +289,27 @@ mod tests {
 
     /// Returns the files of a real node's metadata log.
     fn real_log() -> BTreeMap<String, Vec<u8>> {
-        let archive = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/tests/golden/damaged-metadata/combined-4.4.0.tar.zst"
-        );
+        let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/damaged-metadata/combined-4.4.0.tar.zst");
         let folder = tempfile::tempdir().unwrap();
         crate::disk::unpack(&std::fs::read(archive).unwrap(), folder.path()).unwrap();
         let entries = std::fs::read_dir(folder.path().join("data1/__cluster_metadata-0")).unwrap();
         let files = entries.map(Result::unwrap).map(|entry| {
             let name = entry.file_name().into_string().unwrap();
-            let bytes = if name.ends_with("index") {
-                Vec::new()
-            } else {
-                std::fs::read(entry.path()).unwrap()
-            };
+            let bytes = if name.ends_with("index") { Vec::new() } else { std::fs::read(entry.path()).unwrap() };
             (name, bytes)
         });
         files.collect()
     }
 
-    static REAL_LOG: std::sync::LazyLock<BTreeMap<String, Vec<u8>>> =
-        std::sync::LazyLock::new(real_log);
+    static REAL_LOG: std::sync::LazyLock<BTreeMap<String, Vec<u8>>> = std::sync::LazyLock::new(real_log);
 
     fn window(bytes: &[u8], position: u64, count: usize) -> Vec<u8> {
-        bytes
-            .iter()
-            .skip(usize::try_from(position).unwrap())
-            .take(count)
-            .copied()
-            .collect()
+        bytes.iter().skip(usize::try_from(position).unwrap()).take(count).copied().collect()
     }
 
     /// Returns the results of the inspection, and the name of each file for each read.
-    fn inspected(
-        files: &BTreeMap<String, Vec<u8>>,
-    ) -> (LogInspection, Option<FoldedDir>, Vec<String>) {
-        let sizes: Vec<_> = files
-            .iter()
-            .map(|(name, bytes)| (name.clone(), bytes.len() as u64))
-            .collect();
+    fn inspected(files: &BTreeMap<String, Vec<u8>>) -> (LogInspection, Option<FoldedDir>, Vec<String>) {
+        let sizes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), bytes.len() as u64)).collect();
         let mut reads = Vec::new();
         let Ok((inspection, folded)) = inspect::<Infallible>(&sizes, |name, position, count| {
             reads.push(name.to_owned());
@@ -346,9 +319,7 @@ mod tests {
     }
 
     fn segment_names() -> Vec<String> {
-        let names = REAL_LOG
-            .keys()
-            .filter(|name| PartitionFile::parse(name).is_log());
+        let names = REAL_LOG.keys().filter(|name| PartitionFile::parse(name).is_log());
         names.cloned().collect()
     }
 
@@ -362,9 +333,8 @@ mod tests {
     #[test]
     fn an_intact_log_gives_the_same_image_as_a_fold() {
         let names: Vec<String> = REAL_LOG.keys().cloned().collect();
-        let Ok(expected) = fold_dir::<Infallible>(&names, None, |name, position, count| {
-            Ok(window(&REAL_LOG[name], position, count))
-        });
+        let Ok(expected) =
+            fold_dir::<Infallible>(&names, None, |name, position, count| Ok(window(&REAL_LOG[name], position, count)));
         assert!(expected.is_some());
         assert_eq!(inspected(&REAL_LOG).1, expected);
     }

@@ -14,9 +14,7 @@ use super::{BadKind, SegmentFile, SnapshotFile};
 use crate::cluster::MetadataImage;
 use crate::cluster::release_support::{METADATA_VERSION, newest_record_version};
 use crate::format::file_name::DELETED_SUFFIX;
-use crate::format::metadata_record::{
-    BrokerIds, ConfigRecord, MetadataRecord, ResourceType, Voter,
-};
+use crate::format::metadata_record::{BrokerIds, ConfigRecord, MetadataRecord, ResourceType, Voter};
 use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Order, Timestamp, Uuid};
 
 /// A position in a log. As in a Raft election, the higher epoch is newer, and then the higher offset.
@@ -29,10 +27,7 @@ pub(crate) struct LogEnd {
 
 impl LogEnd {
     fn of(epoch: LeaderEpoch, offset: Offset) -> Self {
-        Self {
-            epoch: epoch.0,
-            offset,
-        }
+        Self { epoch: epoch.0, offset }
     }
 }
 
@@ -96,14 +91,8 @@ impl ReadableRecords {
     ) -> Result<Self, E> {
         let files = Files::sort(names_and_sizes);
         let mut records = Self::replay(&files, &[], &mut read)?;
-        if let Some(first) = files
-            .segments
-            .first()
-            .filter(|it| it.base_offset > Offset::ZERO)
-            && let Some(oldest) = files
-                .snapshots
-                .iter()
-                .find(|it| it.end_offset >= first.base_offset)
+        if let Some(first) = files.segments.first().filter(|it| it.base_offset > Offset::ZERO)
+            && let Some(oldest) = files.snapshots.iter().find(|it| it.end_offset >= first.base_offset)
         {
             // A running node may have just deleted it.
             let taken = snapshot_time(oldest, &mut read).ok().flatten();
@@ -119,13 +108,8 @@ impl ReadableRecords {
 
     /// Reads a metadata log from the names and the bytes of its files.
     pub(crate) fn of_files(files: &[(String, Vec<u8>)]) -> Self {
-        let sizes: Vec<_> = files
-            .iter()
-            .map(|(name, bytes)| (name.clone(), bytes.len() as u64))
-            .collect();
-        let Ok(records) = Self::read(&sizes, |name, position, count| {
-            read_from(files, name, position, count)
-        });
+        let sizes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), bytes.len() as u64)).collect();
+        let Ok(records) = Self::read(&sizes, |name, position, count| read_from(files, name, position, count));
         records
     }
 
@@ -136,9 +120,7 @@ impl ReadableRecords {
 
     /// Returns whether a record after the last lost one sets `key` of `topic`.
     pub(crate) fn is_set_after_loss(&self, topic: &str, key: &str) -> bool {
-        self.set_after_loss
-            .get(topic)
-            .is_some_and(|keys| keys.contains(key))
+        self.set_after_loss.get(topic).is_some_and(|keys| keys.contains(key))
     }
 
     /// Notes deletions and reassignments. A snapshot does not name them, but their stray dirs can still be on disk.
@@ -168,11 +150,7 @@ impl ReadableRecords {
                         earlier.later_epochs += i32::from(change.leader.is_some());
                     }
                     if let Some((time, replicas)) = contents.time.zip(change.replicas) {
-                        let entry = ReplicaChange {
-                            time,
-                            replicas,
-                            later_epochs: 0,
-                        };
+                        let entry = ReplicaChange { time, replicas, later_epochs: 0 };
                         self.reassignments.entry(key).or_default().push(entry);
                     }
                 }
@@ -214,8 +192,7 @@ impl ReadableRecords {
             break;
         }
         let mut log = Fragments::read(&files.segments, &mut read)?;
-        let is_after_base =
-            |it: &Fragment| it.next_offset > base.offset && it.epoch.0 >= base.epoch;
+        let is_after_base = |it: &Fragment| it.next_offset > base.offset && it.epoch.0 >= base.epoch;
         replay.records.note_history(&log.all, base.offset);
         let mut truncated = Fragments::read(deleted, &mut read)?.all;
         truncated.retain(is_after_base);
@@ -225,9 +202,7 @@ impl ReadableRecords {
             log.all.order_by_key(|it| (it.epoch, it.offset));
         }
         for fragment in log.all {
-            while let Some((file, contents)) =
-                damaged.pop_if(|(file, _)| file.end_offset <= fragment.offset)
-            {
+            while let Some((file, contents)) = damaged.pop_if(|(file, _)| file.end_offset <= fragment.offset) {
                 replay.damaged_snapshot(file, contents);
             }
             replay.fragment(fragment, base.offset);
@@ -253,10 +228,7 @@ impl ReadableRecords {
 }
 
 /// Reads a range of the file `name` among `files`.
-#[expect(
-    clippy::unnecessary_wraps,
-    reason = "the readers of a log take a function that can fail"
-)]
+#[expect(clippy::unnecessary_wraps, reason = "the readers of a log take a function that can fail")]
 pub(crate) fn read_from(
     files: &[(String, Vec<u8>)],
     name: &str,
@@ -371,19 +343,13 @@ impl Replay {
                 let is_repeated = records.image.topic_name(*topic_id).is_some();
                 if let Some(first) = older.filter(|_| !is_repeated || records.losses.is_empty()) {
                     let (name, second) = (name.clone(), *topic_id);
-                    records.created_twice.push(CreatedTwice {
-                        name,
-                        first,
-                        second,
-                    });
+                    records.created_twice.push(CreatedTwice { name, first, second });
                 }
                 if is_repeated {
                     return;
                 }
                 if let Some(topic_id) = older {
-                    records
-                        .image
-                        .apply(MetadataRecord::RemoveTopic { topic_id });
+                    records.image.apply(MetadataRecord::RemoveTopic { topic_id });
                     records.deleted_topics.insert(topic_id);
                     fits = false;
                 }
@@ -396,10 +362,7 @@ impl Replay {
             MetadataRecord::Config(config)
                 if config.resource_type == ResourceType::Topic && !records.losses.is_empty() =>
             {
-                let keys = records
-                    .set_after_loss
-                    .entry(config.resource_name.clone())
-                    .or_default();
+                let keys = records.set_after_loss.entry(config.resource_name.clone()).or_default();
                 keys.insert(config.key.clone());
             }
             _ => {}
@@ -420,10 +383,7 @@ impl Replay {
 
 /// Removes the settings that an earlier topic left under `name` because its own record is lost.
 fn remove_configs(image: &mut MetadataImage, name: &str) {
-    let keys: Vec<String> = image
-        .topic_configs(name)
-        .map(|(key, _)| key.to_owned())
-        .collect();
+    let keys: Vec<String> = image.topic_configs(name).map(|(key, _)| key.to_owned()).collect();
     for key in keys {
         image.apply(MetadataRecord::Config(ConfigRecord {
             resource_type: ResourceType::Topic,
@@ -440,10 +400,7 @@ fn decode(value: &[u8]) -> Result<MetadataRecord, String> {
     let kind = MetadataRecord::decode_type(value).map_err(malformed)?;
     let newest = newest_record_version(KafkaVersion::NEWEST_KNOWN, kind.key);
     if newest.is_none_or(|newest| kind.version > u32::from(newest)) {
-        return Err(format!(
-            "has type {} and version {}, which krescue does not know",
-            kind.key, kind.version
-        ));
+        return Err(format!("has type {} and version {}, which krescue does not know", kind.key, kind.version));
     }
     MetadataRecord::decode(value).map_err(malformed)
 }
@@ -455,9 +412,7 @@ fn is_lasting(record: &MetadataRecord, image: &MetadataImage) -> bool {
         | MetadataRecord::FenceBroker { .. }
         | MetadataRecord::BrokerRegistrationChange(_) => false,
         MetadataRecord::PartitionChange(change) => {
-            let topic = image
-                .topic_name(change.topic_id)
-                .and_then(|name| image.topic(name));
+            let topic = image.topic_name(change.topic_id).and_then(|name| image.topic(name));
             let partition = topic.and_then(|topic| topic.partitions.get(change.partition));
             change.replicas.is_some() || partition.is_none_or(|it| it.replicas.len() > 1)
         }

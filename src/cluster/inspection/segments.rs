@@ -26,9 +26,7 @@ pub(super) fn scan<E>(
         inspection,
         loader,
         snapshot_end,
-        next_offset: segments
-            .first()
-            .map_or(snapshot_end, |first| first.base_offset),
+        next_offset: segments.first().map_or(snapshot_end, |first| first.base_offset),
         jump: None,
         open_damage: None,
         is_after_bad_bytes: false,
@@ -54,11 +52,7 @@ struct Location<'a> {
 
 impl Location<'_> {
     fn place(self) -> BatchLocation {
-        BatchLocation {
-            file: self.segment.name.clone(),
-            position: self.position,
-            offset: self.offset,
-        }
+        BatchLocation { file: self.segment.name.clone(), position: self.position, offset: self.offset }
     }
 }
 
@@ -125,18 +119,10 @@ impl<'a> Scan<'a> {
         let base = segment.base_offset;
         self.skips_segment = false;
         self.end_bad_bytes(base);
-        let at = Location {
-            segment,
-            position: 0,
-            offset: self.next_offset,
-        };
+        let at = Location { segment, position: 0, offset: self.next_offset };
         if base > self.next_offset {
             let is_at_end = is_last && segment.bytes == 0;
-            let kind = if is_at_end {
-                DamageKind::GapAtEnd
-            } else {
-                DamageKind::Gap
-            };
+            let kind = if is_at_end { DamageKind::GapAtEnd } else { DamageKind::Gap };
             self.add(at, Some(base), kind);
         } else if base < self.next_offset {
             let kind = DamageKind::BaseOffset {
@@ -149,35 +135,17 @@ impl<'a> Scan<'a> {
         self.next_offset = base;
     }
 
-    fn batch(
-        &mut self,
-        segment: &'a SegmentFile,
-        position: u64,
-        batch: &Batch<'_>,
-        is_segment_covered: bool,
-    ) {
+    fn batch(&mut self, segment: &'a SegmentFile, position: u64, batch: &Batch<'_>, is_segment_covered: bool) {
         let header = batch.header();
         self.end_bad_bytes(header.base_offset);
         self.resolve_jump(Some(header.base_offset));
-        let at = Location {
-            segment,
-            position,
-            offset: self.next_offset,
-        };
+        let at = Location { segment, position, offset: self.next_offset };
         self.next_offset = at.offset.plus(i64::from(header.last_offset_delta) + 1);
         if header.base_offset != at.offset {
-            self.jump = Some(Jump {
-                at,
-                header: *header,
-                is_segment_covered,
-            });
+            self.jump = Some(Jump { at, header: *header, is_segment_covered });
         }
         if header.magic != MAGIC {
-            self.add(
-                at,
-                Some(self.next_offset),
-                DamageKind::NewerMagic(header.magic),
-            );
+            self.add(at, Some(self.next_offset), DamageKind::NewerMagic(header.magic));
         }
         if at.offset == self.snapshot_end {
             self.inspection.first_after_snapshot = Some(at.place());
@@ -186,8 +154,7 @@ impl<'a> Scan<'a> {
         if self.is_kept() {
             self.check_epoch(at, header.partition_leader_epoch);
             if is_after_snapshot {
-                self.loader
-                    .log_batch(&segment.name, position, at.offset, batch);
+                self.loader.log_batch(&segment.name, position, at.offset, batch);
             }
         } else if let Some(truncation) = &mut self.inspection.truncation {
             truncation.is_at_end = false;
@@ -197,23 +164,13 @@ impl<'a> Scan<'a> {
         }
     }
 
-    fn bad_bytes(
-        &mut self,
-        segment: &'a SegmentFile,
-        position: u64,
-        bad: BadBytes,
-        later_segments: usize,
-    ) {
+    fn bad_bytes(&mut self, segment: &'a SegmentFile, position: u64, bad: BadBytes, later_segments: usize) {
         self.resolve_jump(None);
         self.is_after_bad_bytes = true;
         if self.skips_segment {
             return;
         }
-        let at = Location {
-            segment,
-            position,
-            offset: self.next_offset,
-        };
+        let at = Location { segment, position, offset: self.next_offset };
         let is_first = self.inspection.truncation.is_none();
         // Kafka recovers a segment without an index in an earlier step, which keeps the later segments.
         let truncates_log = segment.has_index || later_segments == 0;
@@ -252,29 +209,19 @@ impl<'a> Scan<'a> {
 
     /// Classifies the pending jump, given the offset of the batch or segment that follows it.
     fn resolve_jump(&mut self, following: Option<Offset>) {
-        let Some(Jump {
-            at,
-            header,
-            is_segment_covered,
-        }) = self.jump.take()
-        else {
+        let Some(Jump { at, header, is_segment_covered }) = self.jump.take() else {
             return;
         };
         let found = header.base_offset;
         let relative = header.last_offset().0.checked_sub(at.segment.base_offset.0);
-        let fits_segment =
-            relative.is_some_and(|relative| (0..=i64::from(i32::MAX)).contains(&relative));
+        let fits_segment = relative.is_some_and(|relative| (0..=i64::from(i32::MAX)).contains(&relative));
         let is_continued = following == Some(header.next_offset());
         if is_continued && found > at.offset && fits_segment {
             self.add(at, Some(found), DamageKind::Gap);
         } else {
             let highest = self.next_offset.max(header.next_offset());
             let is_replayed = !is_segment_covered && highest > self.snapshot_end;
-            let kind = DamageKind::BaseOffset {
-                found,
-                fits_segment,
-                is_replayed,
-            };
+            let kind = DamageKind::BaseOffset { found, fits_segment, is_replayed };
             self.add(at, Some(self.next_offset), kind);
         }
         if is_continued {
@@ -285,8 +232,7 @@ impl<'a> Scan<'a> {
     /// Records that Kafka empties `segment` because it cannot rebuild the segment's indexes.
     fn empty_segment(&mut self, segment: &SegmentFile, later_segments: usize, is_covered: bool) {
         let cause = self.inspection.damage.iter().position(|damage| {
-            damage.place.file == segment.name
-                && matches!(damage.kind, DamageKind::BaseOffset { .. })
+            damage.place.file == segment.name && matches!(damage.kind, DamageKind::BaseOffset { .. })
         });
         match (&mut self.inspection.truncation, cause) {
             (Some(truncation), _) => truncation.may_lose_more |= !is_covered,
@@ -318,23 +264,14 @@ impl<'a> Scan<'a> {
         }
         // The batch to blame is the one whose removal restores the order.
         if before.is_none_or(|before| before <= epoch) {
-            self.add(
-                previous_at,
-                Some(at.offset),
-                DamageKind::LeaderEpoch(previous),
-            );
+            self.add(previous_at, Some(at.offset), DamageKind::LeaderEpoch(previous));
         } else {
             self.add(at, Some(self.next_offset), DamageKind::LeaderEpoch(epoch));
         }
     }
 
     /// Records damage, unless enough of the same kind is recorded. Returns its index.
-    fn add(
-        &mut self,
-        at: Location<'_>,
-        next_offset: Option<Offset>,
-        kind: DamageKind,
-    ) -> Option<usize> {
+    fn add(&mut self, at: Location<'_>, next_offset: Option<Offset>, kind: DamageKind) -> Option<usize> {
         let is_covered = next_offset.unwrap_or(at.offset.plus(1)) <= self.snapshot_end;
         let similar = self.inspection.damage.iter().filter(|other| {
             std::mem::discriminant(&other.kind) == std::mem::discriminant(&kind)
@@ -349,11 +286,7 @@ impl<'a> Scan<'a> {
 
     fn push(&mut self, at: Location<'_>, next_offset: Option<Offset>, kind: DamageKind) -> usize {
         let place = at.place();
-        self.inspection.damage.push(Damage {
-            place,
-            next_offset,
-            kind,
-        });
+        self.inspection.damage.push(Damage { place, next_offset, kind });
         self.inspection.damage.len() - 1
     }
 }
@@ -366,9 +299,7 @@ fn count_lost(truncation: &mut Truncation, batch: &Batch<'_>) {
     for record in Records::new(batch.header(), batch.payload()) {
         let value = record.ok().and_then(|record| record.value);
         match MetadataRecord::decode(value.unwrap_or_default()) {
-            Ok(MetadataRecord::Other(RecordType {
-                key: NO_OP_RECORD, ..
-            })) => continue,
+            Ok(MetadataRecord::Other(RecordType { key: NO_OP_RECORD, .. })) => continue,
             Ok(MetadataRecord::Topic { name, .. }) => truncation.lost_topics.push(name),
             _ => {}
         }

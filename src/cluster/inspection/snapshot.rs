@@ -47,9 +47,7 @@ pub(super) fn load<E>(
             Item::Batch(batch) if batch.header().magic != MAGIC => {
                 SnapshotFault::Corrupt(BadKind::Magic(batch.header().magic))
             }
-            Item::Batch(batch)
-                if position == 0 && control_type(batch) != Some(ControlType::SnapshotHeader) =>
-            {
+            Item::Batch(batch) if position == 0 && control_type(batch) != Some(ControlType::SnapshotHeader) => {
                 SnapshotFault::NoHeader
             }
             Item::Batch(batch) => {
@@ -59,26 +57,15 @@ pub(super) fn load<E>(
             Item::Bad(bad) if !bad.looks_like_end => SnapshotFault::Corrupt(bad.kind),
             Item::Bad(_) if position == 0 => SnapshotFault::NoHeader,
             Item::Bad(bad) => {
-                let is_footer = bad.batch_bytes == Some(FOOTER_BATCH_BYTES)
-                    && position + bad.len == snapshot.bytes;
-                if has_footer || is_footer {
-                    SnapshotFault::RaggedEnd
-                } else {
-                    SnapshotFault::Incomplete
-                }
+                let is_footer = bad.batch_bytes == Some(FOOTER_BATCH_BYTES) && position + bad.len == snapshot.bytes;
+                if has_footer || is_footer { SnapshotFault::RaggedEnd } else { SnapshotFault::Incomplete }
             }
         };
         damage = Some(SnapshotDamage { position, fault });
     })?;
-    loader
-        .fold
-        .end_snapshot(snapshot.end_offset, snapshot.epoch);
+    loader.fold.end_snapshot(snapshot.end_offset, snapshot.epoch);
     let position = snapshot.bytes;
-    let fault = if position == 0 {
-        SnapshotFault::Empty
-    } else {
-        SnapshotFault::Incomplete
-    };
+    let fault = if position == 0 { SnapshotFault::Empty } else { SnapshotFault::Incomplete };
     Ok(damage.or((!has_footer).then_some(SnapshotDamage { position, fault })))
 }
 

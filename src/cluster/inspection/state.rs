@@ -7,9 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::cluster::release_support::{KRAFT_VERSION, METADATA_VERSION};
 use crate::cluster::{MetadataImage, PartitionImage};
-use crate::format::metadata_record::{
-    MetadataRecord, PartitionRecord, QuotaEntity, ResourceType, Transition, encode,
-};
+use crate::format::metadata_record::{MetadataRecord, PartitionRecord, QuotaEntity, ResourceType, Transition, encode};
 use crate::format::{Cursor, FormatError};
 use crate::terms::{Order, Uuid};
 
@@ -38,11 +36,7 @@ pub(crate) struct State {
 
 impl State {
     /// Applies `record`, which was decoded from `value`.
-    pub(super) fn apply(
-        &mut self,
-        record: &MetadataRecord,
-        value: Vec<u8>,
-    ) -> Result<(), FormatError> {
+    pub(super) fn apply(&mut self, record: &MetadataRecord, value: Vec<u8>) -> Result<(), FormatError> {
         match record {
             MetadataRecord::RegisterBroker(broker) => {
                 self.brokers.insert(broker.broker_id, vec![value]);
@@ -63,10 +57,7 @@ impl State {
                 set(&mut self.quotas, key, it.value.is_some().then_some(value));
             }
             MetadataRecord::Partition(it) => {
-                self.set_transition(
-                    (it.topic_id, it.partition),
-                    Transition::of_partition(&value)?,
-                );
+                self.set_transition((it.topic_id, it.partition), Transition::of_partition(&value)?);
             }
             MetadataRecord::PartitionChange(it) => {
                 let key = (it.topic_id, it.partition);
@@ -107,10 +98,7 @@ impl State {
             // UserScramCredential and its removal: the user, then the mechanism.
             11 | 22 => {
                 let user = fields.compact_string()?.as_bytes();
-                (
-                    AccessKind::ScramCredential,
-                    [user, fields.bytes(1)?].concat(),
-                )
+                (AccessKind::ScramCredential, [user, fields.bytes(1)?].concat())
             }
             // DelegationToken and its removal.
             10 | 26 => {
@@ -121,10 +109,7 @@ impl State {
                     fields.compact_array(Cursor::compact_string)?;
                     fields.bytes(24)?;
                 }
-                (
-                    AccessKind::DelegationToken,
-                    fields.compact_string()?.as_bytes().to_vec(),
-                )
+                (AccessKind::DelegationToken, fields.compact_string()?.as_bytes().to_vec())
             }
             // ProducerIds: a broker's id and epoch, then the next producer id.
             15 => {
@@ -155,14 +140,8 @@ impl State {
 
     /// Returns the migration state, the quotas, what grants access, and the configs of anything but topics whose key
     /// `is_kept`.
-    pub(crate) fn settings<'a>(
-        &'a self,
-        is_kept: impl Fn(&str) -> bool + 'a,
-    ) -> impl Iterator<Item = Vec<u8>> + 'a {
-        let configs = self
-            .configs
-            .iter()
-            .filter(move |((.., key), _)| is_kept(key));
+    pub(crate) fn settings<'a>(&'a self, is_kept: impl Fn(&str) -> bool + 'a) -> impl Iterator<Item = Vec<u8>> + 'a {
+        let configs = self.configs.iter().filter(move |((.., key), _)| is_kept(key));
         (self.migration.iter())
             .chain(configs.map(|(_, value)| value))
             .chain(self.quotas.values())
@@ -173,26 +152,16 @@ impl State {
     /// Returns the records of a snapshot of `image` and this state, apart from the next producer id.
     pub(crate) fn snapshot_values(&self, image: &MetadataImage) -> Vec<Vec<u8>> {
         let mut values = feature_values(image.features());
-        let nodes = self
-            .brokers
-            .values()
-            .flatten()
-            .chain(self.controllers.values());
+        let nodes = self.brokers.values().flatten().chain(self.controllers.values());
         values.extend(nodes.cloned());
         let none = Transition::default();
         for (name, topic) in image.topics() {
             let id = topic.topic_id;
             values.push(encode::topic(name, id));
-            values.extend(
-                topic
-                    .partitions
-                    .numbered()
-                    .iter()
-                    .map(|(number, partition)| {
-                        let transition = self.transitions.get(&(id, *number)).unwrap_or(&none);
-                        encode::partition(&record_of(id, *number, partition), transition)
-                    }),
-            );
+            values.extend(topic.partitions.numbered().iter().map(|(number, partition)| {
+                let transition = self.transitions.get(&(id, *number)).unwrap_or(&none);
+                encode::partition(&record_of(id, *number, partition), transition)
+            }));
             let configs = image.topic_configs(name);
             values.extend(configs.map(|(key, value)| encode::topic_config(name, key, value)));
         }
@@ -206,9 +175,7 @@ pub(crate) fn feature_values<'a>(levels: impl Iterator<Item = (&'a str, i16)>) -
     let mut levels: Vec<_> = levels.filter(|(name, _)| *name != KRAFT_VERSION).collect();
     levels.order_by_key(|(name, _)| *name != METADATA_VERSION);
     let levels = levels.into_iter();
-    levels
-        .map(|(name, level)| encode::feature_level(name, level))
-        .collect()
+    levels.map(|(name, level)| encode::feature_level(name, level)).collect()
 }
 
 fn set<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) {

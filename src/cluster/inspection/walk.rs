@@ -2,9 +2,7 @@
 
 use crate::cluster::metadata_dir::WINDOW;
 use crate::format::batch::{FrameEnd, LOG_OVERHEAD, frame};
-use crate::format::record_batch::{
-    Batch, BatchError, BatchHeader, HEADER_LEN, MAGIC, UncheckedBatch, crc_matches,
-};
+use crate::format::record_batch::{Batch, BatchError, BatchHeader, HEADER_LEN, MAGIC, UncheckedBatch, crc_matches};
 use crate::format::zeros::are_zeros;
 use crate::terms::limits;
 
@@ -62,12 +60,7 @@ pub(super) fn walk<E>(
     read: impl FnMut(u64, usize) -> Result<Vec<u8>, E>,
     mut visit: impl FnMut(u64, Item<'_>),
 ) -> Result<(), E> {
-    let mut file = Window {
-        read,
-        len,
-        start: 0,
-        bytes: Vec::new(),
-    };
+    let mut file = Window { read, len, start: 0, bytes: Vec::new() };
     let mut position = 0;
     while position < len {
         let kind = match frame(file.at(position, HEADER_LEN)?, len - position) {
@@ -87,10 +80,7 @@ pub(super) fn walk<E>(
         let end = file.next_batch(position + 1)?;
         let range = file.at(position, capped(end - position))?;
         let range = range.get(..capped(end - position)).unwrap_or(range);
-        visit(
-            position,
-            Item::Bad(classify(kind, range, end - position, end == len)),
-        );
+        visit(position, Item::Bad(classify(kind, range, end - position, end == len)));
         position = end;
     }
     Ok(())
@@ -110,8 +100,7 @@ fn classify(kind: BadKind, range: &[u8], len: u64, reaches_end: bool) -> BadByte
     };
     let is_incomplete = refined == BadKind::Incomplete;
     let length = range.get(8..).and_then(<[u8]>::first_chunk);
-    let declared =
-        length.map(|length| u64::from(u32::from_be_bytes(*length)) + LOG_OVERHEAD as u64);
+    let declared = length.map(|length| u64::from(u32::from_be_bytes(*length)) + LOG_OVERHEAD as u64);
     let header = BatchHeader::decode(range).filter(|_| is_incomplete);
     BadBytes {
         kind: refined,
@@ -123,9 +112,7 @@ fn classify(kind: BadKind, range: &[u8], len: u64, reaches_end: bool) -> BadByte
 }
 
 fn capped(bytes: u64) -> usize {
-    usize::try_from(bytes)
-        .unwrap_or(limits::METADATA_BATCH.len())
-        .min(limits::METADATA_BATCH.len())
+    usize::try_from(bytes).unwrap_or(limits::METADATA_BATCH.len()).min(limits::METADATA_BATCH.len())
 }
 
 /// A file that is read through one large buffer.
@@ -145,10 +132,7 @@ impl<E, R: FnMut(u64, usize) -> Result<Vec<u8>, E>> Window<R> {
             self.bytes = (self.read)(position, count.max(WINDOW))?;
             self.start = position;
         }
-        Ok(self
-            .bytes
-            .get(capped(position - self.start)..)
-            .unwrap_or_default())
+        Ok(self.bytes.get(capped(position - self.start)..).unwrap_or_default())
     }
 
     #[inline]

@@ -49,21 +49,14 @@ impl Dashboard {
         let is_running = self.inspection.is_some() && !self.is_broker_down();
         let seen = self.changes.modified.as_ref();
         if seen.is_some_and(|seen| seen.differs_from(modified, is_running)) {
-            self.inspect_changed_host(if is_running {
-                MIN_INTERVAL_RUNNING
-            } else {
-                MIN_INTERVAL
-            });
+            self.inspect_changed_host(if is_running { MIN_INTERVAL_RUNNING } else { MIN_INTERVAL });
         }
     }
 
     /// Runs the rules of a stopped broker again if that is due. They see what no mtime shows: a free port, a new owner
     /// of a file, a higher limit, or a startup that failed between two polls.
     pub(super) fn poll_rules(&mut self) {
-        let is_due = self
-            .changes
-            .rules_due
-            .is_some_and(|at| Instant::now() >= at);
+        let is_due = self.changes.rules_due.is_some_and(|at| Instant::now() >= at);
         if !is_due || !self.is_idle() || !self.is_broker_down() {
             return;
         }
@@ -75,8 +68,7 @@ impl Dashboard {
         let id = self.newest_inspection();
         std::thread::spawn(move || {
             let begin = Instant::now();
-            let inspection =
-                Inspection::of_any_state(&context, candidate, ReadWhileRunning::StructureOnly);
+            let inspection = Inspection::of_any_state(&context, candidate, ReadWhileRunning::StructureOnly);
             let rules = inspection
                 .ok()
                 .filter(|it| it.presence.is_down())
@@ -98,17 +90,11 @@ impl Dashboard {
 
     fn is_idle(&self) -> bool {
         let world = &self.state.world;
-        world.running().is_none()
-            && self.gate.is_none()
-            && world.booting().is_none()
-            && !self.is_inspecting()
+        world.running().is_none() && self.gate.is_none() && world.booting().is_none() && !self.is_inspecting()
     }
 
     fn inspect_changed_host(&mut self, interval: Duration) {
-        let is_allowed = self
-            .changes
-            .inspected_at
-            .is_none_or(|at| at.elapsed() >= interval);
+        let is_allowed = self.changes.inspected_at.is_none_or(|at| at.elapsed() >= interval);
         if is_allowed && self.is_idle() {
             tracing::info!(target: "krescue", "The host has changed. Checking again.");
             self.changes.inspected_at = Some(Instant::now());

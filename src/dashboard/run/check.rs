@@ -65,9 +65,7 @@ pub(in crate::dashboard) struct AutoCheck {
 
 impl Dashboard {
     pub(super) fn is_broker_down(&self) -> bool {
-        self.inspection
-            .as_ref()
-            .is_some_and(|inspection| inspection.presence.is_down())
+        self.inspection.as_ref().is_some_and(|inspection| inspection.presence.is_down())
     }
 
     pub(super) fn is_check_scanning(&self) -> bool {
@@ -95,8 +93,7 @@ impl Dashboard {
 
     /// Starts the check if it is due and nothing that the operator asked for is running.
     pub(super) fn start_due_check(&mut self) {
-        let is_free =
-            self.scan.is_none() && self.gate.is_none() && self.state.world.running().is_none();
+        let is_free = self.scan.is_none() && self.gate.is_none() && self.state.world.running().is_none();
         let Some(inspection) = self.check.due.take_if(|_| is_free) else {
             return;
         };
@@ -117,11 +114,7 @@ impl Dashboard {
             id: self.check.id,
             context: Arc::new(with_current_time(&self.context)),
             inspection,
-            ports: if self.check.is_requested {
-                Ports::Try
-            } else {
-                Ports::Look
-            },
+            ports: if self.check.is_requested { Ports::Try } else { Ports::Look },
             unrecorded: unrecorded.collect(),
             messages: self.messages.clone(),
             is_cancelled: Arc::default(),
@@ -133,15 +126,9 @@ impl Dashboard {
     /// Checks a running broker again while a volume is tight, because producers and Kafka's deletions change its step.
     pub(super) fn renew_step(&mut self) {
         let is_free = !self.is_inspecting() && self.state.view.overlays.is_empty();
-        let is_due = self
-            .check
-            .renew_at
-            .take_if(|at| is_free && *at <= Instant::now());
+        let is_due = self.check.renew_at.take_if(|at| is_free && *at <= Instant::now());
         if is_due.is_some()
-            && let Some(running) = self
-                .inspection
-                .clone()
-                .filter(|it| it.presence.is_running())
+            && let Some(running) = self.inspection.clone().filter(|it| it.presence.is_running())
         {
             self.check.listing.clear();
             self.check.due = Some(running);
@@ -175,30 +162,16 @@ impl Dashboard {
     fn on_report(&mut self, reported: Reported) {
         let (stage, pending) = (reported.report.stage, self.state.view.pending);
         self.list_problems(&reported.report.problems);
-        if self
-            .inspection
-            .as_ref()
-            .is_some_and(|it| it.presence.is_running())
-        {
+        if self.inspection.as_ref().is_some_and(|it| it.presence.is_running()) {
             // The step on screen stays until the new one is known.
             if stage != Stage::Complete && self.state.world.logs.advice().is_some() {
                 return;
             }
-            let is_tight = reported
-                .report
-                .pressure
-                .iter()
-                .any(crate::plan::volumes::Pressure::is_tight);
-            let started = self
-                .check
-                .started_at
-                .filter(|_| is_tight && stage == Stage::Complete);
-            self.check.renew_at = started
-                .map(|at| Instant::now() + RENEWAL_PAUSE.max(at.elapsed() * PAUSE_PER_CHECK));
+            let is_tight = reported.report.pressure.iter().any(crate::plan::volumes::Pressure::is_tight);
+            let started = self.check.started_at.filter(|_| is_tight && stage == Stage::Complete);
+            self.check.renew_at = started.map(|at| Instant::now() + RENEWAL_PAUSE.max(at.elapsed() * PAUSE_PER_CHECK));
         }
-        let scan = reported
-            .plan
-            .filter(|_| stage > Stage::Rules && self.is_check_scanning());
+        let scan = reported.plan.filter(|_| stage > Stage::Rules && self.is_check_scanning());
         self.check.advised = reported.offered;
         self.update(AppEvent::Report(reported.report, reported.advice));
         if let Some(plan) = scan {
@@ -220,21 +193,14 @@ impl Dashboard {
 
     /// Shows the problems that the rows of the partitions do not show, and counts them if the operator asked for them.
     fn list_problems(&mut self, problems: &[Problem]) {
-        let is_listed =
-            |it: &&Problem| it.rule != LOG_RULE && it.finding.severity > Severity::Routine;
+        let is_listed = |it: &&Problem| it.rule != LOG_RULE && it.finding.severity > Severity::Routine;
         let problems: Vec<_> = problems.iter().filter(is_listed).cloned().collect();
         if std::mem::take(&mut self.check.is_requested) {
-            let count = |severity| {
-                problems
-                    .iter()
-                    .filter(|it| it.finding.severity == severity)
-                    .count() as u64
-            };
+            let count = |severity| problems.iter().filter(|it| it.finding.severity == severity).count() as u64;
             let counts = [Severity::Fatal, Severity::Loss, Severity::Warning].map(count);
             self.update(Event::Preflight(counts));
         }
-        if !self.check.listing.is_empty() && self.check.listed_problems.as_ref() != Some(&problems)
-        {
+        if !self.check.listing.is_empty() && self.check.listed_problems.as_ref() != Some(&problems) {
             let mut listing = self.check.listing.clone();
             add_problems(&mut listing, &problems);
             self.check.listed_problems = Some(problems);
@@ -272,8 +238,7 @@ impl Dashboard {
     /// Lets a recovery of the whole host wait for the check, and starts one if need be. Returns `false` if none is needed.
     pub(super) fn wait_for_check(&mut self, request: &PlanRequest) -> bool {
         let world = &self.state.world;
-        let is_preparing =
-            *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
+        let is_preparing = *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
         let has_skipped = world.logs.report().is_some_and(|it| it.skipped_bytes > 0);
         if has_skipped && self.state.view.pending == Pending::Nothing {
             self.stop_check();
@@ -310,24 +275,15 @@ impl Dashboard {
     pub(super) fn watch_space(&mut self) {
         let world = &self.state.world;
         let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
-        let is_tight = |row| {
-            !self.is_broker_down() && pressure(&self.state, row).is_some_and(|it| it.is_tight())
-        };
-        let short =
-            rows.filter(|&row| row.is_full() || row.state == DirState::Offline || is_tight(row));
-        let short: Vec<_> = short
-            .map(|row| (row.facts.dir.clone(), row.is_full()))
-            .collect();
+        let is_tight = |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|it| it.is_tight());
+        let short = rows.filter(|&row| row.is_full() || row.state == DirState::Offline || is_tight(row));
+        let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_full())).collect();
         let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();
         if short == self.check.short_of_space || !is_free {
             return;
         }
         let is_full = short.iter().any(|(_, is_full)| *is_full);
-        if self
-            .inspection
-            .as_ref()
-            .is_some_and(|it| it.presence.is_running())
-        {
+        if self.inspection.as_ref().is_some_and(|it| it.presence.is_running()) {
             // The problems of the next startup are listed only on request.
             self.check.listing.clear();
             self.check.due = self.inspection.clone();
@@ -361,17 +317,13 @@ fn add_problems(facts: &mut [LogDirFacts], problems: &[Problem]) {
                 _ => partition.clone(),
             });
         }
-        let place = facts
-            .iter()
-            .position(|dir| Some(&dir.path) == problem.dir.as_ref())
-            .unwrap_or(0);
+        let place = facts.iter().position(|dir| Some(&dir.path) == problem.dir.as_ref()).unwrap_or(0);
         let Some(dir) = facts.get_mut(place) else {
             continue;
         };
         dir.findings.retain(|known| {
-            let is_same = known.file == finding.file
-                && known.file.is_some()
-                && finding.code != FindingCode::ConfigInvalid;
+            let is_same =
+                known.file == finding.file && known.file.is_some() && finding.code != FindingCode::ConfigInvalid;
             !(is_same && known.severity == finding.severity) && known.text != finding.text
         });
         dir.findings.push(finding);

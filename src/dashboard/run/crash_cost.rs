@@ -23,13 +23,9 @@ pub(super) struct CrashCostPoll {
 
 impl Dashboard {
     pub(super) fn poll_crash_cost(&mut self) {
-        let is_shown = self.state.view.pane == PaneId::Recovery
-            && self.replay.is_none()
-            && self.state.world.booting().is_none();
-        let running = self
-            .inspection
-            .clone()
-            .filter(|it| is_shown && it.presence.is_running());
+        let is_shown =
+            self.state.view.pane == PaneId::Recovery && self.replay.is_none() && self.state.world.booting().is_none();
+        let running = self.inspection.clone().filter(|it| is_shown && it.presence.is_running());
         let poll = &mut self.changes.crash_cost;
         let finished = poll.thread.take_if(|it| it.is_finished());
         let Some(running) = running else {

@@ -25,19 +25,12 @@ pub(super) struct DiagnosisPoll {
 impl Dashboard {
     pub(super) fn poll_diagnosis(&mut self) {
         let is_serving = self.replay.is_none() && self.state.world.booting().is_none();
-        let running = self
-            .inspection
-            .clone()
-            .filter(|it| is_serving && it.presence.is_running());
+        let running = self.inspection.clone().filter(|it| is_serving && it.presence.is_running());
         let poll = &mut self.changes.diagnosis;
         if let Some(thread) = poll.thread.take_if(|it| it.is_finished()) {
             let (found, took) = thread.join().unwrap_or_default();
             // An operator who follows a step wants to see its effect soon.
-            let longest = if found.is_empty() {
-                MAX_PAUSE
-            } else {
-                MIN_PAUSE
-            };
+            let longest = if found.is_empty() { MAX_PAUSE } else { MIN_PAUSE };
             poll.due = Some(Instant::now() + (took * PAUSE_PER_RUN).clamp(MIN_PAUSE, longest));
             if running.is_some() && found != self.state.world.logs.diagnoses() {
                 self.update(AppEvent::Diagnosed(found));
@@ -46,22 +39,12 @@ impl Dashboard {
             && poll.thread.is_none()
             && poll.due.is_none_or(|at| at <= Instant::now())
         {
-            let (context, candidate) =
-                (with_current_time(&self.context), running.candidate.clone());
+            let (context, candidate) = (with_current_time(&self.context), running.candidate.clone());
             poll.thread = Some(std::thread::spawn(move || {
                 let begin = Instant::now();
-                let inspection =
-                    Inspection::of_any_state(&context, candidate, ReadWhileRunning::StructureOnly);
-                let running = inspection
-                    .ok()
-                    .filter(|it| it.presence.is_running())
-                    .inspect(Inspection::take_snapshot);
-                (
-                    running
-                        .map(|it| diagnose(&context, &it))
-                        .unwrap_or_default(),
-                    begin.elapsed(),
-                )
+                let inspection = Inspection::of_any_state(&context, candidate, ReadWhileRunning::StructureOnly);
+                let running = inspection.ok().filter(|it| it.presence.is_running()).inspect(Inspection::take_snapshot);
+                (running.map(|it| diagnose(&context, &it)).unwrap_or_default(), begin.elapsed())
             }));
         }
     }

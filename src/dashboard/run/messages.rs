@@ -33,23 +33,14 @@ impl Dashboard {
     /// Inspects the broker and lists its log dirs in a thread. For a stopped broker this begins the automatic check.
     pub(in crate::dashboard) fn start_inspection(&mut self, purpose: Purpose) {
         // The job that the gate starts would be mistaken for a broker. An inspection follows in any case.
-        let candidate = self
-            .candidates
-            .get(self.chosen)
-            .filter(|_| self.gate.is_none());
+        let candidate = self.candidates.get(self.chosen).filter(|_| self.gate.is_none());
         let Some(candidate) = candidate.cloned() else {
             return;
         };
         self.discard_check_result();
         self.inspections.newest += 1;
         self.inspections.is_running = true;
-        inspect(
-            &self.context,
-            candidate,
-            purpose,
-            self.inspections.newest,
-            &self.messages,
-        );
+        inspect(&self.context, candidate, purpose, self.inspections.newest, &self.messages);
     }
 
     pub(super) fn newest_inspection(&self) -> u64 {
@@ -124,12 +115,7 @@ impl Dashboard {
         }
         let pid = inspection.presence.pid();
         if self.boot.as_ref().is_none_or(|boot| !boot.watches(pid)) {
-            self.boot = BootObserver::start(
-                &self.context,
-                &inspection,
-                self.check.bans.clone(),
-                &self.messages,
-            );
+            self.boot = BootObserver::start(&self.context, &inspection, self.check.bans.clone(), &self.messages);
         }
         self.inspection = Some(inspection);
         self.forget_space();
@@ -138,11 +124,7 @@ impl Dashboard {
 
     /// Stops the scans that began while the broker was stopped. They read at full speed, and their results are void now.
     fn stop_reading(&mut self) {
-        if self
-            .inspection
-            .as_ref()
-            .is_some_and(|inspection| inspection.presence == Presence::Down)
-        {
+        if self.inspection.as_ref().is_some_and(|inspection| inspection.presence == Presence::Down) {
             self.stop_check();
             if let Some(scan) = &self.scan {
                 scan.cancel();
@@ -160,10 +142,7 @@ impl Dashboard {
                 }
             }
             Some(Err(error)) => {
-                let text = format!(
-                    "Job {id} is running, but krescue cannot follow it: {}",
-                    error.sentence()
-                );
+                let text = format!("Job {id} is running, but krescue cannot follow it: {}", error.sentence());
                 self.tell(Level::Error, text);
             }
             None => {}
@@ -172,18 +151,9 @@ impl Dashboard {
 
     /// Starts a poll if one is due. A running job holds the locks, and would be mistaken for a broker.
     pub(super) fn poll_presence(&mut self) {
-        let verdict = self
-            .state
-            .world
-            .logs
-            .report()
-            .map(|it| it.assessment.verdict);
+        let verdict = self.state.world.logs.report().map(|it| it.assessment.verdict);
         let is_forbidden = self.is_broker_down() && verdict == Some(StartVerdict::DoNotStart);
-        let interval = if is_forbidden {
-            GUARD_INTERVAL
-        } else {
-            PRESENCE_INTERVAL
-        };
+        let interval = if is_forbidden { GUARD_INTERVAL } else { PRESENCE_INTERVAL };
         if self.polled_at.elapsed() >= interval
             && !self.is_job_running()
             && self.changes.modified.is_some()
@@ -200,11 +170,7 @@ impl Dashboard {
 
     /// Inspects the broker again if it started or stopped.
     pub(in crate::dashboard) fn on_presence(&mut self, presence: &Presence) {
-        if self
-            .inspection
-            .as_ref()
-            .is_some_and(|inspection| inspection.presence == *presence)
-        {
+        if self.inspection.as_ref().is_some_and(|inspection| inspection.presence == *presence) {
             self.update(Event::Present(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {
             self.stop_reading();

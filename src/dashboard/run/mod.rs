@@ -117,9 +117,7 @@ pub(crate) struct Start {
 pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<String>> {
     crate::disk::share_malloc_arenas();
     log_view::capture();
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let mut screen = Screen::open()?;
         for note in &opening.notes {
@@ -193,10 +191,7 @@ pub(super) struct Dashboard {
 
 /// What the loop is to do next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "flags that do not depend on each other"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "flags that do not depend on each other")]
 pub(super) struct Flags {
     /// Draw the screen.
     pub(super) draw: bool,
@@ -229,21 +224,14 @@ impl Dashboard {
         });
         let (replay, why) = match &opening.show {
             Show::Recording { recording, speed } => {
-                let first = recording
-                    .facts
-                    .first()
-                    .map_or(recording.header.at, |fact| fact.at);
+                let first = recording.facts.first().map_or(recording.header.at, |fact| fact.at);
                 let why = "this is a recording".to_owned();
                 (Some(ReplayClock::new(first, *speed)), Some(why))
             }
             Show::Host | Show::Mirror | Show::AndRecord(_) => (None, opening.context.forbidden()),
         };
         let setup = Setup {
-            subject: if replay.is_some() {
-                Subject::Recording
-            } else {
-                Subject::Host
-            },
+            subject: if replay.is_some() { Subject::Recording } else { Subject::Host },
             host: opening.context.host.clone(),
             zone: jiff::tz::TimeZone::system(),
             armed: opening.context.settings.allow_write.value && why.is_none(),
@@ -334,11 +322,7 @@ impl Dashboard {
         }
     }
 
-    async fn show(
-        &mut self,
-        screen: &mut Screen,
-        mut messages: UnboundedReceiver<Message>,
-    ) -> io::Result<()> {
+    async fn show(&mut self, screen: &mut Screen, mut messages: UnboundedReceiver<Message>) -> io::Result<()> {
         let mut input = spawn_input()?;
         let mut signals = Signals::new()?;
         let mut ticks = interval(TICK);
@@ -375,11 +359,7 @@ impl Dashboard {
     }
 
     /// Handles the input and news that are waiting, so that a burst causes one frame.
-    fn drain(
-        &mut self,
-        input: &mut UnboundedReceiver<Input>,
-        messages: &mut UnboundedReceiver<Message>,
-    ) {
+    fn drain(&mut self, input: &mut UnboundedReceiver<Input>, messages: &mut UnboundedReceiver<Message>) {
         let deadline = Instant::now() + NEWS_BUDGET;
         loop {
             while let Ok(event) = input.try_recv() {
@@ -449,10 +429,7 @@ impl Dashboard {
 
     fn draw(&mut self, screen: &mut Screen) -> io::Result<()> {
         // Log lines carry the system's time, which differs from that of a demo or a replay.
-        let (wall, shown) = (
-            Timestamp(jiff::Timestamp::now().as_millisecond()),
-            self.now(),
-        );
+        let (wall, shown) = (Timestamp(jiff::Timestamp::now().as_millisecond()), self.now());
         self.state.view.event_clock.observe(wall, shown);
         self.state.refresh();
         let (root, state, drawn) = (&mut self.root, &self.state, &mut self.drawn);

@@ -68,9 +68,7 @@ impl Dashboard {
             context.bootstrap = rescue.bootstrap.clone().or(context.bootstrap);
         }
         let step = step.map(|it| match it.request {
-            Request::Recover(recovery) => {
-                Request::Recover(recovery.preferring(self.state.view.hand_over.0))
-            }
+            Request::Recover(recovery) => Request::Recover(recovery.preferring(self.state.view.hand_over.0)),
             other => other,
         });
         let task = Task::default();
@@ -90,9 +88,7 @@ impl Dashboard {
     /// Continues as if krescue had been started with `--kafka-version`.
     pub(in crate::dashboard) fn use_version(&mut self, version: KafkaVersion) {
         let mut context = Context::clone(&self.context);
-        let source = Source::Flag {
-            name: "--kafka-version",
-        };
+        let source = Source::Flag { name: "--kafka-version" };
         context.settings.kafka_version = Some(Sourced::new(version, source));
         self.context = Arc::new(context);
         self.stop_check();
@@ -118,11 +114,7 @@ impl Dashboard {
         };
         self.on_presence(&inspection.presence);
         self.on_inspected(Arc::clone(&inspection));
-        self.update(Event::Opened(Box::new(broker_facts(
-            &self.context,
-            &inspection,
-            now(),
-        ))));
+        self.update(Event::Opened(Box::new(broker_facts(&self.context, &inspection, now()))));
         self.pause_check();
         match RunningScan::start(&self.context, &inspection, request) {
             Ok(scan) => {
@@ -157,8 +149,7 @@ impl Dashboard {
             self.update(Event::PlanCancelled);
         }
         self.cancel_waiting_request();
-        if self.is_check_scanning() && self.state.world.running().is_some_and(|work| work.stopping)
-        {
+        if self.is_check_scanning() && self.state.world.running().is_some_and(|work| work.stopping) {
             self.stop_check();
         }
     }

@@ -24,9 +24,7 @@ use crate::engine::JobEvent;
 use crate::engine::audit::audit_file::AuditStep;
 use crate::engine::audit::job_audit::{PartitionAudit, action_lengths};
 use crate::engine::backup::journal::{Journal, JournalLine};
-use crate::engine::backup::quarantine::{
-    QuarantineDir, RangeBackup, restore_to_temp, verify_backup, with_suffix,
-};
+use crate::engine::backup::quarantine::{QuarantineDir, RangeBackup, restore_to_temp, verify_backup, with_suffix};
 use crate::engine::job::context::JobContext;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_owner::ownership;
@@ -79,8 +77,7 @@ impl<'a> PartitionApply<'a> {
         let stages = numbered.chunk_by(|_, (_, next)| !next.after_sync);
         let left = |stage: &[(usize, &'a Step)]| {
             let left = stage.iter().copied();
-            left.filter(|(number, _)| !done.has(*number))
-                .collect::<Vec<_>>()
+            left.filter(|(number, _)| !done.has(*number)).collect::<Vec<_>>()
         };
         let mut stages: Vec<_> = stages.map(left).filter(|left| !left.is_empty()).collect();
         stages.reverse();
@@ -111,36 +108,24 @@ impl<'a> PartitionApply<'a> {
     }
 
     /// Backs up the data that will be deleted and writes the temporary files. Kafka's files do not change.
-    pub(in crate::engine) fn prepare(
-        &mut self,
-        shared: &ApplyShared<'_>,
-    ) -> Result<(), ApplyFailure> {
+    pub(in crate::engine) fn prepare(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         // A cleanup backs up each stage just before it runs.
         if writes_late(self.plan) {
             return Ok(());
         }
         self.recreate_dir(shared.storage)?;
         self.staging.take_if(|shelf| !shelf.suits(&self.dir));
-        let copies = self
-            .done
-            .pending(&self.plan.steps)
-            .find_map(|step| match &step.action {
-                StepAction::CopyOut { to, .. } => Some(to),
-                _ => None,
-            });
+        let copies = self.done.pending(&self.plan.steps).find_map(|step| match &step.action {
+            StepAction::CopyOut { to, .. } => Some(to),
+            _ => None,
+        });
         if let Some(copy) = copies {
             begin_copy(shared.storage, &self.dir, copy, &self.plan.steps)?;
         }
         // A file that an earlier step renames still has its old name at this point.
         let mut old_names: HashMap<&str, &str> = HashMap::new();
         let mut made: BTreeSet<&str> = BTreeSet::new();
-        for (number, step) in self
-            .plan
-            .steps
-            .iter()
-            .enumerate()
-            .skip(self.done.prefix_len)
-        {
+        for (number, step) in self.plan.steps.iter().enumerate().skip(self.done.prefix_len) {
             if self.done.has(number) {
                 made.insert(&step.file);
                 continue;
@@ -170,10 +155,7 @@ impl<'a> PartitionApply<'a> {
                     made.insert(step.file.as_str());
                     let temp = self.temp_path(step);
                     self.write(shared, step, &temp)?;
-                    if let StepAction::CopyPart {
-                        source, start, len, ..
-                    } = &step.action
-                    {
+                    if let StepAction::CopyPart { source, start, len, .. } = &step.action {
                         let source = old_names.get(source.as_str()).copied().unwrap_or(source);
                         let path = self.dir.join(source);
                         copy_part(shared, self.plan, source, [&path, &temp], [*start, *len])?;
@@ -195,9 +177,7 @@ impl<'a> PartitionApply<'a> {
                     let source = self.dir.join(name);
                     copy_out(shared, self.log_dir, &source, &to.join(name))?;
                 }
-                StepAction::RemoveDir
-                | StepAction::SetOwner { .. }
-                | StepAction::MoveDir { .. } => {}
+                StepAction::RemoveDir | StepAction::SetOwner { .. } | StepAction::MoveDir { .. } => {}
             }
         }
         self.record_backups(shared)
@@ -220,20 +200,12 @@ impl<'a> PartitionApply<'a> {
 
     /// Returns the temporary path of the file that a step creates.
     fn temp_path(&self, step: &Step) -> PathBuf {
-        let staged = self
-            .staging
-            .as_ref()
-            .and_then(|shelf| shelf.staged_path(step));
+        let staged = self.staging.as_ref().and_then(|shelf| shelf.staged_path(step));
         staged.unwrap_or_else(|| with_suffix(&self.dir.join(&step.file), TEMP_SUFFIX))
     }
 
     /// Writes the temporary file of a step. For `CopyPart` it stays empty and the caller fills it.
-    fn write(
-        &mut self,
-        shared: &ApplyShared<'_>,
-        step: &Step,
-        temp: &Path,
-    ) -> Result<(), ApplyFailure> {
+    fn write(&mut self, shared: &ApplyShared<'_>, step: &Step, temp: &Path) -> Result<(), ApplyFailure> {
         let bytes = match &step.action {
             StepAction::Write { content, .. } => shared.stored.content(content)?,
             StepAction::CopyPart { .. } | StepAction::Allocate { .. } => Arc::default(),
@@ -251,14 +223,10 @@ impl<'a> PartitionApply<'a> {
     }
 
     /// Runs the steps of the next stage.
-    pub(in crate::engine) fn execute(
-        &mut self,
-        shared: &ApplyShared<'_>,
-    ) -> Result<(), ApplyFailure> {
+    pub(in crate::engine) fn execute(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         let storage = shared.storage;
         if self.audit_record.steps.is_empty() {
-            self.check(storage)
-                .map_err(|error| ApplyFailure::Failed(error.message()))?;
+            self.check(storage).map_err(|error| ApplyFailure::Failed(error.message()))?;
         }
         for (number, step) in self.stages.last().cloned().unwrap_or_default() {
             if shared.context.is_cancelled() {
@@ -310,10 +278,7 @@ impl<'a> PartitionApply<'a> {
         };
         match steps.done()? {
             done if done == self.done => Ok(()),
-            _ => Err(StampError::Changed(format!(
-                "{} changed since it was checked",
-                self.dir.display()
-            ))),
+            _ => Err(StampError::Changed(format!("{} changed since it was checked", self.dir.display()))),
         }
     }
 
@@ -348,11 +313,7 @@ impl<'a> PartitionApply<'a> {
             | StepAction::Allocate { .. }
             | StepAction::Restore { .. } => self.put_in_place(shared, step)?,
             StepAction::Append { from, to, kept } => {
-                let piece = Piece {
-                    from: 0,
-                    len: kept.len,
-                    to: *from,
-                };
+                let piece = Piece { from: 0, len: kept.len, to: *from };
                 match &kept.path {
                     Some(source) => storage.copy_into(source, piece, &path)?,
                     None => storage.set_len(&path, *to)?,
@@ -385,18 +346,11 @@ impl<'a> PartitionApply<'a> {
 
     /// Renames a step's temporary file to its final name.
     fn put_in_place(&mut self, shared: &ApplyShared<'_>, step: &Step) -> Result<(), ApplyFailure> {
-        let (storage, path, temp) = (
-            shared.storage,
-            self.dir.join(&step.file),
-            self.temp_path(step),
-        );
+        let (storage, path, temp) = (shared.storage, self.dir.join(&step.file), self.temp_path(step));
         match storage.rename(&temp, &path) {
             // A bind mount or project quota separates the staging directory from the partition. Only a rename reveals
             // that.
-            Err(error)
-                if error.source.kind() == ErrorKind::CrossesDevices
-                    && !temp.starts_with(&self.dir) =>
-            {
+            Err(error) if error.source.kind() == ErrorKind::CrossesDevices && !temp.starts_with(&self.dir) => {
                 tracing::debug!(target: "engine", ?path, "Cannot rename the staged file. Writing it again in place");
                 let local_temp = with_suffix(&path, TEMP_SUFFIX);
                 storage.remove(&temp)?;

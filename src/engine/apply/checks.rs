@@ -15,8 +15,7 @@ use super::space::{JobPlaces, check_space};
 use super::stamps::{check_log_dir, check_names, check_partition};
 use super::unchanged::is_failed_dir;
 use crate::disk::{
-    LOCK_FILE, LockError, LockState, LogDirListing, LogDirLock, Storage, Volume, lock_state,
-    users_in, writers_in,
+    LOCK_FILE, LockError, LockState, LogDirListing, LogDirLock, Storage, Volume, lock_state, users_in, writers_in,
 };
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::backup::quarantine::plan_folder;
@@ -26,9 +25,7 @@ use crate::engine::read::dir_facts::stamps;
 use crate::engine::store::plan_scan::check_scan;
 use crate::engine::store::plan_store::StoredPlan;
 use crate::format::file_name::META_PROPERTIES;
-use crate::plan::{
-    DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, StepAction, Verdict,
-};
+use crate::plan::{DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, StepAction, Verdict};
 
 /// The device of each existing partition directory that has steps, by log dir and directory name.
 pub(in crate::engine) type Devices<'a> = HashMap<(&'a Path, &'a str), u64>;
@@ -75,11 +72,7 @@ pub(in crate::engine) fn check_and_lock(
     // The broker keeps its locks during a plan that touches none of its files.
     all.retain(|_| !plan.is_outside_only());
     check_not_in_use(&all)?;
-    let places = JobPlaces {
-        state_dir,
-        quarantine: quarantine.as_deref(),
-        is_started: true,
-    };
+    let places = JobPlaces { state_dir, quarantine: quarantine.as_deref(), is_started: true };
     if let Some(evacuation) = plan.evacuation() {
         let journal = JournalContents::read(state_dir, &stored.hash).map_err(|it| it.sentence())?;
         let is_resumed = journal.is_some_and(|it| it.is_interrupted());
@@ -97,27 +90,19 @@ pub(in crate::engine) fn check_and_lock(
     if plan.beside_broker {
         check_closed(plan, &all)?;
     }
-    let volumes: Vec<Option<Volume>> = plan
-        .log_dirs
-        .iter()
-        .map(|dir| Volume::of(&dir.path).ok())
-        .collect();
+    let volumes: Vec<Option<Volume>> = plan.log_dirs.iter().map(|dir| Volume::of(&dir.path).ok()).collect();
     for (dir, volume) in plan.log_dirs.iter().zip(&volumes) {
         check_volume(dir, volume.as_ref(), &mut notes)?;
         check_dir_permissions(dir)?;
         check_repairs(storage, dir)?;
     }
     let locks = lock_all(storage, plan, &all, &mut notes)?;
-    let journal =
-        JournalContents::read(state_dir, &stored.hash).map_err(|error| error.sentence())?;
+    let journal = JournalContents::read(state_dir, &stored.hash).map_err(|error| error.sentence())?;
     let interrupted = journal.as_ref().filter(|text| text.is_interrupted());
     let mut logs: Vec<(usize, &LogDirPlan, &PartitionPlan)> = Vec::new();
     for (index, dir) in plan.log_dirs.iter().enumerate() {
         if is_failed_dir(dir) {
-            notes.push(format!(
-                "{} is left unchanged because it could not be read",
-                dir.path.display()
-            ));
+            notes.push(format!("{} is left unchanged because it could not be read", dir.path.display()));
             continue;
         }
         check_unchanged(storage, plan, dir, interrupted)?;
@@ -165,14 +150,8 @@ pub(in crate::engine) fn is_changed(dir: &LogDirPlan) -> bool {
         || !dir.mends.is_empty()
         || dir.arrival.is_some()
         || dir.departure.is_some()
-        || dir
-            .undo
-            .as_ref()
-            .is_some_and(|undo| *undo != DirUndo::default())
-        || dir
-            .partitions
-            .iter()
-            .any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
+        || dir.undo.as_ref().is_some_and(|undo| *undo != DirUndo::default())
+        || dir.partitions.iter().any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
 }
 
 /// Checks that the state dir and the quarantine are outside the log dirs. Returns all log dirs and the quarantine's
@@ -213,10 +192,7 @@ pub(super) fn real_path(dir: &Path) -> PathBuf {
 fn check_outside_log_dirs(path: &Path, what: &str, log_dirs: &[PathBuf]) -> Result<(), String> {
     let existing = path.ancestors().find(|path| path.exists());
     let real = existing.and_then(|path| std::fs::canonicalize(path).ok());
-    match log_dirs.iter().find(|dir| {
-        real.as_ref()
-            .is_some_and(|real| real.starts_with(real_path(dir)))
-    }) {
+    match log_dirs.iter().find(|dir| real.as_ref().is_some_and(|real| real.starts_with(real_path(dir)))) {
         Some(dir) => Err(format!(
             "the {what} {} is inside the log dir {}: choose another location",
             path.display(),
@@ -229,17 +205,9 @@ fn check_outside_log_dirs(path: &Path, what: &str, log_dirs: &[PathBuf]) -> Resu
 /// Refuses if a process uses a file in `locked`, or one of the other files that the plan deletes.
 fn check_closed(plan: &RecoveryPlan, locked: &[PathBuf]) -> Result<(), String> {
     let outside = plan.partitions().filter(|it| it.is_outside());
-    let files = outside.flat_map(|dir| {
-        dir.steps
-            .iter()
-            .map(|it| Path::new(&dir.dir_name).join(&it.file))
-    });
+    let files = outside.flat_map(|dir| dir.steps.iter().map(|it| Path::new(&dir.dir_name).join(&it.file)));
     let paths: Vec<PathBuf> = files.chain(locked.iter().cloned()).collect();
-    let what = if locked.is_empty() {
-        "a file"
-    } else {
-        "the log dir"
-    };
+    let what = if locked.is_empty() { "a file" } else { "the log dir" };
     users_in(&paths).first().map_or(Ok(()), |user| {
         Err(format!(
             "{what} is still in use: process {} ({}) has {} open or mapped",
@@ -258,10 +226,7 @@ fn check_not_in_use(all: &[PathBuf]) -> Result<(), String> {
                 let writers = writers_in(std::slice::from_ref(dir));
                 writers.first().map(|writer| writer.pid)
             });
-            let holder = LockError::Held {
-                dir: dir.clone(),
-                pid,
-            };
+            let holder = LockError::Held { dir: dir.clone(), pid };
             return Err(format!("{holder}: stop it first"));
         }
     }
@@ -293,9 +258,7 @@ fn lock_all(
     // A configuration can name any directory, and no file is created in one that Kafka has never used.
     let is_used = |dir: &&PathBuf| {
         let is_missing = |name| matches!(dir.join(name).try_exists(), Ok(false));
-        changed.contains(&real_path(dir))
-            || !dir.is_dir()
-            || ![LOCK_FILE, META_PROPERTIES].into_iter().all(is_missing)
+        changed.contains(&real_path(dir)) || !dir.is_dir() || ![LOCK_FILE, META_PROPERTIES].into_iter().all(is_missing)
     };
     for dir in all.iter().filter(is_used) {
         match LogDirLock::acquire(storage, dir) {
@@ -304,15 +267,11 @@ fn lock_all(
                 locks.push(lock);
             }
             Err(LockError::Disk(error)) if !changed.contains(&real_path(dir)) => {
-                notes.push(format!(
-                    "not locked and left unchanged: {}",
-                    error.message()
-                ));
+                notes.push(format!("not locked and left unchanged: {}", error.message()));
             }
             // Without a free inode, no broker can create the lock file either.
             Err(LockError::Disk(error))
-                if error.is_out_of_space()
-                    && matches!(plan.act, PlanKind::CleanUp | PlanKind::Move) =>
+                if error.is_out_of_space() && matches!(plan.act, PlanKind::CleanUp | PlanKind::Move) =>
             {
                 notes.push(format!("not locked: {}", error.message()));
             }
@@ -323,11 +282,7 @@ fn lock_all(
     Ok(locks)
 }
 
-pub(super) fn check_volume(
-    dir: &LogDirPlan,
-    volume: Option<&Volume>,
-    notes: &mut Vec<String>,
-) -> Result<(), String> {
+pub(super) fn check_volume(dir: &LogDirPlan, volume: Option<&Volume>, notes: &mut Vec<String>) -> Result<(), String> {
     let Some(volume) = volume else { return Ok(()) };
     if volume.read_only && is_changed(dir) {
         return Err(format!(
@@ -359,18 +314,14 @@ pub(super) fn check_unchanged(
     }
     let listing = LogDirListing::read(storage, &dir.path).map_err(|error| error.message())?;
     let known = |name: &str| {
-        let found = dir
-            .partitions
-            .binary_search_by(|plan| plan.dir_name.as_str().cmp(name));
+        let found = dir.partitions.binary_search_by(|plan| plan.dir_name.as_str().cmp(name));
         found.is_ok() || is_new_name(dir, name) || is_moved_name(plan, dir, name)
     };
     let unchanged = match interrupted {
         None => check_log_dir(&dir.path, &dir.stamps, &stamps(&listing)),
         Some(_) => check_resumed_dir(storage, dir, &listing),
     };
-    unchanged
-        .and_then(|()| check_names(&listing, known))
-        .map_err(|error| with_replan_hint(&error.message()))
+    unchanged.and_then(|()| check_names(&listing, known)).map_err(|error| with_replan_hint(&error.message()))
 }
 
 /// Checks that a partition matches the plan. Returns the steps that an interrupted run applied.
@@ -389,14 +340,8 @@ pub(super) fn applied_steps(
     // A moved partition stays unchanged until its copy is in place.
     let may_be_done = unchanged.is_err() || matches!(plan.verdict, Verdict::Move(_));
     let done = if interrupted.is_some() && has_steps && may_be_done {
-        let steps = StepMatcher {
-            storage,
-            dir: path,
-            plan,
-            backups: None,
-            final_stamps: None,
-            identity: Identity::Same,
-        };
+        let steps =
+            StepMatcher { storage, dir: path, plan, backups: None, final_stamps: None, identity: Identity::Same };
         steps.done().inspect(|done| {
             tracing::debug!(
                 target: "engine",
@@ -431,8 +376,7 @@ fn check_log(
     let left: Vec<&Step> = done.pending(&plan.steps).collect();
     check_log_permissions(storage, &dir.path, &plan.dir_name, &left)?;
     // Deleting a link changes only the volume of the log dir.
-    let is_link =
-        matches!(left[..], [step] if step.action == StepAction::RemoveDir) && path.is_symlink();
+    let is_link = matches!(left[..], [step] if step.action == StepAction::RemoveDir) && path.is_symlink();
     Ok((done, (!is_link).then_some(stat.device)))
 }
 
@@ -457,10 +401,7 @@ fn sync_paths(
             let device = super::space::device_of(&dir.path).unwrap_or(volume.device);
             paths.insert(device, dir.path.clone());
         }
-        let changed = dir
-            .partitions
-            .iter()
-            .filter(|plan| plan.verdict.is_applied() && !plan.steps.is_empty());
+        let changed = dir.partitions.iter().filter(|plan| plan.verdict.is_applied() && !plan.steps.is_empty());
         for plan in changed {
             if let Some(device) = devices.get(&(dir.path.as_path(), plan.dir_name.as_str())) {
                 let path = || dir.path.join(&plan.dir_name);
@@ -468,9 +409,8 @@ fn sync_paths(
             }
         }
         // The recovery points and the marker also vouch for partitions that need no step.
-        let is_handed_over = |it: &&PartitionPlan| {
-            dir.hand_over != HandOver::None && it.verdict.reaches_end() && it.steps.is_empty()
-        };
+        let is_handed_over =
+            |it: &&PartitionPlan| dir.hand_over != HandOver::None && it.verdict.reaches_end() && it.steps.is_empty();
         for plan in dir.partitions.iter().filter(is_handed_over) {
             let path = dir.path.join(&plan.dir_name);
             let stat = match storage.stat(&path) {
@@ -481,13 +421,9 @@ fn sync_paths(
         }
     }
     if let Some(quarantine) = quarantine.filter(|_| plan.log_dirs.iter().any(is_changed)) {
-        storage
-            .create_dir(quarantine)
-            .map_err(|error| error.message())?;
+        storage.create_dir(quarantine).map_err(|error| error.message())?;
         let stat = storage.stat(quarantine).map_err(|error| error.message())?;
-        paths
-            .entry(stat.device)
-            .or_insert_with(|| quarantine.to_owned());
+        paths.entry(stat.device).or_insert_with(|| quarantine.to_owned());
     }
     Ok(paths)
 }

@@ -11,9 +11,7 @@ use super::repair::apply_repair;
 use crate::disk::{DiskError, LogDirListing, Ownership, Storage};
 use crate::engine::EngineError;
 use crate::engine::backup::journal::{CheckpointBackup, DirBackups, Journal, JournalLine};
-use crate::engine::backup::quarantine::{
-    QuarantineDir, RemovedRange, restore_to_temp, verify_backup, with_suffix,
-};
+use crate::engine::backup::quarantine::{QuarantineDir, RemovedRange, restore_to_temp, verify_backup, with_suffix};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::dir_facts::stamps;
 use crate::engine::read::file_stamp::stamp;
@@ -23,8 +21,7 @@ use crate::format::file_name::{
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::plan::{
-    CheckpointEntry, Content, HandOver, LogDirPlan, MovedCheckpoints, Quarantine, Repair,
-    SavedFile, Step, StepAction,
+    CheckpointEntry, Content, HandOver, LogDirPlan, MovedCheckpoints, Quarantine, Repair, SavedFile, Step, StepAction,
 };
 
 /// Backs up the marker and the checkpoints that the apply will delete or replace. The originals do not change.
@@ -61,20 +58,12 @@ pub(in crate::engine) fn back_up_dir_files(
         kept.marker = keep(CLEAN_SHUTDOWN_MARKER)?;
     }
     for (name, content) in written_checkpoints(plan) {
-        kept.checkpoints.push(CheckpointBackup {
-            kept: keep(&name)?,
-            name,
-            sha256: content.sha256,
-            len: content.len,
-        });
+        kept.checkpoints.push(CheckpointBackup { kept: keep(&name)?, name, sha256: content.sha256, len: content.len });
     }
     if kept == DirBackups::default() {
         return Ok(());
     }
-    journal.write(&JournalLine::Dir {
-        dir: plan.path.clone(),
-        kept,
-    })
+    journal.write(&JournalLine::Dir { dir: plan.path.clone(), kept })
 }
 
 /// Returns the name and content of every checkpoint write. A truncation may write the recovery points twice.
@@ -109,29 +98,18 @@ fn moved_checkpoints(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, 
 /// Returns the name and final content of each checkpoint that the apply writes.
 fn checkpoints(plan: &LogDirPlan) -> Vec<(String, Content)> {
     let lowered = plan.lowered.as_ref();
-    let handed_over = plan
-        .recovery_points
-        .as_ref()
-        .filter(|_| plan.hand_over != HandOver::None);
+    let handed_over = plan.recovery_points.as_ref().filter(|_| plan.hand_over != HandOver::None);
     let points = handed_over.or_else(|| lowered?.recovery_points.as_ref());
     [
         (RECOVERY_POINT_CHECKPOINT, points),
-        (
-            HIGH_WATERMARK_CHECKPOINT,
-            lowered.and_then(|lowered| lowered.high_watermarks.as_ref()),
-        ),
-        (
-            CLEANER_CHECKPOINT,
-            lowered.and_then(|lowered| lowered.cleaner_offsets.as_ref()),
-        ),
+        (HIGH_WATERMARK_CHECKPOINT, lowered.and_then(|lowered| lowered.high_watermarks.as_ref())),
+        (CLEANER_CHECKPOINT, lowered.and_then(|lowered| lowered.cleaner_offsets.as_ref())),
         (LOG_START_CHECKPOINT, plan.log_starts.as_ref()),
     ]
     .into_iter()
     .filter_map(|(name, entries)| Some((name.to_owned(), Content::new(encode(entries?)))))
     .chain(plan.mends.iter().filter_map(|repair| match repair {
-        Repair::Write { file, text, .. } => {
-            Some((file.clone(), Content::new(text.clone().into_bytes())))
-        }
+        Repair::Write { file, text, .. } => Some((file.clone(), Content::new(text.clone().into_bytes()))),
         _ => None,
     }))
     .chain(plan.departure.iter().flat_map(moved_checkpoints))
@@ -139,10 +117,7 @@ fn checkpoints(plan: &LogDirPlan) -> Vec<(String, Content)> {
 }
 
 fn encode(entries: &[CheckpointEntry]) -> Vec<u8> {
-    let entries = entries
-        .iter()
-        .map(|entry| (entry.topic_partition.clone(), entry.offset))
-        .collect();
+    let entries = entries.iter().map(|entry| (entry.topic_partition.clone(), entry.offset)).collect();
     OffsetCheckpoint::new(entries).encode()
 }
 
@@ -160,10 +135,7 @@ fn remove_marker(storage: &dyn Storage, log_dir: &Path) -> Result<(), DiskError>
 }
 
 /// Durably takes the broker epoch out of the marker before a replica is shortened. This needs no free space.
-pub(in crate::engine) fn empty_marker(
-    storage: &dyn Storage,
-    plan: &LogDirPlan,
-) -> Result<(), DiskError> {
+pub(in crate::engine) fn empty_marker(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
     if !plan.empties_marker() {
         return Ok(());
     }
@@ -212,24 +184,13 @@ pub(in crate::engine) fn finish_log_dir(
         return Ok(());
     }
     let listing = LogDirListing::read(storage, &plan.path)?;
-    Ok(journal.write(&JournalLine::DirLeft {
-        dir: plan.path.clone(),
-        stamps: stamps(&listing),
-    })?)
+    Ok(journal.write(&JournalLine::DirLeft { dir: plan.path.clone(), stamps: stamps(&listing) })?)
 }
 
 /// Verifies the backups of the marker and the checkpoints that an undo will restore.
-pub(in crate::engine) fn check_dir_undo(
-    storage: &dyn Storage,
-    plan: &LogDirPlan,
-) -> Result<(), EngineError> {
+pub(in crate::engine) fn check_dir_undo(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), EngineError> {
     let undo = plan.undo.iter();
-    let steps = undo.flat_map(|undo| {
-        undo.checkpoints
-            .iter()
-            .chain(&undo.marker)
-            .chain(&undo.late)
-    });
+    let steps = undo.flat_map(|undo| undo.checkpoints.iter().chain(&undo.marker).chain(&undo.late));
     for step in steps {
         if let StepAction::Restore { kept, .. } = &step.action {
             verify_backup(storage, kept)?;
@@ -242,10 +203,7 @@ pub(in crate::engine) fn check_dir_undo(
 ///
 /// The order is: remove the marker that the apply wrote, restore the checkpoints, restore the original marker. The
 /// original marker comes back before the steps because they assume a startup that finds it.
-pub(in crate::engine) fn revert_dir_files(
-    storage: &dyn Storage,
-    plan: &LogDirPlan,
-) -> Result<(), EngineError> {
+pub(in crate::engine) fn revert_dir_files(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), EngineError> {
     let Some(undo) = &plan.undo else {
         return Ok(());
     };
@@ -255,9 +213,7 @@ pub(in crate::engine) fn revert_dir_files(
         None if plan.removes_marker => remove_marker(storage, &plan.path)?,
         _ => {}
     }
-    undo.mends
-        .iter()
-        .try_for_each(|repair| apply_repair(storage, &plan.path, repair))?;
+    undo.mends.iter().try_for_each(|repair| apply_repair(storage, &plan.path, repair))?;
     undo.checkpoints.iter().try_for_each(put_back)?;
     match &undo.marker {
         Some(marker) if !plan.removes_marker => put_back(marker),
@@ -291,10 +247,7 @@ fn revert_file(storage: &dyn Storage, log_dir: &Path, step: &Step) -> Result<(),
 
 /// Durably removes the marker and lowers the recovery points before a truncation's first step. A startup after any
 /// prefix of the steps then scans the truncated segment.
-pub(in crate::engine) fn begin_truncation(
-    storage: &dyn Storage,
-    plan: &LogDirPlan,
-) -> Result<(), DiskError> {
+pub(in crate::engine) fn begin_truncation(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
     let Some(lowered) = &plan.lowered else {
         return Ok(());
     };
@@ -313,10 +266,7 @@ pub(in crate::engine) fn begin_truncation(
 
 /// Prepares the target log dir of a move before the first step: removes its marker if needed and durably writes its
 /// checkpoints. A startup that finds the partition there then also finds its checkpoint entries.
-pub(in crate::engine) fn begin_arrival(
-    storage: &dyn Storage,
-    plan: &LogDirPlan,
-) -> Result<(), DiskError> {
+pub(in crate::engine) fn begin_arrival(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
     let Some(arrival) = &plan.arrival else {
         return Ok(());
     };
@@ -334,14 +284,9 @@ pub(in crate::engine) fn begin_arrival(
 /// Removes the temporary checkpoint files of a killed run.
 fn remove_temp_checkpoints(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
     let repaired = plan.mends.iter().map(Repair::name);
-    for name in [
-        RECOVERY_POINT_CHECKPOINT,
-        HIGH_WATERMARK_CHECKPOINT,
-        CLEANER_CHECKPOINT,
-        LOG_START_CHECKPOINT,
-    ]
-    .into_iter()
-    .chain(repaired)
+    for name in [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT, LOG_START_CHECKPOINT]
+        .into_iter()
+        .chain(repaired)
     {
         let temp = with_suffix(&plan.path.join(name), TEMP_SUFFIX);
         match storage.stat(&temp) {

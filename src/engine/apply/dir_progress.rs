@@ -16,16 +16,8 @@ pub(in crate::engine) fn check_resumed_dir(
     listing: &LogDirListing,
 ) -> Result<(), StampError> {
     let written = written_checkpoints(dir);
-    let undo: Vec<&Step> = dir
-        .undo
-        .iter()
-        .flat_map(|undo| {
-            undo.checkpoints
-                .iter()
-                .chain(&undo.marker)
-                .chain(&undo.late)
-        })
-        .collect();
+    let undo: Vec<&Step> =
+        dir.undo.iter().flat_map(|undo| undo.checkpoints.iter().chain(&undo.marker).chain(&undo.late)).collect();
     for name in crate::engine::read::dir_facts::STAMPED {
         let now = listing.entry(name);
         let planned = dir.stamps.iter().find(|stamp| stamp.name == name);
@@ -38,13 +30,11 @@ pub(in crate::engine) fn check_resumed_dir(
             Some(now) => {
                 let mut is_written = false;
                 for (_, content) in written.iter().filter(|(of, _)| of == name) {
-                    is_written |= content.len == now.len
-                        && is_content(storage, &dir.path.join(name), now.len, &content.sha256)?;
+                    is_written |=
+                        content.len == now.len && is_content(storage, &dir.path.join(name), now.len, &content.sha256)?;
                 }
                 is_written
-                    || is_marker
-                        && now.len == 0
-                        && (dir.hand_over == HandOver::Clean || dir.empties_marker())
+                    || is_marker && now.len == 0 && (dir.hand_over == HandOver::Clean || dir.empties_marker())
                     || undo.iter().any(|step| restored(step, name, now))
             }
         };
@@ -86,9 +76,7 @@ fn removes(step: &Step, name: &str) -> bool {
 
 fn restored(step: &Step, name: &str, now: &FileStat) -> bool {
     match &step.action {
-        StepAction::Restore { kept, .. } if step.file == name => {
-            kept.len == now.len && kept.mtime_ns == now.mtime_ns
-        }
+        StepAction::Restore { kept, .. } if step.file == name => kept.len == now.len && kept.mtime_ns == now.mtime_ns,
         _ => false,
     }
 }

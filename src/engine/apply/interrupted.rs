@@ -34,10 +34,7 @@ impl StoredPlan {
         let stored = Self::interrupted(state_dir, log_dirs)?;
         let mut jobs = list_jobs(state_dir).ok()?.into_iter();
         let job = jobs.rfind(|it| it.spec.plan == stored.hash && is_interrupted(&it.state))?;
-        let is_stalled = JobDir::open(state_dir, &job.id)
-            .ok()?
-            .file("stalled")
-            .exists();
+        let is_stalled = JobDir::open(state_dir, &job.id).ok()?.file("stalled").exists();
         (is_stalled && stored.half_applied(state_dir).is_some()).then_some(stored)
     }
 
@@ -62,8 +59,5 @@ impl StoredPlan {
 }
 
 fn is_interrupted(state: &JobState) -> bool {
-    matches!(
-        state,
-        JobState::Killed | JobState::Ended(JobOutcome::Stopped | JobOutcome::Failed { .. })
-    )
+    matches!(state, JobState::Killed | JobState::Ended(JobOutcome::Stopped | JobOutcome::Failed { .. }))
 }

@@ -37,21 +37,15 @@ pub(super) fn journaled(
     }
     let outcome = run(&journal);
     let ended = || -> Result<(), DiskError> {
-        journal.write(&JournalLine::End {
-            outcome: outcome.clone(),
-        })?;
+        journal.write(&JournalLine::End { outcome: outcome.clone() })?;
         journal.sync()?;
         match outcome {
-            JobOutcome::Done | JobOutcome::DoneButLeft { .. } => {
-                record_undo(&|by| JournalLine::Undone { by, at })
-            }
+            JobOutcome::Done | JobOutcome::DoneButLeft { .. } => record_undo(&|by| JournalLine::Undone { by, at }),
             _ => Ok(()),
         }
     };
     match ended() {
         Ok(()) => outcome,
-        Err(error) => JobOutcome::Failed {
-            cause: format!("journal: {}", error.message()),
-        },
+        Err(error) => JobOutcome::Failed { cause: format!("journal: {}", error.message()) },
     }
 }

@@ -18,27 +18,14 @@ impl PartitionApply<'_> {
             if shared.context.is_cancelled() {
                 return Err(ApplyFailure::Stopped);
             }
-            let (StepAction::Remove { len }
-            | StepAction::Write {
-                replaces: Some(len),
-                ..
-            }) = step.action
-            else {
+            let (StepAction::Remove { len } | StepAction::Write { replaces: Some(len), .. }) = step.action else {
                 continue;
             };
             self.back_up(shared, number, &step.file, 0, len)?;
             // No lock keeps other programs from these files, and the copies take time.
             let path = self.dir.join(&step.file);
-            if self.plan.is_outside()
-                && !self
-                    .plan
-                    .stamps
-                    .contains(&stamp(&step.file, &shared.storage.stat(&path)?))
-            {
-                return Err(ApplyFailure::Failed(format!(
-                    "{} changed since it was checked",
-                    path.display()
-                )));
+            if self.plan.is_outside() && !self.plan.stamps.contains(&stamp(&step.file, &shared.storage.stat(&path)?)) {
+                return Err(ApplyFailure::Failed(format!("{} changed since it was checked", path.display())));
             }
         }
         self.record_backups(shared)
@@ -46,11 +33,8 @@ impl PartitionApply<'_> {
 
     /// Writes the backups of the pending steps to the journal.
     pub(super) fn record_backups(&self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
-        let kept: Vec<(usize, SavedFile)> = self
-            .backups
-            .iter()
-            .filter_map(|(number, kept)| Some((*number, kept.file.clone()?)))
-            .collect();
+        let kept: Vec<(usize, SavedFile)> =
+            self.backups.iter().filter_map(|(number, kept)| Some((*number, kept.file.clone()?))).collect();
         if !kept.is_empty() {
             shared.journal.write(&JournalLine::Log {
                 dir: self.log_dir.to_owned(),

@@ -26,13 +26,9 @@ impl ApplyFailure {
 
 impl From<DiskError> for ApplyFailure {
     fn from(error: DiskError) -> Self {
-        let is_read = matches!(
-            error.action,
-            DiskAction::Read | DiskAction::List | DiskAction::Open
-        );
+        let is_read = matches!(error.action, DiskAction::Read | DiskAction::List | DiskAction::Open);
         if is_read && error.is_disk_failure() {
-            let advice =
-                "If the disk is failing, krescue evacuate copies its log dir around the errors";
+            let advice = "If the disk is failing, krescue evacuate copies its log dir around the errors";
             return Self::Failed(format!("{}. {advice}", error.message()));
         }
         Self::Failed(error.message())

@@ -48,10 +48,7 @@ impl AppliedSteps {
     }
 
     /// Returns the pending steps.
-    pub(in crate::engine) fn pending<'a>(
-        &self,
-        steps: &'a [Step],
-    ) -> impl Iterator<Item = &'a Step> {
+    pub(in crate::engine) fn pending<'a>(&self, steps: &'a [Step]) -> impl Iterator<Item = &'a Step> {
         let numbered = steps.iter().enumerate();
         let left = numbered.filter(|(number, _)| !self.has(*number));
         left.map(|(_, step)| step)
@@ -60,10 +57,7 @@ impl AppliedSteps {
 
 impl From<usize> for AppliedSteps {
     fn from(first: usize) -> Self {
-        Self {
-            prefix_len: first,
-            beyond: BTreeSet::new(),
-        }
+        Self { prefix_len: first, beyond: BTreeSet::new() }
     }
 }
 
@@ -82,10 +76,7 @@ enum Expected<'a> {
     /// The file is unchanged since planning.
     Stamp(&'a FileStamp),
     /// The file is truncated to `len`. If it is longer, the extra bytes must match the backup.
-    Truncated {
-        len: u64,
-        kept: Option<&'a SavedFile>,
-    },
+    Truncated { len: u64, kept: Option<&'a SavedFile> },
     /// The file was written with known content.
     Bytes { len: u64, sha256: &'a str },
     /// The file is a copy of part of another file, or zeros. Only its length is checked.
@@ -127,9 +118,7 @@ impl<'a> StepMatcher<'a> {
         let final_stamps = self.final_stamps.unwrap_or_default().iter();
         let now = CurrentFiles {
             stats,
-            final_times: final_stamps
-                .map(|it| ((it.name.as_str(), it.len), it.mtime_ns))
-                .collect(),
+            final_times: final_stamps.map(|it| ((it.name.as_str(), it.len), it.mtime_ns)).collect(),
             appends: self.appends(),
         };
         match self.prefix(&now)? {
@@ -151,20 +140,14 @@ impl<'a> StepMatcher<'a> {
     fn prefix(&self, now: &CurrentFiles<'_>) -> Result<Result<usize, String>, StampError> {
         let mut expected = self.planned();
         let mut wrong: BTreeMap<String, String> = BTreeMap::new();
-        let compare =
-            |name: &str, expected: Option<&Expected<'a>>, wrong: &mut BTreeMap<String, String>| {
-                match self.mismatch(name, expected, now)? {
-                    Some(how) => wrong.insert(name.to_owned(), how),
-                    None => wrong.remove(name),
-                };
-                Ok::<(), StampError>(())
+        let compare = |name: &str, expected: Option<&Expected<'a>>, wrong: &mut BTreeMap<String, String>| {
+            match self.mismatch(name, expected, now)? {
+                Some(how) => wrong.insert(name.to_owned(), how),
+                None => wrong.remove(name),
             };
-        for name in now
-            .stats
-            .keys()
-            .map(String::as_str)
-            .chain(expected.keys().copied())
-        {
+            Ok::<(), StampError>(())
+        };
+        for name in now.stats.keys().map(String::as_str).chain(expected.keys().copied()) {
             compare(name, expected.get(name), &mut wrong)?;
         }
         let mut nearest: Option<(usize, String)> = None;
@@ -176,10 +159,7 @@ impl<'a> StepMatcher<'a> {
                     checked => checked.map(|()| Ok(done + self.owner_steps_done(done))),
                 };
             };
-            if nearest
-                .as_ref()
-                .is_none_or(|(count, _)| wrong.len() < *count)
-            {
+            if nearest.as_ref().is_none_or(|(count, _)| wrong.len() < *count) {
                 let text = format!("{} {how}", self.dir.join(name).display());
                 nearest = Some((wrong.len(), text));
             }
@@ -253,10 +233,7 @@ impl<'a> StepMatcher<'a> {
         let leading = numbers.take_while(|number| done.contains(number));
         let first = first + leading.count();
         done.retain(|number| *number >= first);
-        Ok(Some(AppliedSteps {
-            prefix_len: first,
-            beyond: done,
-        }))
+        Ok(Some(AppliedSteps { prefix_len: first, beyond: done }))
     }
 
     fn removes_dir(&self) -> bool {
@@ -268,22 +245,16 @@ impl<'a> StepMatcher<'a> {
     fn owner_steps_done(&self, done: usize) -> usize {
         let left = self.plan.steps.get(done..).unwrap_or_default().iter();
         left.take_while(|step| match &step.action {
-            StepAction::SetOwner { to, .. } => self
-                .storage
-                .stat(&entry_path(&self.dir, &step.file))
-                .is_ok_and(|now| has_owner(&now, to)),
+            StepAction::SetOwner { to, .. } => {
+                self.storage.stat(&entry_path(&self.dir, &step.file)).is_ok_and(|now| has_owner(&now, to))
+            }
             _ => false,
         })
         .count()
     }
 
     /// Simulates one step on `expected` and returns the names that it changed.
-    fn advance(
-        &self,
-        number: usize,
-        step: &'a Step,
-        expected: &mut BTreeMap<&'a str, Expected<'a>>,
-    ) -> Vec<&'a str> {
+    fn advance(&self, number: usize, step: &'a Step, expected: &mut BTreeMap<&'a str, Expected<'a>>) -> Vec<&'a str> {
         let file = step.file.as_str();
         let new = match &step.action {
             StepAction::Remove { .. } => {
@@ -301,33 +272,16 @@ impl<'a> StepMatcher<'a> {
                 }
                 return vec![file, to];
             }
-            StepAction::SetLen { to, .. } => Expected::Truncated {
-                len: *to,
-                kept: self.backups.and_then(|kept| kept.get(&number)),
-            },
-            StepAction::Write { content, .. } => Expected::Bytes {
-                len: content.len,
-                sha256: &content.sha256,
-            },
-            StepAction::CopyPart { len, .. }
-                if let Some(mtime_ns) = repaired_mtime(self.plan, file) =>
-            {
-                Expected::Restored {
-                    len: *len,
-                    mtime_ns,
-                }
+            StepAction::SetLen { to, .. } => {
+                Expected::Truncated { len: *to, kept: self.backups.and_then(|kept| kept.get(&number)) }
             }
-            StepAction::CopyPart { len, .. } | StepAction::Allocate { len, .. } => {
-                Expected::Length { len: *len }
+            StepAction::Write { content, .. } => Expected::Bytes { len: content.len, sha256: &content.sha256 },
+            StepAction::CopyPart { len, .. } if let Some(mtime_ns) = repaired_mtime(self.plan, file) => {
+                Expected::Restored { len: *len, mtime_ns }
             }
-            StepAction::Restore { kept, .. } => Expected::Restored {
-                len: kept.len,
-                mtime_ns: kept.mtime_ns,
-            },
-            StepAction::Append { to, kept, .. } => Expected::Restored {
-                len: *to,
-                mtime_ns: kept.mtime_ns,
-            },
+            StepAction::CopyPart { len, .. } | StepAction::Allocate { len, .. } => Expected::Length { len: *len },
+            StepAction::Restore { kept, .. } => Expected::Restored { len: kept.len, mtime_ns: kept.mtime_ns },
+            StepAction::Append { to, kept, .. } => Expected::Restored { len: *to, mtime_ns: kept.mtime_ns },
         };
         expected.insert(file, new);
         vec![file]
@@ -371,10 +325,7 @@ impl<'a> StepMatcher<'a> {
             return Ok(None);
         }
         if now.len != len {
-            return Ok(Some(format!(
-                "changed size from {len} to {} bytes",
-                now.len
-            )));
+            return Ok(Some(format!("changed size from {len} to {} bytes", now.len)));
         }
         let written = mtime_ns.is_some_and(|mtime_ns| mtime_ns != now.mtime_ns);
         Ok(written.then(|| "was modified".to_owned()))
@@ -384,9 +335,7 @@ impl<'a> StepMatcher<'a> {
     fn appends(&self) -> HashMap<(&'a str, u64), (&'a SavedFile, u64)> {
         let steps = self.plan.steps.iter().rev();
         let appends = steps.filter_map(|step| match &step.action {
-            StepAction::Append { from, to, kept } => {
-                Some(((step.file.as_str(), *from), (&**kept, *to)))
-            }
+            StepAction::Append { from, to, kept } => Some(((step.file.as_str(), *from), (&**kept, *to))),
             _ => None,
         });
         appends.collect()

@@ -92,17 +92,11 @@ impl<'a> MetadataLog<'a> {
             }
             let (from, to) = (self.dir.join(&entry.name), unfinished.join(&entry.name));
             // Kafka writes to the files that stay, so only the others can share an inode with their backup.
-            if !removed.contains(entry.name.as_str())
-                || from.is_symlink()
-                || self.storage.link(&from, &to).is_err()
-            {
+            if !removed.contains(entry.name.as_str()) || from.is_symlink() || self.storage.link(&from, &to).is_err() {
                 self.copy(&from, &to)?;
             }
         }
-        self.copy(
-            &self.log_dir.join(META_PROPERTIES),
-            &root.join(META_PROPERTIES),
-        )?;
+        self.copy(&self.log_dir.join(META_PROPERTIES), &root.join(META_PROPERTIES))?;
         self.storage.sync_volume(&unfinished)?;
         self.storage.rename(&unfinished, &kept)
     }

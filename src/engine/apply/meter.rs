@@ -43,8 +43,7 @@ impl SpaceMeter {
         let free = free_bytes(path).filter(|_| backup_pool != Some(volume.pool()))?;
         Some(Self {
             path: path.to_owned(),
-            releases_late: volume.is_network()
-                || matches!(volume.fs_type.as_str(), "btrfs" | "zfs" | "bcachefs"),
+            releases_late: volume.is_network() || matches!(volume.fs_type.as_str(), "btrfs" | "zfs" | "bcachefs"),
             first: free,
             mark: free,
             last: free,
@@ -66,24 +65,15 @@ impl SpaceMeter {
 
     /// Fails if the free space stood still despite the deletions. If it fell, another program is writing, and one
     /// reading proves nothing. Several fail too, if going on `loses_records`.
-    pub(super) fn confirm(
-        &mut self,
-        shared: &ApplyShared<'_>,
-        loses_records: bool,
-    ) -> Result<(), ApplyFailure> {
+    pub(super) fn confirm(&mut self, shared: &ApplyShared<'_>, loses_records: bool) -> Result<(), ApplyFailure> {
         if self.due < self.resolution() {
             return Ok(());
         }
         let due = std::mem::take(&mut self.due);
         self.doubts += 1;
         self.doubted_bytes += due;
-        let needs_gain =
-            loses_records && self.doubts >= MAX_DOUBTS && self.doubted_bytes >= MAX_DOUBTED_BYTES;
-        let floor = if needs_gain {
-            0
-        } else {
-            self.mark.saturating_sub(due / 4)
-        };
+        let needs_gain = loses_records && self.doubts >= MAX_DOUBTS && self.doubted_bytes >= MAX_DOUBTED_BYTES;
+        let floor = if needs_gain { 0 } else { self.mark.saturating_sub(due / 4) };
         // A compressed file frees only a fraction of its size.
         let unchanged = floor..self.mark + due / 16;
         if !self.stays(shared, |free| unchanged.contains(&free))? {
@@ -113,31 +103,17 @@ impl SpaceMeter {
 
     /// Returns the smallest gain that a reading shows. A deletion makes btrfs and ZFS copy their metadata.
     fn resolution(&self) -> u64 {
-        if self.releases_late {
-            4 * MIN_MEASURED
-        } else {
-            MIN_MEASURED
-        }
+        if self.releases_late { 4 * MIN_MEASURED } else { MIN_MEASURED }
     }
 
     /// Returns by how much the free space has grown since the first reading.
     pub(super) fn gain(&self) -> u64 {
-        free_bytes(&self.path)
-            .unwrap_or(self.last)
-            .saturating_sub(self.first)
+        free_bytes(&self.path).unwrap_or(self.last).saturating_sub(self.first)
     }
 
     /// Checks whether every reading of the free space matches until the release time is over.
-    fn stays(
-        &mut self,
-        shared: &ApplyShared<'_>,
-        matches: impl Fn(u64) -> bool,
-    ) -> Result<bool, ApplyFailure> {
-        let timeout = if self.releases_late {
-            LATE_RELEASE_TIME
-        } else {
-            RELEASE_TIME
-        };
+    fn stays(&mut self, shared: &ApplyShared<'_>, matches: impl Fn(u64) -> bool) -> Result<bool, ApplyFailure> {
+        let timeout = if self.releases_late { LATE_RELEASE_TIME } else { RELEASE_TIME };
         let start = Instant::now();
         while let Some(free) = free_bytes(&self.path) {
             self.last = free;

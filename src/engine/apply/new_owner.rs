@@ -17,10 +17,7 @@ pub(super) fn new_owner_in_log(
         return Ok(owner);
     }
     let mut owner = owner_in(log_dir)?;
-    let log = plan
-        .stamps
-        .iter()
-        .find(|stamp| PartitionFile::parse(&stamp.name).is_log());
+    let log = plan.stamps.iter().find(|stamp| PartitionFile::parse(&stamp.name).is_log());
     if let Some(log) = log.and_then(|log| storage.stat(&path.with_file_name(&log.name)).ok()) {
         owner.mode = log.mode & 0o777;
     }
@@ -37,11 +34,9 @@ pub(in crate::engine) fn new_owner(log_dir: &Path, path: &Path) -> Result<Owners
 fn owner_in(log_dir: &Path) -> Result<Ownership, DiskError> {
     let dir = Ownership::of(log_dir).map_err(DiskError::of(DiskAction::Stat, log_dir))?;
     Ok(match Ownership::of(&log_dir.join(META_PROPERTIES)) {
-        Ok(file) if file.uid == dir.uid || dir.uid == 0 => Ownership {
-            uid: file.uid,
-            mode: file.mode & 0o666 | 0o600,
-            ..dir
-        },
+        Ok(file) if file.uid == dir.uid || dir.uid == 0 => {
+            Ownership { uid: file.uid, mode: file.mode & 0o666 | 0o600, ..dir }
+        }
         _ => Ownership { mode: 0o644, ..dir },
     })
 }

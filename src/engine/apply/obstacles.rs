@@ -27,25 +27,14 @@ pub(crate) struct Shortage {
 
 impl From<String> for Obstacle {
     fn from(text: String) -> Self {
-        Self {
-            text,
-            shortage: None,
-        }
+        Self { text, shortage: None }
     }
 }
 
 /// Checks the locations, the mounts, the permissions and the space that `plan` needs. It changes no log dir.
-pub(crate) fn check_obstacles(
-    state_dir: &Path,
-    plan: &RecoveryPlan,
-    also_locked: &[PathBuf],
-) -> Result<(), Obstacle> {
+pub(crate) fn check_obstacles(state_dir: &Path, plan: &RecoveryPlan, also_locked: &[PathBuf]) -> Result<(), Obstacle> {
     let (_, quarantine) = check_places(state_dir, plan, also_locked)?;
-    let places = JobPlaces {
-        state_dir,
-        quarantine: quarantine.as_deref(),
-        is_started: false,
-    };
+    let places = JobPlaces { state_dir, quarantine: quarantine.as_deref(), is_started: false };
     if let Some(evacuation) = plan.evacuation() {
         check_space(&RealStorage, plan, places, &Devices::new())?;
         return super::evacuation::check_targets(&RealStorage, evacuation);

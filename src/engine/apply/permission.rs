@@ -32,12 +32,7 @@ pub(in crate::engine) fn check_log_permissions(
 ) -> Result<(), String> {
     let dir = log_dir.join(dir_name);
     // Changing an owner or a mode, or removing the directory itself, needs no write permission on it.
-    let changes_names = |step: &&Step| {
-        !matches!(
-            step.action,
-            StepAction::SetOwner { .. } | StepAction::RemoveDir
-        )
-    };
+    let changes_names = |step: &&Step| !matches!(step.action, StepAction::SetOwner { .. } | StepAction::RemoveDir);
     if steps.iter().any(changes_names) {
         check_dir_writable(&dir)?;
     }
@@ -45,10 +40,7 @@ pub(in crate::engine) fn check_log_permissions(
     // A file that an earlier step renames still has its old name at this point.
     let mut old_names: BTreeMap<&str, PathBuf> = BTreeMap::new();
     for step in steps {
-        let path = old_names
-            .get(step.file.as_str())
-            .cloned()
-            .unwrap_or_else(|| dir.join(&step.file));
+        let path = old_names.get(step.file.as_str()).cloned().unwrap_or_else(|| dir.join(&step.file));
         match &step.action {
             StepAction::SetLen { .. } => check_access(&path, Access::WRITE_OK)?,
             StepAction::Write { replaces: None, .. }
@@ -64,9 +56,7 @@ pub(in crate::engine) fn check_log_permissions(
                 }
                 check_chown(&path, kept.owner.uid, kept.owner.gid)?;
             }
-            StepAction::Write { .. }
-            | StepAction::CopyPart { .. }
-            | StepAction::Allocate { .. } => {
+            StepAction::Write { .. } | StepAction::CopyPart { .. } | StepAction::Allocate { .. } => {
                 check_not_immutable(&path)?;
                 check_new_file_owner(log_dir, &path)?;
             }
@@ -143,10 +133,7 @@ pub(super) fn check_chown(path: &Path, uid: u32, gid: u32) -> Result<(), String>
 /// Checks that the owner of `path` can be changed. Symbolic links are refused.
 pub(in crate::engine) fn check_set_owner(path: &Path, to: &FileOwner) -> Result<(), String> {
     if std::fs::symlink_metadata(path).is_ok_and(|stat| stat.is_symlink()) {
-        return Err(format!(
-            "{} is a symbolic link: check its target and change the owner manually",
-            path.display()
-        ));
+        return Err(format!("{} is a symbolic link: check its target and change the owner manually", path.display()));
     }
     check_not_immutable(path)?;
     files::check_attributes(path).map_err(|error| refusal(path, &error))?;

@@ -52,14 +52,8 @@ impl<'s, 'a> Pieces<'s, 'a> {
             let mut log = lock(&slot.2);
             let of_log_dir = pool_of(log.log_dir).unwrap_or_default();
             let pool = pool_of(&log.dir).unwrap_or(of_log_dir);
-            let path = if pool == of_log_dir {
-                log.log_dir
-            } else {
-                log.dir.as_path()
-            };
-            meters
-                .entry(pool)
-                .or_insert_with(|| SpaceMeter::start(path, quarantine));
+            let path = if pool == of_log_dir { log.log_dir } else { log.dir.as_path() };
+            meters.entry(pool).or_insert_with(|| SpaceMeter::start(path, quarantine));
             if deletion(slot.1).is_some() {
                 log.split_stages(if quarantine.is_some() { usize::MAX } else { 1 });
             }
@@ -71,17 +65,12 @@ impl<'s, 'a> Pieces<'s, 'a> {
     }
 
     /// Applies all stages, unless a piece frees no space.
-    pub(super) fn apply(
-        &mut self,
-        job: &ApplyJob<'a>,
-        ready: &CheckedPlan,
-    ) -> Result<(), ApplyFailure> {
+    pub(super) fn apply(&mut self, job: &ApplyJob<'a>, ready: &CheckedPlan) -> Result<(), ApplyFailure> {
         let shared = &job.shared;
         let has_backup = shared.quarantine.root.is_some();
         let mut limit = MIN_MEASURED;
         while !self.waiting.is_empty() {
-            let needs_space =
-                |it: &Waiting<'_, '_>| it.stages.last().is_some_and(|it| it.needs_space);
+            let needs_space = |it: &Waiting<'_, '_>| it.stages.last().is_some_and(|it| it.needs_space);
             let may_write = self.waiting.iter().all(needs_space);
             let (mut slots, mut promises, mut bytes) = (Vec::new(), Vec::new(), 0);
             for log in &mut self.waiting {
@@ -105,38 +94,18 @@ impl<'s, 'a> Pieces<'s, 'a> {
             job.run_stage(&slots, ready)?;
             job.sync(ready)?;
             self.waiting.retain(|it| !lock(&it.slot.2).is_done());
-            let loses_records = self
-                .waiting
-                .iter()
-                .filter_map(|it| deletion(it.slot.1))
-                .any(|it| it.lost_bytes > 0);
-            if self
-                .waiting
-                .iter()
-                .flat_map(|it| &it.stages)
-                .any(|it| it.allocated > 0)
-            {
-                self.meters
-                    .values_mut()
-                    .flatten()
-                    .try_for_each(|it| it.confirm(shared, loses_records))?;
+            let loses_records = self.waiting.iter().filter_map(|it| deletion(it.slot.1)).any(|it| it.lost_bytes > 0);
+            if self.waiting.iter().flat_map(|it| &it.stages).any(|it| it.allocated > 0) {
+                self.meters.values_mut().flatten().try_for_each(|it| it.confirm(shared, loses_records))?;
             }
-            limit = limit
-                .max(2 * bytes)
-                .min(if has_backup { MAX_COPIED } else { u64::MAX });
+            limit = limit.max(2 * bytes).min(if has_backup { MAX_COPIED } else { u64::MAX });
         }
-        self.meters
-            .values_mut()
-            .flatten()
-            .try_for_each(|it| it.settle(shared))
+        self.meters.values_mut().flatten().try_for_each(|it| it.settle(shared))
     }
 
     /// Returns the bytes that the volumes have gained; `None` if one of them cannot be measured.
     pub(super) fn freed(&self) -> Option<u64> {
-        self.meters
-            .values()
-            .map(|it| it.as_ref().map(SpaceMeter::gain))
-            .sum()
+        self.meters.values().map(|it| it.as_ref().map(SpaceMeter::gain)).sum()
     }
 }
 
@@ -186,14 +155,8 @@ impl PartitionApply<'_> {
             let inline: u64 = files.iter().filter(|it| **it <= MAX_INLINE).sum();
             let promised = allocated.min(left).saturating_sub(inline);
             left = left.saturating_sub(allocated);
-            let needs_space = stage
-                .iter()
-                .any(|(_, it)| matches!(it.action, StepAction::Write { .. }));
-            StageSize {
-                allocated,
-                promised,
-                needs_space,
-            }
+            let needs_space = stage.iter().any(|(_, it)| matches!(it.action, StepAction::Write { .. }));
+            StageSize { allocated, promised, needs_space }
         });
         sizes.collect()
     }

@@ -32,9 +32,7 @@ pub(in crate::engine) fn recheck_corruption(
         return Ok(());
     }
     let read = |source| DiskError::new(DiskAction::Read, path, source).at(position);
-    let is_good = storage
-        .open(path)
-        .and_then(|log| valid_batch_at(log.as_ref(), position).map_err(read));
+    let is_good = storage.open(path).and_then(|log| valid_batch_at(log.as_ref(), position).map_err(read));
     if is_good.map_err(|error| error.message())? {
         return Err(format!(
             "{}: the batch at byte {position} was corrupt when the plan was made but is valid \
@@ -87,11 +85,7 @@ fn valid_batch_at(log: &dyn ReadAt, position: u64) -> std::io::Result<bool> {
         if log.fill(window, position + at)? < len {
             return Ok(false);
         }
-        crc = if frame.is_legacy() {
-            crc32_append(crc, window)
-        } else {
-            crc32c_append(crc, window)
-        };
+        crc = if frame.is_legacy() { crc32_append(crc, window) } else { crc32c_append(crc, window) };
         at += len as u64;
     }
     Ok(at == frame.size && u32::from_be_bytes(stored) == crc)

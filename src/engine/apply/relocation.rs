@@ -34,9 +34,7 @@ pub(in crate::engine) fn begin_copy(
         found => drop(found?),
     }
     storage.set_owner(copy, &owner)?;
-    let copied = steps
-        .iter()
-        .filter(|step| matches!(step.action, StepAction::CopyOut { .. }));
+    let copied = steps.iter().filter(|step| matches!(step.action, StepAction::CopyOut { .. }));
     let names: BTreeSet<&str> = copied.map(|step| step.file.as_str()).collect();
     for entry in storage.list(copy)? {
         let name = entry.name.strip_suffix(TEMP_SUFFIX).unwrap_or(&entry.name);
@@ -101,11 +99,7 @@ fn copy_and_compare(
                 return Err(ApplyFailure::Stopped);
             }
             let len = (end - at).min(COPY_CHUNK_BYTES);
-            let piece = Piece {
-                from: at,
-                len,
-                to: at,
-            };
+            let piece = Piece { from: at, len, to: at };
             storage.copy_into(source, piece, temp)?;
             at += len;
             count(at - position);
@@ -139,9 +133,8 @@ pub(in crate::engine) fn rename_dir(
     from: &Path,
     to: &Path,
 ) -> Result<(), DiskError> {
-    let is_source = relocation(plan).is_some_and(|it| {
-        to.file_name().is_some_and(|name| name == it.aside.as_str()) && !to.starts_with(&it.to)
-    });
+    let is_source = relocation(plan)
+        .is_some_and(|it| to.file_name().is_some_and(|name| name == it.aside.as_str()) && !to.starts_with(&it.to));
     for removes_segments in [false, true] {
         match storage.rename(from, to) {
             Err(error) if is_source && error.is_out_of_space() => {}
@@ -178,9 +171,7 @@ pub(in crate::engine) fn moved_steps_done(
         Err(error) => Err(StampError::Disk(error)),
     };
     let moves = |path: &Path| {
-        plan.steps.iter().position(
-            |step| matches!(&step.action, StepAction::MoveDir { from, .. } if from == path),
-        )
+        plan.steps.iter().position(|step| matches!(&step.action, StepAction::MoveDir { from, .. } if from == path))
     };
     let gone = || Err(changed(dir, ".", "was deleted"));
     let Some(source_rename) = moves(dir) else {
@@ -191,8 +182,7 @@ pub(in crate::engine) fn moved_steps_done(
         let Some(target_rename) = source_rename.checked_sub(1) else {
             return Ok(0);
         };
-        if let Some(StepAction::MoveDir { to, .. }) =
-            plan.steps.get(target_rename).map(|step| &step.action)
+        if let Some(StepAction::MoveDir { to, .. }) = plan.steps.get(target_rename).map(|step| &step.action)
             && stat_if_exists(to)?.is_some()
         {
             return Ok(source_rename);
@@ -217,9 +207,7 @@ pub(in crate::engine) fn moved_steps_done(
     if stat_if_exists(&relocation.to.join(&plan.dir_name))?.is_none() {
         return gone();
     }
-    let Some(StepAction::MoveDir { to: aside, .. }) =
-        plan.steps.get(source_rename).map(|step| &step.action)
-    else {
+    let Some(StepAction::MoveDir { to: aside, .. }) = plan.steps.get(source_rename).map(|step| &step.action) else {
         return gone();
     };
     let later_steps = plan.steps.get(source_rename + 1..).unwrap_or_default();
@@ -228,8 +216,8 @@ pub(in crate::engine) fn moved_steps_done(
     }
     let mut done = source_rename + 1;
     for step in later_steps {
-        let is_removed = matches!(step.action, StepAction::Remove { .. })
-            && stat_if_exists(&aside.join(&step.file))?.is_none();
+        let is_removed =
+            matches!(step.action, StepAction::Remove { .. }) && stat_if_exists(&aside.join(&step.file))?.is_none();
         if !is_removed {
             break;
         }

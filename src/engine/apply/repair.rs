@@ -14,11 +14,7 @@ use crate::plan::{LogDirPlan, Repair};
 /// Joins `name` to `dir`. For `.` it returns `dir` without a trailing component, so that a symbolic link is still
 /// detected.
 pub(in crate::engine) fn entry_path(dir: &Path, name: &str) -> PathBuf {
-    if name == "." {
-        dir.to_owned()
-    } else {
-        dir.join(name)
-    }
+    if name == "." { dir.to_owned() } else { dir.join(name) }
 }
 
 /// Durably applies one repair. It is safe to repeat.
@@ -59,9 +55,7 @@ pub(in crate::engine) fn applied_repairs<'a>(
     storage: &'a dyn Storage,
     dir: &'a LogDirPlan,
 ) -> impl Iterator<Item = &'a Repair> {
-    dir.mends
-        .iter()
-        .filter(|repair| is_done(storage, dir, repair).unwrap_or(false))
+    dir.mends.iter().filter(|repair| is_done(storage, dir, repair).unwrap_or(false))
 }
 
 fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &Repair) -> Result<bool, DiskError> {
@@ -77,8 +71,7 @@ fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &Repair) -> Result<b
         Repair::RemoveDir { .. } => now.is_none(),
         Repair::CreateDir { .. } => now.is_some(),
         Repair::RenameDir { name, to, .. } => {
-            stat_if_exists(to)?.is_some()
-                && (now.is_none() || renames(dir).any(|(_, refilled)| refilled == name))
+            stat_if_exists(to)?.is_some() && (now.is_none() || renames(dir).any(|(_, refilled)| refilled == name))
         }
     })
 }
@@ -86,13 +79,10 @@ fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &Repair) -> Result<b
 /// Returns the old and the new name of each directory that the plan renames.
 fn renames(dir: &LogDirPlan) -> impl Iterator<Item = (&str, &str)> {
     let undo = dir.undo.iter().flat_map(|undo| &undo.mends);
-    dir.mends
-        .iter()
-        .chain(undo)
-        .filter_map(|repair| match repair {
-            Repair::RenameDir { name, to, .. } => Some((name.as_str(), to.as_str())),
-            _ => None,
-        })
+    dir.mends.iter().chain(undo).filter_map(|repair| match repair {
+        Repair::RenameDir { name, to, .. } => Some((name.as_str(), to.as_str())),
+        _ => None,
+    })
 }
 
 /// Checks whether the plan renames a directory from or to `name`.
@@ -101,22 +91,14 @@ pub(in crate::engine) fn is_new_name(dir: &LogDirPlan, name: &str) -> bool {
 }
 
 /// Checks that each pending repair is still needed and permitted. The error is a message for the operator.
-pub(in crate::engine) fn check_repairs(
-    storage: &dyn Storage,
-    dir: &LogDirPlan,
-) -> Result<(), String> {
+pub(in crate::engine) fn check_repairs(storage: &dyn Storage, dir: &LogDirPlan) -> Result<(), String> {
     let undo = dir.undo.iter().flat_map(|undo| &undo.mends);
     for repair in dir.mends.iter().chain(undo) {
         if is_done(storage, dir, repair).map_err(|error| error.message())? {
             continue;
         }
         let path = entry_path(&dir.path, repair.name());
-        let changed = |how: &str| {
-            Err(format!(
-                "{} {how} since the plan was made: create a new plan",
-                path.display()
-            ))
-        };
+        let changed = |how: &str| Err(format!("{} {how} since the plan was made: create a new plan", path.display()));
         let now = storage.stat(&path);
         match repair {
             Repair::Write { .. } | Repair::CreateDir { .. } => {}

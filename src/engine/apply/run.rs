@@ -17,8 +17,7 @@ use std::time::Instant;
 use super::apply_log::{ApplyShared, PartitionApply, writes_late};
 use super::checks::{CheckedPlan, check_and_lock};
 use super::dir_files::{
-    back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, empty_marker,
-    finish_log_dir, revert_dir_files,
+    back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, empty_marker, finish_log_dir, revert_dir_files,
 };
 use super::journaled::journaled;
 use super::log_failure::ApplyFailure;
@@ -39,9 +38,7 @@ use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::{PlanStore, StoredPlan};
 use crate::engine::store::scans::{Trims, discard_after_job};
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
-use crate::plan::{
-    LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict,
-};
+use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict};
 
 /// A background sync starts after this many partitions.
 const LOGS_PER_EARLY_SYNC: usize = 128;
@@ -61,14 +58,7 @@ pub fn apply_here(
 ) -> JobOutcome {
     let log_dirs: Vec<PathBuf> = paths(&stored.plan).map(Path::to_owned).collect();
     let context = JobContext::new(&log_dirs, Box::new(emit));
-    apply(
-        storage,
-        state_dir,
-        stored,
-        spec,
-        &Policy::default(),
-        &context,
-    )
+    apply(storage, state_dir, stored, spec, &Policy::default(), &context)
 }
 
 /// Applies a stored plan, unless the host's policy forbids it.
@@ -80,8 +70,7 @@ pub(in crate::engine) fn apply(
     policy: &Policy,
     context: &JobContext,
 ) -> JobOutcome {
-    let _span =
-        tracing::info_span!(target: "engine", "apply", plan = %short_hash(&stored.hash)).entered();
+    let _span = tracing::info_span!(target: "engine", "apply", plan = %short_hash(&stored.hash)).entered();
     log_apply_start(stored, spec);
     let outcome = audited(storage, state_dir, stored, spec, policy, context);
     log_apply_end(&outcome, context.progress().steps_done);
@@ -101,9 +90,7 @@ fn audited(
     let audit = match Audit::open(state_dir, spec) {
         Ok(audit) => audit,
         Err(error) => {
-            return JobOutcome::Refused {
-                cause: format!("cannot write the audit log: {}", error.message()),
-            };
+            return JobOutcome::Refused { cause: format!("cannot write the audit log: {}", error.message()) };
         }
     };
     let forbidden = policy.forbids(PolicyRequest {
@@ -128,10 +115,7 @@ fn audited(
                         storage,
                         stored,
                         context,
-                        quarantine: QuarantineDir {
-                            storage,
-                            root: ready.quarantine.as_deref(),
-                        },
+                        quarantine: QuarantineDir { storage, root: ready.quarantine.as_deref() },
                         journal,
                         trims: Trims::default(),
                     },
@@ -148,15 +132,13 @@ fn audited(
     };
     let audit_error = error.message();
     match outcome {
-        JobOutcome::Refused { cause } => JobOutcome::Refused {
-            cause: format!("{cause}; the audit log cannot be written either: {audit_error}"),
-        },
-        JobOutcome::Failed { cause } => JobOutcome::Failed {
-            cause: format!("{cause}; the audit log cannot be written either: {audit_error}"),
-        },
-        _ => JobOutcome::Failed {
-            cause: format!("audit log: {audit_error}"),
-        },
+        JobOutcome::Refused { cause } => {
+            JobOutcome::Refused { cause: format!("{cause}; the audit log cannot be written either: {audit_error}") }
+        }
+        JobOutcome::Failed { cause } => {
+            JobOutcome::Failed { cause: format!("{cause}; the audit log cannot be written either: {audit_error}") }
+        }
+        _ => JobOutcome::Failed { cause: format!("audit log: {audit_error}") },
     }
 }
 
@@ -183,9 +165,9 @@ impl<'a> ApplyJob<'a> {
                 left => JobOutcome::DoneButLeft { left },
             },
             Err(ApplyFailure::Stopped) => JobOutcome::Stopped,
-            Err(ApplyFailure::Damaged(cause)) if !ready.is_resumed() => JobOutcome::Refused {
-                cause: format!("nothing was changed: {cause}"),
-            },
+            Err(ApplyFailure::Damaged(cause)) if !ready.is_resumed() => {
+                JobOutcome::Refused { cause: format!("nothing was changed: {cause}") }
+            }
             Err(ApplyFailure::Damaged(cause) | ApplyFailure::Failed(cause)) => {
                 discard_after_job(self.state_dir, self.plan(), &cause);
                 JobOutcome::Failed { cause }
@@ -207,14 +189,12 @@ impl<'a> ApplyJob<'a> {
             tracing::info!(target: "engine", "An earlier run of this plan was interrupted. Resuming it.");
         }
         let deletes = slots.iter().any(|(_, plan, _)| writes_late(plan));
-        let mut pieces = (deletes
-            || self.plan().has_move() && self.plan().act == PlanKind::CleanUp)
+        let mut pieces = (deletes || self.plan().has_move() && self.plan().act == PlanKind::CleanUp)
             .then(|| Pieces::new(self, &slots));
         let done = self.prepare(&slots, ready).and_then(|()| {
             let by = (&self.spec.who, self.spec.started_at);
             purge_planned(self.state_dir, self.plan(), by)?;
-            self.execute(&slots, pieces.as_mut(), ready)
-                .map_err(ApplyFailure::after_changes)
+            self.execute(&slots, pieces.as_mut(), ready).map_err(ApplyFailure::after_changes)
         });
         if let Some(bytes) = pieces.and_then(|it| it.freed()) {
             let _ = context.freed.set(bytes);
@@ -294,11 +274,7 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Runs the next stage of each of these partitions.
-    pub(super) fn run_stage(
-        &self,
-        slots: &[&LogSlot<'a>],
-        ready: &CheckedPlan,
-    ) -> Result<(), ApplyFailure> {
+    pub(super) fn run_stage(&self, slots: &[&LogSlot<'a>], ready: &CheckedPlan) -> Result<(), ApplyFailure> {
         self.in_parallel(slots, ready, |dir, log, plan| {
             if log.audit_record().steps.is_empty() {
                 self.emit_state(dir, plan, LogState::Applying);
@@ -331,11 +307,7 @@ impl<'a> ApplyJob<'a> {
                     slots.push((index, plan, Mutex::new(log)));
                     continue;
                 }
-                let state = if plan.verdict.reaches_end() {
-                    LogState::Done
-                } else {
-                    LogState::Left
-                };
+                let state = if plan.verdict.reaches_end() { LogState::Done } else { LogState::Left };
                 self.emit_state(dir, plan, state);
             }
         }
@@ -349,16 +321,10 @@ impl<'a> ApplyJob<'a> {
         &self,
         slots: &[&LogSlot<'a>],
         ready: &CheckedPlan,
-        work: impl Fn(
-            &'a LogDirPlan,
-            &mut PartitionApply<'a>,
-            &'a PartitionPlan,
-        ) -> Result<(), ApplyFailure>
-        + Sync,
+        work: impl Fn(&'a LogDirPlan, &mut PartitionApply<'a>, &'a PartitionPlan) -> Result<(), ApplyFailure> + Sync,
     ) -> Result<(), ApplyFailure> {
         let threads = threads_or_default(self.spec.threads.and_then(NonZeroUsize::new));
-        let per_share =
-            (slots.len() / (threads * SHARES_PER_WORKER)).clamp(1, PARTITIONS_PER_STAGING_DIR);
+        let per_share = (slots.len() / (threads * SHARES_PER_WORKER)).clamp(1, PARTITIONS_PER_STAGING_DIR);
         let by_dir = slots.chunk_by(|a, b| a.0 == b.0);
         let shares: Vec<_> = by_dir.flat_map(|logs| logs.chunks(per_share)).collect();
         let firsts = shares.iter().filter_map(|share| share.first());
@@ -384,9 +350,7 @@ impl<'a> ApplyJob<'a> {
                     let Some(dir) = self.plan().log_dirs.get(*dir) else {
                         continue;
                     };
-                    let _span =
-                        tracing::debug_span!(target: "engine", "partition", dir = ?plan.dir_name)
-                            .entered();
+                    let _span = tracing::debug_span!(target: "engine", "partition", dir = ?plan.dir_name).entered();
                     if let Err(error) = work(dir, &mut lock(log), plan) {
                         tracing::debug!(target: "engine", ?error, "The partition was not finished");
                         fail(error);
@@ -411,9 +375,7 @@ impl<'a> ApplyJob<'a> {
             for worker in workers {
                 if let Err(panic) = worker.join() {
                     let text = panic_text(panic.as_ref());
-                    *lock(&failure) = Some(ApplyFailure::Failed(format!(
-                        "a worker thread crashed: {text}"
-                    )));
+                    *lock(&failure) = Some(ApplyFailure::Failed(format!("a worker thread crashed: {text}")));
                 }
             }
         });
@@ -482,27 +444,13 @@ mod tests {
         let spec = JobSpec::of(&stored, at, Who::named("tester"), Confirmed::Typed);
         let context = JobContext::new(std::slice::from_ref(&log_dir), Box::new(|_| ()));
         context.cancel();
-        let outcome = apply(
-            &RealStorage,
-            &state,
-            &stored,
-            &spec,
-            &Policy::default(),
-            &context,
-        );
+        let outcome = apply(&RealStorage, &state, &stored, &spec, &Policy::default(), &context);
         assert_eq!(outcome, JobOutcome::Stopped);
         let names = std::fs::read_dir(&partition).unwrap().count();
         assert_eq!(names, 1, "no file of krescue's own is left");
 
         let context = JobContext::new(std::slice::from_ref(&log_dir), Box::new(|_| ()));
-        let outcome = apply(
-            &RealStorage,
-            &state,
-            &stored,
-            &spec,
-            &Policy::default(),
-            &context,
-        );
+        let outcome = apply(&RealStorage, &state, &stored, &spec, &Policy::default(), &context);
         assert_eq!(outcome, JobOutcome::Done);
         let log = std::fs::metadata(partition.join("00000000000000000000.log")).unwrap();
         assert_eq!(log.len(), 0);

@@ -28,9 +28,7 @@ pub(super) fn rewrite_of<'a>(plan: &'a PartitionPlan, file: &str) -> Option<&'a 
 /// Returns the modification time that `file` has once the plan has salvaged it.
 pub(super) fn repaired_mtime(plan: &PartitionPlan, file: &str) -> Option<i64> {
     rewrite_of(plan, file)?;
-    let at = plan
-        .stamps
-        .binary_search_by(|it| it.name.as_str().cmp(file));
+    let at = plan.stamps.binary_search_by(|it| it.name.as_str().cmp(file));
     Some(plan.stamps.get(at.ok()?)?.mtime_ns.saturating_add(LATER_NS))
 }
 
@@ -43,11 +41,7 @@ fn without_bad_sectors<'a>(
 ) -> PatchedStorage<'a> {
     let damaged = rewrite.filter(|it| !it.unreadable.is_empty());
     let file = damaged.map(|it| (path.to_owned(), Part::keeping(0..len, &it.unreadable)));
-    PatchedStorage {
-        inner: storage,
-        files: file.into_iter().collect(),
-        contents: None,
-    }
+    PatchedStorage { inner: storage, files: file.into_iter().collect(), contents: None }
 }
 
 /// Fills the empty file `temp` with a part of the file `source` at `path`, or of its repaired form.
@@ -78,11 +72,7 @@ fn write_repaired(
         if shared.context.is_cancelled() {
             return Err(ApplyFailure::Stopped);
         }
-        let piece = |from| Piece {
-            from,
-            len: part.size().min(len - to),
-            to,
-        };
+        let piece = |from| Piece { from, len: part.size().min(len - to), to };
         match part {
             Part::Kept { position, .. } => storage.copy_into(path, piece(*position), temp)?,
             Part::Zeros { .. } => storage.set_len(temp, to + piece(0).len)?,
@@ -140,12 +130,7 @@ fn recheck_damage(
 }
 
 /// Checks every checksum of the new file.
-fn check_batches(
-    storage: &dyn Storage,
-    temp: &Path,
-    len: u64,
-    path: &Path,
-) -> Result<(), ApplyFailure> {
+fn check_batches(storage: &dyn Storage, temp: &Path, len: u64, path: &Path) -> Result<(), ApplyFailure> {
     let mut file = SegmentFile::open(storage, temp, len)?.strict();
     let mut position = 0;
     while let Some(header) = valid_at(&mut file, position, len) {

@@ -18,8 +18,8 @@ use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::format::quantity::size_text;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{
-    Content, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair,
-    SavedFile, Step, StepAction, Verdict,
+    Content, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair, SavedFile, Step,
+    StepAction, Verdict,
 };
 
 /// The small files and directories that starting a job creates, and those that the job itself creates.
@@ -78,27 +78,20 @@ pub(super) fn check_space(
     let path = existing_ancestor(&std::path::absolute(places.state_dir).unwrap_or_default());
     // If the state dir cannot be measured, the first write to it reports why.
     if let Ok(device) = device_of(&path) {
-        let on_state = needs.entry(device).or_insert_with(|| VolumeNeeds {
-            path,
-            ..VolumeNeeds::default()
-        });
+        let on_state = needs.entry(device).or_insert_with(|| VolumeNeeds { path, ..VolumeNeeds::default() });
         on_state.for_records = record_bytes(plan, places.quarantine, device);
         on_state.files.push(on_state.for_records);
         on_state.names += NAMES_IN_JOB + if places.is_started { 0 } else { NAMES_AT_START };
         if let Some(scans) = ScanFolder::open(places.state_dir)
             && let Err(obstacle) = check(on_state)
-            && obstacle
-                .shortage
-                .is_none_or(|it| it.bytes <= scans.used_bytes())
+            && obstacle.shortage.is_none_or(|it| it.bytes <= scans.used_bytes())
         {
             scans.clear();
         }
     }
     let mut pools: BTreeMap<u64, VolumeNeeds> = BTreeMap::new();
     for (device, part) in needs {
-        let sum = pools
-            .entry(pool_of(&part.path).unwrap_or(device))
-            .or_default();
+        let sum = pools.entry(pool_of(&part.path).unwrap_or(device)).or_default();
         sum.path = part.path;
         sum.files.extend(part.files);
         sum.names += part.names;
@@ -116,10 +109,7 @@ fn record_bytes(plan: &RecoveryPlan, quarantine: Option<&Path>, device: u64) -> 
             return 0;
         }
         let logs = dir.partitions.iter();
-        LOG_DIR_BYTES
-            + logs
-                .map(|log| partition_bytes(&dir.path, log, quarantine))
-                .sum::<u64>()
+        LOG_DIR_BYTES + logs.map(|log| partition_bytes(&dir.path, log, quarantine)).sum::<u64>()
     };
     JOB_BYTES + plan.log_dirs.iter().map(of_dir).sum::<u64>()
 }
@@ -144,34 +134,25 @@ fn needs_of(
         let on_dir = needs.entry(device).or_default();
         on_dir.path.clone_from(&dir.path);
         let own = written_checkpoints(dir);
-        on_dir
-            .files
-            .extend(files_of_dir(storage, dir, device, &own));
+        on_dir.files.extend(files_of_dir(storage, dir, device, &own));
         on_dir.names += names_of_dir(dir);
         if let Some((root, root_device)) = &kept_on {
             let copied = dir_backup_sizes(dir, *root_device == device, &own);
             if !copied.is_empty() {
-                needs
-                    .entry(*root_device)
-                    .or_default()
-                    .add_backups(root, copied.into_iter());
+                needs.entry(*root_device).or_default().add_backups(root, copied.into_iter());
             }
         }
         for log in applied(dir) {
             // A link or a mount may lead to another volume.
             let known = devices.get(&(dir.path.as_path(), log.dir_name.as_str()));
             let device = known.copied().unwrap_or(device);
-            let on_log = needs.entry(device).or_insert_with(|| VolumeNeeds {
-                path: dir.path.join(&log.dir_name),
-                ..VolumeNeeds::default()
-            });
+            let on_log = needs
+                .entry(device)
+                .or_insert_with(|| VolumeNeeds { path: dir.path.join(&log.dir_name), ..VolumeNeeds::default() });
             if !writes_late(log) {
-                on_log
-                    .files
-                    .extend(files_of_steps(storage, &log.steps, device));
+                on_log.files.extend(files_of_steps(storage, &log.steps, device));
             }
-            let is_metadata =
-                matches!(plan.act, PlanKind::Metadata(_)) && log.dir_name == METADATA_LOG_DIR;
+            let is_metadata = matches!(plan.act, PlanKind::Metadata(_)) && log.dir_name == METADATA_LOG_DIR;
             // The guard file.
             on_log.names += u64::from(is_metadata);
             for (dir, len) in copies(log) {
@@ -230,29 +211,22 @@ fn check(needs: &VolumeNeeds) -> Result<(), Obstacle> {
             size_text(space.free),
             size_text(bytes)
         );
-        let shortage = Some(Shortage {
-            path: needs.path.clone(),
-            bytes: bytes - space.free,
-        });
+        let shortage = Some(Shortage { path: needs.path.clone(), bytes: bytes - space.free });
         return Err(Obstacle { text, shortage });
     }
     let inodes = needs.files.len() as u64 + needs.names;
     if let Some(free) = space.free_inodes
         && inodes > free
     {
-        return Err(format!(
-            "the volume of {} has {free} inodes free but needs {inodes}{hint}",
-            needs.path.display()
-        )
-        .into());
+        return Err(
+            format!("the volume of {} has {free} inodes free but needs {inodes}{hint}", needs.path.display()).into()
+        );
     }
     Ok(())
 }
 
 fn applied(dir: &LogDirPlan) -> impl Iterator<Item = &PartitionPlan> {
-    dir.partitions
-        .iter()
-        .filter(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
+    dir.partitions.iter().filter(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
 }
 
 /// Returns the lengths of the files that `steps` write before anything is freed.
@@ -266,11 +240,9 @@ fn files_of_steps<'a>(
     steps.filter_map(move |step| match &step.action {
         StepAction::Write { content, .. } => Some(content.len),
         // Zeros and hard links on the same volume take no space.
-        StepAction::Restore { kept, .. } => kept
-            .path
-            .as_ref()
-            .filter(|path| device_of(path).ok() != Some(device))
-            .and_then(|_| copied(kept)),
+        StepAction::Restore { kept, .. } => {
+            kept.path.as_ref().filter(|path| device_of(path).ok() != Some(device)).and_then(|_| copied(kept))
+        }
         StepAction::Append { kept, .. } => copied(kept),
         StepAction::CopyPart { len, .. } => Some(*len),
         _ => None,
@@ -306,9 +278,7 @@ fn files_of_dir(
         let steps = undo.checkpoints.iter();
         steps.chain(&undo.marker).chain(&undo.late)
     });
-    written
-        .chain(marker)
-        .chain(files_of_steps(storage, undo, device))
+    written.chain(marker).chain(files_of_steps(storage, undo, device))
 }
 
 fn frees_space(dir: &LogDirPlan) -> bool {
@@ -322,9 +292,7 @@ fn frees_space(dir: &LogDirPlan) -> bool {
 fn names_of_dir(dir: &LogDirPlan) -> u64 {
     let undo = dir.undo.iter().flat_map(|undo| &undo.mends);
     let repairs = dir.mends.iter().chain(undo);
-    repairs
-        .filter(|repair| matches!(repair, Repair::CreateDir { .. }))
-        .count() as u64
+    repairs.filter(|repair| matches!(repair, Repair::CreateDir { .. })).count() as u64
 }
 
 /// Returns the backup size of each top-level file that is replaced, or 0 for a hard link. `is_same` is set if the
@@ -343,42 +311,31 @@ fn dir_backup_sizes(dir: &LogDirPlan, is_same: bool, own: &[(String, Content)]) 
 
 /// Returns the size of each backup of the partition in `dir`, or 0 for a hard link. `is_same` is set if the quarantine is
 /// on its volume.
-fn backup_sizes(
-    storage: &dyn Storage,
-    dir: &Path,
-    plan: &PartitionPlan,
-    is_same: bool,
-) -> impl Iterator<Item = u64> {
+fn backup_sizes(storage: &dyn Storage, dir: &Path, plan: &PartitionPlan, is_same: bool) -> impl Iterator<Item = u64> {
     // Assume that a whole file on the same file system can be hard-linked. Only the attempt shows otherwise.
     let whole = move |step: &Step, len| {
-        if is_same {
-            0
-        } else {
-            copy_size(storage, &dir.join(&step.file), 0, len)
-        }
+        if is_same { 0 } else { copy_size(storage, &dir.join(&step.file), 0, len) }
     };
-    plan.steps
-        .iter()
-        .filter_map(move |step| match &step.action {
-            StepAction::Remove { .. } if matches!(plan.verdict, Verdict::Move(_)) => None,
-            StepAction::Remove { len } => Some(whole(step, *len)),
-            StepAction::SetLen { from, to } => {
-                let (path, probed) = (dir.join(&step.file), (to + INDEX_PROBE).min(*from));
-                let is_unused = step.quarantine == Quarantine::Regenerable
-                    && is_zeros(storage, &path, *to, probed).unwrap_or(true);
-                (!is_unused).then(|| copy_size(storage, &path, *to, *from))
-            }
-            StepAction::Write { replaces, .. }
-            | StepAction::CopyPart { replaces, .. }
-            | StepAction::Allocate { replaces, .. } => replaces.map(|len| whole(step, len)),
-            StepAction::RemoveDir
-            | StepAction::Rename { .. }
-            | StepAction::Restore { .. }
-            | StepAction::Append { .. }
-            | StepAction::CopyOut { .. }
-            | StepAction::MoveDir { .. }
-            | StepAction::SetOwner { .. } => None,
-        })
+    plan.steps.iter().filter_map(move |step| match &step.action {
+        StepAction::Remove { .. } if matches!(plan.verdict, Verdict::Move(_)) => None,
+        StepAction::Remove { len } => Some(whole(step, *len)),
+        StepAction::SetLen { from, to } => {
+            let (path, probed) = (dir.join(&step.file), (to + INDEX_PROBE).min(*from));
+            let is_unused =
+                step.quarantine == Quarantine::Regenerable && is_zeros(storage, &path, *to, probed).unwrap_or(true);
+            (!is_unused).then(|| copy_size(storage, &path, *to, *from))
+        }
+        StepAction::Write { replaces, .. }
+        | StepAction::CopyPart { replaces, .. }
+        | StepAction::Allocate { replaces, .. } => replaces.map(|len| whole(step, len)),
+        StepAction::RemoveDir
+        | StepAction::Rename { .. }
+        | StepAction::Restore { .. }
+        | StepAction::Append { .. }
+        | StepAction::CopyOut { .. }
+        | StepAction::MoveDir { .. }
+        | StepAction::SetOwner { .. } => None,
+    })
 }
 
 /// Returns the sizes in the second, complete backup of a metadata log. Only files that the plan removes are linked.
@@ -389,9 +346,7 @@ fn whole_copy_sizes(
     is_same: bool,
 ) -> impl Iterator<Item = u64> {
     plan.stamps.iter().map(move |file| {
-        let removes = |step: &Step| {
-            step.file == file.name && matches!(step.action, StepAction::Remove { .. })
-        };
+        let removes = |step: &Step| step.file == file.name && matches!(step.action, StepAction::Remove { .. });
         if is_same && plan.steps.iter().any(removes) {
             return 0;
         }
@@ -401,12 +356,8 @@ fn whole_copy_sizes(
 
 /// Returns the space that a copy of the range `from..until` takes. A copy keeps holes.
 fn copy_size(storage: &dyn Storage, path: &Path, from: u64, until: u64) -> u64 {
-    data_ranges(storage, path, from, until).map_or(until.saturating_sub(from), |ranges| {
-        ranges
-            .iter()
-            .map(|it| it.end.saturating_sub(it.start))
-            .sum()
-    })
+    data_ranges(storage, path, from, until)
+        .map_or(until.saturating_sub(from), |ranges| ranges.iter().map(|it| it.end.saturating_sub(it.start)).sum())
 }
 
 pub(super) fn device_of(path: &Path) -> std::io::Result<u64> {
@@ -415,10 +366,7 @@ pub(super) fn device_of(path: &Path) -> std::io::Result<u64> {
 
 /// Returns the deepest existing ancestor of `path`, which may be `path` itself.
 fn existing_ancestor(path: &Path) -> PathBuf {
-    path.ancestors()
-        .find(|path| path.exists())
-        .unwrap_or(Path::new("/"))
-        .to_owned()
+    path.ancestors().find(|path| path.exists()).unwrap_or(Path::new("/")).to_owned()
 }
 
 #[cfg(test)]
@@ -429,15 +377,9 @@ mod tests {
     use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
     fn entries(topic: &str) -> Vec<CheckpointEntry> {
-        let topic_partition = TopicPartition {
-            topic: topic.into(),
-            partition: 0,
-        };
+        let topic_partition = TopicPartition { topic: topic.into(), partition: 0 };
         let offset = Offset(7);
-        vec![CheckpointEntry {
-            topic_partition,
-            offset,
-        }]
+        vec![CheckpointEntry { topic_partition, offset }]
     }
 
     fn plan_of(dir: LogDirPlan) -> RecoveryPlan {
@@ -456,10 +398,7 @@ mod tests {
     }
 
     fn log_dir(path: &Path) -> LogDirPlan {
-        LogDirPlan {
-            stop: StopState::Clean,
-            ..LogDirPlan::empty(path.to_owned())
-        }
+        LogDirPlan { stop: StopState::Clean, ..LogDirPlan::empty(path.to_owned()) }
     }
 
     #[test]
@@ -490,9 +429,6 @@ mod tests {
         // On the same volume the checkpoint is linked and the marker copied.
         assert_eq!(of(Some(home.path())), (vec![10, 10, 2, 0], 2, 2));
         let dir = &plan.log_dirs[0];
-        assert_eq!(
-            dir_backup_sizes(dir, false, &written_checkpoints(dir)),
-            [2, 300]
-        );
+        assert_eq!(dir_backup_sizes(dir, false, &written_checkpoints(dir)), [2, 300]);
     }
 }

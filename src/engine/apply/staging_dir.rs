@@ -41,10 +41,7 @@ impl StagingDir {
 /// Returns a log dir's partitions with their staging directories, ordered by location on the volume. The assignment
 /// depends only on the plan, so a resumed run reuses the files of the interrupted one.
 pub(super) fn assign_staging_dirs(dir: &LogDirPlan) -> Vec<(&PartitionPlan, Option<StagingDir>)> {
-    let (mut staged, others): (Vec<_>, Vec<_>) = dir
-        .partitions
-        .iter()
-        .partition(|log| can_share_staging_dir(log));
+    let (mut staged, others): (Vec<_>, Vec<_>) = dir.partitions.iter().partition(|log| can_share_staging_dir(log));
     let mut logs: Vec<_> = others.into_iter().map(|log| (log, None)).collect();
     // The last file by name is `partition.metadata`, which was created together with its directory.
     staged.order_by_key(|log| log.stamps.last().map(|stamp| stamp.inode));
@@ -58,11 +55,7 @@ pub(super) fn assign_staging_dirs(dir: &LogDirPlan) -> Vec<(&PartitionPlan, Opti
         let dir = dir.path.join(&host.dir_name);
         let inheritance = Inheritance::of(&dir).ok();
         for (number, guest) in guests.iter().enumerate() {
-            let staging = inheritance.clone().map(|inheritance| StagingDir {
-                dir: dir.clone(),
-                inheritance,
-                number,
-            });
+            let staging = inheritance.clone().map(|inheritance| StagingDir { dir: dir.clone(), inheritance, number });
             logs.push((guest, staging));
         }
         logs.push((host, None));
@@ -74,15 +67,9 @@ pub(super) fn assign_staging_dirs(dir: &LogDirPlan) -> Vec<(&PartitionPlan, Opti
 /// because its steps could affect the others' files.
 fn can_share_staging_dir(log: &PartitionPlan) -> bool {
     let is_risky = |step: &Step| {
-        step.file.ends_with(TEMP_SUFFIX)
-            || matches!(
-                step.action,
-                StepAction::MoveDir { .. } | StepAction::RemoveDir
-            )
+        step.file.ends_with(TEMP_SUFFIX) || matches!(step.action, StepAction::MoveDir { .. } | StepAction::RemoveDir)
     };
-    log.verdict == Verdict::Recover
-        && log.steps.iter().any(is_small_write)
-        && !log.steps.iter().any(is_risky)
+    log.verdict == Verdict::Recover && log.steps.iter().any(is_small_write) && !log.steps.iter().any(is_risky)
 }
 
 fn is_small_write(step: &Step) -> bool {

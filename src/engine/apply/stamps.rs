@@ -48,11 +48,8 @@ pub(in crate::engine) fn check_partition(
         Err(error) if error.is_not_found() && stamps.is_empty() => Vec::new(),
         listed => listed.map_err(StampError::Disk)?,
     };
-    let mut known: BTreeMap<&str, &FileStamp> = stamps
-        .iter()
-        .filter(|stamp| !is_own_file(&stamp.name))
-        .map(|stamp| (stamp.name.as_str(), stamp))
-        .collect();
+    let mut known: BTreeMap<&str, &FileStamp> =
+        stamps.iter().filter(|stamp| !is_own_file(&stamp.name)).map(|stamp| (stamp.name.as_str(), stamp)).collect();
     for entry in listed.iter().filter(|entry| !is_own_file(&entry.name)) {
         let Some(stamp) = known.remove(entry.name.as_str()) else {
             if is_outside_dir(dir) {
@@ -60,13 +57,7 @@ pub(in crate::engine) fn check_partition(
             }
             return Err(changed(dir, &entry.name, "was created"));
         };
-        compare(
-            dir,
-            stamp,
-            entry.stat.inode,
-            entry.stat.len,
-            entry.stat.mtime_ns,
-        )?;
+        compare(dir, stamp, entry.stat.inode, entry.stat.len, entry.stat.mtime_ns)?;
     }
     match known.keys().next() {
         Some(name) => Err(changed(dir, name, "was deleted")),
@@ -75,10 +66,7 @@ pub(in crate::engine) fn check_partition(
 }
 
 /// Checks that no partition directory was created since planning.
-pub(in crate::engine) fn check_names(
-    listing: &LogDirListing,
-    known: impl Fn(&str) -> bool,
-) -> Result<(), StampError> {
+pub(in crate::engine) fn check_names(listing: &LogDirListing, known: impl Fn(&str) -> bool) -> Result<(), StampError> {
     for dir in listing.sub_dirs() {
         let matters = !matches!(dir.parsed, DirName::Invalid | DirName::RemoteLogIndexCache);
         if matters && !known(&dir.name) {
@@ -89,35 +77,21 @@ pub(in crate::engine) fn check_names(
 }
 
 /// Compares a log dir's top-level files with the plan's stamps.
-pub(in crate::engine) fn check_log_dir(
-    dir: &Path,
-    planned: &[FileStamp],
-    now: &[FileStamp],
-) -> Result<(), StampError> {
-    let find =
-        |stamps: &[FileStamp], name: &str| stamps.iter().find(|stamp| stamp.name == name).cloned();
+pub(in crate::engine) fn check_log_dir(dir: &Path, planned: &[FileStamp], now: &[FileStamp]) -> Result<(), StampError> {
+    let find = |stamps: &[FileStamp], name: &str| stamps.iter().find(|stamp| stamp.name == name).cloned();
     for stamp in planned {
         let Some(found) = find(now, &stamp.name) else {
             return Err(changed(dir, &stamp.name, "was deleted"));
         };
         compare(dir, stamp, found.inode, found.len, found.mtime_ns)?;
     }
-    match now
-        .iter()
-        .find(|stamp| find(planned, &stamp.name).is_none())
-    {
+    match now.iter().find(|stamp| find(planned, &stamp.name).is_none()) {
         Some(stamp) => Err(changed(dir, &stamp.name, "was created")),
         None => Ok(()),
     }
 }
 
-fn compare(
-    dir: &Path,
-    stamp: &FileStamp,
-    inode: u64,
-    len: u64,
-    mtime_ns: i64,
-) -> Result<(), StampError> {
+fn compare(dir: &Path, stamp: &FileStamp, inode: u64, len: u64, mtime_ns: i64) -> Result<(), StampError> {
     if stamp.inode != inode {
         return Err(changed(dir, &stamp.name, "was replaced"));
     }
@@ -133,8 +107,5 @@ fn compare(
 
 /// Returns the error for a changed file.
 pub(in crate::engine) fn changed(dir: &Path, name: &str, how: &str) -> StampError {
-    StampError::Stale {
-        path: dir.join(name),
-        change: how.to_owned(),
-    }
+    StampError::Stale { path: dir.join(name), change: how.to_owned() }
 }

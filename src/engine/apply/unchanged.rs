@@ -12,8 +12,7 @@ pub(super) fn unchanged_count(plan: &RecoveryPlan) -> u64 {
         // An unselected partition counts too if it prevented the requested clean shutdown marker.
         let lacks_marker = plan.hand_over == HandOver::Clean && dir.hand_over == HandOver::Verify;
         let logs = dir.partitions.iter();
-        let left = logs
-            .filter(|log| log.verdict.is_unresolved() || lacks_marker && needs_kafka_recovery(log));
+        let left = logs.filter(|log| log.verdict.is_unresolved() || lacks_marker && needs_kafka_recovery(log));
         left.count()
     };
     plan.log_dirs.iter().map(in_dir).sum::<usize>() as u64
@@ -23,8 +22,5 @@ pub(super) fn unchanged_count(plan: &RecoveryPlan) -> u64 {
 pub(in crate::engine) fn is_failed_dir(dir: &LogDirPlan) -> bool {
     dir.partitions.is_empty()
         && dir.stamps.is_empty()
-        && dir
-            .findings
-            .iter()
-            .any(|finding| finding.code == crate::log::FindingCode::LogDir)
+        && dir.findings.iter().any(|finding| finding.code == crate::log::FindingCode::LogDir)
 }

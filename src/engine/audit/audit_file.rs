@@ -202,12 +202,7 @@ impl AuditFile {
         let path = lock_path(state_dir);
         let lock = files::append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         let newest = locked(&lock, &path, || Newest::open(state_dir))?;
-        Ok(Self {
-            state_dir: state_dir.to_owned(),
-            full: limits::AUDIT_FILE.bytes(),
-            lock,
-            newest: Mutex::new(newest),
-        })
+        Ok(Self { state_dir: state_dir.to_owned(), full: limits::AUDIT_FILE.bytes(), lock, newest: Mutex::new(newest) })
     }
 
     /// Appends one entry, rotating first if the file is full.
@@ -277,20 +272,12 @@ impl Newest {
             Ok((file, inode))
         };
         let (file, inode) = open().map_err(DiskError::of(DiskAction::Open, &path))?;
-        Ok(Self {
-            file,
-            inode,
-            len: 0,
-        })
+        Ok(Self { file, inode, len: 0 })
     }
 }
 
 /// Runs `work` while holding the audit lock.
-fn locked<T>(
-    lock: &File,
-    path: &Path,
-    work: impl FnOnce() -> Result<T, DiskError>,
-) -> Result<T, DiskError> {
+fn locked<T>(lock: &File, path: &Path, work: impl FnOnce() -> Result<T, DiskError>) -> Result<T, DiskError> {
     use rustix::fs::{FlockOperation, flock};
 
     let failed = |error: rustix::io::Errno| DiskError::new(DiskAction::Lock, path, error.into());
@@ -319,10 +306,7 @@ pub fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError> {
 }
 
 /// Returns the entries of this host and of `cluster`, without the undos and the plans that they undid.
-pub(crate) fn read_standing_records(
-    state_dir: &Path,
-    cluster: Option<&str>,
-) -> Result<Vec<AuditRecord>, EngineError> {
+pub(crate) fn read_standing_records(state_dir: &Path, cluster: Option<&str>) -> Result<Vec<AuditRecord>, EngineError> {
     let mut records = read_audit_records(state_dir)?.0;
     let undone = records.iter().filter_map(|it| it.entry.undoes.clone());
     let undone: BTreeSet<String> = undone.collect();
@@ -357,10 +341,7 @@ pub(crate) fn read_audit_records(state_dir: &Path) -> Result<(Vec<AuditRecord>, 
 }
 
 /// Durably appends one entry that is not part of a job.
-pub(in crate::engine) fn audit_line(
-    state_dir: &Path,
-    entry: &impl Serialize,
-) -> Result<(), EngineError> {
+pub(in crate::engine) fn audit_line(state_dir: &Path, entry: &impl Serialize) -> Result<(), EngineError> {
     let file = AuditFile::open(state_dir)?;
     file.append(entry)?;
     Ok(file.sync()?)
@@ -373,17 +354,11 @@ mod tests {
     fn entry(number: u32) -> AuditEntry {
         AuditEntry {
             at: "2026-11-30T10:15:00Z".to_owned(),
-            who: AuditWho {
-                user: "root".to_owned(),
-                sudo_user: Some("anna".to_owned()),
-                ..AuditWho::default()
-            },
+            who: AuditWho { user: "root".to_owned(), sudo_user: Some("anna".to_owned()), ..AuditWho::default() },
             confirmed: Some(Confirmed::Typed),
             plan: Some(format!("{number:064}")),
             undoes: None,
-            act: AuditAction::End {
-                outcome: JobOutcome::DoneButLeft { left: 3 },
-            },
+            act: AuditAction::End { outcome: JobOutcome::DoneButLeft { left: 3 } },
         }
     }
 

@@ -31,21 +31,12 @@ pub(in crate::engine) struct PartitionAudit<'a> {
 impl<'a> Audit<'a> {
     /// Opens the audit log. A job must not change anything if this fails.
     pub(in crate::engine) fn open(state_dir: &Path, spec: &'a JobSpec) -> Result<Self, DiskError> {
-        Ok(Self {
-            spec,
-            file: AuditFile::open(state_dir)?,
-            started: Instant::now(),
-        })
+        Ok(Self { spec, file: AuditFile::open(state_dir)?, started: Instant::now() })
     }
 
     /// Records the steps applied to a partition, which may be only some of its plan.
     pub(in crate::engine) fn log(&self, act: &PartitionAudit<'_>) -> Result<(), DiskError> {
-        let lost = act
-            .plan
-            .verdict
-            .salvage()
-            .map(Salvage::lost_offsets)
-            .unwrap_or_default();
+        let lost = act.plan.verdict.salvage().map(Salvage::lost_offsets).unwrap_or_default();
         self.append(AuditAction::Log {
             dir: act.dir.to_owned(),
             partition: act.plan.dir_name.clone(),
@@ -57,21 +48,13 @@ impl<'a> Audit<'a> {
     }
 
     /// Records the state in which a log dir was left for Kafka.
-    pub(in crate::engine) fn hand_over(
-        &self,
-        dir: &Path,
-        hand_over: HandOver,
-    ) -> Result<(), DiskError> {
+    pub(in crate::engine) fn hand_over(&self, dir: &Path, hand_over: HandOver) -> Result<(), DiskError> {
         let dir = dir.to_owned();
         self.append(AuditAction::HandOver { dir, hand_over })
     }
 
     /// Records the job's outcome with the plan's loss account, and syncs the audit log.
-    pub(in crate::engine) fn end(
-        &self,
-        outcome: &JobOutcome,
-        loss: LossAccount,
-    ) -> Result<(), DiskError> {
+    pub(in crate::engine) fn end(&self, outcome: &JobOutcome, loss: LossAccount) -> Result<(), DiskError> {
         let is_refused = matches!(outcome, JobOutcome::Refused { .. });
         let outcome = outcome.clone();
         self.file.append(&AuditRecord {
@@ -101,11 +84,7 @@ impl<'a> Audit<'a> {
 
 impl<'a> PartitionAudit<'a> {
     pub(in crate::engine) fn new(dir: &'a Path, plan: &'a PartitionPlan) -> Self {
-        Self {
-            dir,
-            plan,
-            steps: Vec::new(),
-        }
+        Self { dir, plan, steps: Vec::new() }
     }
 }
 
@@ -122,18 +101,13 @@ pub fn audit_refusal(
         confirmed: None,
         plan: None,
         undoes: None,
-        act: AuditAction::Refused {
-            what: what.to_owned(),
-            cause: cause.to_owned(),
-        },
+        act: AuditAction::Refused { what: what.to_owned(), cause: cause.to_owned() },
     };
     audit_line(state_dir, &entry)
 }
 
 /// Returns an action's name, and the file's length before and after.
-pub(in crate::engine) fn action_lengths(
-    action: &StepAction,
-) -> (&'static str, Option<u64>, Option<u64>) {
+pub(in crate::engine) fn action_lengths(action: &StepAction) -> (&'static str, Option<u64>, Option<u64>) {
     match action {
         StepAction::Remove { len } => ("remove", Some(*len), None),
         StepAction::SetLen { from, to } => ("set_len", Some(*from), Some(*to)),

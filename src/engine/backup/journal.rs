@@ -29,24 +29,13 @@ pub(in crate::engine) enum JournalLine {
     /// An apply began.
     Begin(Begin),
     /// The backups of one partition, by step index.
-    Log {
-        dir: PathBuf,
-        partition: String,
-        kept: Vec<(usize, SavedFile)>,
-    },
+    Log { dir: PathBuf, partition: String, kept: Vec<(usize, SavedFile)> },
     /// The backups of a log dir's top-level files.
     Dir { dir: PathBuf, kept: DirBackups },
     /// A partition's file stamps after its last step.
-    LogLeft {
-        dir: PathBuf,
-        partition: String,
-        stamps: Vec<FileStamp>,
-    },
+    LogLeft { dir: PathBuf, partition: String, stamps: Vec<FileStamp> },
     /// The stamps of a log dir's top-level files at the end of the apply.
-    DirLeft {
-        dir: PathBuf,
-        stamps: Vec<FileStamp>,
-    },
+    DirLeft { dir: PathBuf, stamps: Vec<FileStamp> },
     /// The apply ended.
     End { outcome: JobOutcome },
     /// The plan `by` started to undo this one.
@@ -109,9 +98,7 @@ impl Journal {
     ) -> Result<Self, DiskError> {
         let this = Self::append_to(state_dir, &stored.hash)?;
         let plan = &stored.plan;
-        let changed = plan
-            .partitions()
-            .filter(|log| log.verdict.is_applied() && !log.steps.is_empty());
+        let changed = plan.partitions().filter(|log| log.verdict.is_applied() && !log.steps.is_empty());
         this.write(&JournalLine::Begin(Begin {
             schema: SCHEMA,
             at: spec.started_at,
@@ -133,10 +120,7 @@ impl Journal {
         let mut file = files::append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         end_torn_line(&mut file).map_err(DiskError::of(DiskAction::Write, &path))?;
         sync_dir(&dir)?;
-        Ok(Self {
-            path,
-            file: Mutex::new(file),
-        })
+        Ok(Self { path, file: Mutex::new(file) })
     }
 
     pub(in crate::engine) fn write(&self, line: &JournalLine) -> Result<(), DiskError> {
@@ -150,8 +134,7 @@ impl Journal {
     /// Makes all lines durable.
     pub(in crate::engine) fn sync(&self) -> Result<(), DiskError> {
         let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
-        file.sync_data()
-            .map_err(DiskError::of(DiskAction::Sync, &self.path))
+        file.sync_data().map_err(DiskError::of(DiskAction::Sync, &self.path))
     }
 }
 
@@ -193,10 +176,7 @@ pub(in crate::engine) struct JournalContents {
 
 impl JournalContents {
     /// Reads a plan's journal; `None` if the plan was never applied.
-    pub(in crate::engine) fn read(
-        state_dir: &Path,
-        hash: &str,
-    ) -> Result<Option<Self>, EngineError> {
+    pub(in crate::engine) fn read(state_dir: &Path, hash: &str) -> Result<Option<Self>, EngineError> {
         let path = journal_path(state_dir, hash);
         let bytes = match std::fs::read(&path) {
             Ok(bytes) => bytes,
@@ -255,26 +235,17 @@ impl JournalContents {
     fn add(&mut self, line: JournalLine) {
         match line {
             JournalLine::Begin(_) => {}
-            JournalLine::Log {
-                dir,
-                partition,
-                kept,
-            } => {
+            JournalLine::Log { dir, partition, kept } => {
                 let log = self.logs.entry((dir, partition)).or_default();
                 log.backups.extend(kept);
             }
             JournalLine::Dir { dir, kept } => {
                 // Keep the first record, which has the original files.
-                self.dirs.entry(dir).or_insert(JournalDir {
-                    backups: kept,
-                    final_stamps: None,
-                });
+                self.dirs.entry(dir).or_insert(JournalDir { backups: kept, final_stamps: None });
             }
-            JournalLine::LogLeft {
-                dir,
-                partition,
-                stamps,
-            } => self.logs.entry((dir, partition)).or_default().final_stamps = Some(stamps),
+            JournalLine::LogLeft { dir, partition, stamps } => {
+                self.logs.entry((dir, partition)).or_default().final_stamps = Some(stamps)
+            }
             JournalLine::DirLeft { dir, stamps } => {
                 self.dirs.entry(dir).or_default().final_stamps = Some(stamps);
             }
@@ -287,21 +258,14 @@ impl JournalContents {
 
     /// Checks whether the latest run was interrupted, so that applying the plan again resumes it.
     pub(in crate::engine) fn is_interrupted(&self) -> bool {
-        self.undone.is_none()
-            && matches!(
-                self.ended,
-                None | Some(JobOutcome::Stopped | JobOutcome::Failed { .. })
-            )
+        self.undone.is_none() && matches!(self.ended, None | Some(JobOutcome::Stopped | JobOutcome::Failed { .. }))
     }
 
     /// Returns the reason why the plan cannot be undone, if the journal alone shows one.
     pub(in crate::engine) fn undo_blocker(&self) -> Option<String> {
         if let Some((by, at)) = &self.undone {
             let by = by.get(..8).unwrap_or(by);
-            return Some(format!(
-                "it was already undone at {} by plan {by}",
-                at.utc_text()
-            ));
+            return Some(format!("it was already undone at {} by plan {by}", at.utc_text()));
         }
         if let Some(at) = self.purged {
             return Some(format!("its backup was purged at {}", at.utc_text()));
@@ -342,18 +306,13 @@ pub(in crate::engine) fn drop_backup_records(
     let path = journal_path(state_dir, hash);
     let temp = path.with_extension("tmp");
     let mut lines = vec![JournalLine::Begin(text.begin.clone())];
-    lines.extend(
-        text.ended
-            .clone()
-            .map(|outcome| JournalLine::End { outcome }),
-    );
+    lines.extend(text.ended.clone().map(|outcome| JournalLine::End { outcome }));
     let undone = text.undone.clone();
     lines.extend(undone.map(|(by, at)| JournalLine::Undone { by, at }));
     lines.push(purged);
     let mut bytes = Vec::new();
     for line in lines {
-        serde_json::to_writer(&mut bytes, &line)
-            .map_err(|error| EngineError::damaged(&path, &error))?;
+        serde_json::to_writer(&mut bytes, &line).map_err(|error| EngineError::damaged(&path, &error))?;
         bytes.push(b'\n');
     }
     write_synced(&temp, &bytes)?;

@@ -120,18 +120,11 @@ pub fn purge_backup(
         return Err(refused("its journal is missing".to_owned()));
     };
     // The path comes from the journal, so make sure that it is this plan's folder before deleting it.
-    if kept
-        .dir
-        .file_name()
-        .is_none_or(|name| name != kept.plan.as_str())
-    {
+    if kept.dir.file_name().is_none_or(|name| name != kept.plan.as_str()) {
         let cause = format!("{} does not belong to that plan", kept.dir.display());
         return Err(refused(cause));
     }
-    let purged = JournalLine::Purged {
-        at,
-        who: who.clone(),
-    };
+    let purged = JournalLine::Purged { at, who: who.clone() };
     // If the state dir is on the full volume, the journal can be written only once the backup is gone.
     let recorded = drop_backup_records(state_dir, &kept.plan, &text, purged.clone());
     let is_full = matches!(&recorded, Err(EngineError::Disk(error)) if error.is_out_of_space());
@@ -154,10 +147,7 @@ pub fn purge_backup(
         confirmed: None,
         plan: Some(kept.plan.clone()),
         undoes: None,
-        act: AuditAction::Purge {
-            dir: kept.dir.clone(),
-            bytes: kept.bytes,
-        },
+        act: AuditAction::Purge { dir: kept.dir.clone(), bytes: kept.bytes },
     };
     audit_line(state_dir, &entry)
 }
@@ -168,10 +158,7 @@ pub(in crate::engine) fn purge_planned(
     plan: &RecoveryPlan,
     (who, at): (&Who, Timestamp),
 ) -> Result<(), EngineError> {
-    let hashes: Vec<&str> = plan
-        .partitions()
-        .filter_map(|it| it.purged_plan())
-        .collect();
+    let hashes: Vec<&str> = plan.partitions().filter_map(|it| it.purged_plan()).collect();
     if hashes.is_empty() {
         return Ok(());
     }
@@ -183,10 +170,7 @@ pub(in crate::engine) fn purge_planned(
 }
 
 /// Returns the total size and the number of files under `dir`; zeros if it does not exist.
-pub(super) fn size_of(
-    dir: &Path,
-    size: fn(&str, &Metadata) -> u64,
-) -> Result<(u64, u64), EngineError> {
+pub(super) fn size_of(dir: &Path, size: fn(&str, &Metadata) -> u64) -> Result<(u64, u64), EngineError> {
     let (mut bytes, mut files) = (0, 0);
     let mut dirs = vec![dir.to_owned()];
     while let Some(dir) = dirs.pop() {

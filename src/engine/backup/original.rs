@@ -26,9 +26,7 @@ impl QuarantineDir<'_> {
         log_dir: &Path,
     ) -> Result<RangeBackup, DiskError> {
         match self.back_up(cut) {
-            Err(error) if !cut.in_place && self.is_lasting(&error, cut.path) => {
-                self.keep(cut, log_dir)
-            }
+            Err(error) if !cut.in_place && self.is_lasting(&error, cut.path) => self.keep(cut, log_dir),
             backup => backup,
         }
     }
@@ -38,18 +36,13 @@ impl QuarantineDir<'_> {
         let position = error.position.map_or(0, |it| it.0);
         error.is_bad_sector()
             && error.path == path
-            && (self.storage.open(path))
-                .is_ok_and(|it| it.fill(&mut vec![0; 1 << 20], position).is_err())
+            && (self.storage.open(path)).is_ok_and(|it| it.fill(&mut vec![0; 1 << 20], position).is_err())
     }
 
     fn keep(&self, cut: RemovedRange<'_>, log_dir: &Path) -> Result<RangeBackup, DiskError> {
         let stamp = cut.stamp;
         let path: PathBuf = log_dir.join(format!("{PREFIX}{}-{}", stamp.inode, stamp.name));
-        if !self
-            .storage
-            .stat(&path)
-            .is_ok_and(|it| it.inode == stamp.inode)
-        {
+        if !self.storage.stat(&path).is_ok_and(|it| it.inode == stamp.inode) {
             self.storage.link(cut.path, &path)?;
         }
         let owner = Ownership::of(cut.path).map_err(DiskError::of(DiskAction::Stat, cut.path))?;
@@ -61,10 +54,6 @@ impl QuarantineDir<'_> {
             mtime_ns: stamp.mtime_ns,
             owner: file_owner(&owner),
         };
-        Ok(RangeBackup {
-            file: self.root.map(|_| file),
-            path: Some(path),
-            sha256: None,
-        })
+        Ok(RangeBackup { file: self.root.map(|_| file), path: Some(path), sha256: None })
     }
 }

@@ -64,20 +64,13 @@ pub(in crate::engine) struct QuarantineDir<'a> {
 
 impl QuarantineDir<'_> {
     /// Backs up a range. The backup is durable only after the quarantine's volume is synced.
-    pub(in crate::engine) fn back_up(
-        &self,
-        cut: RemovedRange<'_>,
-    ) -> Result<RangeBackup, DiskError> {
+    pub(in crate::engine) fn back_up(&self, cut: RemovedRange<'_>) -> Result<RangeBackup, DiskError> {
         if !cut.in_place && cut.path.is_symlink() {
             return self.back_up_link(cut);
         }
         let hash_until = |until| hash_range(self.storage, cut.path, cut.from, until);
         let Some(root) = self.root else {
-            return Ok(RangeBackup {
-                file: None,
-                path: None,
-                sha256: Some(hash_until(cut.until)?),
-            });
+            return Ok(RangeBackup { file: None, path: None, sha256: Some(hash_until(cut.until)?) });
         };
         let target = backup_path(root, cut);
         let len = cut.until.saturating_sub(cut.from);
@@ -136,8 +129,7 @@ impl QuarantineDir<'_> {
         let path = self.root.map(|root| backup_path(root, cut));
         if let Some(target) = path.as_ref().filter(|it| !it.is_symlink()) {
             self.storage.create_dir(target.parent().unwrap_or(target))?;
-            files::copy_link(cut.path, target)
-                .map_err(DiskError::of(DiskAction::Copy, cut.path))?;
+            files::copy_link(cut.path, target).map_err(DiskError::of(DiskAction::Copy, cut.path))?;
         }
         let dir = cut.path.parent().unwrap_or(cut.path);
         let owner = Ownership::of(dir).map_err(DiskError::of(DiskAction::Stat, dir))?;
@@ -149,11 +141,7 @@ impl QuarantineDir<'_> {
             mtime_ns: cut.stamp.mtime_ns,
             owner: file_owner(&owner),
         });
-        Ok(RangeBackup {
-            file,
-            path,
-            sha256: None,
-        })
+        Ok(RangeBackup { file, path, sha256: None })
     }
 
     /// Hard-links a whole file, or copies the range. Zeros take no space.
@@ -176,11 +164,7 @@ impl QuarantineDir<'_> {
             return Ok(BackupMethod::Linked);
         }
         let temp = with_suffix(target, TEMP_SUFFIX);
-        let (taken, hole) = if zeros {
-            (BackupMethod::Hole, len)
-        } else {
-            (BackupMethod::Copied, hole)
-        };
+        let (taken, hole) = if zeros { (BackupMethod::Hole, len) } else { (BackupMethod::Copied, hole) };
         let copied = copy(self.storage, cut.path, cut.from, len, hole, &temp);
         if copied.is_err() {
             // Do not leave a partial copy on a volume that may be full.
@@ -206,14 +190,7 @@ enum BackupMethod {
 }
 
 /// Creates `to` from `len` bytes of `from`, starting at `position`. The last `hole` bytes become a hole.
-fn copy(
-    storage: &dyn Storage,
-    from: &Path,
-    position: u64,
-    len: u64,
-    hole: u64,
-    to: &Path,
-) -> Result<(), DiskError> {
+fn copy(storage: &dyn Storage, from: &Path, position: u64, len: u64, hole: u64, to: &Path) -> Result<(), DiskError> {
     storage.copy_range(from, position, len.saturating_sub(hole), to)?;
     if hole > 0 {
         storage.set_len(to, len)?;
@@ -248,8 +225,8 @@ pub(in crate::engine) fn restore_to_temp(
     }
     verify_backup(storage, kept)?;
     let stat = storage.stat(source)?;
-    let is_itself = stat.mtime_ns == kept.mtime_ns
-        && (stat.uid, stat.gid, stat.mode) == (owner.uid, owner.gid, owner.mode);
+    let is_itself =
+        stat.mtime_ns == kept.mtime_ns && (stat.uid, stat.gid, stat.mode) == (owner.uid, owner.gid, owner.mode);
     if is_itself && storage.link(source, temp).is_ok() {
         return Ok(());
     }
@@ -264,10 +241,7 @@ fn is_link(kept: &SavedFile) -> bool {
 }
 
 /// Verifies the length and the hash of a backup.
-pub(in crate::engine) fn verify_backup(
-    storage: &dyn Storage,
-    kept: &SavedFile,
-) -> Result<(), EngineError> {
+pub(in crate::engine) fn verify_backup(storage: &dyn Storage, kept: &SavedFile) -> Result<(), EngineError> {
     let Some(path) = kept.path.as_ref().filter(|_| !is_link(kept)) else {
         return Ok(());
     };
@@ -278,13 +252,9 @@ pub(in crate::engine) fn verify_backup(
     }
     let hashed = len.saturating_sub(kept.hole);
     if let Some(sha256) = &kept.sha256
-        && (hash_range(storage, path, 0, hashed)? != *sha256
-            || kept.hole > 0 && !is_zeros(storage, path, hashed, len)?)
+        && (hash_range(storage, path, 0, hashed)? != *sha256 || kept.hole > 0 && !is_zeros(storage, path, hashed, len)?)
     {
-        return Err(EngineError::damaged(
-            path,
-            "its content does not match its hash",
-        ));
+        return Err(EngineError::damaged(path, "its content does not match its hash"));
     }
     Ok(())
 }
@@ -300,11 +270,7 @@ fn backup_path(root: &Path, cut: RemovedRange<'_>) -> PathBuf {
     }));
     let stamp = cut.stamp;
     let state = format!("{}~{}-{}", stamp.name, stamp.inode, stamp.mtime_ns);
-    path.push(if cut.is_whole() {
-        state
-    } else {
-        format!("{state}~{}-{}", cut.from, cut.until)
-    });
+    path.push(if cut.is_whole() { state } else { format!("{state}~{}-{}", cut.from, cut.until) });
     path
 }
 
@@ -338,10 +304,7 @@ mod tests {
         std::fs::write(&path, b"good and bad").unwrap();
         let stamp = stamp_of(&path);
         let root = dir.path().join("quarantine");
-        let quarantine = QuarantineDir {
-            storage: &RealStorage,
-            root: Some(&root),
-        };
+        let quarantine = QuarantineDir { storage: &RealStorage, root: Some(&root) };
         let cut = |from| RemovedRange {
             path: &path,
             stamp: &stamp,
@@ -363,10 +326,7 @@ mod tests {
         let kept = RealStorage.stat(&path_of(&whole)).unwrap();
         assert_eq!(kept.inode, stamp.inode);
         assert_eq!(quarantine.back_up(cut(0)).unwrap(), whole);
-        let none = QuarantineDir {
-            storage: &RealStorage,
-            root: None,
-        };
+        let none = QuarantineDir { storage: &RealStorage, root: None };
         let kept = none.back_up(cut(5)).unwrap();
         assert_eq!((kept.file, kept.sha256), (None, tail.sha256));
     }
@@ -380,15 +340,10 @@ mod tests {
         RealStorage.set_len(&path, 1 << 20).unwrap();
         let mode = std::fs::Permissions::from_mode(0o640);
         std::fs::set_permissions(&path, mode).unwrap();
-        RealStorage
-            .set_mtime(&path, 1_700_000_000_123_456_789)
-            .unwrap();
+        RealStorage.set_mtime(&path, 1_700_000_000_123_456_789).unwrap();
         let stamp = stamp_of(&path);
         let root = dir.path().join("quarantine");
-        let quarantine = QuarantineDir {
-            storage: &RealStorage,
-            root: Some(&root),
-        };
+        let quarantine = QuarantineDir { storage: &RealStorage, root: Some(&root) };
         let cut = |from, in_place| RemovedRange {
             path: &path,
             stamp: &stamp,
@@ -399,10 +354,7 @@ mod tests {
         };
         let zeros = quarantine.back_up(cut(64, true)).unwrap().file.unwrap();
         assert_eq!((zeros.path, zeros.len), (None, (1 << 20) - 64));
-        let hole = quarantine.back_up(RemovedRange {
-            quarantine: Quarantine::Keep,
-            ..cut(64, true)
-        });
+        let hole = quarantine.back_up(RemovedRange { quarantine: Quarantine::Keep, ..cut(64, true) });
         let hole = hole.unwrap();
         assert_eq!(hole.file.unwrap().path, None);
         let found = RealStorage.stat(&hole.path.unwrap()).unwrap();

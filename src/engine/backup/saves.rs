@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::kept_plans::{PlanBackup, size_of};
 use crate::disk::{
-    DeletedSegment, DiskAction, DiskError, HeldSegment, HeldSegments, Piece, ReadRateLimiter,
-    RealStorage, Storage as _, files,
+    DeletedSegment, DiskAction, DiskError, HeldSegment, HeldSegments, Piece, ReadRateLimiter, RealStorage,
+    Storage as _, files,
 };
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, audit_line};
 use crate::engine::read::dir_facts::read_whole;
@@ -44,25 +44,16 @@ pub(crate) struct Save {
 impl Save {
     /// Describes a save of `held`. A copy is named after its partition, unless that has several dirs.
     pub(crate) fn new(quarantine: &Path, held: &HeldSegments, who: Who, at: Timestamp) -> Self {
-        let id = format!(
-            "{:08x}",
-            crc32fast::hash(format!("{} {}", at.0, std::process::id()).as_bytes())
-        );
+        let id = format!("{:08x}", crc32fast::hash(format!("{} {}", at.0, std::process::id()).as_bytes()));
         let mut dirs = BTreeMap::<String, BTreeSet<&Path>>::new();
         for HeldSegment { segment, .. } in held.iter() {
             let partition = segment.dir_name().partition().map(ToString::to_string);
-            dirs.entry(partition.unwrap_or_default())
-                .or_default()
-                .insert(&segment.dir);
+            dirs.entry(partition.unwrap_or_default()).or_default().insert(&segment.dir);
         }
         let mut names = BTreeMap::new();
         for (partition, dirs) in dirs {
             for (number, dir) in dirs.iter().enumerate() {
-                let name = if dirs.len() == 1 {
-                    partition.clone()
-                } else {
-                    format!("{partition}.{number}-delete")
-                };
+                let name = if dirs.len() == 1 { partition.clone() } else { format!("{partition}.{number}-delete") };
                 names.insert(dir.to_path_buf(), name);
             }
         }
@@ -87,60 +78,33 @@ impl Save {
         let read = |entry: std::fs::DirEntry| {
             let bytes = read_whole(&RealStorage, &entry.path(), limits::ADMIN_PLAN.bytes()).ok()?;
             let save: Self = serde_json::from_slice(&bytes).ok()?;
-            (entry.file_name() == save.id.as_str()
-                && save.dir.ends_with(format!("saved-{}", save.id)))
-            .then_some(save)
+            (entry.file_name() == save.id.as_str() && save.dir.ends_with(format!("saved-{}", save.id))).then_some(save)
         };
-        state_dir
-            .join(FOLDER)
-            .read_dir()
-            .into_iter()
-            .flatten()
-            .flatten()
-            .filter_map(read)
-            .collect()
+        state_dir.join(FOLDER).read_dir().into_iter().flatten().flatten().filter_map(read).collect()
     }
 
     fn path_of(&self, segment: &DeletedSegment) -> Option<PathBuf> {
-        Some(
-            self.dir
-                .join(self.names.get(&segment.dir)?)
-                .join(segment.name()),
-        )
+        Some(self.dir.join(self.names.get(&segment.dir)?).join(segment.name()))
     }
 
     /// Returns the time and the folder of the copy, if it has a removed segment that `dir` lacks and that `is_missed`.
-    pub(crate) fn copy_for(
-        &self,
-        dir: &Path,
-        is_missed: impl Fn(Offset) -> bool,
-    ) -> Option<(Timestamp, PathBuf)> {
+    pub(crate) fn copy_for(&self, dir: &Path, is_missed: impl Fn(Offset) -> bool) -> Option<(Timestamp, PathBuf)> {
         let copy = self.dir.join(self.names.get(dir)?);
-        let is_recreated = RealStorage
-            .stat(&dir.join(PARTITION_METADATA))
-            .is_ok_and(|it| it.mtime_ns / 1_000_000 > self.at.0);
-        let missed = self
-            .removed
-            .iter()
-            .filter(|it| it.0 == dir && is_missed(Offset(it.1)));
+        let is_recreated =
+            RealStorage.stat(&dir.join(PARTITION_METADATA)).is_ok_and(|it| it.mtime_ns / 1_000_000 > self.at.0);
+        let missed = self.removed.iter().filter(|it| it.0 == dir && is_missed(Offset(it.1)));
         let mut names = missed.map(|it| segment_file_name(Offset(it.1), FileKind::Log));
-        (!is_recreated && names.any(|it| copy.join(&it).exists() && !dir.join(&it).exists()))
-            .then_some((self.at, copy))
+        (!is_recreated && names.any(|it| copy.join(&it).exists() && !dir.join(&it).exists())).then_some((self.at, copy))
     }
 
     /// Returns whether the copy of `segment` is up to date, or `None` if there is no copy.
     pub(crate) fn is_current(&self, segment: &DeletedSegment) -> Option<bool> {
         let copy = RealStorage.stat(&self.path_of(segment)?).ok()?;
-        Some(
-            copy.len == segment.stat.len
-                && copy.mtime_ns / SECOND_NS == segment.stat.mtime_ns / SECOND_NS,
-        )
+        Some(copy.len == segment.stat.len && copy.mtime_ns / SECOND_NS == segment.stat.mtime_ns / SECOND_NS)
     }
 
     pub(crate) fn create_dirs(&self) -> Result<(), DiskError> {
-        self.names
-            .values()
-            .try_for_each(|it| RealStorage.create_dir(&self.dir.join(it)))
+        self.names.values().try_for_each(|it| RealStorage.create_dir(&self.dir.join(it)))
     }
 
     /// Saves `segment` without using space, as a link to its file or to an `earlier` copy. Returns whether that worked.
@@ -148,20 +112,12 @@ impl Save {
         let Some(to) = self.path_of(segment) else {
             return false;
         };
-        let current = earlier
-            .iter()
-            .filter(|it| it.is_current(segment) == Some(true));
-        if current
-            .filter_map(|it| it.path_of(segment))
-            .any(|it| RealStorage.link(&it, &to).is_ok())
-        {
+        let current = earlier.iter().filter(|it| it.is_current(segment) == Some(true));
+        if current.filter_map(|it| it.path_of(segment)).any(|it| RealStorage.link(&it, &to).is_ok()) {
             return true;
         }
-        let is_same = |it: std::fs::Metadata| {
-            (it.dev(), it.ino()) == (segment.stat.device, segment.stat.inode)
-        };
-        let is_linked = RealStorage.link(&segment.last_path(), &to).is_ok()
-            && to.symlink_metadata().is_ok_and(is_same);
+        let is_same = |it: std::fs::Metadata| (it.dev(), it.ino()) == (segment.stat.device, segment.stat.inode);
+        let is_linked = RealStorage.link(&segment.last_path(), &to).is_ok() && to.symlink_metadata().is_ok_and(is_same);
         if !is_linked {
             let _ = RealStorage.remove(&to);
         }
@@ -169,11 +125,7 @@ impl Save {
     }
 
     /// Copies a segment. The copy gets the segment's name only when it is complete.
-    pub(crate) fn copy(
-        &self,
-        held: &HeldSegment,
-        limiter: &ReadRateLimiter,
-    ) -> Result<(), DiskError> {
+    pub(crate) fn copy(&self, held: &HeldSegment, limiter: &ReadRateLimiter) -> Result<(), DiskError> {
         let to = self.path_of(&held.segment).unwrap_or_default();
         let part = to.with_extension("part");
         held.read(|from| {
@@ -181,15 +133,7 @@ impl Save {
             RealStorage.copy_range(from, 0, 0, &part)?;
             for position in (0..stat.len.div_ceil(STEP)).map(|it| it * STEP) {
                 let len = STEP.min(stat.len - position);
-                RealStorage.copy_into(
-                    from,
-                    Piece {
-                        from: position,
-                        len,
-                        to: position,
-                    },
-                    &part,
-                )?;
+                RealStorage.copy_into(from, Piece { from: position, len, to: position }, &part)?;
                 limiter.acquire(len);
             }
             RealStorage.set_mtime(&part, stat.mtime_ns)?;
@@ -207,12 +151,7 @@ impl Save {
     }
 
     /// Makes the names durable, and records the outcome of `command`.
-    pub(crate) fn finish(
-        &mut self,
-        state_dir: &Path,
-        command: String,
-        is_complete: bool,
-    ) -> Result<(), EngineError> {
+    pub(crate) fn finish(&mut self, state_dir: &Path, command: String, is_complete: bool) -> Result<(), EngineError> {
         let dirs = self.names.values().map(|it| self.dir.join(it));
         for dir in dirs.chain(self.dir.ancestors().take(2).map(Path::to_owned)) {
             RealStorage.sync_dir(&dir)?;
@@ -245,44 +184,19 @@ impl Save {
     }
 
     /// Deletes the copies, and then the record.
-    pub(super) fn purge(
-        &self,
-        state_dir: &Path,
-        by: (&Who, Timestamp),
-        bytes: u64,
-    ) -> Result<(), EngineError> {
+    pub(super) fn purge(&self, state_dir: &Path, by: (&Who, Timestamp), bytes: u64) -> Result<(), EngineError> {
         if self.dir.exists() {
-            files::remove_dir_all(&self.dir)
-                .map_err(DiskError::of(DiskAction::Remove, &self.dir))?;
+            files::remove_dir_all(&self.dir).map_err(DiskError::of(DiskAction::Remove, &self.dir))?;
         }
         RealStorage.remove(&state_dir.join(FOLDER).join(&self.id))?;
-        self.audit(
-            state_dir,
-            by,
-            AuditAction::Purge {
-                dir: self.dir.clone(),
-                bytes,
-            },
-        )
+        self.audit(state_dir, by, AuditAction::Purge { dir: self.dir.clone(), bytes })
     }
 
-    fn audit(
-        &self,
-        state_dir: &Path,
-        (who, at): (&Who, Timestamp),
-        act: AuditAction,
-    ) -> Result<(), EngineError> {
+    fn audit(&self, state_dir: &Path, (who, at): (&Who, Timestamp), act: AuditAction) -> Result<(), EngineError> {
         let plan = Some(self.id.clone());
         audit_line(
             state_dir,
-            &AuditEntry {
-                at: at.rfc3339(),
-                who: who.into(),
-                confirmed: None,
-                plan,
-                undoes: None,
-                act,
-            },
+            &AuditEntry { at: at.rfc3339(), who: who.into(), confirmed: None, plan, undoes: None, act },
         )
     }
 }

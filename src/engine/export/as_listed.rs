@@ -29,11 +29,7 @@ impl DiskView for AsListed<'_> {
         }
         // Kafka adds `.deleted` to a name, and removes `.swap` from one.
         for renamed in [with_suffix(path, ".deleted"), path.with_extension("")] {
-            if self
-                .storage
-                .stat(&renamed)
-                .is_ok_and(|it| it.inode == inode)
-            {
+            if self.storage.stat(&renamed).is_ok_and(|it| it.inode == inode) {
                 return self.storage.open(&renamed);
             }
         }

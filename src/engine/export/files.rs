@@ -9,8 +9,8 @@ use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::leftovers;
 use crate::engine::read::recreated::superseded_watermarks;
 use crate::format::file_name::{
-    CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
-    PartitionFile, RECOVERY_POINT_CHECKPOINT, leading_offset,
+    CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, PartitionFile,
+    RECOVERY_POINT_CHECKPOINT, leading_offset,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::UsageKind;
@@ -70,23 +70,12 @@ impl ExportCheckpoints {
                 OffsetCheckpoint::default()
             })
         };
-        let [log_start, high_watermark, recovery_point, cleaner] = [
-            LOG_START_CHECKPOINT,
-            HIGH_WATERMARK_CHECKPOINT,
-            RECOVERY_POINT_CHECKPOINT,
-            CLEANER_CHECKPOINT,
-        ]
-        .map(read);
+        let [log_start, high_watermark, recovery_point, cleaner] =
+            [LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT, CLEANER_CHECKPOINT].map(read);
         let superseded = LogDirListing::read(storage, log_dir)
             .map(|it| superseded_watermarks(storage, &it, &recovery_point, &BTreeMap::new()))
             .unwrap_or_default();
-        Self {
-            log_start,
-            high_watermark,
-            recovery_point,
-            cleaner,
-            superseded,
-        }
+        Self { log_start, high_watermark, recovery_point, cleaner, superseded }
     }
 }
 
@@ -120,13 +109,9 @@ impl ExportSource {
                 Ok(named.map(|it| (it.name, Ok(it.stat))).collect())
             }
             Err(error) if error.action == DiskAction::Stat => {
-                let found: Vec<_> = dir
-                    .read_dir()
-                    .and_then(Iterator::collect)
-                    .map_err(|_| error)?;
-                let entry = |it: &std::fs::DirEntry| {
-                    Some((it.file_name().into_string().ok()?, storage.stat(&it.path())))
-                };
+                let found: Vec<_> = dir.read_dir().and_then(Iterator::collect).map_err(|_| error)?;
+                let entry =
+                    |it: &std::fs::DirEntry| Some((it.file_name().into_string().ok()?, storage.stat(&it.path())));
                 Ok(found.iter().filter_map(entry).collect())
             }
             Err(error) => Err(error),
@@ -148,31 +133,19 @@ impl ExportSource {
             let mut parts = file.split('~');
             let name = PartitionFile::parse(parts.next().unwrap_or_default());
             let state = parts.next();
-            let from = parts
-                .next()
-                .and_then(|range| range.split_once('-')?.0.parse().ok());
+            let from = parts.next().and_then(|range| range.split_once('-')?.0.parse().ok());
             let is_state = |text: &str| {
-                !text.is_empty()
-                    && text
-                        .bytes()
-                        .all(|byte| byte.is_ascii_digit() || b"-~".contains(&byte))
+                !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || b"-~".contains(&byte))
             };
             if state.is_some() && !file.split_once('~').is_some_and(|(_, rest)| is_state(rest)) {
                 continue;
             }
             let (base_offset, kind) = match name {
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Log,
-                } if state.is_some() => (offset, PieceKind::Backup(from.unwrap_or(0))),
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Log,
-                } => (offset, PieceKind::Segment),
-                PartitionFile::Swap {
-                    offset,
-                    kind: Some(FileKind::Log),
-                } => (offset, PieceKind::Swap),
+                PartitionFile::Segment { offset, kind: FileKind::Log } if state.is_some() => {
+                    (offset, PieceKind::Backup(from.unwrap_or(0)))
+                }
+                PartitionFile::Segment { offset, kind: FileKind::Log } => (offset, PieceKind::Segment),
+                PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => (offset, PieceKind::Swap),
                 PartitionFile::Cleaned { offset, .. } => {
                     first_cleaned = first_cleaned.min(offset);
                     continue;
@@ -192,8 +165,7 @@ impl ExportSource {
         // As in Kafka, a `.cleaned` file marks each `.swap` from its offset on as unfinished.
         pieces.retain(|piece| piece.kind != PieceKind::Swap || piece.base_offset < first_cleaned);
         pieces.sort();
-        let is_internal =
-            UsageKind::of_dir(&DirName::Normal(partition.clone())) != UsageKind::Topics;
+        let is_internal = UsageKind::of_dir(&DirName::Normal(partition.clone())) != UsageKind::Topics;
         let files = listed.iter().filter_map(|(file, stat)| {
             let stat = leading_offset(file).and(stat.as_ref().ok())?;
             Some((dir.join(file), (stat.inode, stat.len)))
@@ -209,10 +181,7 @@ impl ExportSource {
                 .get(&partition)
                 .filter(|_| !checkpoints.superseded.contains(&partition)),
             recovery_point: checkpoints.recovery_point.get(&partition),
-            dirty_from: checkpoints
-                .cleaner
-                .get(&partition)
-                .or(is_internal.then_some(Offset::ZERO)),
+            dirty_from: checkpoints.cleaner.get(&partition).or(is_internal.then_some(Offset::ZERO)),
             leftovers: leftovers(listed.iter().map(|(file, stat)| (file.as_str(), len(stat)))),
             partition,
         })
@@ -224,13 +193,9 @@ impl ExportSource {
 
     /// Returns the base offset of the segment after a piece. It is unknown for a `.swap`, which spans several.
     pub(super) fn next_base(&self, index: usize) -> Option<Offset> {
-        let piece = self
-            .pieces
-            .get(index)
-            .filter(|it| it.kind != PieceKind::Swap)?;
+        let piece = self.pieces.get(index).filter(|it| it.kind != PieceKind::Swap)?;
         let mut later = self.pieces.iter().skip(index + 1);
-        let next =
-            later.find(|it| it.base_offset > piece.base_offset && it.kind != PieceKind::Swap);
+        let next = later.find(|it| it.base_offset > piece.base_offset && it.kind != PieceKind::Swap);
         next.map(|it| it.base_offset)
     }
 }

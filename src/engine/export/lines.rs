@@ -28,22 +28,13 @@ pub(crate) struct RecordLines<W> {
 
 impl<W: Write> RecordLines<W> {
     pub(crate) fn new(out: W, always_base64: bool) -> Self {
-        Self {
-            out,
-            buffer: Vec::new(),
-            prefix: Vec::new(),
-            always_base64,
-        }
+        Self { out, buffer: Vec::new(), prefix: Vec::new(), always_base64 }
     }
 
     pub(crate) fn start(&mut self, partition: &TopicPartition) -> io::Result<()> {
         self.prefix = br#"{"topic":"#.to_vec();
         push_text(&mut self.prefix, &partition.topic)?;
-        write!(
-            self.prefix,
-            r#","partition":{},"offset":"#,
-            partition.partition
-        )
+        write!(self.prefix, r#","partition":{},"offset":"#, partition.partition)
     }
 
     pub(crate) fn write(&mut self, record: &ExportedRecord<'_>) -> io::Result<()> {
@@ -55,20 +46,11 @@ impl<W: Write> RecordLines<W> {
             Some(TimestampType::LogAppendTime) => br#","tstype":"logappend","ts":"#,
             None => br#","tstype":null,"ts":"#,
         });
-        serde_json::to_writer(
-            &mut *line,
-            &record.timestamp_type.map(|_| record.timestamp.0),
-        )?;
+        serde_json::to_writer(&mut *line, &record.timestamp_type.map(|_| record.timestamp.0))?;
 
         // As in kcat, names and values alternate in one array. That keeps their order and repeated names.
-        let items = || {
-            record
-                .headers()
-                .flat_map(|(name, value)| [Some(name), value])
-        };
-        let is_binary = |bytes: &[u8]| {
-            self.always_base64 || !bytes.is_ascii() && str::from_utf8(bytes).is_err()
-        };
+        let items = || record.headers().flat_map(|(name, value)| [Some(name), value]);
+        let is_binary = |bytes: &[u8]| self.always_base64 || !bytes.is_ascii() && str::from_utf8(bytes).is_err();
         let has_binary = items().flatten().any(is_binary);
         self.push(br#","headers":["#);
         for (index, item) in items().enumerate() {
@@ -154,9 +136,7 @@ fn push_bytes(line: &mut Vec<u8>, bytes: Option<&[u8]>, force_base64: bool) -> i
     let start = line.len();
     line.resize(start + bytes.len().div_ceil(3) * 4, 0);
     let space = line.get_mut(start..).unwrap_or_default();
-    STANDARD
-        .encode_slice(bytes, space)
-        .map_err(io::Error::other)?;
+    STANDARD.encode_slice(bytes, space).map_err(io::Error::other)?;
     line.push(b'"');
     Ok(true)
 }
@@ -166,12 +146,9 @@ fn push_bytes(line: &mut Vec<u8>, bytes: Option<&[u8]>, force_base64: bool) -> i
 /// A JSON payload has a quote every few bytes. Escaping without a branch for each is faster than `serde_json`.
 fn push_printable_ascii(line: &mut Vec<u8>, bytes: &[u8]) -> bool {
     let needs_escape = |byte: u8| byte == b'"' || byte == b'\\';
-    let (is_printable, has_escapes) = bytes.iter().fold((true, false), |(all, any), byte| {
-        (
-            all & (b' '..=b'~').contains(byte),
-            any | needs_escape(*byte),
-        )
-    });
+    let (is_printable, has_escapes) = bytes
+        .iter()
+        .fold((true, false), |(all, any), byte| (all & (b' '..=b'~').contains(byte), any | needs_escape(*byte)));
     if !is_printable {
         return false;
     }

@@ -115,11 +115,7 @@ impl Skipped {
         }
     }
 
-    fn offsets(
-        reason: SkipReason,
-        first_offset: Option<Offset>,
-        next_offset: Option<Offset>,
-    ) -> Self {
+    fn offsets(reason: SkipReason, first_offset: Option<Offset>, next_offset: Option<Offset>) -> Self {
         Self {
             reason,
             first_offset,
@@ -157,22 +153,14 @@ pub(crate) trait ExportSink {
 impl ExportSource {
     /// Returns the indexes of the pieces that can hold the wanted offsets.
     fn wanted_pieces(&self, filter: &ExportFilter) -> Range<usize> {
-        let ends_before = |index: &usize| {
-            self.next_base(*index)
-                .is_some_and(|it| it <= filter.offsets.start)
-        };
-        let end = self
-            .pieces
-            .partition_point(|it| it.base_offset < filter.offsets.end);
+        let ends_before = |index: &usize| self.next_base(*index).is_some_and(|it| it <= filter.offsets.start);
+        let end = self.pieces.partition_point(|it| it.base_offset < filter.offsets.end);
         (0..end).take_while(ends_before).count()..end
     }
 
     /// Returns the size of the files that an export reads, in bytes.
     pub(crate) fn bytes_to_read(&self, filter: &ExportFilter) -> u64 {
-        let pieces = self
-            .pieces
-            .get(self.wanted_pieces(filter))
-            .unwrap_or_default();
+        let pieces = self.pieces.get(self.wanted_pieces(filter)).unwrap_or_default();
         pieces.iter().map(|piece| piece.len).sum()
     }
 
@@ -188,10 +176,7 @@ impl ExportSource {
         filter: &ExportFilter,
         sink: &mut dyn ExportSink,
     ) -> io::Result<ExportCounts> {
-        let storage = &as_listed::AsListed {
-            storage,
-            files: &self.files,
-        };
+        let storage = &as_listed::AsListed { storage, files: &self.files };
         let first = self.wanted_pieces(filter).start;
         let mut reader = Reader::new(storage, limiter, self, first);
         let log_start = self.log_start.filter(|_| !filter.below_log_start);
@@ -202,18 +187,12 @@ impl ExportSource {
             log_start: log_start.unwrap_or(Offset(i64::MIN)),
             lookahead: Lookahead::new(reader.fork(first)),
             reported: HashSet::default(),
-            counts: ExportCounts {
-                above_high_watermark: self.high_watermark.map(|_| 0),
-                ..ExportCounts::default()
-            },
+            counts: ExportCounts { above_high_watermark: self.high_watermark.map(|_| 0), ..ExportCounts::default() },
         };
         reader.misfits = self.keeps_ambiguous.then_some(filter);
         loop {
             let piece = reader.next;
-            if reader
-                .read_next(&mut |part| export.take(piece, part))?
-                .is_break()
-            {
+            if reader.read_next(&mut |part| export.take(piece, part))?.is_break() {
                 return Ok(export.counts);
             }
         }
@@ -238,16 +217,8 @@ impl Export<'_> {
             Part::Batch { header, .. } if header.base_offset >= self.filter.offsets.end => {
                 return Ok(ControlFlow::Break(()));
             }
-            Part::Batch {
-                header,
-                position,
-                bytes,
-            } => (self.batch(piece, header, bytes)?, position, bytes),
-            Part::Legacy {
-                header,
-                position,
-                bytes,
-            } => (self.message(header, bytes)?, position, bytes),
+            Part::Batch { header, position, bytes } => (self.batch(piece, header, bytes)?, position, bytes),
+            Part::Legacy { header, position, bytes } => (self.message(header, bytes)?, position, bytes),
             Part::Lost { skipped, .. } => {
                 self.skip(&skipped);
                 return Ok(ControlFlow::Continue(()));
@@ -273,21 +244,14 @@ impl Export<'_> {
     fn skip(&mut self, skipped: &Skipped) {
         let start = self.filter.offsets.start.max(self.log_start);
         if skipped.next_offset.is_none_or(|next| next > start)
-            && skipped
-                .first_offset
-                .is_none_or(|first| first < self.filter.offsets.end)
+            && skipped.first_offset.is_none_or(|first| first < self.filter.offsets.end)
         {
             self.sink.skipped(skipped);
         }
     }
 
     /// Exports the records of a batch. If one of them cannot be decoded, none is exported and the batch is returned.
-    fn batch(
-        &mut self,
-        piece: usize,
-        header: &BatchHeader,
-        bytes: &[u8],
-    ) -> io::Result<Option<Skipped>> {
+    fn batch(&mut self, piece: usize, header: &BatchHeader, bytes: &[u8]) -> io::Result<Option<Skipped>> {
         if header.attributes.is_control()
             || header.records_count == 0
             || header.last_offset() < self.filter.offsets.start
@@ -307,12 +271,11 @@ impl Export<'_> {
         if let Some(error) = Records::new(header, &plain).find_map(Result::err) {
             return failed(error.to_string());
         }
-        let excluded =
-            if self.filter.isolation == Isolation::ReadCommitted && is_transactional_data(header) {
-                self.lookahead.excluded(piece, header, self.sink)?
-            } else {
-                None
-            };
+        let excluded = if self.filter.isolation == Isolation::ReadCommitted && is_transactional_data(header) {
+            self.lookahead.excluded(piece, header, self.sink)?
+        } else {
+            None
+        };
         for record in Records::new(header, &plain).flatten() {
             if !self.selects(record.offset, record.timestamp) {
                 continue;
@@ -361,8 +324,7 @@ impl Export<'_> {
     fn selects(&mut self, offset: Offset, timestamp: Timestamp) -> bool {
         let times = &self.filter.times;
         // A range without an end includes the largest timestamp too.
-        let is_in_time =
-            timestamp >= times.start && (timestamp < times.end || times.end.0 == i64::MAX);
+        let is_in_time = timestamp >= times.start && (timestamp < times.end || times.end.0 == i64::MAX);
         let is_wanted = is_in_time && self.filter.offsets.contains(&offset);
         self.counts.below_log_start += u64::from(is_wanted && offset < self.log_start);
         is_wanted && offset >= self.log_start
@@ -372,14 +334,8 @@ impl Export<'_> {
     fn exclude(&mut self, header: &BatchHeader, excluded: &Excluded) {
         let (count, reason) = match excluded.why {
             Uncommitted::Aborted => (&mut self.counts.aborted_records, None),
-            Uncommitted::Open => (
-                &mut self.counts.open_records,
-                Some(SkipReason::OpenTransaction),
-            ),
-            Uncommitted::Unknown => (
-                &mut self.counts.unknown_records,
-                Some(SkipReason::UnknownTransaction),
-            ),
+            Uncommitted::Open => (&mut self.counts.open_records, Some(SkipReason::OpenTransaction)),
+            Uncommitted::Unknown => (&mut self.counts.unknown_records, Some(SkipReason::UnknownTransaction)),
         };
         *count += 1;
         let Range { start, end } = excluded.offsets;
@@ -403,8 +359,5 @@ impl Export<'_> {
 }
 
 fn undecodable((first, next): (Option<Offset>, Option<Offset>), cause: String) -> Skipped {
-    Skipped {
-        cause: Some(cause),
-        ..Skipped::offsets(SkipReason::Undecodable, first, next)
-    }
+    Skipped { cause: Some(cause), ..Skipped::offsets(SkipReason::Undecodable, first, next) }
 }

@@ -14,8 +14,7 @@ use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::zeros::are_zeros;
 use crate::log::{
-    BatchWalk, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource as _,
-    shows_compaction, valid_at,
+    BatchWalk, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource as _, shows_compaction, valid_at,
 };
 use crate::terms::Offset;
 
@@ -115,11 +114,7 @@ impl<'a> Reader<'a> {
             next: first,
             next_offset: None,
             is_dense: source.dirty_from.is_none(),
-            overlapping: source
-                .pieces
-                .iter()
-                .filter(|it| it.kind != PieceKind::Segment)
-                .count(),
+            overlapping: source.pieces.iter().filter(|it| it.kind != PieceKind::Segment).count(),
             seek: None,
             misfits: None,
         }
@@ -128,10 +123,7 @@ impl<'a> Reader<'a> {
     /// Returns a reader that starts at the piece with the index `first`, without reading the dir's small files again.
     pub(super) fn fork(&self, first: usize) -> Self {
         Self {
-            log: SegmentContext {
-                previous_epoch: None,
-                ..self.log.clone()
-            },
+            log: SegmentContext { previous_epoch: None, ..self.log.clone() },
             next: first,
             next_offset: None,
             ..*self
@@ -158,10 +150,7 @@ impl<'a> Reader<'a> {
                     next_offset: next_base,
                     ..Skipped::unreadable(&error)
                 };
-                visit(Part::Lost {
-                    skipped,
-                    may_hide_marker: true,
-                })
+                visit(Part::Lost { skipped, may_hide_marker: true })
             }
         }
     }
@@ -179,18 +168,10 @@ impl<'a> Reader<'a> {
     fn missing_end(&self) -> Option<Part<'static>> {
         let source = self.source;
         let start = source.log_start.max(source.leftovers.first().copied());
-        let end = if source.has_segments() {
-            self.next_offset?
-        } else {
-            start.unwrap_or_default()
-        };
+        let end = if source.has_segments() { self.next_offset? } else { start.unwrap_or_default() };
         let checkpointed = source.high_watermark.max(source.recovery_point);
         self.log.continued_after(end).then(|| Part::Lost {
-            skipped: Skipped::offsets(
-                SkipReason::Missing,
-                Some(end),
-                checkpointed.filter(|it| *it > end),
-            ),
+            skipped: Skipped::offsets(SkipReason::Missing, Some(end), checkpointed.filter(|it| *it > end)),
             may_hide_marker: true,
         })
     }
@@ -209,8 +190,7 @@ impl<'a> Reader<'a> {
             Some(_) if piece.kind == PieceKind::Backup(0) => pass(visit, Part::Gap)?,
             _ => {}
         }
-        self.missing_start(piece)
-            .map_or(Ok(()), |lost| pass(visit, lost))
+        self.missing_start(piece).map_or(Ok(()), |lost| pass(visit, lost))
     }
 
     /// Passes the intact batches of a damaged range, with the offsets in their headers.
@@ -230,18 +210,11 @@ impl<'a> Reader<'a> {
         for start in walk.intact_runs(range) {
             position = position.max(start);
             while let Some(header) = &valid_at(file, position, range.end()) {
-                let is_decided = filter.isolation == Isolation::ReadUncommitted
-                    || !header.attributes.is_transactional();
+                let is_decided =
+                    filter.isolation == Isolation::ReadUncommitted || !header.attributes.is_transactional();
                 if is_decided && header.base_offset < filter.offsets.end {
                     let bytes = file.read(position, header.size());
-                    pass(
-                        visit,
-                        Part::Batch {
-                            header,
-                            position,
-                            bytes,
-                        },
-                    )?;
+                    pass(visit, Part::Batch { header, position, bytes })?;
                 }
                 position += header.size();
             }
@@ -249,12 +222,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn read(
-        &mut self,
-        piece: &Piece,
-        next_base: Option<Offset>,
-        visit: &mut Visit<'_>,
-    ) -> Result<(), Stop> {
+    fn read(&mut self, piece: &Piece, next_base: Option<Offset>, visit: &mut Visit<'_>) -> Result<(), Stop> {
         let seek = self.seek.take();
         let already_read = self.next_offset.filter(|_| self.overlapping > 0);
         let is_new = |last_offset: Offset| already_read.is_none_or(|it| last_offset >= it);
@@ -288,32 +256,16 @@ impl<'a> Reader<'a> {
                     if bytes.len() as u64 == header.size() && is_new(header.last_offset()) {
                         self.advance(&header);
                         let header = &header;
-                        pass(
-                            visit,
-                            Part::Batch {
-                                header,
-                                position,
-                                bytes,
-                            },
-                        )?;
+                        pass(visit, Part::Batch { header, position, bytes })?;
                     }
                     position + header.size()
                 }
                 Found::Legacy { position, size } => {
                     let bytes = file.read(position, size);
-                    if let Some(header) =
-                        &LegacyHeader::decode(bytes).filter(|it| is_new(it.offset))
-                    {
+                    if let Some(header) = &LegacyHeader::decode(bytes).filter(|it| is_new(it.offset)) {
                         // The header of a compressed message does not show how many offsets it covers.
                         self.next_offset = Some(header.offset.plus(1));
-                        pass(
-                            visit,
-                            Part::Legacy {
-                                header,
-                                position,
-                                bytes,
-                            },
-                        )?;
+                        pass(visit, Part::Legacy { header, position, bytes })?;
                     }
                     position + size
                 }
@@ -355,21 +307,13 @@ impl<'a> Reader<'a> {
             return None;
         }
         let log_start = source.log_start.unwrap_or_default();
-        let names = source
-            .files
-            .keys()
-            .filter_map(|it| it.file_name()?.to_str());
+        let names = source.files.keys().filter_map(|it| it.file_name()?.to_str());
         let epochs_may_lag = is_deleting_before(names, piece.base_offset);
         let gap = missing_start(&self.log, piece.base_offset, log_start, epochs_may_lag)?;
         // Kafka checkpoints the log start offset of every tiered partition.
-        let cause = source
-            .log_start
-            .map(|_| "they may be in tiered storage".to_owned());
+        let cause = source.log_start.map(|_| "they may be in tiered storage".to_owned());
         Some(Part::Lost {
-            skipped: Skipped {
-                cause,
-                ..Skipped::offsets(SkipReason::Missing, Some(gap.from), Some(gap.to))
-            },
+            skipped: Skipped { cause, ..Skipped::offsets(SkipReason::Missing, Some(gap.from), Some(gap.to)) },
             may_hide_marker: false,
         })
     }
@@ -393,33 +337,21 @@ impl<'a> Reader<'a> {
         let is_torn = is_last && piece.has_start() && range.is_torn_tail(segment);
         let loses_no_offset = range.resume_offset == Some(range.first_offset);
         let is_readable = file.is_readable(range.position..range.end());
-        if range.end() == piece.len
-            && (is_torn || loses_no_offset)
-            && is_readable
-            && is_zeros(file, range)
-        {
+        if range.end() == piece.len && (is_torn || loses_no_offset) && is_readable && is_zeros(file, range) {
             return None;
         }
-        let is_one_data_batch = BatchHeader::decode(file.read(range.position, HEADER_LEN as u64))
-            .is_some_and(|it| {
-                it.size() == range.len
-                    && range.len != MARKER_LEN
-                    && !it.attributes.is_control()
-                    && it.base_offset == range.first_offset
-                    && !range.starts_foreign()
-                    && (!range.is_dense
-                        || range.resume_offset.is_none_or(|at| at == it.next_offset()))
-            });
-        let first_offset =
-            Some(range.first_offset).filter(|_| piece.has_start() || range.position > 0);
+        let is_one_data_batch = BatchHeader::decode(file.read(range.position, HEADER_LEN as u64)).is_some_and(|it| {
+            it.size() == range.len
+                && range.len != MARKER_LEN
+                && !it.attributes.is_control()
+                && it.base_offset == range.first_offset
+                && !range.starts_foreign()
+                && (!range.is_dense || range.resume_offset.is_none_or(|at| at == it.next_offset()))
+        });
+        let first_offset = Some(range.first_offset).filter(|_| piece.has_start() || range.position > 0);
         self.next_offset = range.resume_offset;
-        let reason = if is_torn && is_readable {
-            SkipReason::TornTail
-        } else {
-            SkipReason::Corrupt
-        };
-        let has_intact =
-            range.doubt.is_some() || range.last_intact.is_some() || range.defect != Defect::Invalid;
+        let reason = if is_torn && is_readable { SkipReason::TornTail } else { SkipReason::Corrupt };
+        let has_intact = range.doubt.is_some() || range.last_intact.is_some() || range.defect != Defect::Invalid;
         let cause = if range.gave_up {
             Some("the search for the next valid batch reached its limit".to_owned())
         } else if has_intact && self.misfits.is_some() {

@@ -47,13 +47,8 @@ impl Producer {
     fn settle(&mut self, why: Option<Uncommitted>, losses: u64) {
         if let Some((offsets, losses_before)) = self.pending.take() {
             self.decided = offsets.end;
-            let why = if losses == losses_before {
-                why
-            } else {
-                Some(Uncommitted::Unknown)
-            };
-            self.excluded
-                .extend(why.map(|why| Excluded { offsets, why }));
+            let why = if losses == losses_before { why } else { Some(Uncommitted::Unknown) };
+            self.excluded.extend(why.map(|why| Excluded { offsets, why }));
         }
     }
 }
@@ -75,11 +70,7 @@ impl Producers {
         let losses = self.losses;
         let producer = self.by_id.entry(header.producer_id).or_default();
         if is_marker {
-            let why = match decode_end_txn_marker(bytes)
-                .ok()
-                .flatten()
-                .map(|it| it.control_type)
-            {
+            let why = match decode_end_txn_marker(bytes).ok().flatten().map(|it| it.control_type) {
                 Some(ControlType::Commit) => None,
                 Some(ControlType::Abort) => Some(Uncommitted::Aborted),
                 _ => Some(Uncommitted::Unknown),
@@ -98,9 +89,7 @@ impl Producers {
 }
 
 pub(super) fn is_transactional_data(header: &BatchHeader) -> bool {
-    header.attributes.is_transactional()
-        && !header.attributes.is_control()
-        && header.records_count > 0
+    header.attributes.is_transactional() && !header.attributes.is_control() && header.records_count > 0
 }
 
 /// A second reader of the partition. It reads only as far as is needed, and nothing if there are no transactions.
@@ -112,11 +101,7 @@ pub(super) struct Lookahead<'a> {
 
 impl<'a> Lookahead<'a> {
     pub(super) fn new(reader: Reader<'a>) -> Self {
-        Self {
-            reader,
-            producers: Producers::default(),
-            has_ended: false,
-        }
+        Self { reader, producers: Producers::default(), has_ended: false }
     }
 
     /// Returns why a batch of the piece with the index `piece` is not committed, or `None` if it is. Batches must be
@@ -134,14 +119,8 @@ impl<'a> Lookahead<'a> {
         loop {
             let producer = self.producers.by_id.get_mut(&header.producer_id);
             if let Some(Producer { excluded, .. }) = producer.filter(|it| it.decided > offset) {
-                while excluded
-                    .pop_front_if(|it| it.offsets.end <= offset)
-                    .is_some()
-                {}
-                return Ok(excluded
-                    .front()
-                    .filter(|it| it.offsets.contains(&offset))
-                    .cloned());
+                while excluded.pop_front_if(|it| it.offsets.end <= offset).is_some() {}
+                return Ok(excluded.front().filter(|it| it.offsets.contains(&offset)).cloned());
             }
             if self.has_ended {
                 // The second read did not find this batch, so the file has changed.
@@ -157,9 +136,7 @@ impl<'a> Lookahead<'a> {
         let flow = self.reader.read_next(&mut |part| {
             match part {
                 Part::Batch { header, bytes, .. } => producers.take(header, bytes),
-                Part::Lost {
-                    may_hide_marker, ..
-                } => producers.losses += u64::from(may_hide_marker),
+                Part::Lost { may_hide_marker, .. } => producers.losses += u64::from(may_hide_marker),
                 Part::Gap => producers.losses += 1,
                 Part::Progress(_) => sink.progress(0),
                 Part::Legacy { .. } => {}

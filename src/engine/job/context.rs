@@ -102,12 +102,7 @@ impl JobContext {
     /// Sets the counters of the log dirs back to zero, before a scan is repeated.
     pub(in crate::engine) fn restart_counters(&self) {
         for dir in &self.dirs {
-            for counter in [
-                &dir.bytes_done,
-                &dir.bytes_total,
-                &dir.logs_done,
-                &dir.logs_total,
-            ] {
+            for counter in [&dir.bytes_done, &dir.bytes_total, &dir.logs_done, &dir.logs_total] {
                 counter.store(0, Ordering::Relaxed);
             }
         }
@@ -150,9 +145,7 @@ impl JobContext {
 
 impl std::fmt::Debug for JobContext {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("JobContext")
-            .field("progress", &self.progress())
-            .finish_non_exhaustive()
+        f.debug_struct("JobContext").field("progress", &self.progress()).finish_non_exhaustive()
     }
 }
 

@@ -92,12 +92,7 @@ pub struct JobHandle {
 impl JobHandle {
     /// Opens an existing job. The first poll returns all its events from the start.
     pub fn open(state_dir: &Path, id: &JobId) -> Result<Self, EngineError> {
-        Ok(Self {
-            id: id.clone(),
-            dir: JobDir::open(state_dir, id)?,
-            events_read: 0,
-            child: None,
-        })
+        Ok(Self { id: id.clone(), dir: JobDir::open(state_dir, id)?, events_read: 0, child: None })
     }
 
     /// Returns the job's id.
@@ -126,11 +121,7 @@ impl JobHandle {
         self.tail_of(|line| {
             // Step events are the most frequent and the longest lines.
             let is_step = line.starts_with(br#"{"event":"step","#);
-            serde_json::from_slice(if is_step {
-                br#"{"event":"step"}"#
-            } else {
-                line
-            })
+            serde_json::from_slice(if is_step { br#"{"event":"step"}"# } else { line })
         })
     }
 
@@ -178,11 +169,7 @@ impl JobHandle {
             }
             events => events?,
         };
-        Ok(Tail {
-            events,
-            progress: read_progress(&self.dir.file("progress")),
-            state,
-        })
+        Ok(Tail { events, progress: read_progress(&self.dir.file("progress")), state })
     }
 
     fn new_events<E>(&mut self, decode: Decode<E>) -> Result<Vec<E>, EngineError> {
@@ -227,12 +214,7 @@ pub fn start_job(state_dir: &Path, spec: &JobSpec) -> Result<JobHandle, EngineEr
     let dir = dir.started();
     wait_until_detached(&mut child);
     tracing::info!(target: "engine", "Started job {id}");
-    Ok(JobHandle {
-        id,
-        dir,
-        events_read: 0,
-        child: Some(child),
-    })
+    Ok(JobHandle { id, dir, events_read: 0, child: Some(child) })
 }
 
 /// Waits a few seconds at most for the job to have its own session. Until then, it would end with the terminal.
@@ -249,10 +231,8 @@ fn wait_until_detached(child: &mut Child) {
 
 fn spawn(state_dir: &Path, id: &JobId, dir: &JobDir) -> Result<Child, EngineError> {
     // `/proc/self/exe` still works if the binary was replaced in the meantime.
-    let program = std::env::current_exe()
-        .ok()
-        .filter(|path| path.exists())
-        .unwrap_or_else(|| PathBuf::from("/proc/self/exe"));
+    let program =
+        std::env::current_exe().ok().filter(|path| path.exists()).unwrap_or_else(|| PathBuf::from("/proc/self/exe"));
     let log = |name: &str| {
         let path = dir.file(name);
         files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))
@@ -306,10 +286,7 @@ pub fn interrupted_clock(state_dir: &Path, log_dirs: &[PathBuf]) -> Option<Times
 impl JobSummary {
     /// Returns a message for each job that [`list_jobs`] leaves out because its record cannot be read.
     pub(crate) fn unreadable(state_dir: &Path) -> Vec<String> {
-        let entries = std::fs::read_dir(jobs_dir(state_dir))
-            .into_iter()
-            .flatten()
-            .flatten();
+        let entries = std::fs::read_dir(jobs_dir(state_dir)).into_iter().flatten().flatten();
         let message = |entry: std::fs::DirEntry| {
             let id: JobId = entry.file_name().to_str()?.parse().ok()?;
             // A job whose spec was never written has not started.
@@ -319,9 +296,7 @@ impl JobSummary {
                 _ => {}
             }
             let cause = summary(state_dir, id.clone()).err()?.sentence();
-            Some(format!(
-                "the state of job {id} is unknown: {cause}. Run krescue audit to see what the job changed"
-            ))
+            Some(format!("the state of job {id} is unknown: {cause}. Run krescue audit to see what the job changed"))
         };
         let mut messages: Vec<String> = entries.filter_map(message).collect();
         messages.sort();
@@ -333,12 +308,8 @@ impl JobSummary {
 fn summary(state_dir: &Path, id: JobId) -> Result<(SystemTime, JobSummary), EngineError> {
     let dir = JobDir::open(state_dir, &id)?;
     let made = std::fs::metadata(dir.file("spec.json")).and_then(|spec| spec.modified());
-    let job = JobSummary {
-        spec: dir.spec()?,
-        state: state_of(&dir),
-        progress: read_progress(&dir.file("progress")),
-        id,
-    };
+    let job =
+        JobSummary { spec: dir.spec()?, state: state_of(&dir), progress: read_progress(&dir.file("progress")), id };
     Ok((made.unwrap_or(SystemTime::UNIX_EPOCH), job))
 }
 
@@ -359,9 +330,7 @@ fn state_of(dir: &JobDir) -> JobState {
 fn journal_outcome(dir: &JobDir) -> Option<JobOutcome> {
     let spec = dir.spec().ok()?;
     let journal = JournalContents::read(dir.state_dir()?, &spec.plan).ok()??;
-    journal
-        .ended
-        .filter(|_| journal.begin.at == spec.started_at)
+    journal.ended.filter(|_| journal.begin.at == spec.started_at)
 }
 
 #[cfg(test)]
@@ -391,13 +360,7 @@ mod tests {
         assert_eq!(list_jobs(state.path()).unwrap()[0].state, JobState::Running);
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
         dir.write_pid(child.id()).unwrap();
-        let state_now = || {
-            JobHandle::open(state.path(), &id)
-                .unwrap()
-                .tail()
-                .unwrap()
-                .state
-        };
+        let state_now = || JobHandle::open(state.path(), &id).unwrap().tail().unwrap().state;
         assert_eq!(state_now(), JobState::Running);
         // A zombie counts as gone, because its parent may never reap it.
         child.kill().unwrap();
@@ -416,9 +379,7 @@ mod tests {
         let mut handle = JobHandle::open(state.path(), &id).unwrap();
         assert_eq!(handle.tail().unwrap().events, []);
         let mut file = File::create(dir.file("events.jsonl")).unwrap();
-        let event = JobEvent::Phase {
-            phase: Phase::Applying,
-        };
+        let event = JobEvent::Phase { phase: Phase::Applying };
         let line = serde_json::to_string(&event).unwrap();
         write!(file, "{line}\n{}", &line[..5]).unwrap();
         assert_eq!(handle.tail().unwrap().events, vec![event.clone()]);
@@ -436,9 +397,7 @@ mod tests {
         let mut handle = JobHandle::open(state.path(), &id).unwrap();
         let (log_dir, dir_name) = (PathBuf::from("/data1"), "t-0".to_owned());
         let events = [
-            JobEvent::Note {
-                text: "a \"line\"".to_owned(),
-            },
+            JobEvent::Note { text: "a \"line\"".to_owned() },
             JobEvent::Log {
                 log_dir: log_dir.clone(),
                 dir_name: dir_name.clone(),
@@ -451,9 +410,7 @@ mod tests {
                 file: "00000000000000000004.snapshot".to_owned(),
                 reason: "stale".to_owned(),
             },
-            JobEvent::Ended {
-                outcome: JobOutcome::Done,
-            },
+            JobEvent::Ended { outcome: JobOutcome::Done },
         ];
         let lines = events.map(|event| serde_json::to_string(&event).unwrap() + "\n");
         std::fs::write(dir.file("events.jsonl"), lines.concat()).unwrap();
@@ -465,16 +422,8 @@ mod tests {
             text: None,
         };
         let expected = [
-            BriefEvent {
-                text: Some("a \"line\"".to_owned()),
-                ..told("note")
-            },
-            BriefEvent {
-                state: Some(LogState::Done),
-                log_dir: Some(log_dir),
-                dir_name: Some(dir_name),
-                ..told("log")
-            },
+            BriefEvent { text: Some("a \"line\"".to_owned()), ..told("note") },
+            BriefEvent { state: Some(LogState::Done), log_dir: Some(log_dir), dir_name: Some(dir_name), ..told("log") },
             told("step"),
             told("ended"),
         ];

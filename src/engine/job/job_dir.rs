@@ -34,10 +34,7 @@ pub(in crate::engine) struct JobDir {
 
 impl JobDir {
     /// Creates the folder of a new job and writes its spec.
-    pub(in crate::engine) fn create(
-        state_dir: &Path,
-        spec: &JobSpec,
-    ) -> Result<(JobId, Self), EngineError> {
+    pub(in crate::engine) fn create(state_dir: &Path, spec: &JobSpec) -> Result<(JobId, Self), EngineError> {
         let jobs = jobs_dir(state_dir);
         create_dirs(&jobs)?;
         for number in 0.. {
@@ -50,13 +47,9 @@ impl JobDir {
                 }
                 Ok(()) => {
                     let lock = File::open(&dir).ok().filter(|it| it.try_lock().is_ok());
-                    let this = Self {
-                        dir,
-                        _lock: lock.map(Arc::new),
-                    };
+                    let this = Self { dir, _lock: lock.map(Arc::new) };
                     let path = this.file("spec.json");
-                    let text = serde_json::to_vec(spec)
-                        .map_err(|error| EngineError::damaged(&path, &error))?;
+                    let text = serde_json::to_vec(spec).map_err(|error| EngineError::damaged(&path, &error))?;
                     write_synced(&path, &text)?;
                     return Ok((id, this));
                 }
@@ -70,10 +63,7 @@ impl JobDir {
         let jobs = jobs_dir(state_dir);
         let dir = jobs.join(&id.0);
         if !dir.is_dir() {
-            return Err(EngineError::NoSuchJob {
-                id: id.to_string(),
-                jobs,
-            });
+            return Err(EngineError::NoSuchJob { id: id.to_string(), jobs });
         }
         Ok(Self { dir, _lock: None })
     }
@@ -112,10 +102,7 @@ impl JobDir {
 
     /// Releases the creator's lock.
     pub(in crate::engine) fn started(self) -> Self {
-        Self {
-            dir: self.dir,
-            _lock: None,
-        }
+        Self { dir: self.dir, _lock: None }
     }
 
     /// Returns the job's process, if it is still running.
@@ -134,8 +121,7 @@ impl JobDir {
     pub(in crate::engine) fn write_outcome(&self, outcome: &JobOutcome) -> Result<(), EngineError> {
         let path = self.file("outcome");
         let temp = self.file("outcome.tmp");
-        let text =
-            serde_json::to_vec(outcome).map_err(|error| EngineError::damaged(&path, &error))?;
+        let text = serde_json::to_vec(outcome).map_err(|error| EngineError::damaged(&path, &error))?;
         write_synced(&temp, &text)?;
         files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp))?;
         Ok(())
@@ -158,12 +144,8 @@ pub(crate) fn jobs_dir(state_dir: &Path) -> PathBuf {
 
 /// Builds an id that sorts by time, such as `20261130T101500-7f3a91c2`. Duplicates get a suffix: `-2`, `-3` and so on.
 fn job_id(started_at: Timestamp, plan: &str, number: u32) -> JobId {
-    let time: String = started_at
-        .rfc3339()
-        .chars()
-        .take_while(|c| *c != '.')
-        .filter(char::is_ascii_alphanumeric)
-        .collect();
+    let time: String =
+        started_at.rfc3339().chars().take_while(|c| *c != '.').filter(char::is_ascii_alphanumeric).collect();
     let plan: String = plan.chars().take(8).collect();
     JobId(match number {
         0 => format!("{time}-{plan}"),

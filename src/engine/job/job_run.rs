@@ -49,12 +49,7 @@ fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome,
     // The process exits after the job. Freeing a large plan would only delay that.
     let stored = ManuallyDrop::new(PlanStore::new(state_dir).find(&spec.plan)?);
     prune_history(state_dir);
-    let log_dirs: Vec<_> = stored
-        .plan
-        .log_dirs
-        .iter()
-        .map(|dir| dir.path.clone())
-        .collect();
+    let log_dirs: Vec<_> = stored.plan.log_dirs.iter().map(|dir| dir.path.clone()).collect();
     let events = EventsFile::create(dir)?;
     let context = Arc::new(JobContext::new(&log_dirs, events.emit()));
     let progress = ProgressFile::create(&dir.file("progress"), &context.progress())?;
@@ -66,7 +61,7 @@ fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome,
         let ticker = scope.spawn(|| {
             while !ended.load(Ordering::Relaxed) {
                 if !context.is_cancelled() && dir.stop_requested() {
-tracing::info!(target: "engine", "A stop was requested. The job ends after its current step.");
+                    tracing::info!(target: "engine", "A stop was requested. The job ends after its current step.");
                     context.cancel();
                 }
                 let _ = progress.write(&context.progress());
@@ -74,10 +69,7 @@ tracing::info!(target: "engine", "A stop was requested. The job ends after its c
                 std::thread::park_timeout(TICK);
             }
         });
-        let _end = TickerEnd {
-            ended: &ended,
-            ticker: ticker.thread(),
-        };
+        let _end = TickerEnd { ended: &ended, ticker: ticker.thread() };
         // The calls on a log dir that hangs fail with their own error.
         watch_log_dirs(&log_dirs);
         apply(&RealStorage, state_dir, &stored, &spec, policy, &context)
@@ -89,9 +81,7 @@ tracing::info!(target: "engine", "A stop was requested. The job ends after its c
         // Without this file, the result gives the planned figure as an estimate.
         let _ = write_synced(&dir.file("freed"), format!("{bytes}\n").as_bytes());
     }
-    context.emit(JobEvent::Ended {
-        outcome: outcome.clone(),
-    });
+    context.emit(JobEvent::Ended { outcome: outcome.clone() });
     context.enter(Phase::Ended);
     events.flush();
     let _ = progress.write(&context.progress());
@@ -123,25 +113,18 @@ impl EventsFile {
     fn create(dir: &JobDir) -> Result<Arc<Self>, DiskError> {
         let path = dir.file("events.jsonl");
         let file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
-        Ok(Arc::new(Self {
-            file,
-            buffered: Mutex::default(),
-        }))
+        Ok(Arc::new(Self { file, buffered: Mutex::default() }))
     }
 
     fn emit(self: &Arc<Self>) -> Emit {
         let this = Arc::clone(self);
         Box::new(move |event| {
-            this.buffered
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .push(event);
+            this.buffered.lock().unwrap_or_else(PoisonError::into_inner).push(event);
         })
     }
 
     fn flush(&self) {
-        let said =
-            std::mem::take(&mut *self.buffered.lock().unwrap_or_else(PoisonError::into_inner));
+        let said = std::mem::take(&mut *self.buffered.lock().unwrap_or_else(PoisonError::into_inner));
         let mut lines = Vec::new();
         for event in said {
             if serde_json::to_writer(&mut lines, &event).is_ok() {

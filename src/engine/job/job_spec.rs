@@ -67,10 +67,7 @@ pub struct Who {
 impl Who {
     /// Returns a value with only the user name set.
     pub fn named(user: &str) -> Self {
-        Self {
-            user: user.to_owned(),
-            ..Self::default()
-        }
+        Self { user: user.to_owned(), ..Self::default() }
     }
 }
 

@@ -37,10 +37,7 @@ impl ProcessId {
     /// Reads what [`Self::to_text`] wrote.
     pub(in crate::engine) fn parse(text: &str) -> Option<Self> {
         let (pid, start) = text.trim_end().split_once(' ')?;
-        Some(Self {
-            pid: pid.parse().ok()?,
-            start: start.parse().ok()?,
-        })
+        Some(Self { pid: pid.parse().ok()?, start: start.parse().ok()? })
     }
 }
 
@@ -58,10 +55,7 @@ mod tests {
         let this = ProcessId::of(std::process::id()).unwrap();
         assert!(this.is_running());
         assert_eq!(ProcessId::parse(&this.to_text()), Some(this));
-        let earlier = ProcessId {
-            start: this.start + 1,
-            ..this
-        };
+        let earlier = ProcessId { start: this.start + 1, ..this };
         assert!(!earlier.is_running());
     }
 }

@@ -38,11 +38,9 @@ impl ProgressFile {
             .map(|dir| BYTES_PER_DIR + 6 * dir.log_dir.as_os_str().len())
             .sum();
         let size = (HEADER_LEN + BYTES_PER_DIR + paths).next_multiple_of(4096);
-        let file =
-            files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
+        let file = files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
         let this = Self { file, size };
-        this.write(first)
-            .map_err(DiskError::of(DiskAction::Write, path))?;
+        this.write(first).map_err(DiskError::of(DiskAction::Write, path))?;
         Ok(this)
     }
 
@@ -69,15 +67,9 @@ pub(in crate::engine) fn read_progress(path: &Path) -> Option<Progress> {
 
 fn decode(bytes: &[u8]) -> Result<Progress, EngineError> {
     let damaged = |cause: &str| EngineError::damaged("progress", &cause);
-    let body = bytes
-        .strip_prefix(MAGIC)
-        .ok_or_else(|| damaged("the file signature is missing"))?;
-    let (len, body) = body
-        .split_first_chunk()
-        .ok_or_else(|| damaged("too short"))?;
-    let (crc, body) = body
-        .split_first_chunk()
-        .ok_or_else(|| damaged("too short"))?;
+    let body = bytes.strip_prefix(MAGIC).ok_or_else(|| damaged("the file signature is missing"))?;
+    let (len, body) = body.split_first_chunk().ok_or_else(|| damaged("too short"))?;
+    let (crc, body) = body.split_first_chunk().ok_or_else(|| damaged("too short"))?;
     let len = usize::try_from(u64::from_be_bytes(*len)).map_err(|_| damaged("length"))?;
     let text = body.get(..len).ok_or_else(|| damaged("length"))?;
     if crate::format::checksum::crc32c(text) != u32::from_be_bytes(*crc) {
@@ -98,10 +90,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("progress");
         let mut progress = Progress {
-            dirs: vec![DirProgress {
-                log_dir: PathBuf::from("/var/lib/kafka/d1"),
-                ..DirProgress::default()
-            }],
+            dirs: vec![DirProgress { log_dir: PathBuf::from("/var/lib/kafka/d1"), ..DirProgress::default() }],
             ..Progress::default()
         };
         let file = ProgressFile::create(&path, &progress).unwrap();

@@ -23,10 +23,7 @@ impl Volumes {
     /// Groups log dirs by volume. A log dir on an unknown volume forms its own group.
     pub(in crate::engine) fn of<'a>(dirs: impl Iterator<Item = Option<&'a Volume>>) -> Self {
         let mut devices: Vec<u64> = Vec::new();
-        let mut volumes = Self {
-            of_dir: Vec::new(),
-            permits: Vec::new(),
-        };
+        let mut volumes = Self { of_dir: Vec::new(), permits: Vec::new() };
         for (volume, unknown) in dirs.zip((0..u64::MAX).rev()) {
             let device = volume.map_or(unknown, |volume| volume.device);
             let known = devices.iter().position(|other| *other == device);
@@ -34,11 +31,7 @@ impl Volumes {
             if known.is_none() {
                 devices.push(device);
                 let is_rotational = volume.and_then(|volume| volume.rotational) == Some(true);
-                let places = if is_rotational {
-                    1
-                } else {
-                    cores().min(MAX_PER_DEVICE)
-                };
+                let places = if is_rotational { 1 } else { cores().min(MAX_PER_DEVICE) };
                 volumes.permits.push(places);
             }
         }
@@ -54,10 +47,7 @@ impl Volumes {
     pub(in crate::engine) fn worker_pool<S>(&self, dirs_of_logs: &[usize]) -> WorkerPool<usize, S> {
         let mut logs: Vec<Vec<usize>> = self.permits.iter().map(|_| Vec::new()).collect();
         for (log, dir) in dirs_of_logs.iter().enumerate() {
-            let volume = self
-                .of_dir
-                .get(*dir)
-                .and_then(|volume| logs.get_mut(*volume));
+            let volume = self.of_dir.get(*dir).and_then(|volume| logs.get_mut(*volume));
             if let Some(volume) = volume {
                 volume.push(log);
             }

@@ -60,12 +60,7 @@ impl<L, S> WorkerPool<L, S> {
             })
             .collect();
         Self {
-            state: Mutex::new(PoolState {
-                volumes,
-                drivers: 0,
-                waiting: 0,
-                stopped: false,
-            }),
+            state: Mutex::new(PoolState { volumes, drivers: 0, waiting: 0, stopped: false }),
             changed: Condvar::new(),
         }
     }
@@ -80,11 +75,7 @@ impl<L, S> WorkerPool<L, S> {
             if let Some((work, volume)) = state.pick() {
                 let drives = matches!(work, Work::Log(_));
                 state.drivers += usize::from(drives);
-                let place = Permit {
-                    pool: self,
-                    volume,
-                    drives,
-                };
+                let place = Permit { pool: self, volume, drives };
                 return Some((work, place));
             }
             if state.is_done() {
@@ -111,11 +102,7 @@ impl<L, S> WorkerPool<L, S> {
     }
 
     /// Removes and returns the first queued scan that matches `wanted`.
-    pub(in crate::engine) fn dequeue_scan(
-        &self,
-        volume: usize,
-        wanted: impl Fn(&S) -> bool,
-    ) -> Option<S> {
+    pub(in crate::engine) fn dequeue_scan(&self, volume: usize, wanted: impl Fn(&S) -> bool) -> Option<S> {
         let mut state = self.lock();
         let scans = &mut state.volumes.get_mut(volume)?.scans;
         let place = scans.iter().position(wanted)?;
@@ -151,15 +138,9 @@ impl<L, S> WorkerPool<L, S> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn wait<'a>(
-        &self,
-        mut state: MutexGuard<'a, PoolState<L, S>>,
-    ) -> MutexGuard<'a, PoolState<L, S>> {
+    fn wait<'a>(&self, mut state: MutexGuard<'a, PoolState<L, S>>) -> MutexGuard<'a, PoolState<L, S>> {
         state.waiting += 1;
-        let mut state = self
-            .changed
-            .wait(state)
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
         state.waiting -= 1;
         state
     }
@@ -213,12 +194,8 @@ mod tests {
 
     #[test]
     fn readers_never_exceed_the_permits_and_all_partitions_are_processed() {
-        let crew: WorkerPool<usize, usize> =
-            WorkerPool::new([(1, (0..20).collect()), (3, (100..150).collect())]);
-        let (reading, most) = (
-            [AtomicUsize::new(0), AtomicUsize::new(0)],
-            AtomicUsize::new(0),
-        );
+        let crew: WorkerPool<usize, usize> = WorkerPool::new([(1, (0..20).collect()), (3, (100..150).collect())]);
+        let (reading, most) = ([AtomicUsize::new(0), AtomicUsize::new(0)], AtomicUsize::new(0));
         let driven = AtomicUsize::new(0);
         std::thread::scope(|scope| {
             for _ in 0..6 {
@@ -258,9 +235,7 @@ mod tests {
                                         scanned.fetch_add(1, Ordering::SeqCst);
                                     }
                                 }
-                                crew.wait_for(|| {
-                                    (scanned.load(Ordering::SeqCst) == 10).then_some(())
-                                });
+                                crew.wait_for(|| (scanned.load(Ordering::SeqCst) == 10).then_some(()));
                             }
                             Work::Scan(_) => {
                                 scanned.fetch_add(1, Ordering::SeqCst);

@@ -19,10 +19,7 @@ pub(in crate::engine) fn segments_in(
     let listed = storage.list(dir)?.into_iter();
     let mut segments: Vec<_> = listed
         .filter_map(|entry| match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Log,
-            } => Some((offset, entry.name, entry.stat.len)),
+            PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, entry.name, entry.stat.len)),
             _ => None,
         })
         .collect();
@@ -88,15 +85,9 @@ pub(super) fn each_batch_from(
             if framed.size <= limits::WHOLE_BATCH.bytes() && rest.len() < size && !is_asked_for {
                 break size;
             }
-            let whole = rest
-                .get(..size)
-                .filter(|_| framed.size <= limits::WHOLE_BATCH.bytes());
+            let whole = rest.get(..size).filter(|_| framed.size <= limits::WHOLE_BATCH.bytes());
             let taken = match whole {
-                None => Err(format!(
-                    "a batch of {} bytes exceeds the limit of {}",
-                    framed.size,
-                    limits::WHOLE_BATCH
-                )),
+                None => Err(format!("a batch of {} bytes exceeds the limit of {}", framed.size, limits::WHOLE_BATCH)),
                 Some(batch) => on_batch(framed, batch),
             };
             if let Err(text) = taken {

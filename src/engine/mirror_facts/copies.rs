@@ -12,8 +12,8 @@ use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType, crc_matches};
 use crate::format::transaction_record::transactional_id;
 use crate::mirror::{
-    ClusterFacts, CopyFact, CopyInspectionRequest, CopyProducer, ExcessFact, Facts, LogFacts,
-    TransactionalIds, UnlikeFact,
+    ClusterFacts, CopyFact, CopyInspectionRequest, CopyProducer, ExcessFact, Facts, LogFacts, TransactionalIds,
+    UnlikeFact,
 };
 use crate::terms::{Offset, TopicPartition, limits};
 
@@ -22,12 +22,7 @@ const MAX_RECORDS: usize = 2_000_000;
 const TRANSACTIONS: &str = "__transaction_state";
 
 /// Reads the requested mirrored partitions that `facts` locates on `host`. Unreadable ones are left out.
-pub fn read_copies(
-    storage: &dyn Storage,
-    looks: &[CopyInspectionRequest],
-    host: &str,
-    facts: &mut Facts,
-) {
+pub fn read_copies(storage: &dyn Storage, looks: &[CopyInspectionRequest], host: &str, facts: &mut Facts) {
     let mut buffer = WindowBuffer::default();
     let mut with_ids: BTreeSet<&str> = BTreeSet::new();
     for look in looks {
@@ -38,13 +33,7 @@ pub fn read_copies(
         let Some(copy) = dir(&look.target) else {
             continue;
         };
-        let Ok(fact) = read_copy(
-            storage,
-            look,
-            &copy,
-            dir(&look.source).as_deref(),
-            &mut buffer,
-        ) else {
+        let Ok(fact) = read_copy(storage, look, &copy, dir(&look.source).as_deref(), &mut buffer) else {
             continue;
         };
         let (alias, partition) = &look.target;
@@ -81,10 +70,7 @@ fn read_copy(
         ..CopyFact::default()
     };
     let source = source.filter(|_| look.comparable.is_some());
-    let mut records = RecordHashes {
-        wanted: source.is_some() || !look.excesses.is_empty(),
-        ..RecordHashes::default()
-    };
+    let mut records = RecordHashes { wanted: source.is_some() || !look.excesses.is_empty(), ..RecordHashes::default() };
     // With `LogAppendTime`, the timestamps differ from the source's and records cannot be compared.
     let mut restamped = false;
     let is_whole = read(storage, copy, &segments, buffer, &mut |header, batch| {
@@ -102,10 +88,7 @@ fn read_copy(
         let excess = second.0.saturating_sub(first.0).saturating_sub(up);
         let excess = excess.saturating_sub(i64::try_from(markers).unwrap_or(i64::MAX));
         if first >= fact.from && is_whole && !records.overflowed() {
-            let excess_fact = ExcessFact {
-                markers,
-                copied_again: records.repeat(second, excess),
-            };
+            let excess_fact = ExcessFact { markers, copied_again: records.repeat(second, excess) };
             fact.excesses.insert(second.0, excess_fact);
         }
     }
@@ -129,14 +112,11 @@ fn record_producer(fact: &mut CopyFact, header: &BatchHeader) {
         fact.codecs.insert(codec.to_string());
     }
     if header.producer_id.0 >= 0 {
-        let known = fact
-            .producers
-            .entry(header.producer_id.0)
-            .or_insert(CopyProducer {
-                first_offset: header.base_offset,
-                last_offset: header.last_offset(),
-                last_timestamp: header.max_timestamp,
-            });
+        let known = fact.producers.entry(header.producer_id.0).or_insert(CopyProducer {
+            first_offset: header.base_offset,
+            last_offset: header.last_offset(),
+            last_timestamp: header.max_timestamp,
+        });
         known.last_offset = header.last_offset();
         known.last_timestamp = header.max_timestamp;
     }
@@ -167,8 +147,7 @@ impl RecordHashes {
         let Some(payload) = batch.get(HEADER_LEN..) else {
             return Ok(());
         };
-        let plain = plain_records(header, payload, limits::WHOLE_BATCH.len())
-            .map_err(|error| error.to_string())?;
+        let plain = plain_records(header, payload, limits::WHOLE_BATCH.len()).map_err(|error| error.to_string())?;
         for record in Records::new(header, &plain) {
             let record = record.map_err(|error| error.to_string())?;
             let mut hasher = DefaultHasher::new();
@@ -202,22 +181,13 @@ fn compare(
     if !is_whole {
         return Ok(None);
     }
-    let mut records = RecordHashes {
-        wanted: true,
-        ..RecordHashes::default()
-    };
-    let is_whole = read(storage, source, &segments, buffer, &mut |header, batch| {
-        records.add_batch(header, batch)
-    })?;
+    let mut records = RecordHashes { wanted: true, ..RecordHashes::default() };
+    let is_whole = read(storage, source, &segments, buffer, &mut |header, batch| records.add_batch(header, batch))?;
     if !is_whole || records.overflowed() || first > last {
         return Ok(None);
     }
     let there: HashSet<u64> = records.hashes.into_values().collect();
-    let mut fact = UnlikeFact {
-        compared: 0,
-        unlike: 0,
-        first: None,
-    };
+    let mut fact = UnlikeFact { compared: 0, unlike: 0, first: None };
     for (offset, hash) in copy.hashes.range(first..=last) {
         fact.compared += 1;
         if !there.contains(hash) {
@@ -229,10 +199,7 @@ fn compare(
 }
 
 /// Returns the newest segments that fit the byte limit, and whether these are all segments.
-fn newest_segments(
-    storage: &dyn Storage,
-    dir: &Path,
-) -> Result<(Vec<(Offset, String)>, bool), DiskError> {
+fn newest_segments(storage: &dyn Storage, dir: &Path) -> Result<(Vec<(Offset, String)>, bool), DiskError> {
     let mut segments = segments_in(storage, dir)?;
     let mut bytes = 0_u64;
     let mut first = segments.len();
@@ -262,31 +229,21 @@ fn read(
     let is_live = dir.parent().is_some_and(is_locked);
     let pace = ReadRateLimiter::limited(is_live.then_some(LIVE_RATE));
     let counter = AtomicU64::new(0);
-    let manner = ReadOptions {
-        pace: &pace,
-        keeps_cache: is_live,
-        counter: &counter,
-    };
+    let manner = ReadOptions { pace: &pace, keeps_cache: is_live, counter: &counter };
     let mut is_whole = true;
     for (_, name) in segments {
         let path = dir.join(name);
-        each_batch(
-            storage,
-            &path,
-            manner,
-            buffer,
-            &mut |framed, batch| match BatchHeader::decode(batch) {
-                Some(header) if !framed.is_legacy() && crc_matches(batch) => {
-                    let taken = on_batch(&header, batch);
-                    is_whole &= taken.is_ok();
-                    taken
-                }
-                _ => {
-                    is_whole = false;
-                    Ok(())
-                }
-            },
-        )?;
+        each_batch(storage, &path, manner, buffer, &mut |framed, batch| match BatchHeader::decode(batch) {
+            Some(header) if !framed.is_legacy() && crc_matches(batch) => {
+                let taken = on_batch(&header, batch);
+                is_whole &= taken.is_ok();
+                taken
+            }
+            _ => {
+                is_whole = false;
+                Ok(())
+            }
+        })?;
     }
     Ok(is_whole)
 }
@@ -302,10 +259,7 @@ fn transactional_ids(
     let Some(logs) = cluster.logs.get(TRANSACTIONS) else {
         // Kafka creates that topic only when the first transactional id is used.
         let has_none = cluster.metadata.is_some() && cluster.topic(TRANSACTIONS).is_none();
-        return has_none.then(|| TransactionalIds {
-            complete: true,
-            ..TransactionalIds::default()
-        });
+        return has_none.then(|| TransactionalIds { complete: true, ..TransactionalIds::default() });
     };
     let mut by_id: BTreeMap<String, i64> = BTreeMap::new();
     let mut is_complete = cluster.partitions(TRANSACTIONS).len() == logs.len();
@@ -318,8 +272,7 @@ fn transactional_ids(
                 return Ok(());
             }
             let payload = batch.get(HEADER_LEN..).unwrap_or_default();
-            let plain = plain_records(header, payload, limits::WHOLE_BATCH.len())
-                .map_err(|error| error.to_string())?;
+            let plain = plain_records(header, payload, limits::WHOLE_BATCH.len()).map_err(|error| error.to_string())?;
             for record in Records::new(header, &plain) {
                 let record = record.map_err(|error| error.to_string())?;
                 match transactional_id(record.key.unwrap_or_default(), record.value) {

@@ -42,15 +42,9 @@ impl CommitReach {
 fn topic_size(storage: &dyn Storage, log_dirs: &[PathBuf]) -> Option<(u64, u64)> {
     let (mut partitions, mut bytes) = (0, 0_u64);
     for dir in log_dirs {
-        for sub in LogDirListing::read(storage, dir)
-            .ok()?
-            .sub_dirs()
-            .filter(has_groups)
-        {
+        for sub in LogDirListing::read(storage, dir).ok()?.sub_dirs().filter(has_groups) {
             let segments = segments_in(storage, &dir.join(sub.name)).unwrap_or_default();
-            bytes = segments
-                .iter()
-                .fold(bytes, |sum, (.., len)| sum.saturating_add(*len));
+            bytes = segments.iter().fold(bytes, |sum, (.., len)| sum.saturating_add(*len));
             partitions += 1;
         }
     }
@@ -63,11 +57,7 @@ fn has_groups(sub: &SubDir) -> bool {
 
 /// Reads the commits of all groups stored in these log dirs. `partitions` is the partition count of
 /// `__consumer_offsets`, if known. The result lists what could not be read.
-pub fn read_group_commits(
-    storage: &dyn Storage,
-    request: FactsRequest<'_>,
-    partitions: Option<i32>,
-) -> GroupCommits {
+pub fn read_group_commits(storage: &dyn Storage, request: FactsRequest<'_>, partitions: Option<i32>) -> GroupCommits {
     read_commits(storage, request, partitions, None)
 }
 
@@ -78,10 +68,7 @@ pub(crate) fn read_commits(
     partitions: Option<i32>,
     tail: Option<u64>,
 ) -> GroupCommits {
-    let mut commits = GroupCommits {
-        partitions,
-        ..GroupCommits::default()
-    };
+    let mut commits = GroupCommits { partitions, ..GroupCommits::default() };
     let facts = match read_facts(storage, request, &has_groups, tail) {
         Ok(facts) => facts,
         Err(error) => {
@@ -91,16 +78,9 @@ pub(crate) fn read_commits(
     };
     let read = facts.logs.get(GROUPS_TOPIC).into_iter().flatten();
     commits.read = read.map(|(number, _)| *number).collect();
-    let of_logs = facts
-        .findings
-        .iter()
-        .filter(|of| of.place.contains(GROUPS_TOPIC));
-    commits.unread = of_logs
-        .map(|of| format!("{}: {}", of.place, of.text))
-        .collect();
-    commits
-        .unread
-        .extend(tail.map(|_| "only its newest commits were read".to_owned()));
+    let of_logs = facts.findings.iter().filter(|of| of.place.contains(GROUPS_TOPIC));
+    commits.unread = of_logs.map(|of| format!("{}: {}", of.place, of.text)).collect();
+    commits.unread.extend(tail.map(|_| "only its newest commits were read".to_owned()));
     for (group, known) in facts.groups().unwrap_or_default() {
         for (topic, partitions) in &known.commits {
             for (number, commit) in partitions {

@@ -38,10 +38,7 @@ pub(in crate::engine) fn log_end(
         None if start > 0 => walk(storage, &path, base, len, 0, manner, buffer)?,
         found => found,
     };
-    Ok(found.unwrap_or(LogEnd {
-        log_end_offset: base,
-        newest_timestamp: None,
-    }))
+    Ok(found.unwrap_or(LogEnd { log_end_offset: base, newest_timestamp: None }))
 }
 
 /// Returns the position of the last index entry that is inside a segment of `len` bytes.
@@ -105,10 +102,7 @@ fn walk(
         if next.0 <= base && end.is_none() {
             return Ok(None);
         }
-        end = Some(LogEnd {
-            log_end_offset: next.0,
-            newest_timestamp: next.1.filter(|at| at.0 >= 0),
-        });
+        end = Some(LogEnd { log_end_offset: next.0, newest_timestamp: next.1.filter(|at| at.0 >= 0) });
         position += framed.size;
     }
 }

@@ -8,21 +8,21 @@ use super::log_end::log_end;
 use super::records::RecordReader;
 use crate::cluster::{ConfigKey, MetadataImage, PartitionImage, TopicImage};
 use crate::disk::{
-    DiskError, EntryKind, LockState, LogDirListing, ReadOptions, ReadRateLimiter, Storage, SubDir,
-    WindowBuffer, lock_state,
+    DiskError, EntryKind, LockState, LogDirListing, ReadOptions, ReadRateLimiter, Storage, SubDir, WindowBuffer,
+    lock_state,
 };
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read_metadata_dir;
 use crate::format::file_name::{
-    CLEANER_CHECKPOINT, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT,
-    META_PROPERTIES, PartitionFile,
+    CLEANER_CHECKPOINT, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES,
+    PartitionFile,
 };
 use crate::format::meta_properties::MetaProperties;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::{leader_epoch_checkpoint, txn_index};
 use crate::mirror::{
-    ClusterFacts, ClusterMetadata, CommittedRecords, Content, FactFinding, FactSource,
-    InternalTopic, LogFacts, Thinning, TopicMetadata, records_copy_progress,
+    ClusterFacts, ClusterMetadata, CommittedRecords, Content, FactFinding, FactSource, InternalTopic, LogFacts,
+    Thinning, TopicMetadata, records_copy_progress,
 };
 use crate::terms::{Offset, Timestamp, TopicPartition, limits};
 
@@ -54,10 +54,7 @@ pub struct FactsRequest<'a> {
 /// # Errors
 ///
 /// A log dir cannot be listed.
-pub fn read_cluster_facts(
-    storage: &dyn Storage,
-    request: FactsRequest<'_>,
-) -> Result<ClusterFacts, DiskError> {
+pub fn read_cluster_facts(storage: &dyn Storage, request: FactsRequest<'_>) -> Result<ClusterFacts, DiskError> {
     read_facts(storage, request, &|_| true, None)
 }
 
@@ -71,7 +68,8 @@ pub fn read_copied_facts(
     request: FactsRequest<'_>,
     image: Option<&MetadataImage>,
 ) -> Result<ClusterFacts, DiskError> {
-    let is_needed = |sub: &SubDir| matches!(&sub.parsed, DirName::Normal(partition) if records_copy_progress(&partition.topic));
+    let is_needed =
+        |sub: &SubDir| matches!(&sub.parsed, DirName::Normal(partition) if records_copy_progress(&partition.topic));
     let mut facts = read_facts(storage, request, &is_needed, None)?;
     facts.metadata = image.map(metadata);
     Ok(facts)
@@ -89,11 +87,7 @@ pub(super) fn read_facts(
     let mut facts = ClusterFacts {
         sources: vec![FactSource {
             host: request.host.to_owned(),
-            places: request
-                .log_dirs
-                .iter()
-                .map(|dir| dir.display().to_string())
-                .collect(),
+            places: request.log_dirs.iter().map(|dir| dir.display().to_string()).collect(),
             node_id: None,
             read_at: request.now,
             live: false,
@@ -107,11 +101,7 @@ pub(super) fn read_facts(
             storage,
             path,
             request,
-            manner: ReadOptions {
-                pace: &pace,
-                keeps_cache: is_live,
-                counter: request.counter,
-            },
+            manner: ReadOptions { pace: &pace, keeps_cache: is_live, counter: request.counter },
             buffer: &mut buffer,
             log_starts: checkpoint(storage, &path.join(LOG_START_CHECKPOINT)),
             first_dirty: checkpoint(storage, &path.join(CLEANER_CHECKPOINT)),
@@ -153,10 +143,7 @@ impl Dir<'_> {
     fn meta_properties(&mut self) {
         let path = self.path.join(META_PROPERTIES);
         let Ok(bytes) = read_whole(self.storage, &path, limits::SMALL_FILE.bytes()) else {
-            return self.finding(
-                path.display().to_string(),
-                "missing, so the cluster of this log dir is unknown",
-            );
+            return self.finding(path.display().to_string(), "missing, so the cluster of this log dir is unknown");
         };
         if let Ok(meta) = MetaProperties::parse(&bytes) {
             if let Some(source) = self.facts.sources.first_mut() {
@@ -192,11 +179,7 @@ impl Dir<'_> {
     }
 
     /// Reads one partition; `None` if it has no segment.
-    fn log(
-        &mut self,
-        path: &Path,
-        partition: &TopicPartition,
-    ) -> Result<Option<LogFacts>, DiskError> {
+    fn log(&mut self, path: &Path, partition: &TopicPartition) -> Result<Option<LogFacts>, DiskError> {
         let mut segments = vec![];
         let mut txn_indexes = vec![];
         let mut bytes = 0;
@@ -205,17 +188,11 @@ impl Dir<'_> {
                 continue;
             }
             match PartitionFile::parse(&entry.name) {
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Log,
-                } => {
+                PartitionFile::Segment { offset, kind: FileKind::Log } => {
                     bytes += entry.stat.len;
                     segments.push((offset, entry.name));
                 }
-                PartitionFile::Segment {
-                    kind: FileKind::TxnIndex,
-                    ..
-                } => {
+                PartitionFile::Segment { kind: FileKind::TxnIndex, .. } => {
                     txn_indexes.push(entry.name);
                 }
                 _ => {}
@@ -231,10 +208,7 @@ impl Dir<'_> {
             host: self.request.host.to_owned(),
             dir: path.display().to_string(),
             leader_epoch: self.last_epoch(path),
-            log_start_offset: self
-                .log_starts
-                .get(partition)
-                .map_or(*first, |it| it.max(*first)),
+            log_start_offset: self.log_starts.get(partition).map_or(*first, |it| it.max(*first)),
             log_end_offset: *first,
             newest_timestamp: None,
             content: None,
@@ -306,28 +280,19 @@ impl Dir<'_> {
     }
 
     fn finding(&mut self, place: String, text: impl Into<String>) {
-        self.facts.findings.push(FactFinding {
-            place,
-            text: text.into(),
-        });
+        self.facts.findings.push(FactFinding { place, text: text.into() });
     }
 }
 
 fn metadata(image: &MetadataImage) -> ClusterMetadata {
     let topics = image.topics().map(|(name, topic)| {
-        let replicas = topic
-            .partitions
-            .numbered()
-            .iter()
-            .map(|(partition, it)| (*partition, it.replicas.to_vec()))
-            .collect();
+        let replicas =
+            topic.partitions.numbered().iter().map(|(partition, it)| (*partition, it.replicas.to_vec())).collect();
         let is_read = InternalTopic::of(name).is_some();
         let read = topic.partitions.numbered().iter().filter(|_| is_read);
         let directories = read.map(|(partition, it)| (*partition, directories(it)));
-        let configs: BTreeMap<String, String> = image
-            .topic_configs(name)
-            .map(|(key, value)| (key.to_owned(), value.to_owned()))
-            .collect();
+        let configs: BTreeMap<String, String> =
+            image.topic_configs(name).map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
         (
             name.to_owned(),
             TopicMetadata {
@@ -340,14 +305,8 @@ fn metadata(image: &MetadataImage) -> ClusterMetadata {
     });
     ClusterMetadata {
         timestamp: Some(image.timestamp).filter(|at| at.0 >= 0),
-        brokers: image
-            .brokers()
-            .map(|(id, broker)| (id, broker.rack.clone()))
-            .collect(),
-        hosts: image
-            .brokers()
-            .filter_map(|(id, broker)| Some((id, broker.endpoints.first()?.host.clone())))
-            .collect(),
+        brokers: image.brokers().map(|(id, broker)| (id, broker.rack.clone())).collect(),
+        hosts: image.brokers().filter_map(|(id, broker)| Some((id, broker.endpoints.first()?.host.clone()))).collect(),
         topics: topics.collect(),
     }
 }
@@ -355,9 +314,7 @@ fn metadata(image: &MetadataImage) -> ClusterMetadata {
 /// Returns the id of each replica's log dir, by broker.
 fn directories(partition: &PartitionImage) -> BTreeMap<i32, String> {
     let all = partition.replicas.iter().zip(&partition.directories);
-    all.filter(|(_, id)| !id.is_reserved())
-        .map(|(broker, id)| (*broker, id.to_string()))
-        .collect()
+    all.filter(|(_, id)| !id.is_reserved()).map(|(broker, id)| (*broker, id.to_string())).collect()
 }
 
 /// Returns a topic's retention from the dynamic broker configs: those of its replicas first, then the cluster default.
@@ -369,10 +326,6 @@ fn dynamic_retention(image: &MetadataImage, topic: &TopicImage) -> BTreeMap<Stri
         let value = levels.find_map(|broker| image.broker_config(broker, name))?;
         Some((key.topic.to_owned(), value.trim().to_owned()))
     };
-    let keys = [
-        ConfigKey::RETENTION_MS,
-        ConfigKey::RETENTION_BYTES,
-        ConfigKey::CLEANUP_POLICY,
-    ];
+    let keys = [ConfigKey::RETENTION_MS, ConfigKey::RETENTION_BYTES, ConfigKey::CLEANUP_POLICY];
     keys.into_iter().filter_map(find).collect()
 }

@@ -50,29 +50,20 @@ impl RecordReader<'_> {
         read.log_end_offset = self.records.log_end_offset();
         read.newest_timestamp = self.records.newest_timestamp();
         if self.records.dropped() > 0 {
-            let text = format!(
-                "skipped {} records of open transactions: too many to buffer",
-                self.records.dropped()
-            );
+            let text = format!("skipped {} records of open transactions: too many to buffer", self.records.dropped());
             read.findings.push((dir.display().to_string(), text));
         }
         Ok(read)
     }
 
     /// Returns the number of the segment and the position of a batch that at least `bytes` follow.
-    fn start_of_tail(
-        &self,
-        dir: &Path,
-        segments: &[(Offset, String)],
-        mut bytes: u64,
-    ) -> Option<(usize, u64)> {
+    fn start_of_tail(&self, dir: &Path, segments: &[(Offset, String)], mut bytes: u64) -> Option<(usize, u64)> {
         for (number, (_, name)) in segments.iter().enumerate().rev() {
             let path = dir.join(name);
             let len = self.storage.stat(&path).ok()?.len;
             if let Some(limit) = len.checked_sub(bytes) {
                 let index = self.storage.open(&path.with_extension("index")).ok();
-                let found = index
-                    .and_then(|it| last_position_before(&*it, it.file_len().ok()?, limit).ok());
+                let found = index.and_then(|it| last_position_before(&*it, it.file_len().ok()?, limit).ok());
                 return Some((number, found.map_or(0, |it| it.0)));
             }
             bytes -= len;
@@ -89,14 +80,9 @@ impl RecordReader<'_> {
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<(), DiskError> {
         let records = &mut self.records;
-        let skipped = each_batch_from(
-            self.storage,
-            path,
-            position,
-            self.manner,
-            self.buffer,
-            &mut |framed, batch| records.push(framed, batch, on_record),
-        )?;
+        let skipped = each_batch_from(self.storage, path, position, self.manner, self.buffer, &mut |framed, batch| {
+            records.push(framed, batch, on_record)
+        })?;
         let named = skipped.into_iter().map(|text| (name.to_owned(), text));
         read.findings.extend(named);
         Ok(())

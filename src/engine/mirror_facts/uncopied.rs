@@ -11,12 +11,7 @@ use crate::mirror::{ClusterFacts, DetailRequest, UncopiedFact};
 use crate::terms::{Offset, Timestamp};
 
 /// Finds those segments in the partition directories that `facts` locates on `host`. Unreadable ones are left out.
-pub fn read_uncopied(
-    storage: &dyn Storage,
-    look: &DetailRequest,
-    host: &str,
-    facts: &mut ClusterFacts,
-) {
+pub fn read_uncopied(storage: &dyn Storage, look: &DetailRequest, host: &str, facts: &mut ClusterFacts) {
     for (partition, first) in &look.uncopied {
         let log = facts.log(&partition.topic, partition.partition);
         // Paths in another host's facts are not valid here.
@@ -26,11 +21,7 @@ pub fn read_uncopied(
         };
         if let Some((timestamp, bytes)) = segment_of(storage, Path::new(&dir), *first) {
             let here = facts.uncopied.entry(partition.topic.clone()).or_default();
-            let fact = UncopiedFact {
-                offset: *first,
-                timestamp,
-                bytes_behind: Some(bytes),
-            };
+            let fact = UncopiedFact { offset: *first, timestamp, bytes_behind: Some(bytes) };
             here.insert(partition.partition, fact);
         }
     }
@@ -43,9 +34,7 @@ fn segment_of(storage: &dyn Storage, dir: &Path, offset: Offset) -> Option<(Time
     let (base, name, _) = bases.get(at - 1)?;
     let later_bytes = bases.iter().skip(at).map(|(.., len)| len).sum();
     let in_index = || {
-        let file = storage
-            .open(&dir.join(name.replace(".log", ".timeindex")))
-            .ok()?;
+        let file = storage.open(&dir.join(name.replace(".log", ".timeindex"))).ok()?;
         let len = file.file_len().ok()?;
         last_written_time(&*file, len).ok()?
     };
@@ -53,21 +42,13 @@ fn segment_of(storage: &dyn Storage, dir: &Path, offset: Offset) -> Option<(Time
     let at_end = || {
         let pace = ReadRateLimiter::limited(None);
         let counter = std::sync::atomic::AtomicU64::new(0);
-        let manner = ReadOptions {
-            pace: &pace,
-            keeps_cache: true,
-            counter: &counter,
-        };
+        let manner = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
         let mut buffer = WindowBuffer::default();
         let end = log_end(storage, dir, *base, name, manner, &mut buffer).ok()?;
         end.newest_timestamp
     };
     let is_last = at >= bases.len();
     let indexed = in_index();
-    let newest = if is_last {
-        indexed.max(at_end())
-    } else {
-        indexed
-    };
+    let newest = if is_last { indexed.max(at_end()) } else { indexed };
     newest.map(|newest| (newest, later_bytes))
 }

@@ -32,24 +32,16 @@ pub(super) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mu
     let names = target.entries.iter().map(|it| &it.stamp.name);
     for name in names.filter(|it| is_rebuildable(it)) {
         let path = target.path().join(name);
-        let Some(error) = read_through(storage, &path)
-            .err()
-            .filter(DiskError::is_bad_sector)
-        else {
+        let Some(error) = read_through(storage, &path).err().filter(DiskError::is_bad_sector) else {
             continue;
         };
         let text = error.message();
         plan.findings.retain(|it| {
-            let is_same = it
-                .file
-                .as_ref()
-                .map_or(it.text == text, |file| file == name);
+            let is_same = it.file.as_ref().map_or(it.text == text, |file| file == name);
             !is_same || !matches!(it.code, FindingCode::Unreadable | FindingCode::IndexCorrupt)
         });
         let partition = shell::quote(&target.dir_name);
-        let next = format!(
-            "With the broker stopped, run krescue verify --fix --partition {partition} to rebuild it."
-        );
+        let next = format!("With the broker stopped, run krescue verify --fix --partition {partition} to rebuild it.");
         let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, text);
         plan.findings.push(finding.file(name).next(next));
     }
@@ -76,24 +68,13 @@ pub(super) fn salvage_with_gaps(
         Ok(Some(storage)) => storage,
         Ok(None) => return plan_salvage(driver, &spec, damage, buffer),
         Err(error) => {
-            return Ok(target.untouched(Verdict::Unreadable {
-                cause: error.message(),
-            }));
+            return Ok(target.untouched(Verdict::Unreadable { cause: error.message() }));
         }
     };
-    let reader = LogReader {
-        storage: &storage,
-        scans: None,
-        ..*driver.reader
-    };
+    let reader = LogReader { storage: &storage, scans: None, ..*driver.reader };
     // Earlier scans saw zeros in the gaps, which can be in any segment.
     let cache = ScanCache::default().of(target);
     damage.suspect(target.segments.first().map(|(base, _)| *base));
-    let driver = LogDriver {
-        reader: &reader,
-        ahead: 0,
-        cache: &cache,
-        ..*driver
-    };
+    let driver = LogDriver { reader: &reader, ahead: 0, cache: &cache, ..*driver };
     plan_salvage(&driver, &spec, damage, buffer)
 }

@@ -3,9 +3,7 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use crate::plan::cleanup::{
-    CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, StaleFiles,
-};
+use crate::plan::cleanup::{CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, StaleFiles};
 
 /// A log dir and the name of a directory in it.
 type Place<'a> = (&'a Path, &'a str);
@@ -37,32 +35,16 @@ impl<'a> Choice<'a> {
                 by_dir.entry(place).or_default().push(stale);
             }
         }
-        let segments = chosen
-            .segments()
-            .into_iter()
-            .filter_map(|(number, (count, cost))| {
-                let log = logs.get(number)?;
-                Some((
-                    (log.log_dir.as_path(), log.dir_name.as_str()),
-                    (log, count, cost),
-                ))
-            });
-        Self {
-            leftovers: by_dir,
-            segments: segments.collect(),
-            groups,
-        }
+        let segments = chosen.segments().into_iter().filter_map(|(number, (count, cost))| {
+            let log = logs.get(number)?;
+            Some(((log.log_dir.as_path(), log.dir_name.as_str()), (log, count, cost)))
+        });
+        Self { leftovers: by_dir, segments: segments.collect(), groups }
     }
 
     /// Returns the chosen stale files of a directory, in the order of selection.
-    pub(super) fn leftovers<'s>(
-        &'s self,
-        log_dir: &'s Path,
-        name: &'s str,
-    ) -> &'s [&'s StaleFiles] {
-        self.leftovers
-            .get(&(log_dir, name))
-            .map_or(&[], Vec::as_slice)
+    pub(super) fn leftovers<'s>(&'s self, log_dir: &'s Path, name: &'s str) -> &'s [&'s StaleFiles] {
+        self.leftovers.get(&(log_dir, name)).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the chosen segments of a directory.

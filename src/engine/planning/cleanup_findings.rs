@@ -13,9 +13,7 @@ pub(super) fn mirror_finding(mirror: &MirrorCopy, begin: Offset, end: Offset) ->
         || "has no confirmed copy of this partition".to_owned(),
         |copied| format!("has a confirmed copy up to offset {copied}"),
     );
-    let newest = mirror
-        .last_sync
-        .map_or_else(|| "unknown".to_owned(), Timestamp::utc_text);
+    let newest = mirror.last_sync.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text);
     let text = format!(
         "{} to be deleted may exist nowhere else: {} {copied} (latest sync: {newest}).",
         counted(uncopied, "offset"),
@@ -53,21 +51,11 @@ pub(super) fn groups_finding(below: &[GroupBelow], start: Offset) -> Finding {
 }
 
 /// Returns the finding about the other replicas of a partition whose oldest segments are deleted.
-pub(super) fn head_finding(
-    evidence: &ReplicaEvidence,
-    now: Timestamp,
-    cost: DeletionCost,
-) -> Finding {
+pub(super) fn head_finding(evidence: &ReplicaEvidence, now: Timestamp, cost: DeletionCost) -> Finding {
     let source = evidence.source(now);
     let Some(others) = evidence.others_text() else {
-        let severity = if cost == DeletionCost::Records {
-            Severity::Loss
-        } else {
-            Severity::Routine
-        };
-        let text = format!(
-            "No other replica is in sync {source}. The deleted records exist nowhere else."
-        );
+        let severity = if cost == DeletionCost::Records { Severity::Loss } else { Severity::Routine };
+        let text = format!("No other replica is in sync {source}. The deleted records exist nowhere else.");
         return Finding::new(FindingCode::LastInSyncCopy, severity, text);
     };
     Finding::new(
@@ -110,17 +98,10 @@ mod tests {
         };
         let spreads = told(&[1, 2]);
         assert_eq!(spreads.code, FindingCode::OtherReplicas);
-        for words in [
-            "1 min 30 s ago",
-            "Once this broker becomes leader",
-            "delete the same",
-        ] {
+        for words in ["1 min 30 s ago", "Once this broker becomes leader", "delete the same"] {
             assert!(spreads.text.contains(words), "{}", spreads.text);
         }
         let alone = told(&[1]);
-        assert_eq!(
-            (alone.code, alone.severity),
-            (FindingCode::LastInSyncCopy, Severity::Loss)
-        );
+        assert_eq!((alone.code, alone.severity), (FindingCode::LastInSyncCopy, Severity::Loss));
     }
 }

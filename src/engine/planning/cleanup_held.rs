@@ -50,40 +50,24 @@ impl HeldSpace {
     pub(crate) fn of_moves(storage: &dyn Storage, plan: &RecoveryPlan) -> Self {
         let mut held = Self::new(&[]);
         for dir in &plan.log_dirs {
-            let moved = dir
-                .partitions
-                .iter()
-                .filter(|it| matches!(it.verdict, Verdict::Move(_)));
+            let moved = dir.partitions.iter().filter(|it| matches!(it.verdict, Verdict::Move(_)));
             held.check(storage, &dir.path, moved.map(|it| &it.dir_name));
         }
         held
     }
 
-    fn check<'a>(
-        &mut self,
-        storage: &dyn Storage,
-        dir: &Path,
-        names: impl Iterator<Item = &'a String>,
-    ) {
+    fn check<'a>(&mut self, storage: &dyn Storage, dir: &Path, names: impl Iterator<Item = &'a String>) {
         let listed = names.map(|name| CleanupLog {
             name: name.clone(),
             parsed: DirName::parse(name),
             files: storage.list(&dir.join(name)).unwrap_or_default(),
             error: None,
         });
-        self.discount_files(
-            CleanupGoal::PastRetention,
-            dir,
-            &mut listed.collect::<Vec<_>>(),
-        );
+        self.discount_files(CleanupGoal::PastRetention, dir, &mut listed.collect::<Vec<_>>());
     }
 
     /// Checks the partitions that a running broker serves from the log dirs `on`, and lowers what their segments free.
-    pub(crate) fn of_served(
-        storage: &dyn Storage,
-        on: &[PathBuf],
-        logs: &mut [RetainedLog],
-    ) -> Self {
+    pub(crate) fn of_served(storage: &dyn Storage, on: &[PathBuf], logs: &mut [RetainedLog]) -> Self {
         let mut held = Self::new(on);
         for dir in on {
             let here = logs.iter().filter(|it| it.facts.log_dir == *dir);
@@ -100,9 +84,7 @@ impl HeldSpace {
                 continue;
             };
             for segment in &mut facts.segments {
-                segment.freed = segment
-                    .freed
-                    .saturating_sub(dir.of_segment(segment.base_offset).0);
+                segment.freed = segment.freed.saturating_sub(dir.of_segment(segment.base_offset).0);
             }
         }
     }
@@ -111,37 +93,19 @@ impl HeldSpace {
     pub(crate) fn of_oldest(&self, log: &LogFacts, count: usize) -> u64 {
         self.dirs
             .get(&log.log_dir.join(&log.dir_name))
-            .map_or(0, |dir| {
-                log.segments
-                    .iter()
-                    .take(count)
-                    .map(|it| dir.of_segment(it.base_offset).0)
-                    .sum()
-            })
+            .map_or(0, |dir| log.segments.iter().take(count).map(|it| dir.of_segment(it.base_offset).0).sum())
     }
 
     /// Lowers the allocated size of each file in a log dir to what its deletion frees.
-    pub(super) fn discount_files(
-        &mut self,
-        goal: CleanupGoal,
-        log_dir: &Path,
-        logs: &mut [CleanupLog],
-    ) {
+    pub(super) fn discount_files(&mut self, goal: CleanupGoal, log_dir: &Path, logs: &mut [CleanupLog]) {
         let has_extents = HolderSearch::reports_extents(log_dir);
         let opened = MAX_OPENED.div_ceil(logs.len().max(1));
         let takes_segments = matches!(goal, CleanupGoal::Free(_) | CleanupGoal::PastRetention);
-        for log in logs
-            .iter_mut()
-            .filter(|it| !it.parsed.is_cluster_metadata())
-        {
+        for log in logs.iter_mut().filter(|it| !it.parsed.is_cluster_metadata()) {
             let dir = log_dir.join(&log.name);
             let find = |file: &Listed, may_open: bool| {
                 self.search
-                    .find(
-                        &dir.join(&file.name),
-                        file.stat.allocated,
-                        has_extents && may_open,
-                    )
+                    .find(&dir.join(&file.name), file.stat.allocated, has_extents && may_open)
                     .filter(|(_, bytes)| *bytes > 0)
             };
             let has_records = |file: &&Listed| match PartitionFile::parse(&file.name) {
@@ -182,10 +146,7 @@ impl HeldSpace {
             segment.freed = segment.freed.saturating_sub(held(segment).0);
         }
         if let CleanupGoal::Free(_) = goal {
-            let reachable = log
-                .segments
-                .iter()
-                .take_while(|it| it.past_retention || !held(it).1);
+            let reachable = log.segments.iter().take_while(|it| it.past_retention || !held(it).1);
             let useful = (1..).zip(reachable).filter(|(_, it)| !held(it).1);
             let count = useful.last().map_or(0, |(count, _)| count);
             log.segments.truncate(count);
@@ -198,9 +159,7 @@ impl HeldSpace {
         for dir in &mut plan.log_dirs {
             for log in &mut dir.partitions {
                 if let Verdict::Move(it) = &mut log.verdict {
-                    it.freed = it
-                        .freed
-                        .saturating_sub(self.bytes_in(&dir.path.join(&log.dir_name)));
+                    it.freed = it.freed.saturating_sub(self.bytes_in(&dir.path.join(&log.dir_name)));
                 }
             }
         }

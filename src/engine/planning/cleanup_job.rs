@@ -21,13 +21,11 @@ use crate::engine::{EngineError, Replicas};
 use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
-    CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, Selection,
-    StaleFiles, StaleProof, plan_cleanup,
+    CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, Selection, StaleFiles,
+    StaleProof, plan_cleanup,
 };
 use crate::plan::preflight::log_need;
-use crate::plan::{
-    CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict,
-};
+use crate::plan::{CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::terms::{KafkaVersion, Offset, Order, Timestamp, TopicPartition, Uuid};
 
 /// Checks whether a stray or future directory is really obsolete, given its log dir, its name and its topic id if
@@ -111,21 +109,11 @@ pub struct StartupNeeds {
 /// # Errors
 ///
 /// A log dir cannot be listed.
-pub fn make_cleanup(
-    storage: &dyn Storage,
-    spec: &CleanupSpec,
-) -> Result<CleanupDraft, EngineError> {
+pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<CleanupDraft, EngineError> {
     let files = CleanupFiles::read(storage, spec)?;
     let chosen = plan_cleanup(spec.wish, &files.leftovers, &files.logs);
-    let groups = if moves_a_log_start(&chosen) {
-        (spec.groups)()
-    } else {
-        GroupCommits::skipped()
-    };
-    let selection = Selection {
-        plan: chosen,
-        ..Selection::default()
-    };
+    let groups = if moves_a_log_start(&chosen) { (spec.groups)() } else { GroupCommits::skipped() };
+    let selection = Selection { plan: chosen, ..Selection::default() };
     files.draft(storage, spec, &selection, groups)
 }
 
@@ -153,15 +141,8 @@ impl CleanupFiles {
             dirs.push(CleanupDir::read(storage, path)?);
         }
         // The gate refuses an offline log dir in which any file is open.
-        let mut held = if spec.beside_broker {
-            HeldSpace::default()
-        } else {
-            HeldSpace::new(&spec.log_dirs)
-        };
-        for dir in dirs
-            .iter_mut()
-            .filter(|dir| spec.on.contains(&dir.facts.path))
-        {
+        let mut held = if spec.beside_broker { HeldSpace::default() } else { HeldSpace::new(&spec.log_dirs) };
+        for dir in dirs.iter_mut().filter(|dir| spec.on.contains(&dir.facts.path)) {
             held.discount_files(spec.wish, &dir.facts.path, &mut dir.logs);
         }
         let mut elsewhere = BTreeSet::new();
@@ -198,28 +179,14 @@ impl CleanupFiles {
             .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
             .map(|log| held.discount_segments(spec.wish, with_evidence(spec, log)))
             .collect();
-        Ok(Self {
-            dirs,
-            leftovers,
-            logs,
-            elsewhere,
-            held,
-        })
+        Ok(Self { dirs, leftovers, logs, elsewhere, held })
     }
 
     /// Returns the partitions in the log dirs `on`, except those whose removal would free less than half their space.
-    pub(crate) fn partitions<'a>(
-        &'a self,
-        on: &'a [PathBuf],
-    ) -> impl Iterator<Item = PartitionOnDisk<'a>> {
+    pub(crate) fn partitions<'a>(&'a self, on: &'a [PathBuf]) -> impl Iterator<Item = PartitionOnDisk<'a>> {
         let dirs = self.dirs.iter().filter(|dir| on.contains(&dir.facts.path));
         dirs.flat_map(|dir| dir.partitions(&self.elsewhere))
-            .filter(|it| {
-                it.allocated
-                    >= self
-                        .held
-                        .bytes_in(&it.log_dir.join(it.partition.to_string()))
-            })
+            .filter(|it| it.allocated >= self.held.bytes_in(&it.log_dir.join(it.partition.to_string())))
     }
 
     /// Makes the plan that deletes what `selection` marks. It leaves out the moves.
@@ -238,10 +205,7 @@ impl CleanupFiles {
         );
         let boot = self.dirs.iter().fold(StartupNeeds::default(), |sum, dir| {
             let of_dir = dir.startup_needs();
-            StartupNeeds {
-                free: sum.free.saturating_add(of_dir.free),
-                reads: sum.reads.saturating_add(of_dir.reads),
-            }
+            StartupNeeds { free: sum.free.saturating_add(of_dir.free), reads: sum.reads.saturating_add(of_dir.reads) }
         });
         let choice = Choice::new(&chosen, &self.leftovers, &self.logs, &groups);
         let mut log_dirs = Vec::new();
@@ -262,15 +226,11 @@ impl CleanupFiles {
             beside_broker: spec.beside_broker,
             log_dirs,
         };
-        let partitions = self.partitions(&spec.on).map(|it| PartitionBytes {
-            partition: it.partition.clone(),
-            allocated: it.allocated,
-        });
+        let partitions = self
+            .partitions(&spec.on)
+            .map(|it| PartitionBytes { partition: it.partition.clone(), allocated: it.allocated });
         Ok(CleanupDraft {
-            made: DraftPlan {
-                plan,
-                staging: None,
-            },
+            made: DraftPlan { plan, staging: None },
             chosen,
             leftovers: self.leftovers.clone(),
             logs: self.logs.clone(),
@@ -304,28 +264,14 @@ impl CleanupDir {
     fn read(storage: &dyn Storage, path: &Path) -> Result<Self, EngineError> {
         let facts = DirFacts::read(storage, path)?;
         let read = |sub_dir: SubDir| {
-            let listed = if sub_dir.is_utf8 {
-                storage.list(&path.join(&sub_dir.name))
-            } else {
-                Ok(Vec::new())
-            };
+            let listed = if sub_dir.is_utf8 { storage.list(&path.join(&sub_dir.name)) } else { Ok(Vec::new()) };
             let (files, error) = match listed {
                 Ok(files) => (files, None),
                 Err(error) => (Vec::new(), Some(error.message())),
             };
-            CleanupLog {
-                name: sub_dir.name,
-                parsed: sub_dir.parsed,
-                files,
-                error,
-            }
+            CleanupLog { name: sub_dir.name, parsed: sub_dir.parsed, files, error }
         };
-        let logs = facts
-            .listing
-            .sub_dirs()
-            .filter(|sub_dir| sub_dir.parsed != DirName::Invalid)
-            .map(read)
-            .collect();
+        let logs = facts.listing.sub_dirs().filter(|sub_dir| sub_dir.parsed != DirName::Invalid).map(read).collect();
         Ok(Self { facts, logs })
     }
 
@@ -333,19 +279,14 @@ impl CleanupDir {
     fn on_other_devices(&self, storage: &dyn Storage) -> Result<Vec<PathBuf>, EngineError> {
         let device = storage.stat(&self.facts.path)?.device;
         let is_elsewhere = |dir: &PathBuf| {
-            storage.stat(dir).is_ok_and(|of| of.device != device)
-                && pool_of(dir) != pool_of(&self.facts.path)
+            storage.stat(dir).is_ok_and(|of| of.device != device) && pool_of(dir) != pool_of(&self.facts.path)
         };
         let dirs = self.logs.iter().map(|log| self.facts.path.join(&log.name));
         Ok(dirs.filter(is_elsewhere).collect())
     }
 
-    fn partitions<'a>(
-        &'a self,
-        elsewhere: &'a BTreeSet<PathBuf>,
-    ) -> impl Iterator<Item = PartitionOnDisk<'a>> {
-        let is_here =
-            move |log: &&CleanupLog| !elsewhere.contains(&self.facts.path.join(&log.name));
+    fn partitions<'a>(&'a self, elsewhere: &'a BTreeSet<PathBuf>) -> impl Iterator<Item = PartitionOnDisk<'a>> {
+        let is_here = move |log: &&CleanupLog| !elsewhere.contains(&self.facts.path.join(&log.name));
         self.logs.iter().filter(is_here).filter_map(|log| {
             let DirName::Normal(partition) = &log.parsed else {
                 return None;
@@ -387,12 +328,10 @@ impl CleanupDir {
                     continue;
                 }
                 let proof = match kind {
-                    _ if files.iter().any(|file| !is_regular_file(file)) => StaleProof::Missing(
-                        "it contains something that is not a regular file".to_owned(),
-                    ),
-                    _ if log.error.is_some() => {
-                        StaleProof::Missing(log.error.clone().unwrap_or_default())
+                    _ if files.iter().any(|file| !is_regular_file(file)) => {
+                        StaleProof::Missing("it contains something that is not a regular file".to_owned())
                     }
+                    _ if log.error.is_some() => StaleProof::Missing(log.error.clone().unwrap_or_default()),
                     UsageKind::DeleteDirs | UsageKind::IndexCache => StaleProof::Proved,
                     _ => (spec.proof)(path, &log.parsed, topic_id(storage, &path.join(&log.name))),
                 };
@@ -430,9 +369,7 @@ impl CleanupDir {
         let mut starts: BTreeMap<TopicPartition, Offset> = BTreeMap::new();
         let mut partitions: Vec<PartitionPlan> = Vec::new();
         for log in &self.logs {
-            if log.parsed == DirName::RemoteLogIndexCache
-                && choice.leftovers(&path, &log.name).is_empty()
-            {
+            if log.parsed == DirName::RemoteLogIndexCache && choice.leftovers(&path, &log.name).is_empty() {
                 continue;
             }
             let mut plan = log.plan(spec, &path, &self.facts, choice);
@@ -451,13 +388,7 @@ impl CleanupDir {
             let others = known.filter(|(partition, _)| !starts.contains_key(partition));
             let others = others.map(|(partition, offset)| (partition.clone(), *offset));
             let new = starts.clone().into_iter();
-            others
-                .chain(new)
-                .map(|(topic_partition, offset)| CheckpointEntry {
-                    topic_partition,
-                    offset,
-                })
-                .collect()
+            others.chain(new).map(|(topic_partition, offset)| CheckpointEntry { topic_partition, offset }).collect()
         });
         LogDirPlan {
             stop: self.facts.stop,

@@ -17,8 +17,7 @@ use crate::format::leader_epoch_checkpoint;
 use crate::log::{Finding, FindingCode, LeaderEpochs, Severity, UsageKind};
 use crate::plan::cleanup::{Deletion, DeletionCost, FreeableLog, GroupCommits, StaleFiles};
 use crate::plan::{
-    Content, FileStamp, PartitionPlan, Quarantine, SegmentSummary, Step, StepAction, StopState,
-    Verdict,
+    Content, FileStamp, PartitionPlan, Quarantine, SegmentSummary, Step, StepAction, StopState, Verdict,
 };
 use crate::terms::{Offset, Order, Timestamp, limits};
 
@@ -36,33 +35,23 @@ impl CleanupLog {
     pub(in crate::engine) fn is_deleted_whole(&self) -> bool {
         matches!(
             UsageKind::of_dir(&self.parsed),
-            UsageKind::DeleteDirs
-                | UsageKind::StrayDirs
-                | UsageKind::FutureDirs
-                | UsageKind::IndexCache
+            UsageKind::DeleteDirs | UsageKind::StrayDirs | UsageKind::FutureDirs | UsageKind::IndexCache
         )
     }
 
     /// Checks for an interrupted compaction or split, which leaves it open which files are the real segments.
     pub(in crate::engine) fn has_unfinished(&self) -> bool {
         self.files.iter().any(|file| {
-            matches!(
-                PartitionFile::parse(&file.name),
-                PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. }
-            )
+            matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. })
         })
     }
 
     /// Returns the stale files that Kafka would delete at startup, by kind.
     pub(in crate::engine) fn stale_files(&self) -> Vec<(UsageKind, Vec<&Listed>)> {
-        let is_swap =
-            |file: &Listed| matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. });
+        let is_swap = |file: &Listed| matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. });
         let has_swap = self.files.iter().any(is_swap);
         let has_unfinished = self.has_unfinished();
-        let bases: BTreeSet<Offset> = segments_of(&self.files)
-            .iter()
-            .map(|segment| segment.base_offset)
-            .collect();
+        let bases: BTreeSet<Offset> = segments_of(&self.files).iter().map(|segment| segment.base_offset).collect();
         let mut by_kind: BTreeMap<UsageKind, Vec<&Listed>> = BTreeMap::new();
         for file in self.files.iter().filter(|file| is_regular_file(file)) {
             let kind = match PartitionFile::parse(&file.name) {
@@ -92,9 +81,7 @@ impl CleanupLog {
             DirName::Normal(partition) | DirName::Future(partition) => Some(partition.clone()),
             _ => None,
         };
-        let skipped = Verdict::Skipped {
-            why: "nothing to delete".to_owned(),
-        };
+        let skipped = Verdict::Skipped { why: "nothing to delete".to_owned() };
         let mut plan = PartitionPlan::of(self.name.clone(), topic_partition, skipped);
         plan.segments = segments_of(&self.files);
         plan.segments.shrink_to_fit();
@@ -107,10 +94,7 @@ impl CleanupLog {
             self.delete_segments(&mut plan, spec, choice.groups, log, count, cost);
         }
         let is_meant = |log: &FreeableLog| log.dir_name == self.name && log.log_dir == path;
-        if self.has_unfinished()
-            && spec.on.iter().any(|dir| dir == path)
-            && spec.logs.iter().any(is_meant)
-        {
+        if self.has_unfinished() && spec.on.iter().any(|dir| dir == path) && spec.logs.iter().any(is_meant) {
             plan.findings.push(unfinished_finding());
         }
         plan.scan_bytes = self.startup_scan_sizes(facts).iter().sum();
@@ -140,12 +124,7 @@ impl CleanupLog {
             .collect()
     }
 
-    fn delete_leftovers(
-        &self,
-        plan: &mut PartitionPlan,
-        spec: &CleanupSpec,
-        chosen: &[&StaleFiles],
-    ) {
+    fn delete_leftovers(&self, plan: &mut PartitionPlan, spec: &CleanupSpec, chosen: &[&StaleFiles]) {
         for leftover in chosen {
             let cost = match leftover.kind {
                 UsageKind::StrayDirs => DeletionCost::Stray,
@@ -162,8 +141,7 @@ impl CleanupLog {
                 } else {
                     Quarantine::Regenerable
                 };
-                plan.steps
-                    .push(remove(file, quarantine, false, cost.label()));
+                plan.steps.push(remove(file, quarantine, false, cost.label()));
             }
             if leftover.removes_dir {
                 plan.steps.push(Step {
@@ -175,18 +153,9 @@ impl CleanupLog {
                 });
             }
             plan.findings.push(
-                Finding::new(
-                    FindingCode::Leftover,
-                    Severity::Routine,
-                    leftover_text(leftover),
-                )
-                .loses(0, Some(0)),
+                Finding::new(FindingCode::Leftover, Severity::Routine, leftover_text(leftover)).loses(0, Some(0)),
             );
-            let lost = if cost == DeletionCost::Stray {
-                leftover.log_bytes
-            } else {
-                0
-            };
+            let lost = if cost == DeletionCost::Stray { leftover.log_bytes } else { 0 };
             add(
                 plan,
                 Deletion {
@@ -223,9 +192,7 @@ impl CleanupLog {
         let evidence = (spec.replicas)(&log.topic_partition);
         let loses = gone.iter().filter(|segment| !segment.past_retention);
         let lost_bytes: u64 = loses.clone().map(|segment| segment.bytes).sum();
-        let lost_offsets: i64 = loses
-            .map(|segment| segment.next_offset.0 - segment.base_offset.0)
-            .sum();
+        let lost_offsets: i64 = loses.map(|segment| segment.next_offset.0 - segment.base_offset.0).sum();
         let mut by_base = files_by_segment(&self.files);
         for segment in gone {
             let mut files = by_base.remove(&segment.base_offset).unwrap_or_default();
@@ -233,13 +200,9 @@ impl CleanupLog {
             for file in files {
                 let is_log = PartitionFile::parse(&file.name).is_log();
                 // Without a quarantine, deleted files are not even read for hashing.
-                let quarantine = if is_log && spec.quarantine.is_some() {
-                    Quarantine::Keep
-                } else {
-                    Quarantine::Regenerable
-                };
-                plan.steps
-                    .push(remove(file, quarantine, is_log, cost.label()));
+                let quarantine =
+                    if is_log && spec.quarantine.is_some() { Quarantine::Keep } else { Quarantine::Regenerable };
+                plan.steps.push(remove(file, quarantine, is_log, cost.label()));
             }
         }
         for (summary, gone) in plan.segments.iter_mut().zip(gone) {
@@ -256,11 +219,7 @@ impl CleanupLog {
         plan.findings.push(
             Finding::new(
                 FindingCode::LogStartMoves,
-                if cost == DeletionCost::Records {
-                    Severity::Loss
-                } else {
-                    Severity::Warning
-                },
+                if cost == DeletionCost::Records { Severity::Loss } else { Severity::Warning },
                 format!(
                     "Offsets {} to {} will be deleted (newest record: {}). The new log start \
                      offset is {start}. Kafka needs no scan for this at startup.",
@@ -274,11 +233,9 @@ impl CleanupLog {
         );
         let of_mirrors = log.mirrors.iter();
         let begin = first.base_offset.max(log.log_start_offset);
-        plan.findings
-            .extend(of_mirrors.filter_map(|mirror| mirror_finding(mirror, begin, start)));
+        plan.findings.extend(of_mirrors.filter_map(|mirror| mirror_finding(mirror, begin, start)));
         let unknown = log.unknown_mirrors.iter();
-        plan.findings
-            .extend(unknown.map(|why| unknown_mirror_finding(why)));
+        plan.findings.extend(unknown.map(|why| unknown_mirror_finding(why)));
         if let Some(evidence) = evidence {
             plan.findings.push(head_finding(&evidence, spec.now, cost));
         }
@@ -304,11 +261,7 @@ impl CleanupLog {
 
 /// Adds a step that removes the deleted segments' epochs from the leader epoch checkpoint, as Kafka does. A checkpoint
 /// that is malformed or larger than 1 MiB is left unchanged.
-pub(in crate::engine) fn trim_leader_epochs(
-    storage: &dyn Storage,
-    log_dir: &Path,
-    plan: &mut PartitionPlan,
-) {
+pub(in crate::engine) fn trim_leader_epochs(storage: &dyn Storage, log_dir: &Path, plan: &mut PartitionPlan) {
     let Some(start) = plan.log_start_offset else {
         return;
     };
@@ -331,10 +284,7 @@ pub(in crate::engine) fn trim_leader_epochs(
     }
     plan.steps.push(Step {
         file: LEADER_EPOCH_CHECKPOINT.to_owned(),
-        action: StepAction::Write {
-            content: Content::new(new),
-            replaces: Some(replaces),
-        },
+        action: StepAction::Write { content: Content::new(new), replaces: Some(replaces) },
         quarantine: Quarantine::Regenerable,
         after_sync: true,
         reason: "below the new log start offset".to_owned(),
@@ -348,18 +298,11 @@ fn add(plan: &mut PartitionPlan, more: Deletion) {
             cost: known.cost.max(more.cost),
             freed: known.freed.saturating_add(more.freed),
             lost_bytes: known.lost_bytes.saturating_add(more.lost_bytes),
-            lost_offsets: known
-                .lost_offsets
-                .zip(more.lost_offsets)
-                .map(|(a, b)| a.saturating_add(b)),
+            lost_offsets: known.lost_offsets.zip(more.lost_offsets).map(|(a, b)| a.saturating_add(b)),
             deleted_segments: known.deleted_segments + more.deleted_segments,
             log_start_before: more.log_start_before.or(known.log_start_before),
             removes_dir: known.removes_dir || more.removes_dir,
-            groups: if more.deleted_segments > 0 {
-                more.groups
-            } else {
-                known.groups.clone()
-            },
+            groups: if more.deleted_segments > 0 { more.groups } else { known.groups.clone() },
         },
         _ => more,
     });
@@ -372,37 +315,21 @@ fn leftover_text(leftover: &StaleFiles) -> String {
         UsageKind::DeletedFiles | UsageKind::OrphanIndexes => "Kafka deletes it at startup",
         UsageKind::CleanedFiles => "Kafka deletes it at startup; the original segments are intact",
         UsageKind::IndexCache => "Kafka fetches it again on demand",
-        UsageKind::FutureDirs => {
-            "the current replica is in another log dir; the move must be requested again"
-        }
+        UsageKind::FutureDirs => "the current replica is in another log dir; the move must be requested again",
         _ => "Kafka never deletes it and loads it at every startup",
     };
     format!("{}: {by_itself}", leftover.kind.label())
 }
 
 fn remove(file: &Listed, quarantine: Quarantine, after_sync: bool, reason: String) -> Step {
-    Step {
-        file: file.name.clone(),
-        action: StepAction::Remove { len: file.stat.len },
-        quarantine,
-        after_sync,
-        reason,
-    }
+    Step { file: file.name.clone(), action: StepAction::Remove { len: file.stat.len }, quarantine, after_sync, reason }
 }
 
 /// Returns a directory's segments, from names and sizes only.
 pub(in crate::engine) fn segments_of(files: &[Listed]) -> Vec<SegmentSummary> {
-    let logs = files
-        .iter()
-        .filter(|file| PartitionFile::parse(&file.name).is_log());
-    let mut segments: Vec<SegmentSummary> = logs
-        .filter_map(|file| {
-            Some(SegmentSummary::unread(
-                leading_offset(&file.name)?,
-                file.stat.len,
-            ))
-        })
-        .collect();
+    let logs = files.iter().filter(|file| PartitionFile::parse(&file.name).is_log());
+    let mut segments: Vec<SegmentSummary> =
+        logs.filter_map(|file| Some(SegmentSummary::unread(leading_offset(&file.name)?, file.stat.len))).collect();
     segments.order_by_key(|segment| segment.base_offset);
     segments
 }

@@ -8,10 +8,7 @@ use crate::plan::PartitionPlan;
 use crate::plan::cleanup::{Deletion, DeletionCost, FreeableSegment};
 
 /// Adds the finding about the deleted `segments` to `plan`, and returns their totals.
-pub(super) fn uploaded_deletion(
-    plan: &mut PartitionPlan,
-    segments: &[FreeableSegment],
-) -> Deletion {
+pub(super) fn uploaded_deletion(plan: &mut PartitionPlan, segments: &[FreeableSegment]) -> Deletion {
     if let Some((first, last)) = segments.first().zip(segments.last()) {
         let text = format!(
             "The local copy of offsets {} to {} will be deleted. Kafka has uploaded them, and consumers will read them \

@@ -14,8 +14,7 @@ use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::plan::cleanup::{Deletion, DeletionCost, Selection, WayAction, outside_name};
 use crate::plan::recovery::refetch::emptying_steps;
 use crate::plan::{
-    DirEntry, EntryKind, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction,
-    Verdict,
+    DirEntry, EntryKind, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction, Verdict,
 };
 use crate::terms::Order;
 
@@ -29,12 +28,7 @@ pub(super) fn add_ways(
     let is_first = spec.on.first() == Some(&plan.path);
     for way in selection.marked() {
         match &way.action {
-            WayAction::Replica {
-                partition,
-                log_dir,
-                leader,
-                ..
-            } if *log_dir == plan.path => {
+            WayAction::Replica { partition, log_dir, leader, .. } if *log_dir == plan.path => {
                 let name = partition.to_string();
                 let planned = plan.partitions.iter_mut().find(|it| it.dir_name == name);
                 if let Some((planned, log)) = planned.zip(logs.iter().find(|it| it.name == name)) {
@@ -53,13 +47,9 @@ pub(super) fn add_ways(
                     });
                 }
             }
-            WayAction::Backup {
-                plan: hash, dir, ..
-            } if is_first => {
+            WayAction::Backup { plan: hash, dir, .. } if is_first => {
                 let purge = step(hash, StepAction::RemoveDir, "the backup of an applied plan");
-                outside(plan, dir, UsageKind::Own, way.freed)
-                    .steps
-                    .push(purge);
+                outside(plan, dir, UsageKind::Own, way.freed).steps.push(purge);
             }
             _ => {}
         }
@@ -100,12 +90,7 @@ fn deletion(cost: DeletionCost, freed: u64) -> Deletion {
 }
 
 /// Returns the plan of a directory outside the partitions, with `freed` added to what it frees.
-fn outside<'a>(
-    plan: &'a mut LogDirPlan,
-    dir: &Path,
-    kind: UsageKind,
-    freed: u64,
-) -> &'a mut PartitionPlan {
+fn outside<'a>(plan: &'a mut LogDirPlan, dir: &Path, kind: UsageKind, freed: u64) -> &'a mut PartitionPlan {
     let name = outside_name(dir);
     let known = plan.partitions.iter().position(|it| it.dir_name == name);
     let mut planned = if let Some(at) = known {
@@ -125,10 +110,7 @@ fn replica_steps(log: &CleanupLog) -> Option<Vec<Step>> {
     if log.error.is_some() || !log.files.iter().all(is_regular_file) {
         return None;
     }
-    let entry = |stamp| DirEntry {
-        kind: EntryKind::File,
-        stamp,
-    };
+    let entry = |stamp| DirEntry { kind: EntryKind::File, stamp };
     let listing: Vec<_> = stamps_of(&log.files).into_iter().map(entry).collect();
     Some(emptying_steps(&listing, false))
 }
@@ -163,8 +145,7 @@ fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, 
          every acknowledged record. This broker is not in the ISR."
     );
     let next = format!("Keep broker {leader} running until this replica is in sync again.");
-    plan.findings
-        .push(Finding::new(FindingCode::OtherReplicas, Severity::Warning, text).next(next));
+    plan.findings.push(Finding::new(FindingCode::OtherReplicas, Severity::Warning, text).next(next));
 }
 
 /// Adds the moves of a plan for the same log dirs to a cleanup.

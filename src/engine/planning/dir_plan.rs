@@ -11,35 +11,25 @@ use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{
-    CheckpointEntry, HandOver, LogDirPlan, LoweredCheckpoints, OnLoss, PartitionPlan, StepAction,
-    StopState, Verdict,
+    CheckpointEntry, HandOver, LogDirPlan, LoweredCheckpoints, OnLoss, PartitionPlan, StepAction, StopState, Verdict,
 };
 use crate::terms::{Offset, Order, TopicPartition};
 
 /// Returns the plan of a log dir that could be read.
-pub(in crate::engine) fn dir_plan(
-    spec: &PlanSpec,
-    facts: DirFacts,
-    mut partitions: Vec<PartitionPlan>,
-) -> LogDirPlan {
+pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
     partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
     if spec.truncation.is_some() || spec.salvage.is_standalone {
         return truncation_dir_plan(spec.hand_over, facts, partitions);
     }
-    let has_steps = partitions
-        .iter()
-        .any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty());
+    let has_steps = partitions.iter().any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty());
     let has_marker = facts.listing.has_marker();
     let removes_marker = has_marker && has_steps;
     // A clean log dir without steps keeps its marker and checkpoints. An empty one may be an unmounted volume.
     let keeps_all = has_marker && !has_steps;
     // These steps assume a startup without the marker, so the marker must be removed before any of them is applied.
     let marker_goes_first = removes_marker && facts.stop == StopState::Unclean;
-    let hand_over = if keeps_all || facts.listing.is_empty() {
-        HandOver::None
-    } else {
-        hand_over(spec.hand_over, &partitions)
-    };
+    let hand_over =
+        if keeps_all || facts.listing.is_empty() { HandOver::None } else { hand_over(spec.hand_over, &partitions) };
     if hand_over == HandOver::Clean {
         trim_new_segments(&mut partitions);
     } else if spec.hand_over == HandOver::Clean {
@@ -48,9 +38,8 @@ pub(in crate::engine) fn dir_plan(
             roll_finished(&mut partitions, facts.stop);
         }
     }
-    let recovery_points = (hand_over != HandOver::None)
-        .then(|| recovery_points(&facts.recovery_points, &partitions))
-        .flatten();
+    let recovery_points =
+        (hand_over != HandOver::None).then(|| recovery_points(&facts.recovery_points, &partitions)).flatten();
     LogDirPlan {
         stop: facts.stop,
         hand_over,
@@ -66,10 +55,7 @@ pub(in crate::engine) fn dir_plan(
 
 /// Returns the plan of a log dir that could not be read.
 pub(in crate::engine) fn failed_dir_plan(path: PathBuf, finding: Finding) -> LogDirPlan {
-    LogDirPlan {
-        findings: vec![finding],
-        ..LogDirPlan::empty(path)
-    }
+    LogDirPlan { findings: vec![finding], ..LogDirPlan::empty(path) }
 }
 
 /// Checks whether Kafka must still recover this partition after the apply. The metadata log does not count.
@@ -97,8 +83,7 @@ fn reopen_leave_decisions(partitions: &mut [PartitionPlan]) {
         ask.decided = OnLoss::Ask;
         ask.accepted = false;
         plan.steps.clear();
-        plan.findings
-            .retain(|finding| finding.code != FindingCode::DecisionTaken);
+        plan.findings.retain(|finding| finding.code != FindingCode::DecisionTaken);
         plan.findings.push(
             Finding::new(
                 FindingCode::DecisionRefused,
@@ -134,20 +119,12 @@ fn trim_new_segments(partitions: &mut [PartitionPlan]) {
 
 /// Returns the new recovery points: the log end offset of each recovered partition, and all other entries unchanged.
 /// Returns `None` if nothing changes.
-fn recovery_points(
-    existing: &OffsetCheckpoint,
-    partitions: &[PartitionPlan],
-) -> Option<Vec<CheckpointEntry>> {
+fn recovery_points(existing: &OffsetCheckpoint, partitions: &[PartitionPlan]) -> Option<Vec<CheckpointEntry>> {
     let mut places: HashMap<TopicPartition, usize> = HashMap::new();
     let mut entries: Vec<CheckpointEntry> = Vec::with_capacity(existing.entries().len());
     let mut set = |partition: &TopicPartition, offset: Offset| {
-        let place = *places
-            .entry(partition.clone())
-            .or_insert_with(|| entries.len());
-        let entry = CheckpointEntry {
-            topic_partition: partition.clone(),
-            offset,
-        };
+        let place = *places.entry(partition.clone()).or_insert_with(|| entries.len());
+        let entry = CheckpointEntry { topic_partition: partition.clone(), offset };
         let Some(known) = entries.get_mut(place) else {
             entries.push(entry);
             return true;
@@ -188,11 +165,7 @@ pub(in crate::engine) fn distrusted_marker() -> Finding {
 }
 
 /// Returns the finding for an unclean shutdown, if the log dir has partitions.
-pub(in crate::engine) fn stop_finding(
-    facts: &DirFacts,
-    logs: usize,
-    bytes: u64,
-) -> Option<Finding> {
+pub(in crate::engine) fn stop_finding(facts: &DirFacts, logs: usize, bytes: u64) -> Option<Finding> {
     (facts.stop == StopState::Unclean && !facts.listing.has_marker() && logs > 0).then(|| {
         Finding::new(
             FindingCode::UncleanStop,
@@ -211,6 +184,5 @@ pub(super) fn same_dir_finding(first: &Path) -> Finding {
         "The broker will not start: this is the same directory as {}, which is listed earlier.",
         first.display()
     );
-    Finding::new(FindingCode::LogDir, Severity::Fatal, text)
-        .next("List the directory only once in log.dirs.")
+    Finding::new(FindingCode::LogDir, Severity::Fatal, text).next("List the directory only once in log.dirs.")
 }

@@ -39,10 +39,7 @@ pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading
     let mut gathered = Discovered::default();
     for (index, facts) in facts_of(dirs) {
         for sub_dir in facts.listing.sub_dirs() {
-            if matches!(
-                sub_dir.parsed,
-                DirName::Invalid | DirName::RemoteLogIndexCache
-            ) {
+            if matches!(sub_dir.parsed, DirName::Invalid | DirName::RemoteLogIndexCache) {
                 continue;
             }
             let target = target(spec, index, facts, &sub_dir);
@@ -60,12 +57,10 @@ pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading
 }
 
 fn facts_of(dirs: &[DirReading]) -> impl Iterator<Item = (usize, &DirFacts)> {
-    dirs.iter()
-        .enumerate()
-        .filter_map(|(index, dir)| match dir {
-            DirReading::Facts(facts) => Some((index, facts.as_ref())),
-            DirReading::Failed(_) => None,
-        })
+    dirs.iter().enumerate().filter_map(|(index, dir)| match dir {
+        DirReading::Facts(facts) => Some((index, facts.as_ref())),
+        DirReading::Failed(_) => None,
+    })
 }
 
 /// Returns the locations of each partition. One current and one future directory may coexist, but not two of a kind.
@@ -91,9 +86,7 @@ fn unique_key(parsed: &DirName) -> Option<(bool, TopicPartition)> {
 
 fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir) -> LogTarget {
     let topic_partition = LogTarget::partition_of(&sub_dir.parsed);
-    let on_loss = spec
-        .decisions
-        .of(&facts.path, &sub_dir.name, &topic_partition);
+    let on_loss = spec.decisions.of(&facts.path, &sub_dir.name, &topic_partition);
     let inputs = RecoveryInputs {
         version: spec.kafka_version,
         now: spec.now,
@@ -106,18 +99,14 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         on_loss,
         hand_over: spec.hand_over,
         checkpoint_io_error: facts.checkpoint_io_error,
-        truncation: spec
-            .truncation
-            .as_ref()
-            .and_then(|truncation| truncation.target(&sub_dir.parsed)),
+        truncation: spec.truncation.as_ref().and_then(|truncation| truncation.target(&sub_dir.parsed)),
         replicas: (spec.replicas)(&topic_partition),
         quarantine: spec.quarantine.clone(),
         topic_partition,
     };
     let cleaned = facts.cleaner_offsets.get(&inputs.topic_partition);
-    let is_gapless = UsageKind::of_dir(&sub_dir.parsed) == UsageKind::Topics
-        && !inputs.config.compact
-        && cleaned.is_none();
+    let is_gapless =
+        UsageKind::of_dir(&sub_dir.parsed) == UsageKind::Topics && !inputs.config.compact && cleaned.is_none();
     // Kafka checkpoints the log start offset of every tiered partition.
     let is_tiered = (spec.tiered_topics)(&inputs.topic_partition.topic);
     let is_tiered = is_tiered.unwrap_or(inputs.log_start_offset.is_some());
@@ -168,10 +157,7 @@ fn settle(
         return Some((Verdict::Skipped { why }, None));
     }
     if let Some(selection) = &spec.selection
-        && !target
-            .parsed
-            .partition()
-            .is_some_and(|partition| selection.contains(partition))
+        && !target.parsed.partition().is_some_and(|partition| selection.contains(partition))
     {
         let why = "not selected".to_owned();
         return Some((Verdict::Skipped { why }, None));
@@ -179,10 +165,7 @@ fn settle(
     let foreign = if !sub_dir.is_utf8 {
         Some("The directory name is not UTF-8, so it cannot be a topic's.".to_owned())
     } else if target.parsed.is_too_new_for(spec.kafka_version) {
-        Some(format!(
-            "Kafka {} does not know -stray directories, and exits at startup.",
-            spec.kafka_version
-        ))
+        Some(format!("Kafka {} does not know -stray directories, and exits at startup.", spec.kafka_version))
     } else {
         None
     };
@@ -197,28 +180,17 @@ fn settle(
     Some((Verdict::Unreadable { cause }, Some(finding)))
 }
 
-fn duplicate(
-    spec: &PlanSpec,
-    target: &LogTarget,
-    others: &[(usize, String)],
-) -> (Verdict, Option<Finding>) {
+fn duplicate(spec: &PlanSpec, target: &LogTarget, others: &[(usize, String)]) -> (Verdict, Option<Finding>) {
     let paths: Vec<String> = others
         .iter()
         .filter(|(index, name)| !(*index == target.dir_index && *name == target.dir_name))
         .filter_map(|(index, name)| Some(spec.log_dirs.get(*index)?.join(name)))
         .map(|path| path.display().to_string())
         .collect();
-    let cause = format!(
-        "{} is also in {}, so the broker will not start",
-        target.inputs.topic_partition,
-        paths.join(" and ")
-    );
-    let finding = Finding::new(
-        FindingCode::DuplicatePartition,
-        Severity::Fatal,
-        cause.clone(),
-    )
-    .next("Compare both copies. After a log dir failure, move away the newer, empty one.");
+    let cause =
+        format!("{} is also in {}, so the broker will not start", target.inputs.topic_partition, paths.join(" and "));
+    let finding = Finding::new(FindingCode::DuplicatePartition, Severity::Fatal, cause.clone())
+        .next("Compare both copies. After a log dir failure, move away the newer, empty one.");
     (Verdict::Refused { cause }, Some(finding))
 }
 

@@ -24,8 +24,8 @@ use crate::engine::{EngineError, JobEvent};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, RebuiltIndex, ScanStop, Severity};
 use crate::plan::{
-    Content, EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan,
-    SegmentSummary, Step, StepAction, Verdict,
+    Content, EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, SegmentSummary, Step,
+    StepAction, Verdict,
 };
 use crate::terms::{Offset, Order};
 
@@ -49,27 +49,14 @@ pub struct WrongIndex {
 /// # Errors
 ///
 /// Problems in the log dirs are not errors: an unreadable partition stays unchanged and gets a finding.
-pub fn plan_indexes(
-    spec: &PlanSpec,
-    wrong: &BTreeSet<WrongIndex>,
-) -> Result<DraftPlan, EngineError> {
+pub fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Result<DraftPlan, EngineError> {
     let storage = &RealStorage;
     let context = JobContext::new(&spec.log_dirs, Box::new(|_: JobEvent| ()));
     let contents = Contents::new(spec.state_dir.as_deref().map(PlanStore::new));
     let pace = ReadRateLimiter::unlimited();
-    let reader = LogReader {
-        storage,
-        context: &context,
-        contents: &contents,
-        pace: &pace,
-        is_live: false,
-        scans: None,
-    };
-    let dirs: Vec<DirReading> = spec
-        .log_dirs
-        .iter()
-        .map(|path| read_dir(storage, path))
-        .collect();
+    let reader =
+        LogReader { storage, context: &context, contents: &contents, pace: &pace, is_live: false, scans: None };
+    let dirs: Vec<DirReading> = spec.log_dirs.iter().map(|path| read_dir(storage, path)).collect();
     let Discovered { targets, settled } = discover_partitions(spec, &dirs);
     let mut by_dir: Vec<Vec<PartitionPlan>> = dirs.iter().map(|_| Vec::new()).collect();
     let mut add = |index: usize, plan: PartitionPlan| {
@@ -84,10 +71,7 @@ pub fn plan_indexes(
         let files = files_of(wrong, &target);
         let mut plan = target.untouched(nothing());
         if files.is_empty() {
-            add(
-                target.dir_index,
-                skipped_plan(target.dir_name.clone(), &plan),
-            );
+            add(target.dir_index, skipped_plan(target.dir_name.clone(), &plan));
             continue;
         }
         match storage.list(&target.path()) {
@@ -127,29 +111,18 @@ pub fn plan_indexes(
 fn read_dir(storage: &dyn Storage, path: &Path) -> DirReading {
     match DirFacts::read(storage, path) {
         Ok(facts) => DirReading::Facts(Box::new(facts)),
-        Err(error) => DirReading::Failed(Finding::new(
-            FindingCode::LogDir,
-            Severity::Fatal,
-            error.message(),
-        )),
+        Err(error) => DirReading::Failed(Finding::new(FindingCode::LogDir, Severity::Fatal, error.message())),
     }
 }
 
 /// Builds a log dir plan that leaves the checkpoints and the marker unchanged.
 fn dir_plan(facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
     partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
-    LogDirPlan {
-        stop: facts.stop,
-        partitions,
-        stamps: facts.stamps,
-        ..LogDirPlan::empty(facts.path)
-    }
+    LogDirPlan { stop: facts.stop, partitions, stamps: facts.stamps, ..LogDirPlan::empty(facts.path) }
 }
 
 fn nothing() -> Verdict {
-    Verdict::Skipped {
-        why: "nothing to repair".to_owned(),
-    }
+    Verdict::Skipped { why: "nothing to repair".to_owned() }
 }
 
 /// Returns the plan of a partition that is not scanned.
@@ -163,11 +136,7 @@ fn unreadable(cause: String) -> Finding {
 
 /// Returns the names of a partition's indexes to rebuild.
 fn files_of(wrong: &BTreeSet<WrongIndex>, target: &LogTarget) -> BTreeSet<String> {
-    let first = WrongIndex {
-        log_dir: target.log_dir.clone(),
-        dir_name: target.dir_name.clone(),
-        file: String::new(),
-    };
+    let first = WrongIndex { log_dir: target.log_dir.clone(), dir_name: target.dir_name.clone(), file: String::new() };
     wrong
         .range(first..)
         .take_while(|index| index.log_dir == target.log_dir && index.dir_name == target.dir_name)
@@ -181,18 +150,12 @@ fn plan_rebuild(
     files: &BTreeSet<String>,
 ) -> Result<PartitionPlan, EngineError> {
     let mut plan = target.untouched(Verdict::Mend);
-    plan.segments = target
-        .segments
-        .iter()
-        .map(|(base, len)| SegmentSummary::unread(*base, *len))
-        .collect();
+    plan.segments = target.segments.iter().map(|(base, len)| SegmentSummary::unread(*base, *len)).collect();
     let mut buffer = WindowBuffer::default();
     for (base, len) in &target.segments {
         let of_it = [FileKind::Index, FileKind::TimeIndex].map(|kind| {
             let name = segment_file_name(*base, kind);
-            let entry = target
-                .entry(&name)
-                .filter(|entry| entry.kind == EntryKind::File);
+            let entry = target.entry(&name).filter(|entry| entry.kind == EntryKind::File);
             entry.filter(|_| files.contains(&name))
         });
         let has_wrong_txn_index = files.contains(&segment_file_name(*base, FileKind::TxnIndex));
@@ -204,13 +167,10 @@ fn plan_rebuild(
         let is_bad = |kind| {
             let name = segment_file_name(*base, kind);
             files.contains(&name)
-                && read_through(reader.storage, &target.path().join(name))
-                    .is_err_and(|it| it.is_bad_sector())
+                && read_through(reader.storage, &target.path().join(name)).is_err_and(|it| it.is_bad_sector())
         };
         if !matches!(scanned, Ok(Some(_))) && INDEXES.into_iter().any(is_bad) {
-            let kinds = INDEXES
-                .into_iter()
-                .filter(|it| *it != FileKind::TxnIndex || has_wrong_txn_index);
+            let kinds = INDEXES.into_iter().filter(|it| *it != FileKind::TxnIndex || has_wrong_txn_index);
             plan.steps.extend(removal_steps(target, *base, kinds));
             continue;
         }
@@ -236,9 +196,7 @@ fn plan_rebuild(
             continue;
         };
         if has_wrong_txn_index {
-            let kinds = INDEXES
-                .into_iter()
-                .filter(|it| *it != FileKind::TimeIndex || is_bad(*it));
+            let kinds = INDEXES.into_iter().filter(|it| *it != FileKind::TimeIndex || is_bad(*it));
             plan.steps.extend(removal_steps(target, *base, kinds));
             continue;
         }
@@ -246,10 +204,7 @@ fn plan_rebuild(
             let Some(entry) = entry else { continue };
             plan.steps.push(Step {
                 file: entry.stamp.name.clone(),
-                action: StepAction::Write {
-                    content: content(bytes),
-                    replaces: Some(entry.stamp.len),
-                },
+                action: StepAction::Write { content: content(bytes), replaces: Some(entry.stamp.len) },
                 quarantine: Quarantine::Keep,
                 after_sync: true,
                 reason: "rebuilt from the log".to_owned(),
@@ -257,13 +212,8 @@ fn plan_rebuild(
         }
     }
     for name in files {
-        if let PartitionFile::Segment {
-            offset,
-            kind: kind @ FileKind::Snapshot,
-        } = PartitionFile::parse(name)
-        {
-            plan.steps
-                .extend(removal_steps(target, offset, [kind].into_iter()));
+        if let PartitionFile::Segment { offset, kind: kind @ FileKind::Snapshot } = PartitionFile::parse(name) {
+            plan.steps.extend(removal_steps(target, offset, [kind].into_iter()));
         }
     }
     plan.stamps.order_by(|a, b| a.name.cmp(&b.name));
@@ -282,9 +232,7 @@ fn removal_steps(
     let entries = kinds.filter_map(move |kind| target.entry(&segment_file_name(base, kind)));
     entries.map(|entry| Step {
         file: entry.stamp.name.clone(),
-        action: StepAction::Remove {
-            len: entry.stamp.len,
-        },
+        action: StepAction::Remove { len: entry.stamp.len },
         quarantine: Quarantine::Keep,
         after_sync: true,
         reason: "the next recovery rebuilds it from the log".to_owned(),
@@ -293,11 +241,7 @@ fn removal_steps(
 
 fn content(index: RebuiltIndex) -> Content {
     match index {
-        RebuiltIndex::Stored { len, sha256 } => Content {
-            len,
-            sha256,
-            bytes: None,
-        },
+        RebuiltIndex::Stored { len, sha256 } => Content { len, sha256, bytes: None },
         RebuiltIndex::Bytes(bytes) => Content::new(bytes),
         // This cannot occur, because the scan does not compare with the index on disk.
         RebuiltIndex::OnDisk { .. } => Content::new(Vec::new()),
@@ -314,11 +258,7 @@ fn scan(
 ) -> Result<Option<[RebuiltIndex; 2]>, ReadFailure> {
     let request = target.scan_of(base_offset, len);
     let dir = target.path();
-    let source = Source {
-        dir: &dir,
-        counter: &AtomicU64::new(0),
-        abandoned: &AtomicBool::new(false),
-    };
+    let source = Source { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
     let scan = reader.scan(source, &request, buffer)?;
     let is_whole = scan.stop == ScanStop::EndOfFile;
     Ok(is_whole.then_some([scan.offset_index, scan.time_index]))

@@ -17,10 +17,7 @@ pub(super) const MAX_READS: usize = 3;
 
 /// Checks whether a listing failed because the partition dir was renamed, and not because its volume is gone.
 pub(super) fn has_left(target: &LogTarget, error: &DiskError) -> bool {
-    error.is_not_found()
-        && RealStorage
-            .stat(&target.log_dir.join(META_PROPERTIES))
-            .is_ok()
+    error.is_not_found() && RealStorage.stat(&target.log_dir.join(META_PROPERTIES)).is_ok()
 }
 
 /// Lists the partition again. After an error the old listing stays, so that reading its files reports the cause.
@@ -42,23 +39,16 @@ pub(super) fn changed_segments(target: &LogTarget) -> BTreeSet<Offset> {
         PartitionFile::Segment { offset, .. } | PartitionFile::Swap { offset, .. } => Some(offset),
         _ => None,
     };
-    let mut now: BTreeMap<_, _> = listed
-        .iter()
-        .map(|it| (it.name.as_str(), &it.stat))
-        .collect();
+    let mut now: BTreeMap<_, _> = listed.iter().map(|it| (it.name.as_str(), &it.stat)).collect();
     let active = target.segments.last().map(|(base, _)| *base);
     let mut changed = BTreeSet::new();
     for then in target.entries.iter().map(|it| &it.stamp) {
         let base = base_of(&then.name);
         // The active segment grows, and a roll trims its indexes.
         let fits = |len: u64| {
-            len == then.len
-                || base == active && (len > then.len || !PartitionFile::parse(&then.name).is_log())
+            len == then.len || base == active && (len > then.len || !PartitionFile::parse(&then.name).is_log())
         };
-        if !now
-            .remove(then.name.as_str())
-            .is_some_and(|it| it.inode == then.inode && fits(it.len))
-        {
+        if !now.remove(then.name.as_str()).is_some_and(|it| it.inode == then.inode && fits(it.len)) {
             changed.extend(base);
         }
     }
@@ -86,9 +76,7 @@ pub(super) fn drop_outdated(
     plan.findings.retain(|it| {
         let needs_others = matches!(
             it.code,
-            FindingCode::SegmentDropped
-                | FindingCode::SegmentMissing
-                | FindingCode::LeaderEpochsChanged
+            FindingCode::SegmentDropped | FindingCode::SegmentMissing | FindingCode::LeaderEpochsChanged
         );
         let base = it.file.as_deref().and_then(leading_offset);
         match base {
@@ -102,16 +90,9 @@ pub(super) fn drop_outdated(
             (segment.next_offset, segment.valid_bytes) = (None, None);
         }
     }
-    let is_unlisted = |base: &Offset| {
-        target
-            .segments
-            .binary_search_by_key(base, |it| it.0)
-            .is_err()
-    };
-    let is_outdated = damage.forget(&changed)
-        || damage.is_outdated
-        || plan.findings.len() < count
-        || changed.iter().any(is_unlisted);
+    let is_unlisted = |base: &Offset| target.segments.binary_search_by_key(base, |it| it.0).is_err();
+    let is_outdated =
+        damage.forget(&changed) || damage.is_outdated || plan.findings.len() < count || changed.iter().any(is_unlisted);
     if is_outdated {
         mark_unchecked(plan);
     }
@@ -120,13 +101,8 @@ pub(super) fn drop_outdated(
 
 /// Notes that the broker changed the files before they could be checked.
 pub(super) fn mark_unchecked(plan: &mut PartitionPlan) {
-    plan.verdict = Verdict::Skipped {
-        why: "changed by the running broker".to_owned(),
-    };
-    let text = "The broker moved, replaced or deleted files of this partition during the check, so not all were checked.";
-    plan.findings.push(Finding::new(
-        FindingCode::NotLookedAt,
-        Severity::Routine,
-        text,
-    ));
+    plan.verdict = Verdict::Skipped { why: "changed by the running broker".to_owned() };
+    let text =
+        "The broker moved, replaced or deleted files of this partition during the check, so not all were checked.";
+    plan.findings.push(Finding::new(FindingCode::NotLookedAt, Severity::Routine, text));
 }

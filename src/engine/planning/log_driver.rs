@@ -12,9 +12,7 @@ use crate::disk::WindowBuffer;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::engine::{EngineError, JobEvent};
-use crate::log::{
-    Finding, FindingCode, OffsetIndexSearch, Replayed, ScanStop, SegmentScan, Severity,
-};
+use crate::log::{Finding, FindingCode, OffsetIndexSearch, Replayed, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::{Need, Recovery, ReplayRequest, ScanRequest};
 use crate::plan::salvage::{Part, Salvage};
 use crate::plan::{PartitionPlan, Verdict};
@@ -45,11 +43,8 @@ impl LogDriver<'_> {
         let dir = self.target.path();
         let (unknown, wanted) = (AtomicU64::new(0), AtomicBool::new(false));
         let counters = self.reader.context.dir(self.target.dir_index);
-        let source = Source {
-            dir: &dir,
-            counter: counters.map_or(&unknown, |dir| &dir.bytes_done),
-            abandoned: &wanted,
-        };
+        let source =
+            Source { dir: &dir, counter: counters.map_or(&unknown, |dir| &dir.bytes_done), abandoned: &wanted };
         let mut plan = match self.recover(source, damage, buffer) {
             Ok(plan) => plan,
             Err(failure) => {
@@ -60,10 +55,7 @@ impl LogDriver<'_> {
         if self.reading == Reading::Everything {
             self.read_the_rest(source, &mut plan, damage, buffer)?;
         } else {
-            let source = Source {
-                counter: &unknown,
-                ..source
-            };
+            let source = Source { counter: &unknown, ..source };
             self.check_log_end(source, &plan, damage, buffer)?;
         }
         Ok(plan)
@@ -119,13 +111,7 @@ impl LogDriver<'_> {
                     if epochs.is_none() || later.is_empty() {
                         epochs = log_verify::read_epochs(self.reader, self.target);
                     }
-                    damage.has_signs |= log_verify::take_scan(
-                        self.reader,
-                        self.target,
-                        plan,
-                        &scan,
-                        epochs.as_deref(),
-                    );
+                    damage.has_signs |= log_verify::take_scan(self.reader, self.target, plan, &scan, epochs.as_deref());
                 }
                 Err(failure) => {
                     let file = &request.log.file;
@@ -145,10 +131,7 @@ impl LogDriver<'_> {
         request: &ReplayRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<Replayed, ReadFailure> {
-        if self
-            .salvaged
-            .is_some_and(|it| it.rewrite_of(&request.log.file).is_some())
-        {
+        if self.salvaged.is_some_and(|it| it.rewrite_of(&request.log.file).is_some()) {
             return self.reader.replay(source, request, buffer);
         }
         let (replays, start) = (&self.cache.replays, request.from.offset);
@@ -172,9 +155,8 @@ impl LogDriver<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<Option<Replayed>, ReadFailure> {
         let whole = self.target.scan_of(request.from.offset, request.log.len);
-        let is_whole = whole.log == request.log
-            && request.from.position.0 == 0
-            && self.target.inputs.truncation.is_none();
+        let is_whole =
+            whole.log == request.log && request.from.position.0 == 0 && self.target.inputs.truncation.is_none();
         if !is_whole || self.reading != Reading::AsBoot {
             return Ok(None);
         }
@@ -190,16 +172,7 @@ impl LogDriver<'_> {
             return Ok(None);
         };
         // Kafka looks for the end through the index, and fails if that is wrong.
-        let search = |from| {
-            self.reader.replay(
-                source,
-                &ReplayRequest {
-                    from,
-                    ..request.clone()
-                },
-                buffer,
-            )
-        };
+        let search = |from| self.reader.replay(source, &ReplayRequest { from, ..request.clone() }, buffer);
         let fatal = request.to.map(search).transpose()?.and_then(|it| it.fatal);
         Ok(Some(Replayed { events, fatal }))
     }
@@ -252,28 +225,17 @@ impl LogDriver<'_> {
         let target = self.target;
         let mut ahead = ScansAhead::new(self, Depth::Rebuild);
         // The total has only the scans, which the listing shows in advance.
-        let unplanned = Source {
-            counter: &AtomicU64::new(0),
-            ..source
-        };
-        let mut recovery = Recovery::new(
-            target.dir_name.clone(),
-            target.entries.clone(),
-            target.inputs.clone(),
-        )
-        .tiered(target.is_tiered)
-        .protecting_acknowledged(target.protects_acknowledged)
-        .with_proof(target.proof)
-        .reading_ahead(self.ahead);
+        let unplanned = Source { counter: &AtomicU64::new(0), ..source };
+        let mut recovery = Recovery::new(target.dir_name.clone(), target.entries.clone(), target.inputs.clone())
+            .tiered(target.is_tiered)
+            .protecting_acknowledged(target.protects_acknowledged)
+            .with_proof(target.proof)
+            .reading_ahead(self.ahead);
         loop {
             match recovery.next() {
                 Need::Read { file } => {
                     let path = source.dir.join(&file);
-                    let bytes = match read_whole(
-                        self.reader.storage,
-                        &path,
-                        limits::PRODUCER_SNAPSHOT.bytes(),
-                    ) {
+                    let bytes = match read_whole(self.reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes()) {
                         Ok(bytes) => Some(bytes),
                         Err(error) if error.is_not_found() => None,
                         Err(error) => return Err(error.into()),
@@ -284,8 +246,8 @@ impl LogDriver<'_> {
                     let base = requests.first().map(|it| it.base_offset);
                     let scan = ahead.scan(&requests, source, buffer);
                     let scan = scan.inspect_err(|_| damage.suspect(base))?;
-                    damage.has_signs |= self.reading == Reading::Everything
-                        && log_verify::is_contradicted(self.reader, target, &scan);
+                    damage.has_signs |=
+                        self.reading == Reading::Everything && log_verify::is_contradicted(self.reader, target, &scan);
                     self.emit_segment(&scan);
                     if let Some(request) = requests.first() {
                         damage.add(target, request, &scan, ReadFor::Recovery);
@@ -306,11 +268,7 @@ impl LogDriver<'_> {
                 }
                 Need::Lookup(request) => {
                     let path = source.dir.join(&request.file);
-                    let bytes = read_whole(
-                        self.reader.storage,
-                        &path,
-                        limits::PRODUCER_SNAPSHOT.bytes(),
-                    )?;
+                    let bytes = read_whole(self.reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes())?;
                     let len = usize::try_from(request.len).unwrap_or(usize::MAX);
                     let bytes = bytes.get(..len).unwrap_or(&bytes);
                     let index = OffsetIndexSearch::new(bytes, request.base_offset);

@@ -11,30 +11,19 @@ use crate::plan::{EntryKind, PartitionPlan, Verdict};
 use crate::terms::Order;
 
 /// Completes a partition's plan.
-pub(in crate::engine) fn finish(
-    storage: &dyn Storage,
-    spec: &PlanSpec,
-    target: &LogTarget,
-    plan: &mut PartitionPlan,
-) {
+pub(in crate::engine) fn finish(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
     if let Verdict::Unreadable { cause } = &plan.verdict {
-        let known = plan
-            .findings
-            .iter()
-            .any(|finding| finding.code == FindingCode::Unreadable);
+        let known = plan.findings.iter().any(|finding| finding.code == FindingCode::Unreadable);
         if !known {
-            plan.findings.push(
-                Finding::new(FindingCode::Unreadable, Severity::Fatal, cause.clone()).next(
-                    "Fix the cause before you start the broker: Kafka 4.x would empty the \
+            plan.findings.push(Finding::new(FindingCode::Unreadable, Severity::Fatal, cause.clone()).next(
+                "Fix the cause before you start the broker: Kafka 4.x would empty the \
                      affected segment.",
-                ),
-            );
+            ));
         }
     }
     if spec.uses_zookeeper {
         // This finding reports a missing file, which only KRaft needs. A malformed one makes the verdict a refusal.
-        plan.findings
-            .retain(|finding| finding.code != FindingCode::PartitionMetadata);
+        plan.findings.retain(|finding| finding.code != FindingCode::PartitionMetadata);
     }
     settle_warnings(target, plan);
     note_accepted_end(target, plan);
@@ -52,21 +41,20 @@ pub(in crate::engine) fn finish(
 
 /// Turns the finding of a lost tail into a note, if an operator has accepted that end.
 fn note_accepted_end(target: &LogTarget, plan: &mut PartitionPlan) {
-    let is_accepted = target.accepted_end.is_some()
-        && target.accepted_end == plan.log_end_offset
-        && !plan.verdict.is_unresolved();
+    let is_accepted =
+        target.accepted_end.is_some() && target.accepted_end == plan.log_end_offset && !plan.verdict.is_unresolved();
     let tails = plan.findings.iter_mut().filter(|it| has_lost_tail(it));
     tails.filter(|_| is_accepted).for_each(Finding::accept);
 }
 
 /// Reports segment names that are not regular files. Kafka ignores them at startup.
 fn note_irregular_files(target: &LogTarget, plan: &mut PartitionPlan) {
-    let taken = target.entries.iter().filter(|entry| {
-        entry.kind != EntryKind::File && PartitionFile::parse(&entry.stamp.name).is_log()
-    });
+    let taken = target
+        .entries
+        .iter()
+        .filter(|entry| entry.kind != EntryKind::File && PartitionFile::parse(&entry.stamp.name).is_log());
     plan.findings.extend(taken.map(|entry| {
-        let text =
-            "This is not a regular file. Kafka will ignore the segment and delete its indexes.";
+        let text = "This is not a regular file. Kafka will ignore the segment and delete its indexes.";
         Finding::new(FindingCode::NotAFile, Severity::Warning, text)
             .file(entry.stamp.name.clone())
             .next("Find the missing file before you start the broker.")
@@ -84,11 +72,7 @@ fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &
         let is_whole = before.valid_bytes == Some(before.bytes);
         let from = before.next_offset.filter(|_| is_whole)?;
         let (after, to) = (before.base_offset, next.base_offset);
-        (from < to && !target.may_have_compacted(storage, from)).then_some(OffsetGap {
-            after,
-            from,
-            to,
-        })
+        (from < to && !target.may_have_compacted(storage, from)).then_some(OffsetGap { after, from, to })
     });
     plan.findings.extend(gaps.map(OffsetGap::finding));
 }
@@ -96,16 +80,11 @@ fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &
 /// Drops all steps while the broker is running, and the findings that its ongoing writes can cause.
 fn leave_to_the_broker(target: &LogTarget, plan: &mut PartitionPlan) {
     plan.steps.clear();
-    let active = target
-        .segments
-        .last()
-        .map(|(base, _)| segment_file_name(*base, FileKind::Log));
+    let active = target.segments.last().map(|(base, _)| segment_file_name(*base, FileKind::Log));
     plan.findings.retain(|finding| {
         let of_active = finding.file.is_some() && finding.file == active;
-        let tail = matches!(
-            finding.code,
-            FindingCode::TornTail | FindingCode::ZeroTail | FindingCode::PreallocatedTail
-        );
+        let tail =
+            matches!(finding.code, FindingCode::TornTail | FindingCode::ZeroTail | FindingCode::PreallocatedTail);
         // The high watermark keeps advancing while the partition is read.
         let moving = finding.code == FindingCode::EndBelowHighWatermark || (of_active && tail);
         // A high watermark does not rule this out, because it can be of a topic that was just deleted.
@@ -115,9 +94,7 @@ fn leave_to_the_broker(target: &LogTarget, plan: &mut PartitionPlan) {
         finding.severity > Severity::Routine && !moving && !is_being_created
     });
     if matches!(plan.verdict, Verdict::Nothing | Verdict::Recover) {
-        plan.verdict = Verdict::Skipped {
-            why: "inspected only, because the broker is running".to_owned(),
-        };
+        plan.verdict = Verdict::Skipped { why: "inspected only, because the broker is running".to_owned() };
     }
 }
 

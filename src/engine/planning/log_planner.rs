@@ -42,8 +42,7 @@ impl LogPlanner<'_> {
         failure: Option<&String>,
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, EngineError> {
-        let _span =
-            tracing::trace_span!(target: "engine", "partition", dir = ?target.path()).entered();
+        let _span = tracing::trace_span!(target: "engine", "partition", dir = ?target.path()).entered();
         self.emit_state(target, LogState::Scanning, None);
         let may_change = self.reader.is_live && failure.is_none();
         let reads_batches = self.spec.reading != Reading::Structure;
@@ -68,10 +67,7 @@ impl LogPlanner<'_> {
             };
             // A wrong producer in a stored scan can contradict the batches of any later segment.
             if matches!(plan.verdict, Verdict::Refused { .. })
-                && self
-                    .reader
-                    .scans
-                    .is_some_and(|it| it.distrust(&target.path()))
+                && self.reader.scans.is_some_and(|it| it.distrust(&target.path()))
             {
                 continue;
             }
@@ -129,12 +125,8 @@ impl LogPlanner<'_> {
         // A salvage reports the damage itself.
         let is_salvage = self.spec.salvage.is_standalone || plan.verdict.salvage().is_some();
         if is_listed && !is_salvage {
-            let report = DamageReport {
-                storage: self.reader.storage,
-                target,
-                store: self.store,
-                is_live: self.reader.is_live,
-            };
+            let report =
+                DamageReport { storage: self.reader.storage, target, store: self.store, is_live: self.reader.is_live };
             if let Err(error) = report.add_to(&mut plan, damage) {
                 plan.findings.push(not_recorded_finding(&error));
             }
@@ -165,11 +157,7 @@ impl LogPlanner<'_> {
                 finding: finding.clone(),
             });
         }
-        let state = if plan.verdict.reaches_end() {
-            LogState::Planned
-        } else {
-            LogState::Left
-        };
+        let state = if plan.verdict.reaches_end() { LogState::Planned } else { LogState::Left };
         self.emit_state(target, state, Some(plan.verdict.clone()));
         plan
     }

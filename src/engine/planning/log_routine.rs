@@ -26,8 +26,7 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
         _ if matches!(target.parsed, DirName::Delete(_)) => true,
         // Kafka creates the offset index just before a segment's first write, and the time index just after it.
         FindingCode::IndexMissing | FindingCode::TimeIndexMissing => {
-            let may_follow =
-                finding.code == FindingCode::TimeIndexMissing && !target.inputs.is_clean();
+            let may_follow = finding.code == FindingCode::TimeIndexMissing && !target.inputs.is_clean();
             let active = target.segments.last().filter(|it| Some(it.0) == base);
             active.is_some_and(|(_, len)| *len == 0 || may_follow) || has(file, SWAP_SUFFIX)
         }
@@ -38,9 +37,7 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
                 && target.entry(file).is_some_and(|it| it.stamp.len == 0)
         }
         // Kafka renames the `.log` before its indexes.
-        FindingCode::IndexOrphaned => {
-            base.is_some_and(|it| has(&segment_file_name(it, FileKind::Log), ".deleted"))
-        }
+        FindingCode::IndexOrphaned => base.is_some_and(|it| has(&segment_file_name(it, FileKind::Log), ".deleted")),
         // Kafka writes this file last when it creates a partition, but before any record.
         FindingCode::PartitionMetadata => {
             matches!(target.parsed, DirName::Stray(_))

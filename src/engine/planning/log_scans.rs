@@ -59,9 +59,7 @@ impl ScanTask {
         // A scan that panics must not leave its driver waiting.
         let mut guard = ResultGuard {
             task: self,
-            result: Some(Err(ReadFailure::Unreadable(
-                "the scan of a segment crashed".to_owned(),
-            ))),
+            result: Some(Err(ReadFailure::Unreadable("the scan of a segment crashed".to_owned()))),
         };
         let unknown = AtomicU64::new(0);
         let counters = reader.context.dir(self.dir_index);
@@ -99,12 +97,7 @@ pub(super) struct ScansAhead<'a> {
 
 impl<'a> ScansAhead<'a> {
     pub(super) fn new(driver: &'a LogDriver<'a>, depth: Depth) -> Self {
-        Self {
-            driver,
-            depth,
-            abandoned: Arc::default(),
-            tasks: HashMap::new(),
-        }
+        Self { driver, depth, abandoned: Arc::default(), tasks: HashMap::new() }
     }
 
     /// Returns the scan for the first request, and queues the following ones.
@@ -115,16 +108,11 @@ impl<'a> ScansAhead<'a> {
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
         let Some((first, later)) = requests.split_first() else {
-            return Err(ReadFailure::Unreadable(
-                "empty request (a bug in krescue)".to_owned(),
-            ));
+            return Err(ReadFailure::Unreadable("empty request (a bug in krescue)".to_owned()));
         };
         self.queue_later(later);
         let driver = self.driver;
-        if let Some(rewrite) = driver
-            .salvaged
-            .and_then(|it| it.rewrite_of(&first.log.file))
-        {
+        if let Some(rewrite) = driver.salvaged.and_then(|it| it.rewrite_of(&first.log.file)) {
             if self.depth == Depth::Batches {
                 return self.read(first, source, buffer);
             }
@@ -155,9 +143,7 @@ impl<'a> ScansAhead<'a> {
     /// Checks whether an earlier scan answers a request. A verification reads the disk again.
     fn is_cached(&self, request: &ScanRequest) -> bool {
         let (contents, scans) = (self.driver.reader.contents, &self.driver.cache.scans);
-        let is_usable = |it: &SegmentScan| {
-            contents.accepts(&it.offset_index) && contents.accepts(&it.time_index)
-        };
+        let is_usable = |it: &SegmentScan| contents.accepts(&it.offset_index) && contents.accepts(&it.time_index);
         self.driver.reading == Reading::AsBoot
             && scans.view(request.base_offset, &self.key(request), is_usable) == Some(true)
     }
@@ -175,10 +161,7 @@ impl<'a> ScansAhead<'a> {
             return self.depth.scan(self.driver.reader, source, first, buffer);
         };
         let (pool, volume) = (self.driver.pool, self.driver.volume);
-        if pool
-            .dequeue_scan(volume, |other| Arc::ptr_eq(other, &task))
-            .is_some()
-        {
+        if pool.dequeue_scan(volume, |other| Arc::ptr_eq(other, &task)).is_some() {
             return self.depth.scan(self.driver.reader, source, first, buffer);
         }
         loop {
@@ -222,9 +205,6 @@ impl Drop for ScansAhead<'_> {
     fn drop(&mut self) {
         self.abandoned.store(true, Ordering::Relaxed);
         let (pool, volume) = (self.driver.pool, self.driver.volume);
-        while pool
-            .dequeue_scan(volume, |other| self.is_ours(other))
-            .is_some()
-        {}
+        while pool.dequeue_scan(volume, |other| self.is_ours(other)).is_some() {}
     }
 }

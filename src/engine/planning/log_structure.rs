@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::log_target::LogTarget;
-use crate::format::file_name::{
-    DirName, FileKind, PARTITION_METADATA, PartitionFile, segment_file_name,
-};
+use crate::format::file_name::{DirName, FileKind, PARTITION_METADATA, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{EntryKind, PartitionPlan, SegmentSummary, Verdict};
 use crate::terms::Offset;
@@ -45,43 +43,29 @@ fn first_read(target: &LogTarget, segments: &[(Offset, u64)]) -> Option<Offset> 
 }
 
 fn findings(target: &LogTarget, segments: &[(Offset, u64)]) -> Vec<Finding> {
-    let names: BTreeSet<&str> = target
-        .entries
-        .iter()
-        .map(|entry| entry.stamp.name.as_str())
-        .collect();
+    let names: BTreeSet<&str> = target.entries.iter().map(|entry| entry.stamp.name.as_str()).collect();
     let bases: BTreeSet<Offset> = segments.iter().map(|(base, _)| *base).collect();
     let mut findings = Vec::new();
-    for entry in target
-        .entries
-        .iter()
-        .filter(|entry| entry.kind == EntryKind::File)
-    {
+    for entry in target.entries.iter().filter(|entry| entry.kind == EntryKind::File) {
         let name = entry.stamp.name.as_str();
         findings.extend(match PartitionFile::parse(name) {
-            PartitionFile::Deleted | PartitionFile::Cleaned { .. } | PartitionFile::Swap { .. } => {
-                Some(
-                    Finding::new(
-                        FindingCode::Leftover,
-                        Severity::Routine,
-                        "Stale file from a deletion, compaction or split. Kafka will complete or \
+            PartitionFile::Deleted | PartitionFile::Cleaned { .. } | PartitionFile::Swap { .. } => Some(
+                Finding::new(
+                    FindingCode::Leftover,
+                    Severity::Routine,
+                    "Stale file from a deletion, compaction or split. Kafka will complete or \
                      delete it at startup.",
-                    )
-                    .file(name),
                 )
-            }
-            PartitionFile::Segment { offset, kind }
-                if kind.is_index() && !bases.contains(&offset) =>
-            {
-                Some(
-                    Finding::new(
-                        FindingCode::IndexOrphaned,
-                        Severity::Routine,
-                        "This index has no segment. Kafka will delete it at startup.",
-                    )
-                    .file(name),
+                .file(name),
+            ),
+            PartitionFile::Segment { offset, kind } if kind.is_index() && !bases.contains(&offset) => Some(
+                Finding::new(
+                    FindingCode::IndexOrphaned,
+                    Severity::Routine,
+                    "This index has no segment. Kafka will delete it at startup.",
                 )
-            }
+                .file(name),
+            ),
             PartitionFile::BadNumber => Some(
                 Finding::new(
                     FindingCode::Refused,
@@ -119,28 +103,20 @@ fn findings(target: &LogTarget, segments: &[(Offset, u64)]) -> Vec<Finding> {
     findings
 }
 
-const WRITE_TOPIC_ID: &str = "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe.";
+const WRITE_TOPIC_ID: &str =
+    "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe.";
 
 /// Checks `partition.metadata`. An empty file prevents startup, and a missing one makes the partition a stray.
 fn metadata_finding(target: &LogTarget) -> Option<Finding> {
     if matches!(target.parsed, DirName::Delete(_) | DirName::Stray(_)) {
         return None;
     }
-    let stamp = target
-        .entries
-        .iter()
-        .map(|entry| &entry.stamp)
-        .find(|stamp| stamp.name == PARTITION_METADATA);
-    let finding = |severity, text: &str| {
-        Finding::new(FindingCode::PartitionMetadata, severity, text).file(PARTITION_METADATA)
-    };
+    let stamp = target.entries.iter().map(|entry| &entry.stamp).find(|stamp| stamp.name == PARTITION_METADATA);
+    let finding =
+        |severity, text: &str| Finding::new(FindingCode::PartitionMetadata, severity, text).file(PARTITION_METADATA);
     match stamp {
         Some(stamp) if stamp.len == 0 => Some(
-            finding(
-                Severity::Fatal,
-                "The broker will not start: partition.metadata is empty.",
-            )
-            .next(WRITE_TOPIC_ID),
+            finding(Severity::Fatal, "The broker will not start: partition.metadata is empty.").next(WRITE_TOPIC_ID),
         ),
         Some(_) => None,
         None => Some(

@@ -14,9 +14,7 @@ use crate::log::SegmentContext;
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::preflight::StartupUser;
 use crate::plan::recovery::{LogPart, ScanRequest};
-use crate::plan::{
-    DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict,
-};
+use crate::plan::{DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict};
 use crate::terms::{Offset, TopicPartition, limits};
 
 /// The suffix of krescue's temporary files. Kafka ignores them.
@@ -86,12 +84,8 @@ impl LogTarget {
 
     /// Returns the entry with this name. The entries are sorted by name.
     pub(in crate::engine) fn entry(&self, name: &str) -> Option<&DirEntry> {
-        let place = self
-            .entries
-            .partition_point(|entry| entry.stamp.name.as_str() < name);
-        self.entries
-            .get(place)
-            .filter(|entry| entry.stamp.name == name)
+        let place = self.entries.partition_point(|entry| entry.stamp.name.as_str() < name);
+        self.entries.get(place).filter(|entry| entry.stamp.name == name)
     }
 
     /// Checks whether it has the file of this kind at an offset.
@@ -106,19 +100,12 @@ impl LogTarget {
 
     /// Checks whether a swap is unfinished. The segments can then overlap or have gaps.
     pub(super) fn has_swap(&self) -> bool {
-        let mut files = self
-            .entries
-            .iter()
-            .map(|it| PartitionFile::parse(&it.stamp.name));
+        let mut files = self.entries.iter().map(|it| PartitionFile::parse(&it.stamp.name));
         files.any(|it| matches!(it, PartitionFile::Swap { .. }))
     }
 
     /// Reads the producer snapshot at an offset; `None` if it is missing, unreadable or corrupt.
-    pub(super) fn snapshot(
-        &self,
-        storage: &dyn Storage,
-        offset: Offset,
-    ) -> Option<Vec<SnapshotEntry>> {
+    pub(super) fn snapshot(&self, storage: &dyn Storage, offset: Offset) -> Option<Vec<SnapshotEntry>> {
         let entry = self.entry(&segment_file_name(offset, FileKind::Snapshot))?;
         let path = self.path().join(&entry.stamp.name);
         let bytes = read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes());
@@ -127,10 +114,7 @@ impl LogTarget {
 
     /// Returns what is known about all its segments.
     pub(in crate::engine) fn log_context(&self, storage: &dyn Storage) -> SegmentContext {
-        let files = self
-            .entries
-            .iter()
-            .map(|it| (&*it.stamp.name, it.stamp.len));
+        let files = self.entries.iter().map(|it| (&*it.stamp.name, it.stamp.len));
         SegmentContext {
             epochs: read_epochs(storage, &self.path()),
             is_gapless: self.is_gapless,
@@ -142,34 +126,16 @@ impl LogTarget {
     }
 
     /// Checks whether compaction, now or earlier, can have left the gap between two segments that starts at `from`.
-    pub(in crate::engine) fn may_have_compacted(
-        &self,
-        storage: &dyn Storage,
-        from: Offset,
-    ) -> bool {
-        let files = self
-            .entries
-            .iter()
-            .map(|it| (&*it.stamp.name, it.stamp.len));
-        !self.is_gapless
-            || is_compaction_gap(
-                storage,
-                &self.path(),
-                &self.segments,
-                &leftovers(files),
-                from,
-            )
+    pub(in crate::engine) fn may_have_compacted(&self, storage: &dyn Storage, from: Offset) -> bool {
+        let files = self.entries.iter().map(|it| (&*it.stamp.name, it.stamp.len));
+        !self.is_gapless || is_compaction_gap(storage, &self.path(), &self.segments, &leftovers(files), from)
     }
 
     /// Returns a request to scan a whole segment without comparing its indexes with the disk.
     pub(in crate::engine) fn scan_of(&self, base_offset: Offset, len: u64) -> ScanRequest {
         ScanRequest {
             base_offset,
-            log: LogPart {
-                file: segment_file_name(base_offset, FileKind::Log),
-                start: 0,
-                len,
-            },
+            log: LogPart { file: segment_file_name(base_offset, FileKind::Log), start: 0, len },
             offset_index_file: None,
             time_index_file: None,
             limits: self.inputs.config.limits(),
@@ -195,10 +161,7 @@ impl LogTarget {
                 self.temp_files.push(stamp);
                 continue;
             }
-            self.entries.push(DirEntry {
-                kind: plan_kind(entry.stat.kind),
-                stamp,
-            });
+            self.entries.push(DirEntry { kind: plan_kind(entry.stat.kind), stamp });
         }
         self.segments = self.find_segments();
         self.scan_estimate = self.estimate();
@@ -220,10 +183,7 @@ impl LogTarget {
             .iter()
             .filter(|entry| entry.kind == crate::plan::EntryKind::File)
             .filter_map(|entry| match PartitionFile::parse(&entry.stamp.name) {
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Log,
-                } => Some((offset, entry.stamp.len)),
+                PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, entry.stamp.len)),
                 _ => None,
             })
             .collect();
@@ -249,9 +209,7 @@ impl LogTarget {
         let first = first.map_or(Offset(i64::MIN), |(base, _)| *base);
         segments
             .iter()
-            .filter(|(base, _)| {
-                *base >= first && !self.inputs.is_clean() || !self.has(*base, FileKind::Index)
-            })
+            .filter(|(base, _)| *base >= first && !self.inputs.is_clean() || !self.has(*base, FileKind::Index))
             .map(|(_, len)| len)
             .sum()
     }
@@ -263,21 +221,14 @@ impl LogTarget {
             recovery_point: self.inputs.recovery_point,
             high_watermark: self.inputs.high_watermark,
             config: self.inputs.config,
-            stamps: self
-                .entries
-                .iter()
-                .map(|entry| entry.stamp.clone())
-                .collect(),
+            stamps: self.entries.iter().map(|entry| entry.stamp.clone()).collect(),
             ..PartitionPlan::of(self.dir_name.clone(), partition, verdict)
         }
     }
 
     /// Returns the partition in a directory name, or a placeholder with an empty topic if there is none.
     pub(in crate::engine) fn partition_of(parsed: &DirName) -> TopicPartition {
-        parsed
-            .partition()
-            .cloned()
-            .unwrap_or_else(|| TopicPartition::new("", -1))
+        parsed.partition().cloned().unwrap_or_else(|| TopicPartition::new("", -1))
     }
 }
 

@@ -23,11 +23,8 @@ pub(in crate::engine) fn requests(target: &LogTarget, plan: &PartitionPlan) -> V
     if matches!(target.parsed, DirName::Delete(_)) {
         return Vec::new();
     }
-    let read: BTreeMap<Offset, bool> = plan
-        .segments
-        .iter()
-        .map(|segment| (segment.base_offset, segment.scanned))
-        .collect();
+    let read: BTreeMap<Offset, bool> =
+        plan.segments.iter().map(|segment| (segment.base_offset, segment.scanned)).collect();
     target
         .segments
         .iter()
@@ -56,9 +53,7 @@ pub(in crate::engine) fn take_scan(
         largest_timestamp: scan.largest_timestamp.map(|(timestamp, _)| timestamp),
         scanned: false,
     };
-    let place = plan
-        .segments
-        .binary_search_by_key(&scan.base_offset, |segment| segment.base_offset);
+    let place = plan.segments.binary_search_by_key(&scan.base_offset, |segment| segment.base_offset);
     match place {
         Ok(known) => {
             if let Some(known) = plan.segments.get_mut(known) {
@@ -69,25 +64,17 @@ pub(in crate::engine) fn take_scan(
     }
     plan.findings.extend(log_finding(scan));
     let mut last_time = None;
-    plan.findings
-        .extend(index_findings(reader, target, scan, &mut last_time));
-    plan.findings
-        .extend(epochs.and_then(|known| epoch_finding(known, target, scan)));
+    plan.findings.extend(index_findings(reader, target, scan, &mut last_time));
+    plan.findings.extend(epochs.and_then(|known| epoch_finding(known, target, scan)));
     // Kafka ends the time index with the largest timestamp when it closes a segment.
     let is_closed = target.segments.last().map(|(base, _)| *base) != Some(scan.base_offset);
     let largest = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
-    (is_closed || target.inputs.is_clean())
-        && target.has(scan.base_offset, FileKind::TimeIndex)
-        && last_time != largest
+    (is_closed || target.inputs.is_clean()) && target.has(scan.base_offset, FileKind::TimeIndex) && last_time != largest
         || !lists_aborts(reader, target, scan)
 }
 
 /// Checks whether a recovered segment that lacks an index disagrees with the leader epochs or with the snapshot after it.
-pub(super) fn is_contradicted(
-    reader: &LogReader<'_>,
-    target: &LogTarget,
-    scan: &SegmentScan,
-) -> bool {
+pub(super) fn is_contradicted(reader: &LogReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
     let base = scan.base_offset;
     if target.has(base, FileKind::Index) && target.has(base, FileKind::TimeIndex) {
         return false;
@@ -101,10 +88,7 @@ pub(super) fn is_contradicted(
     });
     let ends: BTreeMap<_, _> = runs.collect();
     let snapshot = target.snapshot(reader.storage, scan.next_offset);
-    let mut producers = snapshot
-        .iter()
-        .flatten()
-        .filter(|it| it.last_offset >= base);
+    let mut producers = snapshot.iter().flatten().filter(|it| it.last_offset >= base);
     producers.any(|it| ends.get(&it.producer_id) != Some(&(it.last_offset, it.last_sequence)))
         || read_epochs(reader, target).is_some_and(|it| epoch_finding(&it, target, scan).is_some())
 }
@@ -131,61 +115,43 @@ fn lists_aborts(reader: &LogReader<'_>, target: &LogTarget, scan: &SegmentScan) 
 fn log_finding(scan: &SegmentScan) -> Option<Finding> {
     let (code, what) = match &scan.stop {
         ScanStop::EndOfFile => return None,
-        ScanStop::Torn => (
-            FindingCode::TornTail,
-            "The last batch is incomplete".to_owned(),
-        ),
-        ScanStop::LengthTooSmall { size: 0 } => (
-            FindingCode::ZeroTail,
-            "Zeros follow the last batch".to_owned(),
-        ),
-        ScanStop::LengthTooSmall { size } => (
-            FindingCode::LengthTooSmall,
-            format!("A batch has the invalid length {size}"),
-        ),
-        ScanStop::BatchTooShort { size } => (
-            FindingCode::LengthTooSmall,
-            format!("A batch of {size} bytes is shorter than its header"),
-        ),
-        ScanStop::CrcMismatch { stored, computed } => (
-            FindingCode::CrcMismatch,
-            format!("Corrupt batch (stored CRC {stored:08x}, computed {computed:08x})"),
-        ),
-        ScanStop::ControlInvalid { cause } => (
-            FindingCode::ControlRecordInvalid,
-            format!("A control record is invalid ({cause})"),
-        ),
+        ScanStop::Torn => (FindingCode::TornTail, "The last batch is incomplete".to_owned()),
+        ScanStop::LengthTooSmall { size: 0 } => (FindingCode::ZeroTail, "Zeros follow the last batch".to_owned()),
+        ScanStop::LengthTooSmall { size } => {
+            (FindingCode::LengthTooSmall, format!("A batch has the invalid length {size}"))
+        }
+        ScanStop::BatchTooShort { size } => {
+            (FindingCode::LengthTooSmall, format!("A batch of {size} bytes is shorter than its header"))
+        }
+        ScanStop::CrcMismatch { stored, computed } => {
+            (FindingCode::CrcMismatch, format!("Corrupt batch (stored CRC {stored:08x}, computed {computed:08x})"))
+        }
+        ScanStop::ControlInvalid { cause } => {
+            (FindingCode::ControlRecordInvalid, format!("A control record is invalid ({cause})"))
+        }
         ScanStop::OffsetOverflow { last_offset } => (
             FindingCode::OffsetOverflow,
             format!("A batch ends at offset {last_offset}, out of range for this segment"),
         ),
-        ScanStop::OffsetsGoBack { last_offset } => (
-            FindingCode::OffsetsGoBack,
-            format!("Offsets go backward to {last_offset}"),
-        ),
+        ScanStop::OffsetsGoBack { last_offset } => {
+            (FindingCode::OffsetsGoBack, format!("Offsets go backward to {last_offset}"))
+        }
         ScanStop::Fatal { cause } => (FindingCode::Refused, cause.clone()),
     };
     let tail = scan.tail.clone().unwrap_or_default();
     let bad = tail.bytes.saturating_sub(tail.good_bytes);
     Some(
-        Finding::new(
-            code,
-            Severity::Loss,
-            format!("{what}. Kafka does not check this segment at startup."),
-        )
-        .file(segment_file_name(scan.base_offset, FileKind::Log))
-        .at(scan.valid_up_to)
-        .offset(scan.next_offset)
-        .loses(bad, None)
-        .next(NEXT),
+        Finding::new(code, Severity::Loss, format!("{what}. Kafka does not check this segment at startup."))
+            .file(segment_file_name(scan.base_offset, FileKind::Log))
+            .at(scan.valid_up_to)
+            .offset(scan.next_offset)
+            .loses(bad, None)
+            .next(NEXT),
     )
 }
 
 /// Reads the leader epoch checkpoint. A malformed one is reported by the code that loads it.
-pub(in crate::engine) fn read_epochs(
-    reader: &LogReader<'_>,
-    target: &LogTarget,
-) -> Option<Vec<EpochEntry>> {
+pub(in crate::engine) fn read_epochs(reader: &LogReader<'_>, target: &LogTarget) -> Option<Vec<EpochEntry>> {
     let path = target.path().join(LEADER_EPOCH_CHECKPOINT);
     let bytes = read_whole(reader.storage, &path, limits::INDEX.bytes()).ok()?;
     leader_epoch_checkpoint::parse(&bytes).ok()
@@ -214,9 +180,7 @@ fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -
         Finding::new(FindingCode::LeaderEpochsChanged, Severity::Warning, text)
             .file(segment_file_name(scan.base_offset, FileKind::Log))
             .offset(differs.start_offset)
-            .next(
-                "Kafka does not repair this below the recovery point. Check the batch with krescue dump.",
-            ),
+            .next("Kafka does not repair this below the recovery point. Check the batch with krescue dump."),
     )
 }
 
@@ -231,46 +195,41 @@ fn index_findings(
     // A crash leaves the active segment's indexes at full size, with zeros after the last entry.
     let last_base = target.segments.last().map(|(base, _)| *base);
     let is_active = last_base == Some(scan.base_offset);
-    [FileKind::Index, FileKind::TimeIndex]
-        .into_iter()
-        .filter_map(move |kind| {
-            let name = segment_file_name(scan.base_offset, kind);
-            let path = target.path().join(&name);
-            let problem = match read_whole(reader.storage, &path, limits::INDEX.bytes()) {
-                Ok(bytes) if kind == FileKind::Index => {
-                    let bytes = entries(&bytes, is_active, offset_index::ENTRY_LEN);
-                    offset_index_problem(bytes, scan).or_else(|| {
-                        let fault = scan.index_fault.as_ref()?;
-                        let at = (fault.entry * offset_index::ENTRY_LEN) as u64;
-                        Some((at, fault.text.clone()))
-                    })
-                }
-                Ok(bytes) => {
-                    let bytes = entries(&bytes, is_active, time_index::ENTRY_LEN);
-                    *last_time = time_index::decode(bytes).next_back().map(|it| it.timestamp);
-                    time_index_problem(bytes, scan)
-                }
-                Err(error) if error.is_not_found() => return None,
-                Err(error) => Some((0, error.message())),
-            };
-            let (position, text) = problem?;
-            Some(
-                Finding::new(
-                    FindingCode::IndexCorrupt,
-                    Severity::Warning,
-                    format!(
-                        "{}{text}. Kafka does not check it at startup.",
-                        lead_in::INDEX
-                    ),
-                )
-                .file(name)
-                .at(Position(position))
-                .next(
-                    "Stop the broker and run krescue verify --fix to rebuild it. Kafka also \
-                     rebuilds a missing index at startup.",
-                ),
+    [FileKind::Index, FileKind::TimeIndex].into_iter().filter_map(move |kind| {
+        let name = segment_file_name(scan.base_offset, kind);
+        let path = target.path().join(&name);
+        let problem = match read_whole(reader.storage, &path, limits::INDEX.bytes()) {
+            Ok(bytes) if kind == FileKind::Index => {
+                let bytes = entries(&bytes, is_active, offset_index::ENTRY_LEN);
+                offset_index_problem(bytes, scan).or_else(|| {
+                    let fault = scan.index_fault.as_ref()?;
+                    let at = (fault.entry * offset_index::ENTRY_LEN) as u64;
+                    Some((at, fault.text.clone()))
+                })
+            }
+            Ok(bytes) => {
+                let bytes = entries(&bytes, is_active, time_index::ENTRY_LEN);
+                *last_time = time_index::decode(bytes).next_back().map(|it| it.timestamp);
+                time_index_problem(bytes, scan)
+            }
+            Err(error) if error.is_not_found() => return None,
+            Err(error) => Some((0, error.message())),
+        };
+        let (position, text) = problem?;
+        Some(
+            Finding::new(
+                FindingCode::IndexCorrupt,
+                Severity::Warning,
+                format!("{}{text}. Kafka does not check it at startup.", lead_in::INDEX),
             )
-        })
+            .file(name)
+            .at(Position(position))
+            .next(
+                "Stop the broker and run krescue verify --fix to rebuild it. Kafka also \
+                     rebuilds a missing index at startup.",
+            ),
+        )
+    })
 }
 
 /// Returns an index's bytes, without the trailing zeros if the segment is active.
@@ -279,18 +238,15 @@ fn entries(bytes: &[u8], is_active: bool, entry_len: usize) -> &[u8] {
         return bytes;
     }
     let used = len_before_zeros(bytes);
-    bytes
-        .get(..used.next_multiple_of(entry_len).min(bytes.len()))
-        .unwrap_or(bytes)
+    bytes.get(..used.next_multiple_of(entry_len).min(bytes.len())).unwrap_or(bytes)
 }
 
 fn offset_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String)> {
     let odd = odd_length(bytes, offset_index::ENTRY_LEN);
     let mut before: Option<offset_index::OffsetEntry> = None;
     for (number, entry) in offset_index::decode(bytes).enumerate() {
-        let rises = before.is_none_or(|before| {
-            entry.relative_offset > before.relative_offset && entry.position > before.position
-        });
+        let rises = before
+            .is_none_or(|before| entry.relative_offset > before.relative_offset && entry.position > before.position);
         let inside = u64::try_from(entry.position).is_ok_and(|at| at < scan.file_len);
         if !rises || !inside || entry.relative_offset < 0 {
             let at = (number * offset_index::ENTRY_LEN) as u64;
@@ -310,14 +266,12 @@ fn time_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String)>
     let odd = odd_length(bytes, time_index::ENTRY_LEN);
     let mut before: Option<time_index::TimeEntry> = None;
     for (number, entry) in time_index::decode(bytes).enumerate() {
-        let rises = before.is_none_or(|before| {
-            entry.relative_offset >= before.relative_offset && entry.timestamp > before.timestamp
-        });
+        let rises = before
+            .is_none_or(|before| entry.relative_offset >= before.relative_offset && entry.timestamp > before.timestamp);
         let last = scan.next_offset.0.wrapping_sub(scan.base_offset.0);
         let largest = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
         let is_known = largest.is_none_or(|largest| entry.timestamp <= largest);
-        let inside =
-            i64::from(entry.relative_offset) < last && is_known || scan.stop != ScanStop::EndOfFile;
+        let inside = i64::from(entry.relative_offset) < last && is_known || scan.stop != ScanStop::EndOfFile;
         if !rises || !inside || entry.relative_offset < 0 {
             let at = (number * time_index::ENTRY_LEN) as u64;
             let text = format!(
@@ -336,9 +290,6 @@ fn odd_length(bytes: &[u8], entry_len: usize) -> Option<(u64, String)> {
     let rest = bytes.len() % entry_len;
     (rest != 0).then(|| {
         let at = (bytes.len() - rest) as u64;
-        (
-            at,
-            format!("the index ends with a partial entry of {rest} bytes"),
-        )
+        (at, format!("the index ends with a partial entry of {rest} bytes"))
     })
 }

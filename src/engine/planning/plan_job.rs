@@ -93,11 +93,7 @@ impl PlanHandle {
 
     /// Waits for the plan.
     pub fn join(self) -> Result<DraftPlan, EngineError> {
-        self.thread.join().unwrap_or_else(|panic| {
-            Err(EngineError::WorkerDied {
-                cause: panic_text(panic.as_ref()),
-            })
-        })
+        self.thread.join().unwrap_or_else(|panic| Err(EngineError::WorkerDied { cause: panic_text(panic.as_ref()) }))
     }
 }
 
@@ -107,15 +103,9 @@ pub fn start_plan(spec: PlanSpec) -> Result<PlanHandle, EngineError> {
 }
 
 /// Starts to plan, and reads only what `sources` do not have yet.
-pub(crate) fn start_plan_from(
-    spec: PlanSpec,
-    mut sources: PlanSources,
-) -> Result<PlanHandle, EngineError> {
+pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Result<PlanHandle, EngineError> {
     if spec.beside != BrokerActivity::Nobody || sources.stored.is_none() {
-        let state_dir = spec
-            .damage_state_dir
-            .as_deref()
-            .filter(|_| spec.records_damage);
+        let state_dir = spec.damage_state_dir.as_deref().filter(|_| spec.records_damage);
         sources.stored = state_dir.map(ScanStore::bypassed).map(Arc::new);
     }
     // A running broker replaces files during a long read, so remembered bytes would not match later listings.
@@ -139,11 +129,7 @@ pub(crate) fn start_plan_from(
                 scope.spawn(move || forward_events(&buffered, &sender, &ended));
                 let _end = end;
                 let made = scan_job::run(&*sources.storage, &spec, &shared, &sources)?;
-                if !sources
-                    .stored
-                    .as_ref()
-                    .is_some_and(|it| it.check_disk(&made.plan))
-                {
+                if !sources.stored.as_ref().is_some_and(|it| it.check_disk(&made.plan)) {
                     return Ok(made);
                 }
                 drop(made);
@@ -153,11 +139,7 @@ pub(crate) fn start_plan_from(
             })
         })
         .map_err(|error| DiskError::new(DiskAction::Create, &PathBuf::from("a thread"), error))?;
-    Ok(PlanHandle {
-        context,
-        events,
-        thread,
-    })
+    Ok(PlanHandle { context, events, thread })
 }
 
 /// Makes a plan in this thread, reading through `storage`; for tests.
@@ -167,11 +149,7 @@ pub fn plan_here(storage: &dyn Storage, spec: &PlanSpec) -> Result<DraftPlan, En
 }
 
 /// Forwards events in batches. Waking the listener for each event would cost more than planning a small partition.
-fn forward_events(
-    buffered: &Mutex<Vec<JobEvent>>,
-    listener: &Sender<JobEvent>,
-    ended: &Receiver<()>,
-) {
+fn forward_events(buffered: &Mutex<Vec<JobEvent>>, listener: &Sender<JobEvent>, ended: &Receiver<()>) {
     loop {
         let at_end = ended.recv_timeout(TICK) == Err(RecvTimeoutError::Disconnected);
         for event in std::mem::take(&mut *lock(buffered)) {

@@ -90,10 +90,7 @@ pub type Replicas = Arc<dyn Fn(&TopicPartition) -> Option<ReplicaEvidence> + Sen
 
 /// The parameters for planning a recovery or a truncation.
 #[derive(Clone)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "options that have nothing to do with each other"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "options that have nothing to do with each other")]
 pub struct PlanSpec {
     /// The log dirs, all of `log.dirs`, in its order.
     pub log_dirs: Vec<PathBuf>,

@@ -15,9 +15,8 @@ pub(super) fn moved_checkpoints(
     partitions: &[(&TopicPartition, Option<&DirFacts>)],
 ) -> Option<MovedCheckpoints> {
     let updated = |file: fn(&DirFacts) -> &OffsetCheckpoint| {
-        let entries = partitions
-            .iter()
-            .map(|&(partition, source)| (partition, source.and_then(|it| file(it).get(partition))));
+        let entries =
+            partitions.iter().map(|&(partition, source)| (partition, source.and_then(|it| file(it).get(partition))));
         let differing = entries.filter(|(partition, offset)| *offset != file(dir).get(partition));
         let changes: BTreeMap<_, _> = differing.collect();
         (!changes.is_empty()).then(|| with_changes(file(dir), &changes))
@@ -39,11 +38,5 @@ fn with_changes(
     let kept = kept.filter(|(partition, _)| !changes.contains_key(partition));
     let added = changes.iter();
     let added = added.filter_map(|(&partition, &offset)| Some((partition.clone(), offset?)));
-    kept.cloned()
-        .chain(added)
-        .map(|(topic_partition, offset)| CheckpointEntry {
-            topic_partition,
-            offset,
-        })
-        .collect()
+    kept.cloned().chain(added).map(|(topic_partition, offset)| CheckpointEntry { topic_partition, offset }).collect()
 }

@@ -17,12 +17,8 @@ use crate::engine::store::plan_store::DraftPlan;
 use crate::engine::{EngineError, Replicas};
 use crate::format::file_name::{DirName, PartitionFile, delete_dir_name};
 use crate::log::FindingCode;
-use crate::plan::relocation::{
-    FreeCapacity, RelocationInputs, SourceFile, TargetCopy, plan_relocation,
-};
-use crate::plan::{
-    HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict,
-};
+use crate::plan::relocation::{FreeCapacity, RelocationInputs, SourceFile, TargetCopy, plan_relocation};
+use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
 use crate::terms::{KafkaVersion, Order, Timestamp, TopicPartition};
 
 /// The parameters for moving a partition to another log dir.
@@ -60,10 +56,7 @@ impl std::fmt::Debug for RelocationSpec {
 /// # Errors
 ///
 /// A log dir or one of the partition's directories cannot be listed.
-pub fn make_relocation(
-    storage: &dyn Storage,
-    spec: &RelocationSpec,
-) -> Result<DraftPlan, EngineError> {
+pub fn make_relocation(storage: &dyn Storage, spec: &RelocationSpec) -> Result<DraftPlan, EngineError> {
     make_relocations(storage, spec, &[])
 }
 
@@ -80,27 +73,17 @@ pub(crate) fn make_relocations(
     let mut moves = Vec::new();
     for spec in [spec].into_iter().chain(others) {
         let name = spec.partition.to_string();
-        let mut sources = dirs
-            .iter()
-            .filter(|dir| dir.facts.path != spec.to && dir.names.contains(&name));
+        let mut sources = dirs.iter().filter(|dir| dir.facts.path != spec.to && dir.names.contains(&name));
         let target = dirs.iter().find(|dir| dir.facts.path == spec.to);
         let Some((source, target)) = sources.next().zip(target) else {
             continue;
         };
-        let planner = MovePlanner {
-            storage,
-            spec,
-            source: &source.facts,
-            target: &target.facts,
-            name: &name,
-        };
+        let planner = MovePlanner { storage, spec, source: &source.facts, target: &target.facts, name: &name };
         let more = sources.next().map(|more| {
             let (one, other) = (source.facts.path.display(), more.facts.path.display());
             format!("{name} is in both {one} and {other}: run krescue preflight to compare them")
         });
-        let future = dirs
-            .iter()
-            .find(|dir| dir.futures.contains(&spec.partition));
+        let future = dirs.iter().find(|dir| dir.futures.contains(&spec.partition));
         moves.push(Moved {
             partition: &spec.partition,
             from: &source.facts,
@@ -108,10 +91,7 @@ pub(crate) fn make_relocations(
             planned: planner.plan([source, target], future, more)?,
         });
     }
-    let log_dirs = dirs
-        .iter()
-        .map(|dir| dir_plan(&dir.facts, &moves))
-        .collect();
+    let log_dirs = dirs.iter().map(|dir| dir_plan(&dir.facts, &moves)).collect();
     let plan = RecoveryPlan {
         schema: 1,
         act: PlanKind::Move,
@@ -125,10 +105,7 @@ pub(crate) fn make_relocations(
         beside_broker: false,
         log_dirs,
     };
-    Ok(DraftPlan {
-        plan,
-        staging: None,
-    })
+    Ok(DraftPlan { plan, staging: None })
 }
 
 /// A log dir, with what each move looks up in it.
@@ -197,11 +174,7 @@ impl MovePlanner<'_> {
         let files = self.storage.list(&place)?;
         let partition = &self.spec.partition;
         // Looking up a mount takes dozens of system calls, and a balance can move thousands of partitions.
-        let mount = if is_on_parents_mount(&place) {
-            source.mount.clone()
-        } else {
-            mount_of(&place)
-        };
+        let mount = if is_on_parents_mount(&place) { source.mount.clone() } else { mount_of(&place) };
         let inputs = RelocationInputs {
             topic_partition: partition.clone(),
             from: self.source.path.clone(),
@@ -210,11 +183,7 @@ impl MovePlanner<'_> {
             immovable: more.or_else(|| self.immovable(&place, mount != source.mount)),
             // A rename also fails between two mounts of one file system.
             same_volume: mount.is_some() && mount == target.mount,
-            target: if target.names.contains(self.name) {
-                self.target_copy(&files)?
-            } else {
-                TargetCopy::Nothing
-            },
+            target: if target.names.contains(self.name) { self.target_copy(&files)? } else { TargetCopy::Nothing },
             future_in: future.map(|dir| dir.facts.path.clone()),
             room: free_space(&self.target.path),
             stop: self.source.stop,
@@ -247,11 +216,7 @@ impl MovePlanner<'_> {
             recovery_point: inputs.recovery_point,
             high_watermark: self.source.high_watermarks.get(partition),
             stamps: stamps_of(&files),
-            ..PartitionPlan::of(
-                self.name.to_owned(),
-                Some(partition.clone()),
-                decided.verdict,
-            )
+            ..PartitionPlan::of(self.name.to_owned(), Some(partition.clone()), decided.verdict)
         };
         Ok(PlannedMove {
             plan,
@@ -264,10 +229,7 @@ impl MovePlanner<'_> {
     fn immovable(&self, place: &Path, is_separate_mount: bool) -> Option<String> {
         let is_link = place.symlink_metadata().is_ok_and(|of| of.is_symlink());
         if is_link {
-            return Some(format!(
-                "{} is a symbolic link: check its target and move that manually",
-                place.display()
-            ));
+            return Some(format!("{} is a symbolic link: check its target and move that manually", place.display()));
         }
         if is_separate_mount {
             return Some(format!("{} is a separate mount", place.display()));
@@ -275,18 +237,11 @@ impl MovePlanner<'_> {
         // A checkpoint is rewritten whole, so unreadable entries of other partitions would be lost.
         [self.source, self.target].into_iter().find_map(|dir| {
             let mut findings = dir.findings.iter();
-            let bad = findings.find(|finding| {
-                matches!(
-                    finding.code,
-                    FindingCode::CheckpointMalformed | FindingCode::Unreadable
-                )
-            });
+            let bad = findings
+                .find(|finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable));
             let cause = dir.unreadable.clone();
             let cause = cause.or_else(|| bad.map(|finding| finding.text.clone()))?;
-            Some(format!(
-                "{}. Repair it first with krescue preflight --fix",
-                cause.trim_end_matches('.')
-            ))
+            Some(format!("{}. Repair it first with krescue preflight --fix", cause.trim_end_matches('.')))
         })
     }
 
@@ -295,11 +250,8 @@ impl MovePlanner<'_> {
     fn target_copy(&self, files: &[Listed]) -> Result<TargetCopy, EngineError> {
         let there = self.target.path.join(self.name);
         let logs = |files: &[Listed]| -> Vec<(String, u64)> {
-            let logs = files
-                .iter()
-                .filter(|file| PartitionFile::parse(&file.name).is_log());
-            logs.map(|file| (file.name.clone(), file.stat.len))
-                .collect()
+            let logs = files.iter().filter(|file| PartitionFile::parse(&file.name).is_log());
+            logs.map(|file| (file.name.clone(), file.stat.len)).collect()
         };
         let ours = logs(files);
         if ours.is_empty() || ours != logs(&self.storage.list(&there)?) {
@@ -363,19 +315,13 @@ fn free_space(to: &Path) -> FreeCapacity {
 
 fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
     let own = moves.iter().filter(|it| it.from.path == dir.path);
-    let own: BTreeMap<&str, &PartitionPlan> = own
-        .map(|it| (it.planned.plan.dir_name.as_str(), &it.planned.plan))
-        .collect();
+    let own: BTreeMap<&str, &PartitionPlan> =
+        own.map(|it| (it.planned.plan.dir_name.as_str(), &it.planned.plan)).collect();
     // A move manages its own temporary directory, also on a rerun.
     let temporary: BTreeSet<&str> = moves.iter().map(|it| it.planned.aside.as_str()).collect();
-    let moving = moves
-        .iter()
-        .filter(|it| matches!(it.planned.plan.verdict, Verdict::Move(_)));
+    let moving = moves.iter().filter(|it| matches!(it.planned.plan.verdict, Verdict::Move(_)));
     let mut arriving = moving.clone().filter(|it| it.to == dir.path);
-    let arrivals: Vec<_> = arriving
-        .clone()
-        .map(|it| (it.partition, Some(it.from)))
-        .collect();
+    let arrivals: Vec<_> = arriving.clone().map(|it| (it.partition, Some(it.from))).collect();
     let leaving = moving.filter(|it| it.from.path == dir.path);
     let departures: Vec<_> = leaving.map(|it| (it.partition, None)).collect();
     let mut partitions: Vec<PartitionPlan> = dir
@@ -406,8 +352,6 @@ fn unmoved_plan(sub_dir: SubDir) -> PartitionPlan {
         DirName::Normal(partition) | DirName::Future(partition) => Some(partition.clone()),
         _ => None,
     };
-    let skipped = Verdict::Skipped {
-        why: "not selected".to_owned(),
-    };
+    let skipped = Verdict::Skipped { why: "not selected".to_owned() };
     PartitionPlan::of(sub_dir.name, topic_partition, skipped)
 }

@@ -44,17 +44,15 @@ impl<'a> Reusable<'a> {
             let DirReading::Facts(facts) = dir else {
                 continue;
             };
-            let unchanged = plan.log_dirs.iter().filter(|dir| {
-                dir.path == facts.path && dir.stop == facts.stop && dir.stamps == facts.stamps
-            });
+            let unchanged = plan
+                .log_dirs
+                .iter()
+                .filter(|dir| dir.path == facts.path && dir.stop == facts.stop && dir.stamps == facts.stamps);
             let logs = unchanged.flat_map(|dir| &dir.partitions);
             let logs = logs.filter(|log| is_independent(log));
             plans.extend(logs.map(|log| ((index, log.dir_name.as_str()), log)));
         }
-        Self {
-            plans,
-            is_for_gate: earlier.is_for_gate,
-        }
+        Self { plans, is_for_gate: earlier.is_for_gate }
     }
 
     /// Checks whether the directory of `target` must be listed.
@@ -64,9 +62,7 @@ impl<'a> Reusable<'a> {
 
     /// Returns the earlier plan of a partition; `None` if the partition must be read.
     pub(super) fn find(&self, target: &LogTarget) -> Option<&PartitionPlan> {
-        let plan = *self
-            .plans
-            .get(&(target.dir_index, target.dir_name.as_str()))?;
+        let plan = *self.plans.get(&(target.dir_index, target.dir_name.as_str()))?;
         let is_usable = target.inputs.on_loss == OnLoss::Ask
             && target.inputs.config == plan.config
             && (self.is_for_gate || has_same_files(target, plan) && has_contents(plan));
@@ -126,14 +122,8 @@ mod tests {
 
     /// Returns a plan and the partitions that were scanned for it.
     fn plan(spec: &PlanSpec, earlier: Option<&RecoveryPlan>) -> (RecoveryPlan, Vec<String>) {
-        let earlier = earlier.map(|plan| EarlierScan {
-            plan: Arc::new(plan.clone()),
-            is_for_gate: false,
-        });
-        let sources = PlanSources {
-            earlier,
-            ..PlanSources::default()
-        };
+        let earlier = earlier.map(|plan| EarlierScan { plan: Arc::new(plan.clone()), is_for_gate: false });
+        let sources = PlanSources { earlier, ..PlanSources::default() };
         let handle = start_plan_from(spec.clone(), sources).unwrap();
         let name = |event| match event {
             JobEvent::Segment { dir_name, .. } => Some(dir_name),
@@ -151,15 +141,8 @@ mod tests {
         let demo = crate::demo::write_crashed(folder.path()).unwrap();
         let spec = PlanSpec::new(demo.log_dirs, demo.kafka_version, demo.now);
         let (mut scan, _) = plan(&spec, None);
-        let earlier = EarlierScan {
-            plan: Arc::new(scan.clone()),
-            is_for_gate: true,
-        };
-        let sources = PlanSources {
-            earlier: Some(earlier),
-            usage: PlanUse::Trial,
-            ..PlanSources::default()
-        };
+        let earlier = EarlierScan { plan: Arc::new(scan.clone()), is_for_gate: true };
+        let sources = PlanSources { earlier: Some(earlier), usage: PlanUse::Trial, ..PlanSources::default() };
         let trial = start_plan_from(spec, sources).unwrap();
         let logs = scan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions);
         for log in logs.filter(|log| log.dir_name != "payments-1") {
@@ -182,9 +165,7 @@ mod tests {
         let dirs = demo.log_dirs.iter().map(|dir| dir.join("orders-1"));
         let files = dirs.filter_map(|dir| dir.read_dir().ok()).flatten();
         let files = files.map(|entry| entry.unwrap().path());
-        let active = files
-            .filter(|path| path.extension() == Some("log".as_ref()))
-            .max();
+        let active = files.filter(|path| path.extension() == Some("log".as_ref())).max();
         let file = std::fs::File::options().write(true).open(active.unwrap());
         file.unwrap().set_len(100).unwrap();
         let damaged = crate::terms::TopicPartition::new("payments", 1);

@@ -59,9 +59,7 @@ impl ScanCache {
 
 impl fmt::Debug for ScanCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ScanCache")
-            .field("held", &self.held)
-            .finish_non_exhaustive()
+        f.debug_struct("ScanCache").field("held", &self.held).finish_non_exhaustive()
     }
 }
 
@@ -99,11 +97,7 @@ pub(super) enum ScanKey {
     /// A segment on disk, whose batches were only checked.
     Verified(ScanRequest),
     /// The first `len` bytes of a segment after its salvage. The rebuilt indexes were not compared.
-    Repaired {
-        parts: Vec<Part>,
-        len: u64,
-        limits: SegmentLimits,
-    },
+    Repaired { parts: Vec<Part>, len: u64, limits: SegmentLimits },
 }
 
 /// The results of one kind of reading, by the offset at which it starts and its other inputs.
@@ -116,11 +110,7 @@ pub(super) struct Memo<K, V> {
 
 impl<K: PartialEq, V: Clone> Memo<K, V> {
     fn new(held: &Arc<AtomicU64>) -> Self {
-        Self {
-            entries: Mutex::default(),
-            held: Arc::clone(held),
-            own: AtomicU64::new(0),
-        }
+        Self { entries: Mutex::default(), held: Arc::clone(held), own: AtomicU64::new(0) }
     }
 
     pub(super) fn get(&self, start: Offset, key: &K) -> Option<V> {

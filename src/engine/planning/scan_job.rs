@@ -5,9 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use super::dir_plan::{
-    dir_plan, distrusted_marker, failed_dir_plan, same_dir_finding, stop_finding,
-};
+use super::dir_plan::{dir_plan, distrusted_marker, failed_dir_plan, same_dir_finding, stop_finding};
 use super::discover::{DirReading, Discovered, discover_partitions, same_dirs};
 use super::log_changes::has_left;
 use super::log_planner::LogPlanner;
@@ -41,13 +39,7 @@ pub(in crate::engine) fn run(
     context: &JobContext,
     sources: &PlanSources,
 ) -> Result<DraftPlan, EngineError> {
-    ScanJob {
-        spec,
-        context,
-        storage,
-        sources,
-    }
-    .run()
+    ScanJob { spec, context, storage, sources }.run()
 }
 
 struct ScanJob<'a> {
@@ -63,10 +55,7 @@ impl ScanJob<'_> {
         log_planning_start(self.spec);
         self.context.enter(Phase::Listing);
         let dirs = self.read_dirs()?;
-        let Discovered {
-            mut targets,
-            settled,
-        } = discover_partitions(self.spec, &dirs);
+        let Discovered { mut targets, settled } = discover_partitions(self.spec, &dirs);
         let volumes = Volumes::of(dirs.iter().map(|dir| match dir {
             DirReading::Facts(facts) => facts.volume.as_ref(),
             DirReading::Failed(_) => None,
@@ -78,8 +67,7 @@ impl ScanJob<'_> {
         self.set_totals(&targets, &settled, &reusable);
         let unread = targets.iter().filter(|it| reusable.find(it).is_none());
         let unread = unread.count();
-        if !matches!(self.spec.reading, Reading::Structure) && unread > 0 && !self.context.is_trial
-        {
+        if !matches!(self.spec.reading, Reading::Structure) && unread > 0 && !self.context.is_trial {
             let partitions = counted(unread, "partition");
             let log_dirs = counted(dirs.len(), "log dir");
             tracing::debug!(target: "engine", "Scanning {partitions} in {log_dirs}");
@@ -116,17 +104,9 @@ impl ScanJob<'_> {
             log_dirs,
         };
         if !self.context.is_trial {
-            log_planning_end(
-                self.spec,
-                &plan,
-                self.context.progress().bytes().0,
-                started.elapsed(),
-            );
+            log_planning_end(self.spec, &plan, self.context.progress().bytes().0, started.elapsed());
         }
-        Ok(DraftPlan {
-            plan,
-            staging: contents.into_staging(),
-        })
+        Ok(DraftPlan { plan, staging: contents.into_staging() })
     }
 
     fn read_dirs(&self) -> Result<Vec<DirReading>, EngineError> {
@@ -134,9 +114,7 @@ impl ScanJob<'_> {
         let mut dirs = Vec::with_capacity(self.spec.log_dirs.len());
         for (index, path) in self.spec.log_dirs.iter().enumerate() {
             self.context.check()?;
-            let first = same
-                .get(&index)
-                .and_then(|first| self.spec.log_dirs.get(*first));
+            let first = same.get(&index).and_then(|first| self.spec.log_dirs.get(*first));
             dirs.push(match first {
                 Some(first) => DirReading::Failed(same_dir_finding(first)),
                 None => self.read_dir(path),
@@ -159,12 +137,10 @@ impl ScanJob<'_> {
                 );
                 DirReading::Facts(Box::new(facts))
             }
-            Err(error) => DirReading::Failed(
-                Finding::new(FindingCode::LogDir, Severity::Fatal, error.message()).next(
-                    "Check that the volume is mounted and that krescue has permission to read \
+            Err(error) => DirReading::Failed(Finding::new(FindingCode::LogDir, Severity::Fatal, error.message()).next(
+                "Check that the volume is mounted and that krescue has permission to read \
                          it.",
-                ),
-            ),
+            )),
         }
     }
 
@@ -175,10 +151,8 @@ impl ScanJob<'_> {
         volumes: &Volumes,
         reusable: &Reusable<'_>,
     ) -> Result<Vec<Option<String>>, EngineError> {
-        let slots: Vec<Mutex<(&mut LogTarget, Option<String>)>> = targets
-            .iter_mut()
-            .map(|target| Mutex::new((target, None)))
-            .collect();
+        let slots: Vec<Mutex<(&mut LogTarget, Option<String>)>> =
+            targets.iter_mut().map(|target| Mutex::new((target, None))).collect();
         let numbers: Vec<usize> = slots.iter().map(|slot| lock(slot).0.dir_index).collect();
         let pool = volumes.worker_pool::<()>(&numbers);
         self.with_workers(|_| {
@@ -209,18 +183,10 @@ impl ScanJob<'_> {
             }
         })?;
         self.context.check()?;
-        Ok(slots
-            .into_iter()
-            .map(|slot| slot.into_inner().unwrap_or_else(PoisonError::into_inner).1)
-            .collect())
+        Ok(slots.into_iter().map(|slot| slot.into_inner().unwrap_or_else(PoisonError::into_inner).1).collect())
     }
 
-    fn set_totals(
-        &self,
-        targets: &[LogTarget],
-        settled: &[(usize, PartitionPlan)],
-        reusable: &Reusable<'_>,
-    ) {
+    fn set_totals(&self, targets: &[LogTarget], settled: &[(usize, PartitionPlan)], reusable: &Reusable<'_>) {
         for target in targets {
             let bytes = match self.spec.reading {
                 Reading::Structure => 0,
@@ -255,9 +221,7 @@ impl ScanJob<'_> {
     ) -> Result<Vec<Vec<PartitionPlan>>, EngineError> {
         let pace = match self.spec.beside {
             BrokerActivity::Nobody => ReadRateLimiter::limited(self.sources.bytes_per_second),
-            BrokerActivity::LiveBroker { bytes_per_second } => {
-                ReadRateLimiter::limited(bytes_per_second)
-            }
+            BrokerActivity::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
         };
         let reader = LogReader {
             storage: self.storage,
@@ -343,10 +307,8 @@ impl ScanJob<'_> {
                         if !self.is_live() {
                             let stopped = stop_finding(&facts, plans.len(), bytes);
                             facts.findings.extend(stopped);
-                            let ours: Vec<&LogTarget> = targets
-                                .iter()
-                                .filter(|target| target.log_dir == facts.path)
-                                .collect();
+                            let ours: Vec<&LogTarget> =
+                                targets.iter().filter(|target| target.log_dir == facts.path).collect();
                             let risks = startup_risks(&facts, &ours);
                             facts.findings.extend(risks);
                         }
@@ -395,9 +357,7 @@ impl ScanJob<'_> {
                 })
                 .collect();
             workers.into_iter().try_for_each(|worker| {
-                worker.join().map_err(|panic| EngineError::WorkerDied {
-                    cause: panic_text(panic.as_ref()),
-                })
+                worker.join().map_err(|panic| EngineError::WorkerDied { cause: panic_text(panic.as_ref()) })
             })
         })
     }
@@ -472,11 +432,7 @@ mod tests {
             log.set_len(100_000).unwrap();
             std::fs::write(partition.join("partition.metadata"), metadata()).unwrap();
             let log_dirs: Vec<PathBuf> = vec![dir.path().to_owned()];
-            let mut spec = PlanSpec::new(
-                log_dirs.clone(),
-                KafkaVersion::NEWEST_KNOWN,
-                Timestamp(1_796_033_700_000),
-            );
+            let mut spec = PlanSpec::new(log_dirs.clone(), KafkaVersion::NEWEST_KNOWN, Timestamp(1_796_033_700_000));
             spec.hand_over = crate::plan::HandOver::Clean;
             let context = JobContext::new(&log_dirs, Box::new(|_| ()));
             let job = ScanJob {
@@ -496,11 +452,7 @@ mod tests {
             assert_eq!(log.steps, []);
             assert_eq!(log.findings[0].code, FindingCode::Unreadable);
             let next = &log.findings[0].next;
-            assert_eq!(
-                next.contains("krescue salvage t-0"),
-                offers_salvage,
-                "{next}"
-            );
+            assert_eq!(next.contains("krescue salvage t-0"), offers_salvage, "{next}");
         }
     }
 

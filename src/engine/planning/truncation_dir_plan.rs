@@ -7,9 +7,7 @@
 use crate::engine::read::dir_facts::DirFacts;
 use crate::format::file_name::DirName;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::plan::{
-    CheckpointEntry, HandOver, LogDirPlan, LoweredCheckpoints, PartitionPlan, StopState, Verdict,
-};
+use crate::plan::{CheckpointEntry, HandOver, LogDirPlan, LoweredCheckpoints, PartitionPlan, StopState, Verdict};
 use crate::terms::{Offset, TopicPartition};
 
 /// The parts of a truncation that affect checkpoints.
@@ -43,18 +41,10 @@ pub(in crate::engine) fn truncation_dir_plan(
         .filter(|points| lowered.as_ref() != Some(points));
     let lowered = LoweredCheckpoints {
         recovery_points: lowered,
-        high_watermarks: changed(&facts.high_watermarks, &cuts, |cut, known| {
-            Some(known?.min(cut.offset))
-        }),
+        high_watermarks: changed(&facts.high_watermarks, &cuts, |cut, known| Some(known?.min(cut.offset))),
         cleaner_offsets: changed(&facts.cleaner_offsets, &cuts, |cut, known| {
             let is_lowered = cut.is_compact && cut.offset < cut.active_base_before;
-            known.map(|known| {
-                if is_lowered {
-                    known.min(cut.active_base)
-                } else {
-                    known
-                }
-            })
+            known.map(|known| if is_lowered { known.min(cut.active_base) } else { known })
         }),
     };
     LogDirPlan {
@@ -99,10 +89,7 @@ fn changed(
     let mut entries: Vec<CheckpointEntry> = existing
         .entries()
         .iter()
-        .map(|(topic_partition, offset)| CheckpointEntry {
-            topic_partition: topic_partition.clone(),
-            offset: *offset,
-        })
+        .map(|(topic_partition, offset)| CheckpointEntry { topic_partition: topic_partition.clone(), offset: *offset })
         .collect();
     let mut is_changed = false;
     for (partition, cut) in cuts {
@@ -112,10 +99,7 @@ fn changed(
         };
         is_changed = true;
         entries.retain(|entry| entry.topic_partition != *partition);
-        entries.push(CheckpointEntry {
-            topic_partition: partition.clone(),
-            offset,
-        });
+        entries.push(CheckpointEntry { topic_partition: partition.clone(), offset });
     }
     is_changed.then_some(entries)
 }
@@ -124,33 +108,19 @@ fn changed(
 mod tests {
     use super::*;
 
-    const CUT: Cut = Cut {
-        offset: Offset(50),
-        active_base: Offset(40),
-        active_base_before: Offset(80),
-        is_compact: true,
-    };
+    const CUT: Cut =
+        Cut { offset: Offset(50), active_base: Offset(40), active_base_before: Offset(80), is_compact: true };
 
     #[test]
     fn only_truncated_partitions_are_lowered_and_no_entry_is_added() {
         let checkpoint = OffsetCheckpoint::parse(b"0\n3\na 0 90\nb 0 90\nc 0 10\n").unwrap();
         let cuts = ["a", "c", "d"].map(|topic| (TopicPartition::new(topic, 0), CUT));
-        let lowered = changed(&checkpoint, &cuts, |cut, known| {
-            Some(known?.min(cut.offset))
-        });
-        let mut told: Vec<String> = lowered
-            .unwrap()
-            .iter()
-            .map(|entry| format!("{} {}", entry.topic_partition, entry.offset))
-            .collect();
+        let lowered = changed(&checkpoint, &cuts, |cut, known| Some(known?.min(cut.offset)));
+        let mut told: Vec<String> =
+            lowered.unwrap().iter().map(|entry| format!("{} {}", entry.topic_partition, entry.offset)).collect();
         told.sort();
         assert_eq!(told, ["a-0 50", "b-0 90", "c-0 10"]);
         let cuts = [(TopicPartition::new("c", 0), CUT)];
-        assert_eq!(
-            changed(&checkpoint, &cuts, |cut, known| Some(
-                known?.min(cut.offset)
-            )),
-            None
-        );
+        assert_eq!(changed(&checkpoint, &cuts, |cut, known| Some(known?.min(cut.offset))), None);
     }
 }

@@ -25,8 +25,8 @@ use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, RECOVERY_POINT_CHECKPOINT}
 use crate::format::quantity::size_text;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{
-    Content, DirUndo, FileStamp, HandOver, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan,
-    Repair, SavedFile, Step, StepAction, StopState, Verdict,
+    Content, DirUndo, FileStamp, HandOver, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Repair, SavedFile,
+    Step, StepAction, StopState, Verdict,
 };
 use crate::terms::{Timestamp, shell};
 
@@ -36,13 +36,7 @@ pub fn plan_undo(state_dir: &Path, prefix: &str, now: Timestamp) -> Result<Draft
     let stored = PlanStore::new(state_dir).find(prefix)?;
     let journal = JournalContents::read(state_dir, &stored.hash)?;
     let journal = can_undo(&stored, journal)?;
-    let undo = Undo {
-        storage: &RealStorage,
-        state_dir,
-        plan: &stored.plan,
-        hash: &stored.hash,
-        journal: &journal,
-    };
+    let undo = Undo { storage: &RealStorage, state_dir, plan: &stored.plan, hash: &stored.hash, journal: &journal };
     let log_dirs = undo.log_dirs()?;
     let plan = RecoveryPlan {
         hand_over: HandOver::None,
@@ -54,41 +48,23 @@ pub fn plan_undo(state_dir: &Path, prefix: &str, now: Timestamp) -> Result<Draft
     };
     let is_empty = |dir: &LogDirPlan| {
         !dir.removes_marker
-            && dir
-                .undo
-                .as_ref()
-                .is_none_or(|undo| *undo == DirUndo::default())
+            && dir.undo.as_ref().is_none_or(|undo| *undo == DirUndo::default())
             && dir.partitions.iter().all(|log| log.steps.is_empty())
     };
     let is_guarded = MetadataLog::of(&RealStorage, &plan).is_some_and(|log| log.is_guarded());
     if plan.log_dirs.iter().all(is_empty) && !is_guarded {
-        return Err(
-            undo.refused("the log dirs are already in their state from before the plan".to_owned())
-        );
+        return Err(undo.refused("the log dirs are already in their state from before the plan".to_owned()));
     }
     tracing::trace!(target: "engine", undoes = %stored.hash, "Planned an undo");
-    Ok(DraftPlan {
-        plan,
-        staging: None,
-    })
+    Ok(DraftPlan { plan, staging: None })
 }
 
 /// Returns the journal, or an error if the plan or its journal rules out an undo.
-fn can_undo(
-    stored: &StoredPlan,
-    journal: Option<JournalContents>,
-) -> Result<JournalContents, EngineError> {
-    let refused = |cause: String| {
-        Err(EngineError::CannotUndo {
-            plan: stored.hash.clone(),
-            cause,
-        })
-    };
+fn can_undo(stored: &StoredPlan, journal: Option<JournalContents>) -> Result<JournalContents, EngineError> {
+    let refused = |cause: String| Err(EngineError::CannotUndo { plan: stored.hash.clone(), cause });
     if let Some(undone) = &stored.plan.undoes {
         let undone = undone.get(..8).unwrap_or(undone);
-        return refused(format!(
-            "it is itself the undo of plan {undone}: create that plan again instead"
-        ));
+        return refused(format!("it is itself the undo of plan {undone}: create that plan again instead"));
     }
     if let Some(evacuation) = stored.plan.evacuation() {
         let source = evacuation.source.path.display();
@@ -134,23 +110,17 @@ struct Undo<'a> {
 
 impl Undo<'_> {
     fn refused(&self, cause: String) -> EngineError {
-        EngineError::CannotUndo {
-            plan: self.hash.to_owned(),
-            cause,
-        }
+        EngineError::CannotUndo { plan: self.hash.to_owned(), cause }
     }
 
     fn changed_since_apply(&self, error: StampError) -> EngineError {
         match error {
             StampError::Disk(error) if error.is_not_found() => self.refused(error.message()),
             StampError::Disk(error) => error.into(),
-            StampError::Stale { path, change } => self.refused(format!(
-                "{} {change} since the plan was applied",
-                path.display()
-            )),
-            StampError::Changed(change) => {
-                self.refused(format!("{change} since the plan was applied"))
+            StampError::Stale { path, change } => {
+                self.refused(format!("{} {change} since the plan was applied", path.display()))
             }
+            StampError::Changed(change) => self.refused(format!("{change} since the plan was applied")),
         }
     }
 
@@ -163,22 +133,11 @@ impl Undo<'_> {
 
     fn log_dir(&self, dir: &LogDirPlan) -> Result<LogDirPlan, EngineError> {
         if self.plan.is_outside_only() {
-            let partitions = dir
-                .partitions
-                .iter()
-                .map(|it| self.log(dir, it))
-                .collect::<Result<_, _>>()?;
-            return Ok(LogDirPlan {
-                partitions,
-                ..dir.clone()
-            });
+            let partitions = dir.partitions.iter().map(|it| self.log(dir, it)).collect::<Result<_, _>>()?;
+            return Ok(LogDirPlan { partitions, ..dir.clone() });
         }
         let listing = LogDirListing::read(self.storage, &dir.path)?;
-        let planned: BTreeSet<&str> = dir
-            .partitions
-            .iter()
-            .map(|log| log.dir_name.as_str())
-            .collect();
+        let planned: BTreeSet<&str> = dir.partitions.iter().map(|log| log.dir_name.as_str()).collect();
         let known = |name: &str| planned.contains(name) || is_new_name(dir, name);
         check_names(&listing, known).map_err(|error| self.changed_since_apply(error))?;
         let notes = self.journal.dirs.get(&dir.path);
@@ -190,8 +149,7 @@ impl Undo<'_> {
         for name in crate::engine::read::dir_facts::STAMPED {
             if name != CLEAN_SHUTDOWN_MARKER {
                 let step = self.checkpoint(dir, &listing, notes, name);
-                undo.checkpoints
-                    .extend(step.map_err(|error| self.changed_since_apply(error))?);
+                undo.checkpoints.extend(step.map_err(|error| self.changed_since_apply(error))?);
             }
         }
         let planned = stamp_of(&dir.stamps, CLEAN_SHUTDOWN_MARKER);
@@ -203,25 +161,14 @@ impl Undo<'_> {
                 Some(now) if now.len == 0 && dir.empties_marker() => false,
                 Some(now) if dir.hand_over == HandOver::Clean && now.len == 0 => true,
                 _ => {
-                    let how = if now.is_some() {
-                        "was created"
-                    } else {
-                        "was deleted"
-                    };
-                    return Err(self.changed_since_apply(changed(
-                        &dir.path,
-                        CLEAN_SHUTDOWN_MARKER,
-                        how,
-                    )));
+                    let how = if now.is_some() { "was created" } else { "was deleted" };
+                    return Err(self.changed_since_apply(changed(&dir.path, CLEAN_SHUTDOWN_MARKER, how)));
                 }
             };
             if let Some(mut kept) = notes.and_then(|notes| notes.backups.marker.clone()) {
                 let restore = |kept, replaces| {
                     let kept = Box::new(kept);
-                    self.step(
-                        CLEAN_SHUTDOWN_MARKER,
-                        StepAction::Restore { kept, replaces },
-                    )
+                    self.step(CLEAN_SHUTDOWN_MARKER, StepAction::Restore { kept, replaces })
                 };
                 if kept.len > 0 && self.is_shortened_since(&dir.path)? {
                     kept = emptied(&kept);
@@ -234,15 +181,12 @@ impl Undo<'_> {
                 }
             }
         }
-        undo.mends = applied_repairs(self.storage, dir)
-            .filter_map(Repair::inverse)
-            .collect();
+        undo.mends = applied_repairs(self.storage, dir).filter_map(Repair::inverse).collect();
         undo.mends.reverse();
         if dir.lowered.is_some() {
             let is_points = |step: &Step| step.file == RECOVERY_POINT_CHECKPOINT;
             let points = undo.checkpoints.iter().position(is_points);
-            undo.late
-                .extend(points.map(|at| undo.checkpoints.remove(at)));
+            undo.late.extend(points.map(|at| undo.checkpoints.remove(at)));
             undo.late.extend(undo.marker.take());
         }
         Ok(LogDirPlan {
@@ -266,14 +210,10 @@ impl Undo<'_> {
                 return Ok(false);
             }
             let dirs = PlanStore::new(self.state_dir).find(hash)?.plan.log_dirs;
-            Ok(dirs
-                .iter()
-                .any(|it| it.path == log_dir && it.shortens_replica()))
+            Ok(dirs.iter().any(|it| it.path == log_dir && it.shortens_replica()))
         };
         let hashes = journal_hashes(self.state_dir)?;
-        Ok(hashes
-            .iter()
-            .any(|it| it != self.hash && shortens(it).unwrap_or(true)))
+        Ok(hashes.iter().any(|it| it != self.hash && shortens(it).unwrap_or(true)))
     }
 
     /// Returns the step that restores a checkpoint; `None` if it is unchanged.
@@ -294,27 +234,19 @@ impl Undo<'_> {
             .filter(|checkpoint| checkpoint.name == name)
             .collect();
         let (Some(now), Some(first)) = (now, written.first()) else {
-            let how = if now.is_some() {
-                "was modified"
-            } else {
-                "was deleted"
-            };
+            let how = if now.is_some() { "was modified" } else { "was deleted" };
             return Err(changed(&dir.path, name, how));
         };
         let path = dir.path.join(name);
         let mut is_ours = false;
         for written in &written {
-            is_ours |= now.len == written.len
-                && is_content(self.storage, &path, now.len, &written.sha256)?;
+            is_ours |= now.len == written.len && is_content(self.storage, &path, now.len, &written.sha256)?;
         }
         if !is_ours {
             return Err(changed(&dir.path, name, "was modified"));
         }
         let action = match first.kept.clone() {
-            Some(kept) => StepAction::Restore {
-                kept: Box::new(kept),
-                replaces: Some(now.len),
-            },
+            Some(kept) => StepAction::Restore { kept: Box::new(kept), replaces: Some(now.len) },
             None => StepAction::Remove { len: now.len },
         };
         Ok(Some(self.step(name, action)))
@@ -335,9 +267,7 @@ impl Undo<'_> {
                 final_stamps: notes.and_then(|notes| notes.final_stamps.as_deref()),
                 identity: Identity::OrCopy,
             };
-            let done = applied_steps
-                .done()
-                .map_err(|error| self.changed_since_apply(error))?;
+            let done = applied_steps.done().map_err(|error| self.changed_since_apply(error))?;
             // Steps that needed no sync between them need none in reverse either.
             let mut after_sync = true;
             for (number, step) in log.steps.iter().enumerate().rev() {
@@ -347,28 +277,20 @@ impl Undo<'_> {
                 }
                 let kept = kept.and_then(|kept| kept.get(&number));
                 let backwards = self.inverse(step, kept)?;
-                steps.extend(backwards.map(|backwards| Step {
-                    after_sync,
-                    ..backwards
-                }));
+                steps.extend(backwards.map(|backwards| Step { after_sync, ..backwards }));
                 after_sync = step.after_sync;
             }
             let mut listed = list_log(self.storage, &path)?;
             listed.retain(|entry| log.owns(&entry.name));
             let temps = listed.iter().filter(|entry| is_temp_file(entry));
-            steps.splice(
-                0..0,
-                temps.map(|temp| remove_temp_step(&stamp(&temp.name, &temp.stat))),
-            );
+            steps.splice(0..0, temps.map(|temp| remove_temp_step(&stamp(&temp.name, &temp.stat))));
             now = stamps_of(&listed);
         }
         Ok(PartitionPlan {
             verdict: match &log.verdict {
                 _ if !steps.is_empty() => Verdict::TakeBack,
                 verdict if verdict.reaches_end() => Verdict::Nothing,
-                _ => Verdict::Skipped {
-                    why: "not changed by that plan".to_owned(),
-                },
+                _ => Verdict::Skipped { why: "not changed by that plan".to_owned() },
             },
             findings: unrestorable(log, &steps),
             steps,
@@ -382,14 +304,10 @@ impl Undo<'_> {
     /// Returns the inverse of a step; `None` if it needs none, such as the removal of a temporary file.
     fn inverse(&self, step: &Step, kept: Option<&SavedFile>) -> Result<Option<Step>, EngineError> {
         let needed = || {
-            let original = kept
-                .and_then(|it| it.path.as_deref())
-                .filter(|it| is_original(it));
+            let original = kept.and_then(|it| it.path.as_deref()).filter(|it| is_original(it));
             if let Some(path) = original.filter(|it| self.storage.stat(it).is_err()) {
                 let (file, path) = (&step.file, path.display());
-                return Err(self.refused(format!(
-                    "{file} had bad sectors, and its only backup {path} is gone"
-                )));
+                return Err(self.refused(format!("{file} had bad sectors, and its only backup {path} is gone")));
             }
             let kept = kept.cloned().map(Box::new);
             kept.ok_or_else(|| self.refused(format!("there is no backup of {}", step.file)))
@@ -398,37 +316,19 @@ impl Undo<'_> {
             StepAction::Remove { .. } if step.file.ends_with(TEMP_SUFFIX) => {
                 return Ok(None);
             }
-            StepAction::Remove { .. } => StepAction::Restore {
-                kept: needed()?,
-                replaces: None,
-            },
-            StepAction::SetLen { from, to } => StepAction::Append {
-                from: *to,
-                to: *from,
-                kept: needed()?,
-            },
-            StepAction::Write {
-                content: Content { len, .. },
-                replaces,
-            }
+            StepAction::Remove { .. } => StepAction::Restore { kept: needed()?, replaces: None },
+            StepAction::SetLen { from, to } => StepAction::Append { from: *to, to: *from, kept: needed()? },
+            StepAction::Write { content: Content { len, .. }, replaces }
             | StepAction::CopyPart { len, replaces, .. }
             | StepAction::Allocate { len, replaces } => match replaces {
                 None => StepAction::Remove { len: *len },
-                Some(_) => StepAction::Restore {
-                    kept: needed()?,
-                    replaces: Some(*len),
-                },
+                Some(_) => StepAction::Restore { kept: needed()?, replaces: Some(*len) },
             },
             StepAction::Rename { to } => {
-                let action = StepAction::Rename {
-                    to: step.file.clone(),
-                };
+                let action = StepAction::Rename { to: step.file.clone() };
                 return Ok(Some(self.step(to, action)));
             }
-            StepAction::SetOwner { from, to } => StepAction::SetOwner {
-                from: to.clone(),
-                to: from.clone(),
-            },
+            StepAction::SetOwner { from, to } => StepAction::SetOwner { from: to.clone(), to: from.clone() },
             // An undo recreates a removed directory without a step. Undos and moves are never undone.
             StepAction::RemoveDir
             | StepAction::Restore { .. }
@@ -445,10 +345,7 @@ impl Undo<'_> {
             action,
             quarantine: Quarantine::Regenerable,
             after_sync: true,
-            reason: format!(
-                "restore the state before plan {}",
-                self.hash.get(..8).unwrap_or(self.hash)
-            ),
+            reason: format!("restore the state before plan {}", self.hash.get(..8).unwrap_or(self.hash)),
         }
     }
 }
@@ -463,7 +360,9 @@ fn unrestorable(log: &PartitionPlan, steps: &[Step]) -> Vec<Finding> {
         let bytes: u64 = rewrite.unreadable.iter().map(|it| it.end - it.start).sum();
         let size = size_text(bytes);
         let text = match kept.sha256 {
-            Some(_) => format!("The undo cannot restore {size} of this segment. They were unreadable, so the backup has zeros there."),
+            Some(_) => format!(
+                "The undo cannot restore {size} of this segment. They were unreadable, so the backup has zeros there."
+            ),
             None => format!("The undo puts the original file back, of which {size} could not be read."),
         };
         (bytes > 0).then(|| Finding::new(FindingCode::SalvageEffect, Severity::Warning, text).file(&step.file))
@@ -473,13 +372,7 @@ fn unrestorable(log: &PartitionPlan, steps: &[Step]) -> Vec<Finding> {
 
 /// Returns a saved marker without its broker epoch.
 fn emptied(marker: &SavedFile) -> SavedFile {
-    SavedFile {
-        path: None,
-        len: 0,
-        hole: 0,
-        sha256: None,
-        ..marker.clone()
-    }
+    SavedFile { path: None, len: 0, hole: 0, sha256: None, ..marker.clone() }
 }
 
 fn stamp_of<'a>(stamps: &'a [FileStamp], name: &str) -> Option<&'a FileStamp> {

@@ -74,29 +74,16 @@ pub(crate) struct PassDir {
 impl PassDir {
     /// Lists the partitions that Kafka would recover.
     pub(crate) fn list(path: &Path) -> Self {
-        let mut dir = Self {
-            path: path.to_owned(),
-            ..Self::default()
-        };
+        let mut dir = Self { path: path.to_owned(), ..Self::default() };
         match DirFacts::read(&RealStorage, path) {
             Err(error) => dir.failure = Some(PassFailure::Unreadable(error.message())),
-            Ok(DirFacts {
-                unreadable: Some(cause),
-                ..
-            }) => dir.failure = Some(PassFailure::Unreadable(cause)),
+            Ok(DirFacts { unreadable: Some(cause), .. }) => dir.failure = Some(PassFailure::Unreadable(cause)),
             Ok(facts) => {
-                for it in facts
-                    .listing
-                    .sub_dirs()
-                    .filter(|it| !it.parsed.is_cluster_metadata())
-                {
+                for it in facts.listing.sub_dirs().filter(|it| !it.parsed.is_cluster_metadata()) {
                     if let DirName::Normal(partition) | DirName::Future(partition) = it.parsed {
                         dir.partitions.push(PassPartition {
                             dir_name: it.name,
-                            recovery_point: facts
-                                .recovery_points
-                                .get(&partition)
-                                .unwrap_or(Offset(0)),
+                            recovery_point: facts.recovery_points.get(&partition).unwrap_or(Offset(0)),
                             topic: partition.topic,
                         });
                     }
@@ -143,11 +130,7 @@ impl Prescanner {
     }
 
     /// Makes one pass. If it is stopped, it saves what it has read and returns `None`.
-    pub(crate) fn pass(
-        &mut self,
-        mut dirs: Vec<PassDir>,
-        configs: &TopicConfigs,
-    ) -> Option<PassOutcome> {
+    pub(crate) fn pass(&mut self, mut dirs: Vec<PassDir>, configs: &TopicConfigs) -> Option<PassOutcome> {
         let mut outcome = PassOutcome::default();
         let mut saved_at = Instant::now();
         for index in 0..dirs.len() {
@@ -166,13 +149,10 @@ impl Prescanner {
                         outcome.scanned_bytes += bytes;
                     }
                     Err(error) => {
-                        dir.failure
-                            .get_or_insert_with(|| PassFailure::Unreadable(error.message()));
+                        dir.failure.get_or_insert_with(|| PassFailure::Unreadable(error.message()));
                     }
                 }
-                if self.scans.pending_bytes() > MAX_PENDING_BYTES
-                    || saved_at.elapsed() > MAX_PENDING_TIME
-                {
+                if self.scans.pending_bytes() > MAX_PENDING_BYTES || saved_at.elapsed() > MAX_PENDING_TIME {
                     outcome.sync_time += self.save(&mut dirs);
                     saved_at = Instant::now();
                 }
@@ -182,33 +162,21 @@ impl Prescanner {
         if self.rate_limit.is_stopped() {
             return None;
         }
-        let is_unreadable = |dir: &PassDir| {
-            matches!(
-                dir.failure,
-                Some(PassFailure::Unreadable(_) | PassFailure::StateUntrusted(_))
-            )
-        };
+        let is_unreadable =
+            |dir: &PassDir| matches!(dir.failure, Some(PassFailure::Unreadable(_) | PassFailure::StateUntrusted(_)));
         let prunes = !dirs.iter().any(is_unreadable) || self.pruned_at.elapsed() > KEEP_UNREADABLE;
         self.scans.end_pass(prunes);
         if prunes {
             self.pruned_at = Instant::now();
         }
         let unscanned = dirs.iter().map(|dir| {
-            matches!(
-                dir.failure,
-                None | Some(PassFailure::StateFull | PassFailure::StateUnwritable(_))
-            )
-            .then(|| self.scans.unscanned_bytes(&dir.path))
+            matches!(dir.failure, None | Some(PassFailure::StateFull | PassFailure::StateUnwritable(_)))
+                .then(|| self.scans.unscanned_bytes(&dir.path))
         });
         outcome.unscanned_bytes = unscanned.sum();
-        outcome.failures = dirs
-            .into_iter()
-            .filter_map(|it| Some((it.path, it.failure?)))
-            .collect();
+        outcome.failures = dirs.into_iter().filter_map(|it| Some((it.path, it.failure?))).collect();
         let corrupt = self.scans.corrupt_partitions().into_iter();
-        outcome.failures.extend(
-            corrupt.filter_map(|it| Some((it.parent()?.to_owned(), PassFailure::Corrupt(it)))),
-        );
+        outcome.failures.extend(corrupt.filter_map(|it| Some((it.parent()?.to_owned(), PassFailure::Corrupt(it)))));
         Some(outcome)
     }
 
@@ -224,8 +192,7 @@ impl Prescanner {
             match self.volumes.open(&dir.path) {
                 Ok(device) => {
                     if (self.has_disk_errors)(&dir.path) {
-                        self.volumes
-                            .fail(device, "the kernel has reported I/O errors".to_owned());
+                        self.volumes.fail(device, "the kernel has reported I/O errors".to_owned());
                     }
                     dir.device = Some(device);
                 }
@@ -253,11 +220,7 @@ impl Prescanner {
         let path = dir.path.join(&partition.dir_name);
         let limits = configs(&partition.topic).limits();
         let rate_limit = &self.rate_limit;
-        match self
-            .scans
-            .read(&path, partition.recovery_point, limits, rate_limit, &|| {
-                rate_limit.is_stopped()
-            }) {
+        match self.scans.read(&path, partition.recovery_point, limits, rate_limit, &|| rate_limit.is_stopped()) {
             // A saturated disk can be slow enough to count as hung, and has lost nothing.
             Err(error) if error.is_disk_failure() && !error.is_hang() => {
                 self.volumes.fail(device, error.message());
@@ -270,10 +233,7 @@ impl Prescanner {
     /// Syncs each volume that was read, and saves the scans. Returns the time that those syncs took.
     fn save(&mut self, dirs: &mut [PassDir]) -> Duration {
         let started = Instant::now();
-        let devices: BTreeSet<u64> = dirs
-            .iter()
-            .filter_map(|it| self.healthy_device(it))
-            .collect();
+        let devices: BTreeSet<u64> = dirs.iter().filter_map(|it| self.healthy_device(it)).collect();
         for device in devices {
             self.sync(device, dirs);
         }

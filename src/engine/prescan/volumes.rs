@@ -26,10 +26,7 @@ pub(super) struct SyncedVolumes {
 
 impl SyncedVolumes {
     pub(super) fn new(state_dir: &Path) -> Self {
-        Self {
-            state_dir: state_dir.to_owned(),
-            by_device: BTreeMap::new(),
-        }
+        Self { state_dir: state_dir.to_owned(), by_device: BTreeMap::new() }
     }
 
     /// Opens the volume of `dir` unless it is open, and returns its device.
@@ -37,16 +34,10 @@ impl SyncedVolumes {
         let device = RealStorage.stat(dir)?.device;
         if let Entry::Vacant(entry) = self.by_device.entry(device) {
             let handle = VolumeSync::open(dir, device)?;
-            let marker = self
-                .state_dir
-                .join(format!("disk-error-{device}-{}", handle.cache_identity()));
+            let marker = self.state_dir.join(format!("disk-error-{device}-{}", handle.cache_identity()));
             let error = (marker.try_exists().ok() != Some(false))
                 .then(|| format!("an earlier run recorded it in {}", marker.display()));
-            entry.insert(SyncedVolume {
-                handle,
-                marker,
-                error,
-            });
+            entry.insert(SyncedVolume { handle, marker, error });
         }
         Ok(device)
     }

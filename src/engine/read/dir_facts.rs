@@ -8,8 +8,8 @@ use crate::disk::{DiskError, LogDirListing, Storage, Volume};
 use crate::engine::read::file_stamp::stamp;
 use crate::format::checkpoint::CheckpointFailure;
 use crate::format::file_name::{
-    CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT,
-    LOG_START_CHECKPOINT, META_PROPERTIES, RECOVERY_POINT_CHECKPOINT,
+    CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
+    META_PROPERTIES, RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{Finding, FindingCode, Severity};
@@ -98,8 +98,7 @@ impl DirFacts {
         facts.read_checkpoints(storage);
         // A malformed checkpoint lacks every partition.
         if facts.findings.is_empty() {
-            facts.superseded =
-                superseded_watermarks(storage, &facts.listing, &facts.recovery_points, recreated);
+            facts.superseded = superseded_watermarks(storage, &facts.listing, &facts.recovery_points, recreated);
         }
         facts.check_entry_names(storage);
         Ok(facts)
@@ -112,11 +111,7 @@ impl DirFacts {
 
     fn of_listing(listing: LogDirListing) -> Self {
         let path = &listing.path;
-        let stop = if listing.has_marker() {
-            StopState::Clean
-        } else {
-            StopState::Unclean
-        };
+        let stop = if listing.has_marker() { StopState::Clean } else { StopState::Unclean };
         Self {
             path: path.clone(),
             stop,
@@ -149,20 +144,21 @@ impl DirFacts {
             "Restore the file from its .tmp copy if that is intact. Otherwise delete it.",
         );
         let high_watermarks = self.checkpoint(storage, HIGH_WATERMARK_CHECKPOINT);
-        self.high_watermarks =
-            high_watermarks.unwrap_or_else(|problem| {
-                self.findings.push(
+        self.high_watermarks = high_watermarks.unwrap_or_else(|problem| {
+            self.findings.push(
                 problem
                     .finding(
                         HIGH_WATERMARK_CHECKPOINT,
                         "The log dir goes offline when its first partition is assigned",
                         "Partitions stay unassigned although the broker appears to have started",
                     )
-                    .next("Delete the file before you start the broker. High watermarks then start \
-                         at 0 until the leaders update them."),
+                    .next(
+                        "Delete the file before you start the broker. High watermarks then start \
+                         at 0 until the leaders update them.",
+                    ),
             );
-                OffsetCheckpoint::default()
-            });
+            OffsetCheckpoint::default()
+        });
         let cleaner_offsets = self.checkpoint(storage, CLEANER_CHECKPOINT);
         self.cleaner_offsets = cleaner_offsets.unwrap_or_else(|problem| {
             self.findings.push(
@@ -182,21 +178,14 @@ impl DirFacts {
     }
 
     /// Reads a checkpoint that affects the recovery of every partition.
-    fn required_checkpoint(
-        &mut self,
-        storage: &dyn Storage,
-        name: &str,
-        effect: &str,
-        next: &str,
-    ) -> OffsetCheckpoint {
+    fn required_checkpoint(&mut self, storage: &dyn Storage, name: &str, effect: &str, next: &str) -> OffsetCheckpoint {
         match self.checkpoint(storage, name) {
             Ok(checkpoint) => return checkpoint,
             Err(Problem::Unreadable(cause)) => self.unreadable = Some(cause),
             Err(problem @ Problem::Malformed { .. }) => {
                 self.checkpoint_io_error |= problem.takes_offline();
                 let offline = format!("{effect}, then the log dir goes offline");
-                self.findings
-                    .push(problem.finding(name, &offline, effect).next(next));
+                self.findings.push(problem.finding(name, &offline, effect).next(next));
             }
         }
         OffsetCheckpoint::default()
@@ -231,27 +220,17 @@ impl DirFacts {
             );
         } else if !self.listing.has_meta_properties() {
             findings.push(
-                log_dir(
-                    Severity::Warning,
-                    "meta.properties is missing. A KRaft broker will not start.".to_owned(),
-                )
-                .next("Check that this is the right directory and that its volume is mounted."),
+                log_dir(Severity::Warning, "meta.properties is missing. A KRaft broker will not start.".to_owned())
+                    .next("Check that this is the right directory and that its volume is mounted."),
             );
-        } else if self
-            .listing
-            .file(META_PROPERTIES)
-            .is_some_and(|stat| stat.len == 0)
-        {
+        } else if self.listing.file(META_PROPERTIES).is_some_and(|stat| stat.len == 0) {
             findings.push(
-                log_dir(
-                    Severity::Fatal,
-                    "meta.properties is empty. The broker will not start.".to_owned(),
-                )
-                .file(META_PROPERTIES)
-                .next(
-                    "Restore the file from another log dir of this broker, with this dir's \
+                log_dir(Severity::Fatal, "meta.properties is empty. The broker will not start.".to_owned())
+                    .file(META_PROPERTIES)
+                    .next(
+                        "Restore the file from another log dir of this broker, with this dir's \
                      directory.id.",
-                ),
+                    ),
             );
         }
         for dir in self.listing.sub_dirs() {
@@ -296,64 +275,37 @@ fn invalid_dir_advice(storage: &dyn Storage, dir: &Path) -> &'static str {
 
 /// The reason why a checkpoint is unusable.
 enum Problem {
-    Malformed {
-        text: String,
-        failure: CheckpointFailure,
-    },
+    Malformed { text: String, failure: CheckpointFailure },
     Unreadable(String),
 }
 
 impl Problem {
     fn takes_offline(&self) -> bool {
-        matches!(
-            self,
-            Self::Malformed {
-                failure: CheckpointFailure::Io,
-                ..
-            }
-        )
+        matches!(self, Self::Malformed { failure: CheckpointFailure::Io, .. })
     }
 
     fn finding(&self, name: &str, if_io: &str, if_number: &str) -> Finding {
         match self {
             Self::Malformed { text, .. } => {
-                let effect = if self.takes_offline() {
-                    if_io
-                } else {
-                    if_number
-                };
-                Finding::new(
-                    FindingCode::CheckpointMalformed,
-                    Severity::Fatal,
-                    format!("{text}. {effect}."),
-                )
-                .file(name)
+                let effect = if self.takes_offline() { if_io } else { if_number };
+                Finding::new(FindingCode::CheckpointMalformed, Severity::Fatal, format!("{text}. {effect}.")).file(name)
             }
-            Self::Unreadable(cause) => {
-                Finding::new(FindingCode::Unreadable, Severity::Fatal, cause.clone()).file(name)
-            }
+            Self::Unreadable(cause) => Finding::new(FindingCode::Unreadable, Severity::Fatal, cause.clone()).file(name),
         }
     }
 }
 
 /// Reads a whole file of at most `limit` bytes.
-pub(in crate::engine) fn read_whole(
-    storage: &dyn Storage,
-    path: &Path,
-    limit: u64,
-) -> Result<Vec<u8>, DiskError> {
+pub(in crate::engine) fn read_whole(storage: &dyn Storage, path: &Path, limit: u64) -> Result<Vec<u8>, DiskError> {
     use crate::disk::DiskAction::Read;
     let file = storage.open(path)?;
     let error = |source| DiskError::new(Read, path, source);
     let len = file.opened_len().map_err(error)?;
-    let size = usize::try_from(len)
-        .ok()
-        .filter(|_| len <= limit)
-        .ok_or_else(|| {
-            let limit = limits::Limit(usize::try_from(limit).unwrap_or(usize::MAX));
-            let text = format!("{len} bytes exceed the limit of {limit} for this kind of file");
-            DiskError::new(Read, path, std::io::Error::other(text))
-        })?;
+    let size = usize::try_from(len).ok().filter(|_| len <= limit).ok_or_else(|| {
+        let limit = limits::Limit(usize::try_from(limit).unwrap_or(usize::MAX));
+        let text = format!("{len} bytes exceed the limit of {limit} for this kind of file");
+        DiskError::new(Read, path, std::io::Error::other(text))
+    })?;
     let mut bytes = vec![0; size];
     let read = file.fill(&mut bytes, 0).map_err(error)?;
     bytes.truncate(read);
@@ -362,10 +314,7 @@ pub(in crate::engine) fn read_whole(
 
 /// Returns the stamps of the files in [`STAMPED`] that exist.
 pub(in crate::engine) fn stamps(listing: &LogDirListing) -> Vec<FileStamp> {
-    STAMPED
-        .iter()
-        .filter_map(|name| Some(stamp(*name, listing.entry(name)?)))
-        .collect()
+    STAMPED.iter().filter_map(|name| Some(stamp(*name, listing.entry(name)?))).collect()
 }
 
 #[cfg(test)]
@@ -383,11 +332,7 @@ mod tests {
     }
 
     fn codes(facts: &DirFacts) -> Vec<(FindingCode, Option<&str>)> {
-        facts
-            .findings
-            .iter()
-            .map(|finding| (finding.code, finding.file.as_deref()))
-            .collect()
+        facts.findings.iter().map(|finding| (finding.code, finding.file.as_deref())).collect()
     }
 
     #[test]
@@ -407,27 +352,15 @@ mod tests {
 
     #[test]
     fn a_malformed_recovery_point_checkpoint_counts_as_empty_and_takes_the_dir_offline() {
-        let facts = facts_with(&[
-            (META_PROPERTIES, b"version=1\n"),
-            (RECOVERY_POINT_CHECKPOINT, b"0\n9\nt 0 42\n"),
-        ]);
+        let facts = facts_with(&[(META_PROPERTIES, b"version=1\n"), (RECOVERY_POINT_CHECKPOINT, b"0\n9\nt 0 42\n")]);
         assert!(facts.checkpoint_io_error);
         assert_eq!(facts.recovery_points, OffsetCheckpoint::default());
-        assert_eq!(
-            codes(&facts),
-            [(
-                FindingCode::CheckpointMalformed,
-                Some(RECOVERY_POINT_CHECKPOINT)
-            )]
-        );
+        assert_eq!(codes(&facts), [(FindingCode::CheckpointMalformed, Some(RECOVERY_POINT_CHECKPOINT))]);
     }
 
     #[test]
     fn an_invalid_number_does_not_take_the_dir_offline() {
-        let facts = facts_with(&[
-            (META_PROPERTIES, b"version=1\n"),
-            (RECOVERY_POINT_CHECKPOINT, b"0\n1\nt 0 five\n"),
-        ]);
+        let facts = facts_with(&[(META_PROPERTIES, b"version=1\n"), (RECOVERY_POINT_CHECKPOINT, b"0\n1\nt 0 five\n")]);
         assert!(!facts.checkpoint_io_error);
         assert_eq!(facts.findings.len(), 1);
     }
@@ -448,10 +381,7 @@ mod tests {
         std::fs::write(dir.path().join(META_PROPERTIES), b"version=1\n").unwrap();
         std::fs::create_dir(dir.path().join("lost+found")).unwrap();
         let facts = DirFacts::read(&RealStorage, dir.path()).unwrap();
-        assert_eq!(
-            codes(&facts),
-            [(FindingCode::ForeignName, Some("lost+found"))]
-        );
+        assert_eq!(codes(&facts), [(FindingCode::ForeignName, Some("lost+found"))]);
         assert!(DirFacts::read(&RealStorage, &dir.path().join("none")).is_err());
     }
 }

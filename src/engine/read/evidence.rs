@@ -22,12 +22,7 @@ const DENSITY_SAMPLE: u64 = 256 << 10;
 const SAMPLED_SEGMENTS: usize = 4;
 
 /// Reads the witnesses of the segment `base`. `end` is the offset of the snapshot that follows it.
-pub(super) fn read_witnesses(
-    storage: &dyn Storage,
-    dir: &Path,
-    base: Offset,
-    end: Option<Offset>,
-) -> Witnesses {
+pub(super) fn read_witnesses(storage: &dyn Storage, dir: &Path, base: Offset, end: Option<Offset>) -> Witnesses {
     let read = |offset, kind| {
         let path = dir.join(segment_file_name(offset, kind));
         read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes()).unwrap_or_default()
@@ -40,8 +35,7 @@ pub(super) fn read_witnesses(
     let times = read(base, FileKind::TimeIndex);
     let mut lowest = base;
     let is_valid = |it: &AbortedTxn| {
-        std::mem::replace(&mut lowest, it.last_offset) <= it.last_offset
-            && it.version == txn_index::VERSION
+        std::mem::replace(&mut lowest, it.last_offset) <= it.last_offset && it.version == txn_index::VERSION
     };
     let aborts = read(base, FileKind::TxnIndex);
     let snapshot = end.map(|end| read(end, FileKind::Snapshot));
@@ -59,19 +53,14 @@ pub(super) fn read_witnesses(
 /// Returns the base offsets of the segments of which only an index with entries is left. `files` are names and lengths.
 ///
 /// Kafka renames the indexes with a segment that it deletes or replaces, so an interruption leaves a renamed file.
-pub(in crate::engine) fn leftovers<'a>(
-    files: impl Iterator<Item = (&'a str, u64)>,
-) -> Arc<[Offset]> {
+pub(in crate::engine) fn leftovers<'a>(files: impl Iterator<Item = (&'a str, u64)>) -> Arc<[Offset]> {
     let (mut indexed, mut explained) = (BTreeSet::new(), BTreeSet::new());
     for (name, len) in files {
         match PartitionFile::parse(name) {
             PartitionFile::Segment { offset, kind } if kind.is_index() => {
                 indexed.extend((len > 0).then_some(offset));
             }
-            PartitionFile::Segment {
-                kind: FileKind::Snapshot,
-                ..
-            } => {}
+            PartitionFile::Segment { kind: FileKind::Snapshot, .. } => {}
             _ => explained.extend(leading_offset(name)),
         }
     }
@@ -79,13 +68,8 @@ pub(in crate::engine) fn leftovers<'a>(
 }
 
 /// Checks whether Kafka has just deleted segments before `first`. It trims the leader epochs only afterward.
-pub(in crate::engine) fn is_deleting_before<'a>(
-    mut names: impl Iterator<Item = &'a str>,
-    first: Offset,
-) -> bool {
-    names.any(|it| {
-        it.ends_with(".log.deleted") && leading_offset(it).is_some_and(|base| base < first)
-    })
+pub(in crate::engine) fn is_deleting_before<'a>(mut names: impl Iterator<Item = &'a str>, first: Offset) -> bool {
+    names.any(|it| it.ends_with(".log.deleted") && leading_offset(it).is_some_and(|base| base < first))
 }
 
 /// Returns the offsets that are missing before the `first` segment.
@@ -101,11 +85,7 @@ pub(in crate::engine) fn missing_start(
     let known = log.leftovers.first().copied().into_iter();
     let from = known.chain(listed.map(|it| it.start_offset)).min()?;
     let from = from.max(log_start);
-    (from < first).then_some(OffsetGap {
-        after: from,
-        from,
-        to: first,
-    })
+    (from < first).then_some(OffsetGap { after: from, from, to: first })
 }
 
 /// Checks whether the batches near the gap before the segment `next` show that the log was once compacted.
@@ -119,13 +99,12 @@ pub(in crate::engine) fn was_compacted(
 ) -> bool {
     let at = segments.partition_point(|(base, _)| *base < next);
     let near = segments.iter().enumerate().take(at + SAMPLED_SEGMENTS);
-    near.skip(at.saturating_sub(SAMPLED_SEGMENTS))
-        .any(|(number, &(base, len))| {
-            let path = dir.join(segment_file_name(base, FileKind::Log));
-            let next_base = segments.get(number + 1).map(|it| it.0);
-            let file = SegmentFile::open(storage, &path, len);
-            file.is_ok_and(|mut it| has_compacted_batch(&mut it, (base, len), next_base))
-        })
+    near.skip(at.saturating_sub(SAMPLED_SEGMENTS)).any(|(number, &(base, len))| {
+        let path = dir.join(segment_file_name(base, FileKind::Log));
+        let next_base = segments.get(number + 1).map(|it| it.0);
+        let file = SegmentFile::open(storage, &path, len);
+        file.is_ok_and(|mut it| has_compacted_batch(&mut it, (base, len), next_base))
+    })
 }
 
 /// Checks whether an earlier compaction explains the gap after the offset `from`: no index names an offset in it.
@@ -136,26 +115,16 @@ pub(in crate::engine) fn is_compaction_gap(
     leftovers: &Arc<[Offset]>,
     from: Offset,
 ) -> bool {
-    let before = segments
-        .partition_point(|(base, _)| *base <= from)
-        .checked_sub(1);
+    let before = segments.partition_point(|(base, _)| *base <= from).checked_sub(1);
     let Some(around @ [_, (next, _), ..]) = before.and_then(|at| segments.get(at..)) else {
         return false;
     };
-    let log = SegmentContext {
-        leftovers: Arc::clone(leftovers),
-        ..SegmentContext::default()
-    };
-    !segment_context(storage, dir, around, &log).names_offset_from(from)
-        && was_compacted(storage, dir, segments, *next)
+    let log = SegmentContext { leftovers: Arc::clone(leftovers), ..SegmentContext::default() };
+    !segment_context(storage, dir, around, &log).names_offset_from(from) && was_compacted(storage, dir, segments, *next)
 }
 
 /// Checks the start of a segment. A wrong base offset leaves a gap too, but also an overlap.
-fn has_compacted_batch(
-    file: &mut SegmentFile,
-    (base, len): (Offset, u64),
-    next_base: Option<Offset>,
-) -> bool {
+fn has_compacted_batch(file: &mut SegmentFile, (base, len): (Offset, u64), next_base: Option<Offset>) -> bool {
     let (mut position, mut end, mut has_sign) = (0, None, false);
     while position < DENSITY_SAMPLE
         && let Some(header) = valid_at(file, position, len)

@@ -46,9 +46,8 @@ pub(in crate::engine) fn is_zeros(
     let mut buffer = vec![0; BLOCK];
     let mut position = from;
     loop {
-        let next = file
-            .next_data(position)
-            .map_err(|error| DiskError::new(DiskAction::Read, path, error).at(position))?;
+        let next =
+            file.next_data(position).map_err(|error| DiskError::new(DiskAction::Read, path, error).at(position))?;
         let Some(next) = next.filter(|next| *next < until) else {
             return Ok(true);
         };
@@ -65,11 +64,7 @@ pub(in crate::engine) fn is_zeros(
 
 /// Returns the size of the hole at the end of a file of `len` bytes. It is 0 for a file of one block, and on file
 /// systems that do not report holes.
-pub(in crate::engine) fn hole_at_end(
-    storage: &dyn Storage,
-    path: &Path,
-    len: u64,
-) -> Result<u64, DiskError> {
+pub(in crate::engine) fn hole_at_end(storage: &dyn Storage, path: &Path, len: u64) -> Result<u64, DiskError> {
     let data = data_ranges(storage, path, 0, len)?;
     Ok(len - data.last().map_or(0, |it| it.end))
 }
@@ -88,11 +83,7 @@ pub(in crate::engine) fn data_ranges(
     let (mut ranges, mut end) = (Vec::new(), from);
     while end < until {
         let failed = |error| DiskError::new(DiskAction::Read, path, error).at(end);
-        let Some(data) = file
-            .next_data(end)
-            .map_err(failed)?
-            .filter(|it| *it < until)
-        else {
+        let Some(data) = file.next_data(end).map_err(failed)?.filter(|it| *it < until) else {
             break;
         };
         end = file.data_end(data).map_err(failed)?.clamp(data + 1, until);
@@ -146,9 +137,8 @@ fn read<'a>(
     let left = usize::try_from(until.saturating_sub(position)).unwrap_or(usize::MAX);
     let size = left.min(buffer.len());
     let buffer = buffer.get_mut(..size).unwrap_or_default();
-    let read = file
-        .read_at(buffer, position)
-        .map_err(|error| DiskError::new(DiskAction::Read, path, error).at(position))?;
+    let read =
+        file.read_at(buffer, position).map_err(|error| DiskError::new(DiskAction::Read, path, error).at(position))?;
     Ok(buffer.get(..read).unwrap_or_default())
 }
 

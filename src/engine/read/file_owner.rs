@@ -11,11 +11,7 @@ pub(in crate::engine) fn file_owner(owner: &Ownership) -> FileOwner {
         uid: owner.uid,
         gid: owner.gid,
         mode: owner.mode,
-        attributes: owner
-            .attributes
-            .iter()
-            .map(|(name, value)| (hex(name.to_bytes()), hex(value)))
-            .collect(),
+        attributes: owner.attributes.iter().map(|(name, value)| (hex(name.to_bytes()), hex(value))).collect(),
     }
 }
 
@@ -34,10 +30,7 @@ pub(in crate::engine) fn ownership(owner: &FileOwner) -> Ownership {
 }
 
 fn unhex(text: &str) -> Option<Vec<u8>> {
-    (0..text.len())
-        .step_by(2)
-        .map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok())
-        .collect()
+    (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok()).collect()
 }
 
 #[cfg(test)]

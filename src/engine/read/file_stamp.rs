@@ -7,12 +7,7 @@ use crate::plan::FileStamp;
 
 /// Returns the stamp of the file `name`.
 pub(in crate::engine) fn stamp(name: impl Into<String>, stat: &FileStat) -> FileStamp {
-    FileStamp {
-        name: name.into(),
-        inode: stat.inode,
-        len: stat.len,
-        mtime_ns: stat.mtime_ns,
-    }
+    FileStamp { name: name.into(), inode: stat.inode, len: stat.len, mtime_ns: stat.mtime_ns }
 }
 
 /// Returns the stamps of a listing, in its order.
@@ -22,10 +17,7 @@ pub(crate) fn stamps_of(listed: &[Listed]) -> Vec<FileStamp> {
 }
 
 /// Lists a partition directory. A missing directory counts as empty.
-pub(in crate::engine) fn list_log(
-    storage: &dyn Storage,
-    dir: &Path,
-) -> Result<Vec<Listed>, DiskError> {
+pub(in crate::engine) fn list_log(storage: &dyn Storage, dir: &Path) -> Result<Vec<Listed>, DiskError> {
     match storage.list(dir) {
         Err(error) if error.is_not_found() => Ok(Vec::new()),
         listed => listed,

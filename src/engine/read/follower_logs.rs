@@ -11,8 +11,7 @@ use crate::engine::mirror_facts::log_end;
 use crate::engine::planning::discover::same_dirs;
 use crate::format::clean_shutdown::parse_broker_epoch;
 use crate::format::file_name::{
-    CLEAN_SHUTDOWN_MARKER, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA,
-    PartitionFile,
+    CLEAN_SHUTDOWN_MARKER, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
 };
 use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::PartitionMetadata;
@@ -35,18 +34,11 @@ pub struct ReplicaOnDisk {
 }
 
 /// Reads the current replicas in the log dirs without changing anything. Unreadable ones are left out.
-pub fn read_follower_logs(
-    storage: &dyn Storage,
-    log_dirs: &[PathBuf],
-) -> BTreeMap<TopicPartition, ReplicaOnDisk> {
+pub fn read_follower_logs(storage: &dyn Storage, log_dirs: &[PathBuf]) -> BTreeMap<TopicPartition, ReplicaOnDisk> {
     let same = same_dirs(log_dirs);
     let mut found = BTreeMap::new();
     let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
-    let manner = ReadOptions {
-        pace: &pace,
-        keeps_cache: true,
-        counter: &counter,
-    };
+    let manner = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
     let mut buffer = WindowBuffer::default();
     for (index, path) in log_dirs.iter().enumerate() {
         if same.contains_key(&index) {
@@ -65,14 +57,7 @@ pub fn read_follower_logs(
             let dir = path.join(&sub_dir.name);
             let log_start = facts.log_starts.get(partition);
             let high_watermark = facts.high_watermarks.get(partition);
-            if let Ok(Some(log)) = read_log(
-                storage,
-                &dir,
-                log_start,
-                high_watermark,
-                manner,
-                &mut buffer,
-            ) {
+            if let Ok(Some(log)) = read_log(storage, &dir, log_start, high_watermark, manner, &mut buffer) {
                 let held = ReplicaOnDisk {
                     log_dir: path.clone(),
                     topic_id: topic_id(storage, &dir),
@@ -99,23 +84,14 @@ pub(crate) fn read_histories(
         let dir = dirs.next().filter(|_| dirs.next().is_none())?;
         let epochs = epochs(storage, &dir)?;
         let is_empty = epochs.latest().is_none()
-            && (storage.list(&dir).ok()?.iter())
-                .all(|it| it.stat.len == 0 || !PartitionFile::parse(&it.name).is_log());
-        Some(ReplicaHistory {
-            topic_id: topic_id(storage, &dir),
-            epochs,
-            is_empty,
-        })
+            && (storage.list(&dir).ok()?.iter()).all(|it| it.stat.len == 0 || !PartitionFile::parse(&it.name).is_log());
+        Some(ReplicaHistory { topic_id: topic_id(storage, &dir), epochs, is_empty })
     }
 }
 
 /// Reads the broker epoch in the clean shutdown marker of `log_dir`.
 pub(crate) fn read_broker_epoch(storage: &dyn Storage, log_dir: &Path) -> Option<i64> {
-    let bytes = read_whole(
-        storage,
-        &log_dir.join(CLEAN_SHUTDOWN_MARKER),
-        limits::SMALL_FILE.bytes(),
-    );
+    let bytes = read_whole(storage, &log_dir.join(CLEAN_SHUTDOWN_MARKER), limits::SMALL_FILE.bytes());
     parse_broker_epoch(&bytes.ok()?).filter(|it| *it >= 0)
 }
 
@@ -126,19 +102,12 @@ fn epochs(storage: &dyn Storage, dir: &Path) -> Option<LeaderEpochs> {
         Err(error) if error.is_not_found() => Vec::new(),
         read => read.ok()?,
     };
-    Some(LeaderEpochs::new(
-        leader_epoch_checkpoint::parse(&bytes).ok()?,
-    ))
+    Some(LeaderEpochs::new(leader_epoch_checkpoint::parse(&bytes).ok()?))
 }
 
 /// Reads the topic id of a partition dir.
 pub(crate) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
-    let bytes = read_whole(
-        storage,
-        &dir.join(PARTITION_METADATA),
-        limits::SMALL_FILE.bytes(),
-    )
-    .ok()?;
+    let bytes = read_whole(storage, &dir.join(PARTITION_METADATA), limits::SMALL_FILE.bytes()).ok()?;
     Some(PartitionMetadata::parse(&bytes).ok()?.topic_id)
 }
 
@@ -155,10 +124,7 @@ fn read_log(
     let bases = listed.iter().filter_map(|entry| {
         let is_file = entry.stat.kind == EntryKind::File && entry.is_utf8;
         match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Log,
-            } if is_file => Some((offset, entry.name.as_str())),
+            PartitionFile::Segment { offset, kind: FileKind::Log } if is_file => Some((offset, entry.name.as_str())),
             _ => None,
         }
     });

@@ -17,11 +17,7 @@ const MAX_ATTEMPTS: usize = 64;
 const MAX_SHOWN_BYTES: u64 = 8 << 20;
 
 /// Reads the map of the copy at `path`, which has `len` bytes. The map is empty if the copy has none.
-pub(in crate::engine) fn read_gap_map(
-    storage: &dyn Storage,
-    path: &Path,
-    len: u64,
-) -> Result<GapMap, DiskError> {
+pub(in crate::engine) fn read_gap_map(storage: &dyn Storage, path: &Path, len: u64) -> Result<GapMap, DiskError> {
     let path = with_suffix(path, MAP_SUFFIX);
     match read_whole(storage, &path, GapMap::MAX_BYTES) {
         Err(error) if error.is_not_found() => Ok(GapMap::default()),
@@ -135,10 +131,7 @@ impl DiskView for WithGaps<'_> {
     fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
         let file = self.inner.open(path)?;
         Ok(match self.files.iter().find(|(it, _)| it == path) {
-            Some((_, gaps)) => Box::new(FileWithGaps {
-                file,
-                gaps: gaps.clone(),
-            }),
+            Some((_, gaps)) => Box::new(FileWithGaps { file, gaps: gaps.clone() }),
             None => file,
         })
     }

@@ -12,12 +12,10 @@ use crate::format::file_name::PartitionFile;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::log::{
-    CutFound, CutSearch, Feed, NextOffsetWalk, ProducerReplay, RebuiltIndex, Replayed, ScanStop,
-    SegmentParser, SegmentScan, SegmentScanner, Split, SplitWalk, Walked,
+    CutFound, CutSearch, Feed, NextOffsetWalk, ProducerReplay, RebuiltIndex, Replayed, ScanStop, SegmentParser,
+    SegmentScan, SegmentScanner, Split, SplitWalk, Walked,
 };
-use crate::plan::recovery::{
-    CutRequest, LogPart, ReplayRequest, ScanRequest, SplitRequest, WalkRequest,
-};
+use crate::plan::recovery::{CutRequest, LogPart, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
 use crate::terms::limits;
 
 /// Bytes that are compared at once.
@@ -80,12 +78,8 @@ impl LogReader<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
         let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
-        let writer = self
-            .scans
-            .and_then(|it| it.resume(source.dir, request, &mut scanner));
-        source
-            .counter
-            .fetch_add(scanner.position().0, Ordering::Relaxed);
+        let writer = self.scans.and_then(|it| it.resume(source.dir, request, &mut scanner));
+        source.counter.fetch_add(scanner.position().0, Ordering::Relaxed);
         let scan = self.run_scanner(source, &request.log, scanner, writer, buffer)?;
         Ok(self.with_compared_indexes(source, request, scan))
     }
@@ -98,12 +92,8 @@ impl LogReader<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<Option<SegmentScan>, ReadFailure> {
         let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
-        let writer = self
-            .scans
-            .and_then(|it| it.resume(source.dir, request, &mut scanner));
-        writer
-            .map(|it| self.run_scanner(source, &request.log, scanner, Some(it), buffer))
-            .transpose()
+        let writer = self.scans.and_then(|it| it.resume(source.dir, request, &mut scanner));
+        writer.map(|it| self.run_scanner(source, &request.log, scanner, Some(it), buffer)).transpose()
     }
 
     /// Replaces the rebuilt indexes of a scan that equal those on disk, and stores the others.
@@ -117,10 +107,9 @@ impl LogReader<'_> {
         if matches!(scan.stop, ScanStop::OffsetOverflow { .. }) {
             return scan;
         }
-        for (file, index) in [
-            (&request.offset_index_file, &mut scan.offset_index),
-            (&request.time_index_file, &mut scan.time_index),
-        ] {
+        for (file, index) in
+            [(&request.offset_index_file, &mut scan.offset_index), (&request.time_index_file, &mut scan.time_index)]
+        {
             let path = file.as_ref().map(|file| source.dir.join(file));
             self.compare(path.as_deref(), index);
         }
@@ -151,8 +140,7 @@ impl LogReader<'_> {
         let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
         let index = segment_file_name(request.base_offset, FileKind::Index);
         // An unreadable or malformed index is reported by the separate index check.
-        if let Ok(bytes) = read_whole(self.storage, &source.dir.join(index), limits::INDEX.bytes())
-        {
+        if let Ok(bytes) = read_whole(self.storage, &source.dir.join(index), limits::INDEX.bytes()) {
             let is_entry = |entry: &OffsetEntry| entry.position > 0 || entry.relative_offset > 0;
             scanner.check_index(offset_index::decode(&bytes).take_while(is_entry).collect());
         }
@@ -212,12 +200,7 @@ impl LogReader<'_> {
         request: &WalkRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<Walked, ReadFailure> {
-        let mut walk = NextOffsetWalk::new(
-            request.lookup,
-            request.log.len,
-            request.search,
-            request.until,
-        );
+        let mut walk = NextOffsetWalk::new(request.lookup, request.log.len, request.search, request.until);
         self.feed(source, &request.log, &mut walk, buffer, |_, _| ())?;
         Ok(walk.finish())
     }
@@ -258,11 +241,7 @@ impl LogReader<'_> {
     ) -> Result<(), ReadFailure> {
         let path = source.dir.join(&log.file);
         let len = log.start + log.len;
-        let manner = ReadOptions {
-            pace: self.pace,
-            keeps_cache: self.is_live,
-            counter: source.counter,
-        };
+        let manner = ReadOptions { pace: self.pace, keeps_cache: self.is_live, counter: source.counter };
         let file = self.storage.open(&path)?;
         let mut bytes = SegmentBytes::new(file, &path, len, buffer, manner);
         let mut needed = 0;
@@ -286,11 +265,7 @@ impl LogReader<'_> {
                 Feed::Done => return Ok(()),
                 Feed::More { needed: more } => {
                     // A parser may switch phases without advancing, but only a few times.
-                    stalls = if parser.position().0 == position && more <= given {
-                        stalls + 1
-                    } else {
-                        0
-                    };
+                    stalls = if parser.position().0 == position && more <= given { stalls + 1 } else { 0 };
                     if stalls > MAX_STALLS {
                         return Err(ReadFailure::Unreadable(format!(
                             "{}: no progress at byte {} (a bug in krescue)",
@@ -310,9 +285,7 @@ impl LogReader<'_> {
             return;
         };
         *index = if path.is_some_and(|path| bytes.is_empty() || self.begins_with(path, bytes)) {
-            RebuiltIndex::OnDisk {
-                len: bytes.len() as u64,
-            }
+            RebuiltIndex::OnDisk { len: bytes.len() as u64 }
         } else {
             self.contents.keep_index(std::mem::take(bytes))
         };
@@ -330,9 +303,7 @@ impl LogReader<'_> {
         let mut position = 0;
         for chunk in bytes.chunks(COMPARE_WINDOW) {
             let window = window.get_mut(..chunk.len()).unwrap_or_default();
-            if !matches!(file.fill(window, position), Ok(read) if read == chunk.len())
-                || window != chunk
-            {
+            if !matches!(file.fill(window, position), Ok(read) if read == chunk.len()) || window != chunk {
                 return false;
             }
             position += chunk.len() as u64;

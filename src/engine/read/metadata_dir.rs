@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use super::dir_facts::read_whole;
 use super::startup_facts::small;
-use crate::cluster::inspection::{
-    BOOTSTRAP_FILE, LogInspection, ReadFailure, ReadableRecords, inspect,
-};
+use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection, ReadFailure, ReadableRecords, inspect};
 use crate::cluster::{FoldedDir, FollowedDir, MetadataImage, fold_dir};
 use crate::disk::RealStorage;
 use crate::disk::{DiskAction, DiskError, EntryKind, ReadAt, Storage};
@@ -69,8 +67,7 @@ pub(crate) fn inspect_metadata_dir(
         Err(error) => {
             let failure = ReadFailure {
                 message: error.message(),
-                is_device_error: error.source.raw_os_error()
-                    == Some(rustix::io::Errno::IO.raw_os_error()),
+                is_device_error: error.source.raw_os_error() == Some(rustix::io::Errno::IO.raw_os_error()),
             };
             (Err(failure), None)
         }
@@ -84,13 +81,8 @@ pub(crate) fn inspect_metadata_dir(
 }
 
 /// Reads every record of `dir` that is still valid. A missing directory has none.
-pub(crate) fn read_valid_records(
-    storage: &dyn Storage,
-    dir: &Path,
-) -> Result<ReadableRecords, DiskError> {
-    match with_files(storage, dir, |files| {
-        ReadableRecords::read(files, reader(storage, dir))
-    }) {
+pub(crate) fn read_valid_records(storage: &dyn Storage, dir: &Path) -> Result<ReadableRecords, DiskError> {
+    match with_files(storage, dir, |files| ReadableRecords::read(files, reader(storage, dir))) {
         Err(error) if error.is_not_found() && error.path == dir => Ok(ReadableRecords::default()),
         result => result,
     }
@@ -103,28 +95,11 @@ pub(crate) fn read_current_files(
     dir: &Path,
     log: &LogInspection,
 ) -> Result<Vec<(String, Vec<u8>)>, DiskError> {
-    let first = log
-        .segments
-        .iter()
-        .rposition(|it| it.base_offset <= log.snapshot_end());
-    let segments = log
-        .segments
-        .iter()
-        .skip(first.unwrap_or(0))
-        .map(|it| &it.name);
-    let names = log
-        .snapshots
-        .last()
-        .map(|it| &it.name)
-        .into_iter()
-        .chain(segments);
+    let first = log.segments.iter().rposition(|it| it.base_offset <= log.snapshot_end());
+    let segments = log.segments.iter().skip(first.unwrap_or(0)).map(|it| &it.name);
+    let names = log.snapshots.last().map(|it| &it.name).into_iter().chain(segments);
     names
-        .map(|name| {
-            Ok((
-                name.clone(),
-                read_whole(storage, &dir.join(name), limits::COPIED_METADATA.bytes())?,
-            ))
-        })
+        .map(|name| Ok((name.clone(), read_whole(storage, &dir.join(name), limits::COPIED_METADATA.bytes())?)))
         .collect()
 }
 
@@ -165,10 +140,7 @@ fn names(storage: &dyn Storage, dir: &Path) -> Result<Vec<String>, DiskError> {
 }
 
 /// Returns a function that reads ranges of the files in `dir`. It keeps the latest file open.
-pub(super) fn reader(
-    storage: &dyn Storage,
-    dir: &Path,
-) -> impl FnMut(&str, u64, usize) -> Result<Vec<u8>, DiskError> {
+pub(super) fn reader(storage: &dyn Storage, dir: &Path) -> impl FnMut(&str, u64, usize) -> Result<Vec<u8>, DiskError> {
     let mut open: Option<(String, Box<dyn ReadAt>)> = None;
     move |name, position, count| {
         let path = dir.join(name);

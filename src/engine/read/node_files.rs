@@ -25,11 +25,7 @@ pub struct NodeFiles {
 /// Reads a node's files. `metadata` is its `__cluster_metadata-0` directory, and `log_dirs` are searched for
 /// `bootstrap.checkpoint`.
 pub fn read_node_files(storage: &dyn Storage, metadata: &Path, log_dirs: &[PathBuf]) -> NodeFiles {
-    let quorum = match read_whole(
-        storage,
-        &metadata.join(QUORUM_STATE),
-        limits::SMALL_FILE.bytes(),
-    ) {
+    let quorum = match read_whole(storage, &metadata.join(QUORUM_STATE), limits::SMALL_FILE.bytes()) {
         Ok(bytes) => Some(QuorumState::parse(&bytes).map_err(|error| error.to_string())),
         Err(error) if error.is_not_found() => None,
         Err(error) => Some(Err(error.message())),

@@ -7,9 +7,7 @@ use super::dir_facts::read_whole;
 use super::follower_logs::topic_id;
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::Storage;
-use crate::format::file_name::{
-    DirName, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
-};
+use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile};
 use crate::format::leader_epoch_checkpoint;
 use crate::terms::{TopicPartition, Uuid, limits};
 
@@ -41,22 +39,14 @@ pub(crate) fn obsolete_strays(
             }
         }
     }
-    let oldest_known = live
-        .iter()
-        .find(|(_, dir)| topic_id(storage, dir).is_some_and(is_known));
+    let oldest_known = live.iter().find(|(_, dir)| topic_id(storage, dir).is_some_and(is_known));
     let name_if_obsolete = |(name, partition, dir): (String, i32, PathBuf)| {
         let id = topic_id(storage, &dir)?;
         let (began, files) = (created(&dir)?, storage.list(&dir).ok()?);
-        let segments = files
-            .iter()
-            .filter(|it| it.stat.len > 0 && PartitionFile::parse(&it.name).is_log());
+        let segments = files.iter().filter(|it| it.stat.len > 0 && PartitionFile::parse(&it.name).is_log());
         let last_write = segments.map(|it| it.stat.mtime_ns).fold(began, i64::max);
         let is_obsolete = if let Some(topic) = records.image.topic_name(id) {
-            let current = records
-                .image
-                .partition(&TopicPartition::new(topic, partition))?
-                .leader_epoch
-                .0;
+            let current = records.image.partition(&TopicPartition::new(topic, partition))?.leader_epoch.0;
             // A startup that trims a segment changes its time, but adds no epoch.
             let epoch = last_epoch(storage, &dir);
             let written = if epoch.is_some() { began } else { last_write };

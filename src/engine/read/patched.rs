@@ -13,8 +13,7 @@ use crate::plan::Content;
 use crate::plan::salvage::Part;
 
 /// Returns the bytes of a content, wherever they are stored.
-pub(in crate::engine) type ContentLookup =
-    Arc<dyn Fn(&Content) -> io::Result<Arc<[u8]>> + Send + Sync>;
+pub(in crate::engine) type ContentLookup = Arc<dyn Fn(&Content) -> io::Result<Arc<[u8]>> + Send + Sync>;
 
 /// A view of `inner` in which the files in `files` read differently.
 pub(in crate::engine) struct PatchedStorage<'a> {
@@ -56,15 +55,12 @@ impl PatchedFile {
 
 impl ReadAt for PatchedFile {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        let at = self
-            .parts
-            .partition_point(|(start, part)| start + part.size() <= position);
+        let at = self.parts.partition_point(|(start, part)| start + part.size() <= position);
         let Some((start, part)) = self.parts.get(at) else {
             return Ok(0);
         };
         let skip = position - start;
-        let len =
-            usize::try_from(part.size() - skip).map_or(buffer.len(), |it| it.min(buffer.len()));
+        let len = usize::try_from(part.size() - skip).map_or(buffer.len(), |it| it.min(buffer.len()));
         let buffer = buffer.get_mut(..len).unwrap_or_default();
         match part {
             Part::Kept { position, .. } => {
@@ -74,9 +70,7 @@ impl ReadAt for PatchedFile {
             Part::Zeros { .. } => buffer.fill(0),
             Part::New(content) => {
                 let bytes = self.bytes(*start, content)?;
-                let rest = usize::try_from(skip)
-                    .ok()
-                    .and_then(|skip| bytes.get(skip..skip + len));
+                let rest = usize::try_from(skip).ok().and_then(|skip| bytes.get(skip..skip + len));
                 buffer.copy_from_slice(rest.ok_or(io::ErrorKind::UnexpectedEof)?);
             }
         }
@@ -84,10 +78,7 @@ impl ReadAt for PatchedFile {
     }
 
     fn file_len(&self) -> io::Result<u64> {
-        Ok(self
-            .parts
-            .last()
-            .map_or(0, |(start, part)| start + part.size()))
+        Ok(self.parts.last().map_or(0, |(start, part)| start + part.size()))
     }
 }
 

@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::dir_facts::read_whole;
 use crate::disk::{LogDirListing, Storage};
 use crate::format::file_name::{
-    DirName, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA,
-    RECOVERY_POINT_CHECKPOINT,
+    DirName, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::terms::{Timestamp, TopicPartition};
@@ -24,8 +23,8 @@ pub(in crate::engine) fn superseded_watermarks(
 ) -> BTreeSet<TopicPartition> {
     /// A broker creates a new topic's dirs within this many ms.
     const CREATION_MS: u64 = 10_000;
-    let [written, flushed] = [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
-        .map(|name| log_dir.file(name).map(|it| it.mtime_ns));
+    let [written, flushed] =
+        [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT].map(|name| log_dir.file(name).map(|it| it.mtime_ns));
     let deleted = log_dir.sub_dirs().filter_map(|it| match it.parsed {
         DirName::Delete(partition) => Some(partition),
         _ => None,
@@ -45,12 +44,9 @@ pub(in crate::engine) fn superseded_watermarks(
             return None;
         }
         let dir = log_dir.path.join(it.name);
-        let created = storage
-            .stat(&dir.join(PARTITION_METADATA))
-            .or_else(|_| storage.stat(&dir));
+        let created = storage.stat(&dir.join(PARTITION_METADATA)).or_else(|_| storage.stat(&dir));
         let created = created.ok()?.mtime_ns;
-        let is_by_kafka =
-            recorded.is_some_and(|it| it.0.abs_diff(created / 1_000_000) <= CREATION_MS);
+        let is_by_kafka = recorded.is_some_and(|it| it.0.abs_diff(created / 1_000_000) <= CREATION_MS);
         let since = if is_by_kafka { written } else { since };
         (created > since?).then_some(partition)
     });

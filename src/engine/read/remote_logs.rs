@@ -40,12 +40,7 @@ pub(crate) struct RemoteLogs {
 
 /// Reads the topic id and the leader epochs of the partition in `dir`. Returns `None` if either is unreadable.
 pub(crate) fn read_lineage(storage: &dyn Storage, dir: &Path) -> Option<Lineage> {
-    let bytes = read_whole(
-        storage,
-        &dir.join(LEADER_EPOCH_CHECKPOINT),
-        limits::LEADER_EPOCHS.bytes(),
-    )
-    .ok()?;
+    let bytes = read_whole(storage, &dir.join(LEADER_EPOCH_CHECKPOINT), limits::LEADER_EPOCHS.bytes()).ok()?;
     let epochs = leader_epoch_checkpoint::parse(&bytes).ok()?;
     let ascends = epochs.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset <= b.start_offset);
     let topic_id = topic_id(storage, dir)?;
@@ -55,18 +50,11 @@ pub(crate) fn read_lineage(storage: &dyn Storage, dir: &Path) -> Option<Lineage>
 /// Reads the log dirs without changing anything.
 ///
 /// A damaged partition of the metadata topic is ignored as a whole, because the damage may hide a deletion.
-pub(crate) fn read_remote_logs(
-    storage: &dyn Storage,
-    request: &RemoteLogsRequest<'_>,
-) -> RemoteLogs {
+pub(crate) fn read_remote_logs(storage: &dyn Storage, request: &RemoteLogsRequest<'_>) -> RemoteLogs {
     let mut found = RemoteLogs::default();
     let pace = ReadRateLimiter::limited(request.bytes_per_second);
     let counter = AtomicU64::new(0);
-    let options = ReadOptions {
-        pace: &pace,
-        keeps_cache: request.bytes_per_second.is_some(),
-        counter: &counter,
-    };
+    let options = ReadOptions { pace: &pace, keeps_cache: request.bytes_per_second.is_some(), counter: &counter };
     for path in request.log_dirs {
         // The caller reports a log dir that cannot be listed.
         let Ok(facts) = DirFacts::read(storage, path) else {
@@ -107,12 +95,7 @@ struct MetadataPartition<'a> {
 }
 
 impl MetadataPartition<'_> {
-    fn read(
-        &mut self,
-        storage: &dyn Storage,
-        dir: &Path,
-        options: ReadOptions<'_>,
-    ) -> Result<(), String> {
+    fn read(&mut self, storage: &dyn Storage, dir: &Path, options: ReadOptions<'_>) -> Result<(), String> {
         let mut buffer = WindowBuffer::default();
         let segments = segments_in(storage, dir).map_err(|error| error.message())?;
         for (number, (base_offset, name, _)) in segments.iter().enumerate() {
@@ -120,13 +103,9 @@ impl MetadataPartition<'_> {
                 return Err("the inspection was canceled".to_owned());
             }
             let mut has_bad_batch = false;
-            let skipped = each_batch(
-                storage,
-                &dir.join(name),
-                options,
-                &mut buffer,
-                &mut |_, batch| self.batch(batch).inspect_err(|_| has_bad_batch = true),
-            );
+            let skipped = each_batch(storage, &dir.join(name), options, &mut buffer, &mut |_, batch| {
+                self.batch(batch).inspect_err(|_| has_bad_batch = true)
+            });
             let skipped = skipped.map_err(|error| error.message())?;
             // A crash or a running broker leaves an incomplete batch after the committed records.
             let is_torn_tail = !has_bad_batch

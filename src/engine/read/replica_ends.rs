@@ -26,27 +26,16 @@ pub(crate) fn read_replica_ends(
 ) -> Result<(), DiskError> {
     let dirs = node.startup.dirs.iter();
     let logs: HashMap<(&Path, &str), (&PartitionFacts, bool)> = dirs
-        .flat_map(|dir| {
-            dir.logs().map(move |log| {
-                (
-                    (dir.path.as_path(), log.dir_name.as_str()),
-                    (log, dir.is_clean()),
-                )
-            })
-        })
+        .flat_map(|dir| dir.logs().map(move |log| ((dir.path.as_path(), log.dir_name.as_str()), (log, dir.is_clean()))))
         .collect();
     let ends = parallel_map(&node.replicas, |replica| -> Result<ReplicaEnd, DiskError> {
         let mut end = replica.facts.end;
-        if let Some(&(log, is_clean)) =
-            logs.get(&(replica.log_dir.as_path(), replica.dir_name.as_str()))
-        {
+        if let Some(&(log, is_clean)) = logs.get(&(replica.log_dir.as_path(), replica.dir_name.as_str())) {
             let dir = replica.log_dir.join(&replica.dir_name);
             // Kafka recovered a stray before it renamed it.
             let is_recovered = is_clean || matches!(log.parsed, DirName::Stray(_));
             read_batches(storage, stored, &dir, log, is_recovered, &mut end)?;
-            end.highest_producer_id = end
-                .highest_producer_id
-                .max(highest_in_snapshot(storage, &dir, log)?);
+            end.highest_producer_id = end.highest_producer_id.max(highest_in_snapshot(storage, &dir, log)?);
         }
         Ok(end)
     });
@@ -67,27 +56,21 @@ fn read_batches(
     end: &mut ReplicaEnd,
 ) -> Result<(), DiskError> {
     let segments = log.segments();
-    let trusted = if is_recovered {
-        segments.len()
-    } else {
-        segments.len().saturating_sub(log.scanned().len())
-    };
+    let trusted = if is_recovered { segments.len() } else { segments.len().saturating_sub(log.scanned().len()) };
     let (trusted, scanned) = segments.split_at(trusted);
     let mut read = reader(storage, dir);
-    let mut walk =
-        |segment: &SegmentFacts, start: u64, end: &mut ReplicaEnd| -> Result<bool, DiskError> {
-            let name = segment_file_name(segment.base_offset, FileKind::Log);
-            let visit = |batch: &Batch<'_>| {
-                let header = batch.header();
-                end.last_epoch = header.partition_leader_epoch.0;
-                end.end_offset = header.next_offset();
-                end.highest_producer_id = end.highest_producer_id.max(header.producer_id.0);
-            };
-            let walked =
-                for_each_batch(start, |position, count| read(&name, position, count), visit)?;
-            end.highest_epoch = end.highest_epoch.max(end.last_epoch);
-            Ok(walked == Ok(segment.bytes))
+    let mut walk = |segment: &SegmentFacts, start: u64, end: &mut ReplicaEnd| -> Result<bool, DiskError> {
+        let name = segment_file_name(segment.base_offset, FileKind::Log);
+        let visit = |batch: &Batch<'_>| {
+            let header = batch.header();
+            end.last_epoch = header.partition_leader_epoch.0;
+            end.end_offset = header.next_offset();
+            end.highest_producer_id = end.highest_producer_id.max(header.producer_id.0);
         };
+        let walked = for_each_batch(start, |position, count| read(&name, position, count), visit)?;
+        end.highest_epoch = end.highest_epoch.max(end.last_epoch);
+        Ok(walked == Ok(segment.bytes))
+    };
     if let Some(last) = trusted.iter().rfind(|segment| segment.bytes > 0) {
         let start = last_indexed_position(storage, dir, last);
         if !walk(last, start, end)? && start > 0 {
@@ -100,10 +83,7 @@ fn read_batches(
     for segment in scanned {
         end.end_offset = segment.base_offset;
         let path = dir.join(segment_file_name(segment.base_offset, FileKind::Log));
-        let known = stored.and_then(|it| {
-            it.peek(&path, segment.base_offset)?
-                .last_indexed_and_highest_producer()
-        });
+        let known = stored.and_then(|it| it.peek(&path, segment.base_offset)?.last_indexed_and_highest_producer());
         let (start, producer_id) = known.unwrap_or((0, -1));
         end.highest_producer_id = end.highest_producer_id.max(producer_id);
         if segment.bytes > 0 && !walk(segment, start, end)? {
@@ -117,46 +97,23 @@ fn read_batches(
 fn last_indexed_position(storage: &dyn Storage, dir: &Path, segment: &SegmentFacts) -> u64 {
     let position = || {
         let at = segment.index?.checked_sub(INDEX_ENTRY_BYTES.into())?;
-        let index = storage
-            .open(&dir.join(segment_file_name(segment.base_offset, FileKind::Index)))
-            .ok()?;
+        let index = storage.open(&dir.join(segment_file_name(segment.base_offset, FileKind::Index))).ok()?;
         let mut bytes = vec![0; INDEX_ENTRY_BYTES.into()];
         index.fill(&mut bytes, at).ok()?;
         let entry = offset_index::decode(&bytes).next()?;
-        u64::try_from(entry.position)
-            .ok()
-            .filter(|position| *position < segment.bytes)
+        u64::try_from(entry.position).ok().filter(|position| *position < segment.bytes)
     };
     position().unwrap_or(0)
 }
 
 /// Returns the highest producer id in the newest producer snapshot, or -1. Kafka discards a corrupt snapshot too.
-fn highest_in_snapshot(
-    storage: &dyn Storage,
-    dir: &Path,
-    log: &PartitionFacts,
-) -> Result<i64, DiskError> {
-    let is_snapshot = |name: &str| {
-        matches!(
-            PartitionFile::parse(name),
-            PartitionFile::Segment {
-                kind: FileKind::Snapshot,
-                ..
-            }
-        )
-    };
+fn highest_in_snapshot(storage: &dyn Storage, dir: &Path, log: &PartitionFacts) -> Result<i64, DiskError> {
+    let is_snapshot =
+        |name: &str| matches!(PartitionFile::parse(name), PartitionFile::Segment { kind: FileKind::Snapshot, .. });
     let Some(newest) = log.entries.iter().rfind(|entry| is_snapshot(&entry.name)) else {
         return Ok(-1);
     };
-    let bytes = read_whole(
-        storage,
-        &dir.join(&newest.name),
-        limits::PRODUCER_SNAPSHOT.bytes(),
-    )?;
+    let bytes = read_whole(storage, &dir.join(&newest.name), limits::PRODUCER_SNAPSHOT.bytes())?;
     let entries = producer_snapshot::decode(&bytes).unwrap_or_default();
-    Ok(entries
-        .iter()
-        .map(|entry| entry.producer_id.0)
-        .max()
-        .unwrap_or(-1))
+    Ok(entries.iter().map(|entry| entry.producer_id.0).max().unwrap_or(-1))
 }

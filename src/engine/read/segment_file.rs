@@ -40,11 +40,7 @@ pub(in crate::engine) struct SegmentFile {
 
 impl SegmentFile {
     /// Opens the first `len` bytes of a file.
-    pub(in crate::engine) fn open(
-        storage: &dyn Storage,
-        path: &Path,
-        len: u64,
-    ) -> Result<Self, DiskError> {
+    pub(in crate::engine) fn open(storage: &dyn Storage, path: &Path, len: u64) -> Result<Self, DiskError> {
         let file = storage.open(path)?;
         file.advise_sequential();
         Ok(Self {
@@ -203,11 +199,7 @@ fn index(position: u64) -> usize {
 
 /// Reads the leader epochs of a partition dir. A missing or malformed checkpoint has none.
 pub(crate) fn read_epochs(storage: &dyn Storage, dir: &Path) -> Arc<[EpochEntry]> {
-    let bytes = read_whole(
-        storage,
-        &dir.join(LEADER_EPOCH_CHECKPOINT),
-        limits::LEADER_EPOCHS.bytes(),
-    );
+    let bytes = read_whole(storage, &dir.join(LEADER_EPOCH_CHECKPOINT), limits::LEADER_EPOCHS.bytes());
     let entries = leader_epoch_checkpoint::parse(&bytes.unwrap_or_default()).unwrap_or_default();
     let rises = entries.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset <= b.start_offset);
     if rises { entries } else { Vec::new() }.into()

@@ -7,24 +7,21 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::dir_facts::read_whole;
-use crate::disk::{
-    EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state,
-};
+use crate::disk::{EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state};
 use crate::engine::Reading;
 use crate::engine::planning::log_target::plan_kind;
 use crate::engine::segments::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 use crate::engine::store::parallel::parallel_map;
 use crate::format::file_name::{
-    CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOCK,
-    LOG_START_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE,
-    RECOVERY_POINT_CHECKPOINT, segment_file_name,
+    CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOCK, LOG_START_CHECKPOINT,
+    META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE, RECOVERY_POINT_CHECKPOINT, segment_file_name,
 };
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{EpochStart, GapSearch, LeaderEpochs};
 use crate::plan::preflight::{
-    Access, CheckpointFacts, DirState, EntryFacts, LockFacts, LogDirFacts, PartitionFacts,
-    SmallFile, VolumeBacking, VolumeFacts, needs_log_epochs,
+    Access, CheckpointFacts, DirState, EntryFacts, LockFacts, LogDirFacts, PartitionFacts, SmallFile, VolumeBacking,
+    VolumeFacts, needs_log_epochs,
 };
 use crate::terms::{LeaderEpoch, Offset, limits};
 
@@ -33,12 +30,8 @@ const WINDOW: usize = 256 << 10;
 /// The length of a batch header up to and including its magic byte.
 const HEADER: usize = 17;
 
-const CHECKPOINTS: [&str; 4] = [
-    RECOVERY_POINT_CHECKPOINT,
-    LOG_START_CHECKPOINT,
-    HIGH_WATERMARK_CHECKPOINT,
-    CLEANER_CHECKPOINT,
-];
+const CHECKPOINTS: [&str; 4] =
+    [RECOVERY_POINT_CHECKPOINT, LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT];
 
 /// The progress counters and the stop flag of [`read_startup_facts`].
 #[derive(Debug, Default)]
@@ -74,12 +67,7 @@ pub fn read_startup_facts(
     metadata_dir: Option<&Path>,
     read: &StartupReadProgress,
 ) -> Vec<LogDirFacts> {
-    let reader = StartupReader {
-        storage,
-        reading: Reading::AsBoot,
-        progress: read,
-        is_compacted: &|_| false,
-    };
+    let reader = StartupReader { storage, reading: Reading::AsBoot, progress: read, is_compacted: &|_| false };
     reader.read(log_dirs, metadata_dir)
 }
 
@@ -95,21 +83,14 @@ pub(crate) struct StartupReader<'a> {
 }
 
 impl StartupReader<'_> {
-    pub(crate) fn read(
-        self,
-        log_dirs: &[PathBuf],
-        metadata_dir: Option<&Path>,
-    ) -> Vec<LogDirFacts> {
-        let mut dirs: Vec<(PathBuf, bool)> =
-            log_dirs.iter().map(|dir| (dir.clone(), true)).collect();
+    pub(crate) fn read(self, log_dirs: &[PathBuf], metadata_dir: Option<&Path>) -> Vec<LogDirFacts> {
+        let mut dirs: Vec<(PathBuf, bool)> = log_dirs.iter().map(|dir| (dir.clone(), true)).collect();
         if let Some(dir) = metadata_dir.filter(|dir| !log_dirs.iter().any(|of| of == dir)) {
             dirs.push((dir.to_owned(), false));
         }
         std::thread::scope(|scope| {
-            let readers: Vec<_> = dirs
-                .iter()
-                .map(|(path, has_logs)| scope.spawn(move || read_dir(self, path, *has_logs)))
-                .collect();
+            let readers: Vec<_> =
+                dirs.iter().map(|(path, has_logs)| scope.spawn(move || read_dir(self, path, *has_logs))).collect();
             let readers = readers.into_iter().zip(&dirs);
             readers
                 .map(|(reader, (path, has_logs))| {
@@ -159,29 +140,18 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
     let mut facts = empty(path, has_logs, DirState::Listed);
     facts.access = access(&stat);
     facts.volume = volume(path);
-    facts.meta = small(
-        storage,
-        &path.join(META_PROPERTIES),
-        limits::SMALL_FILE.bytes(),
-    );
+    facts.meta = small(storage, &path.join(META_PROPERTIES), limits::SMALL_FILE.bytes());
     facts.checkpoints = CHECKPOINTS
         .into_iter()
         .map(|name| CheckpointFacts {
             name,
             file: small(storage, &path.join(name), limits::OFFSET_CHECKPOINT.bytes()),
-            tmp: small(
-                storage,
-                &path.join(format!("{name}.tmp")),
-                limits::OFFSET_CHECKPOINT.bytes(),
-            ),
+            tmp: small(storage, &path.join(format!("{name}.tmp")), limits::OFFSET_CHECKPOINT.bytes()),
         })
         .collect();
     let points = checkpointed(&facts, RECOVERY_POINT_CHECKPOINT).unwrap_or_default();
     let cleaned = checkpointed(&facts, CLEANER_CHECKPOINT);
-    facts.lock = match (
-        lock_state(path),
-        listed.iter().any(|entry| entry.name == LOCK),
-    ) {
+    facts.lock = match (lock_state(path), listed.iter().any(|entry| entry.name == LOCK)) {
         (Ok(LockState::Held { pid }), _) => LockFacts::Held(pid),
         (Ok(LockState::Free), true) => LockFacts::Free,
         (Ok(LockState::Free), false) => LockFacts::Absent,
@@ -224,17 +194,10 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
     facts.partitions = if Volume::of(path).is_ok_and(|it| it.rotational == Some(true)) {
         logs.iter().filter_map(read_log).collect()
     } else {
-        parallel_map(&logs, read_log)
-            .into_iter()
-            .flatten()
-            .collect()
+        parallel_map(&logs, read_log).into_iter().flatten().collect()
     };
     if let Some(log) = facts.partitions.iter().find(|log| log.is_metadata_log()) {
-        facts.quorum_state = small(
-            storage,
-            &path.join(&log.dir_name).join(QUORUM_STATE),
-            limits::SMALL_FILE.bytes(),
-        );
+        facts.quorum_state = small(storage, &path.join(&log.dir_name).join(QUORUM_STATE), limits::SMALL_FILE.bytes());
     }
     facts
 }
@@ -264,8 +227,7 @@ impl Gaps {
     fn of(reader: StartupReader<'_>, parsed: &DirName, cleaned: Option<&OffsetCheckpoint>) -> Self {
         match (parsed, cleaned) {
             (DirName::Normal(partition), Some(cleaned)) if !parsed.is_cluster_metadata() => {
-                let is_compacted =
-                    partition.topic.starts_with("__") || (reader.is_compacted)(&partition.topic);
+                let is_compacted = partition.topic.starts_with("__") || (reader.is_compacted)(&partition.topic);
                 let dirty_from = cleaned.get(partition);
                 let dirty_from = dirty_from.or(is_compacted.then_some(Offset::ZERO));
                 dirty_from.map_or(Self::Any, Self::NotByCleaner)
@@ -305,13 +267,9 @@ fn read_partition(
                 Gaps::None => GapSearch::default(),
                 // Every compacted segment is a suspect.
                 Gaps::NotByCleaner(_) if !reads_batches => listed_gaps(&listed),
-                Gaps::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => {
-                    listed_gaps(&listed)
-                }
+                Gaps::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => listed_gaps(&listed),
                 Gaps::Any => offset_gaps(storage, &path, &listed, &is_wanted),
-                Gaps::NotByCleaner(until) => {
-                    compacted_gaps(storage, &path, (&listed, until), &is_wanted)
-                }
+                Gaps::NotByCleaner(until) => compacted_gaps(storage, &path, (&listed, until), &is_wanted),
             };
         }
         Err(error) => {
@@ -320,18 +278,14 @@ fn read_partition(
         }
     }
     let read = |name: &str, limit: limits::Limit| {
-        let found = facts
-            .entries
-            .binary_search_by(|entry| entry.name.as_str().cmp(name));
+        let found = facts.entries.binary_search_by(|entry| entry.name.as_str().cmp(name));
         match found {
             Ok(_) => small(storage, &path.join(name), limit.bytes()),
             Err(_) => SmallFile::Missing,
         }
     };
-    (facts.metadata, facts.epochs) = (
-        read(PARTITION_METADATA, limits::SMALL_FILE),
-        read(LEADER_EPOCH_CHECKPOINT, limits::LEADER_EPOCHS),
-    );
+    (facts.metadata, facts.epochs) =
+        (read(PARTITION_METADATA, limits::SMALL_FILE), read(LEADER_EPOCH_CHECKPOINT, limits::LEADER_EPOCHS));
     if reads_batches && needs_log_epochs(&facts.epochs) {
         facts.epochs_in_log = epochs_in_log(storage, &path, &facts);
     }
@@ -339,11 +293,7 @@ fn read_partition(
 }
 
 pub(super) fn access(stat: &FileStat) -> Access {
-    Access {
-        uid: stat.uid,
-        gid: stat.gid,
-        mode: stat.mode & 0o7777,
-    }
+    Access { uid: stat.uid, gid: stat.gid, mode: stat.mode & 0o7777 }
 }
 
 fn entry_facts(entry: &Listed) -> EntryFacts {
@@ -391,11 +341,7 @@ pub(super) fn small(storage: &dyn Storage, path: &Path, limit: u64) -> SmallFile
 }
 
 /// Collects the leader epochs from all batch headers, up to the first invalid one; `None` if a file cannot be read.
-fn epochs_in_log(
-    storage: &dyn Storage,
-    dir: &Path,
-    facts: &PartitionFacts,
-) -> Option<Vec<EpochEntry>> {
+fn epochs_in_log(storage: &dyn Storage, dir: &Path, facts: &PartitionFacts) -> Option<Vec<EpochEntry>> {
     let mut epochs = LeaderEpochs::default();
     for segment in facts.segments() {
         let name = segment_file_name(segment.base_offset, crate::format::file_name::FileKind::Log);
@@ -443,9 +389,6 @@ fn parse_header(header: &[u8; HEADER]) -> Option<(Option<EpochStart>, u64)> {
     let epoch = i32::from_be_bytes(*header.get(12..)?.first_chunk()?);
     let magic = i8::from_be_bytes(*header.get(16..)?.first_chunk()?);
     let total = u64::try_from(length).ok().filter(|length| *length >= 14)? + 12;
-    let entry = (magic >= 2).then_some(EpochStart {
-        epoch: LeaderEpoch(epoch),
-        start_offset: Offset(base_offset),
-    });
+    let entry = (magic >= 2).then_some(EpochStart { epoch: LeaderEpoch(epoch), start_offset: Offset(base_offset) });
     Some((entry, total))
 }

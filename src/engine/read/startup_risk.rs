@@ -40,10 +40,8 @@ pub(in crate::engine) fn first_refused(
 /// Returns findings for the permission and space problems that startup would hit in this log dir.
 pub(in crate::engine) fn startup_risks(facts: &DirFacts, targets: &[&LogTarget]) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let refused: Vec<String> = targets
-        .iter()
-        .filter_map(|target| Some(format!("{}/{}", target.dir_name, target.refused.as_ref()?)))
-        .collect();
+    let refused: Vec<String> =
+        targets.iter().filter_map(|target| Some(format!("{}/{}", target.dir_name, target.refused.as_ref()?))).collect();
     if let Some(first) = refused.first() {
         findings.push(
             Finding::new(
@@ -68,10 +66,7 @@ fn space_risk(facts: &DirFacts, logs: u64) -> Option<Finding> {
     let files = logs * FILES_PER_LOG;
     // The verdict has the figure, because it knows the files of each partition.
     let what = if space.free < least_need(space.block, logs) {
-        format!(
-            "Only {} is free, which is too little for the startup",
-            size_text(space.free)
-        )
+        format!("Only {} is free, which is too little for the startup", size_text(space.free))
     } else if space.free_inodes.is_some_and(|free| free < files) {
         let free = space.free_inodes.unwrap_or(0);
         format!("Startup needs up to {files} inodes, but only {free} are free")

@@ -34,8 +34,7 @@ impl ValidBatches {
             return;
         }
         if position > self.end || self.newest.len() == RUN_BATCHES {
-            self.runs
-                .extend(PackedRun::of(&self.newest, self.end).map(Arc::new));
+            self.runs.extend(PackedRun::of(&self.newest, self.end).map(Arc::new));
             self.newest.clear();
         }
         self.newest.push((position, *header));
@@ -52,11 +51,7 @@ impl ValidBatches {
             None => &self.newest,
             Some(run) if position < run.place.start => return None,
             Some(run) => {
-                if self
-                    .unpacked
-                    .first()
-                    .is_none_or(|it| it.0 != run.place.start)
-                {
+                if self.unpacked.first().is_none_or(|it| it.0 != run.place.start) {
                     self.unpacked = run.unpack()?;
                 }
                 &self.unpacked
@@ -80,9 +75,7 @@ struct PackedRun {
 
 impl PackedRun {
     fn of(headers: &[(u64, BatchHeader)], end: u64) -> Option<Self> {
-        let (start, _) = headers
-            .first()
-            .filter(|_| HELD_BYTES.load(Ordering::Relaxed) < MAX_BYTES)?;
+        let (start, _) = headers.first().filter(|_| HELD_BYTES.load(Ordering::Relaxed) < MAX_BYTES)?;
         let mut columns = vec![0; headers.len() * HEADER_LEN];
         let mut previous = [0; HEADER_LEN];
         for (mut at, (_, header)) in headers.iter().enumerate() {
@@ -93,12 +86,8 @@ impl PackedRun {
             }
             previous = bytes;
         }
-        let run = Self {
-            place: *start..end,
-            packed: lz4_flex::block::compress_prepend_size(&columns)
-                .as_slice()
-                .into(),
-        };
+        let run =
+            Self { place: *start..end, packed: lz4_flex::block::compress_prepend_size(&columns).as_slice().into() };
         HELD_BYTES.fetch_add(run.bytes(), Ordering::Relaxed);
         Some(run)
     }

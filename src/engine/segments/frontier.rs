@@ -32,9 +32,7 @@ pub(crate) struct Frontier<'a> {
 impl Frontier<'_> {
     /// Returns the result of the scan if that found the whole segment valid.
     fn scan_of(&self, group: &Files) -> Option<HeaderTimes> {
-        let at = self
-            .scanned
-            .binary_search_by_key(&group.base_offset, |it| it.base_offset);
+        let at = self.scanned.binary_search_by_key(&group.base_offset, |it| it.base_offset);
         let (scan, len) = (self.scanned.get(at.ok()?)?, group.log?.len);
         (scan.scanned && scan.valid_bytes == Some(len)).then_some(HeaderTimes {
             first_timestamp: None,
@@ -70,23 +68,16 @@ impl LogRead<'_> {
     ) -> (Vec<SegmentFacts>, Option<HeaderTimes>) {
         let mut segments: Vec<_> = groups.iter().map(unread).collect();
         let mut bytes_after: u128 = segments.iter().map(|it| u128::from(it.bytes)).sum();
-        let is_over_size = |bytes| {
-            frontier
-                .max_bytes
-                .is_some_and(|max| bytes >= u128::from(max))
-        };
+        let is_over_size = |bytes| frontier.max_bytes.is_some_and(|max| bytes >= u128::from(max));
         // Startup trims the segments that it recovers, and the size limit applies to what is left.
         let needs_sizes = is_over_size(bytes_after);
         let (mut is_reached, mut needs_end, mut end) = (true, frontier.needs_end, None);
         for (number, (group, segment)) in groups.iter().zip(&mut segments).enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
             let way = TimestampMethod::of(group, next, recovered_from);
-            let scan = frontier
-                .scan_of(group)
-                .filter(|_| way != TimestampMethod::TimeIndex);
+            let scan = frontier.scan_of(group).filter(|_| way != TimestampMethod::TimeIndex);
             bytes_after -= u128::from(segment.bytes);
-            let is_given_up =
-                is_over_size(bytes_after) || next.is_some_and(|next| next <= frontier.log_start);
+            let is_given_up = is_over_size(bytes_after) || next.is_some_and(|next| next <= frontier.log_start);
             let mut tail = scan;
             if scan.is_some() {
                 *segment = self.segment(group, TimestampMethod::Headers, scan);
@@ -110,27 +101,14 @@ impl LogRead<'_> {
     }
 
     /// A segment without an index would be read whole, which one recent batch makes unnecessary.
-    fn may_have_expired(
-        &mut self,
-        frontier: Frontier<'_>,
-        group: &Files,
-        way: TimestampMethod,
-    ) -> bool {
+    fn may_have_expired(&mut self, frontier: Frontier<'_>, group: &Files, way: TimestampMethod) -> bool {
         frontier.expired_before.is_some()
             && (way != TimestampMethod::Headers
-                || self
-                    .first_timestamp(group)
-                    .is_none_or(|it| frontier.has_expired(it)))
+                || self.first_timestamp(group).is_none_or(|it| frontier.has_expired(it)))
     }
 
-    fn timed(
-        &mut self,
-        group: &Files,
-        way: TimestampMethod,
-    ) -> (SegmentFacts, Option<HeaderTimes>) {
-        let tail = (way != TimestampMethod::TimeIndex)
-            .then(|| self.tail(group, way))
-            .flatten();
+    fn timed(&mut self, group: &Files, way: TimestampMethod) -> (SegmentFacts, Option<HeaderTimes>) {
+        let tail = (way != TimestampMethod::TimeIndex).then(|| self.tail(group, way)).flatten();
         (self.segment(group, way, tail), tail)
     }
 }
@@ -148,16 +126,9 @@ pub(crate) fn read_segment_time(
     if segment.largest_timestamp != UNREAD {
         return Some(*segment);
     }
-    let (dir, unlimited) = (
-        log.log_dir.join(&log.dir_name),
-        ReadRateLimiter::unlimited(),
-    );
-    let files = LogFiles {
-        storage,
-        pace: live_pace.unwrap_or(&unlimited),
-        is_live: live_pace.is_some(),
-        is_wanted: &|| true,
-    };
+    let (dir, unlimited) = (log.log_dir.join(&log.dir_name), ReadRateLimiter::unlimited());
+    let files =
+        LogFiles { storage, pace: live_pace.unwrap_or(&unlimited), is_live: live_pace.is_some(), is_wanted: &|| true };
     let mut reader = LogRead::new(&files, &dir);
     let stat = |kind| storage.stat(&reader.path(segment.base_offset, kind)).ok();
     let group = Files {
@@ -167,9 +138,6 @@ pub(crate) fn read_segment_time(
         time_index: stat(FileKind::TimeIndex),
         allocated: segment.freed,
     };
-    (*segment, _) = reader.timed(
-        &group,
-        TimestampMethod::of(&group, next, log.recovered_from),
-    );
+    (*segment, _) = reader.timed(&group, TimestampMethod::of(&group, next, log.recovered_from));
     Some(*segment)
 }

@@ -25,14 +25,9 @@ pub(crate) fn last_timed_offset(file: &dyn ReadAt) -> Option<i32> {
 }
 
 /// Returns the timestamp of a time index's last non-zero entry.
-pub(in crate::engine) fn last_written_time(
-    file: &dyn ReadAt,
-    len: u64,
-) -> io::Result<Option<Timestamp>> {
+pub(in crate::engine) fn last_written_time(file: &dyn ReadAt, len: u64) -> io::Result<Option<Timestamp>> {
     let slots = data_len(file, len) / time_index::ENTRY_LEN as u64;
-    let written = written(slots, |slot| {
-        Ok(time_entry(file, slot)?.is_some_and(|entry| entry != (Timestamp(0), 0)))
-    })?;
+    let written = written(slots, |slot| Ok(time_entry(file, slot)?.is_some_and(|entry| entry != (Timestamp(0), 0))))?;
     match written.checked_sub(1) {
         Some(slot) => Ok(time_entry(file, slot)?.map(|(timestamp, _)| timestamp)),
         None => Ok(None),
@@ -45,11 +40,7 @@ pub(super) fn last_written_position(file: &dyn ReadAt, len: u64) -> io::Result<P
 }
 
 /// Returns the largest position below `limit` in an offset index, or 0 if there is none.
-pub(in crate::engine) fn last_position_before(
-    file: &dyn ReadAt,
-    len: u64,
-    limit: u64,
-) -> io::Result<Position> {
+pub(in crate::engine) fn last_position_before(file: &dyn ReadAt, len: u64, limit: u64) -> io::Result<Position> {
     let slots = data_len(file, len) / offset_index::ENTRY_LEN as u64;
     let entry = |slot: u64| -> io::Result<(i32, i32)> {
         let mut bytes = [0; offset_index::ENTRY_LEN];
@@ -72,9 +63,7 @@ pub(in crate::engine) fn last_position_before(
 fn data_len(file: &dyn ReadAt, len: u64) -> u64 {
     match file.data_end(0) {
         // The last entry can reach into the hole.
-        Ok(end) if end < len && matches!(file.next_data(end), Ok(None)) => {
-            len.min(end + time_index::ENTRY_LEN as u64)
-        }
+        Ok(end) if end < len && matches!(file.next_data(end), Ok(None)) => len.min(end + time_index::ENTRY_LEN as u64),
         _ => len,
     }
 }
@@ -117,17 +106,11 @@ mod tests {
     #[test]
     fn kafka_s_last_entry_and_the_last_written_one_differ_where_zeros_follow() {
         let entries: Vec<TimeEntry> = (1..=5)
-            .map(|n| TimeEntry {
-                timestamp: Timestamp(n * 100),
-                relative_offset: i32::try_from(n).unwrap(),
-            })
+            .map(|n| TimeEntry { timestamp: Timestamp(n * 100), relative_offset: i32::try_from(n).unwrap() })
             .collect();
         let mut bytes = time_index::encode(&entries);
         let (trimmed, len, _dir) = file(&bytes);
-        assert_eq!(
-            last_time(trimmed.as_ref(), len).unwrap(),
-            Some(Timestamp(500))
-        );
+        assert_eq!(last_time(trimmed.as_ref(), len).unwrap(), Some(Timestamp(500)));
         bytes.resize(12 * 1000 + 7, 0);
         let (full, len, _dir) = file(&bytes);
         assert_eq!(last_time(full.as_ref(), len).unwrap(), Some(Timestamp(0)));
@@ -140,10 +123,7 @@ mod tests {
 
     #[test]
     fn an_offset_index_of_zeros_points_to_the_start() {
-        let entry = OffsetEntry {
-            relative_offset: 49,
-            position: 4604,
-        };
+        let entry = OffsetEntry { relative_offset: 49, position: 4604 };
         let mut bytes = Vec::new();
         entry.encode_into(&mut bytes);
         bytes.resize(8000, 0);

@@ -7,8 +7,8 @@ use super::frontier::Frontier;
 use super::index_end::{last_time, last_written_position, last_written_time};
 use super::offset_gaps::without_compaction_gaps;
 use crate::disk::{
-    DiskAction, DiskError, EntryKind, FileStat, Listed, ReadOptions, ReadRateLimiter, SegmentBytes,
-    Storage, WindowBuffer,
+    DiskAction, DiskError, EntryKind, FileStat, Listed, ReadOptions, ReadRateLimiter, SegmentBytes, Storage,
+    WindowBuffer,
 };
 use crate::format::file_name::{DELETED_SUFFIX, FileKind, PartitionFile, leading_offset};
 use crate::format::time_index;
@@ -85,13 +85,8 @@ pub(in crate::engine) fn log_facts(
     let dir = log_dir.join(dir_name);
     let mut reader = LogRead::new(files, &dir);
     let (groups, leftovers) = group(listed);
-    let first_base = groups
-        .first()
-        .map_or(Offset::ZERO, |group| group.base_offset);
-    let log_start_offset = context
-        .log_start_offset
-        .unwrap_or(first_base)
-        .max(first_base);
+    let first_base = groups.first().map_or(Offset::ZERO, |group| group.base_offset);
+    let log_start_offset = context.log_start_offset.unwrap_or(first_base).max(first_base);
     let (segments, end) = if let Some(mut frontier) = frontier {
         frontier.log_start = frontier.log_start.max(log_start_offset);
         reader.segments_up_to(frontier, &groups, context.recovered_from)
@@ -107,15 +102,9 @@ pub(in crate::engine) fn log_facts(
         (None, Some(_)) => None,
         (_, None) => Some(log_start_offset),
     };
-    let high_watermark = match (
-        context.is_sole_in_sync,
-        context.high_watermark,
-        log_end_offset,
-    ) {
+    let high_watermark = match (context.is_sole_in_sync, context.high_watermark, log_end_offset) {
         (true, _, Some(end)) => HighWatermark::SoleInSync(end),
-        (_, Some(offset), Some(end)) => {
-            HighWatermark::Checkpoint(offset.min(end).max(log_start_offset))
-        }
+        (_, Some(offset), Some(end)) => HighWatermark::Checkpoint(offset.min(end).max(log_start_offset)),
         _ => HighWatermark::Unknown,
     };
     let active_since = end
@@ -163,10 +152,7 @@ pub(super) fn group(listed: &[Listed]) -> (Vec<Files>, Vec<StaleSegment>) {
                 continue;
             }
         };
-        let group = groups.entry(offset).or_insert_with(|| Files {
-            base_offset: offset,
-            ..Files::default()
-        });
+        let group = groups.entry(offset).or_insert_with(|| Files { base_offset: offset, ..Files::default() });
         group.allocated += entry.stat.allocated;
         match kind {
             FileKind::Log => group.log = Some(entry.stat),
@@ -185,19 +171,10 @@ fn leftover(entry: &Listed, parsed: PartitionFile) -> Option<StaleSegment> {
         PartitionFile::Deleted => {
             let name = entry.name.strip_suffix(DELETED_SUFFIX)?;
             let is_log = name.ends_with(FileKind::Log.suffix());
-            (
-                is_log.then(|| leading_offset(name))?,
-                StaleSegmentKind::Deleted,
-            )
+            (is_log.then(|| leading_offset(name))?, StaleSegmentKind::Deleted)
         }
-        PartitionFile::Cleaned {
-            offset,
-            kind: Some(FileKind::Log),
-        } => (Some(offset), StaleSegmentKind::Cleaned),
-        PartitionFile::Swap {
-            offset,
-            kind: Some(FileKind::Log),
-        } => (Some(offset), StaleSegmentKind::Swap),
+        PartitionFile::Cleaned { offset, kind: Some(FileKind::Log) } => (Some(offset), StaleSegmentKind::Cleaned),
+        PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => (Some(offset), StaleSegmentKind::Swap),
         _ => return None,
     };
     Some(StaleSegment {
@@ -242,12 +219,7 @@ impl TimestampMethod {
 impl<'a> LogRead<'a> {
     /// Returns a reader of the files of `dir`.
     pub(super) fn new(files: &'a LogFiles<'a>, dir: &'a Path) -> Self {
-        Self {
-            files,
-            dir,
-            buffer: WindowBuffer::default(),
-            findings: Vec::new(),
-        }
+        Self { files, dir, buffer: WindowBuffer::default(), findings: Vec::new() }
     }
 
     /// Returns the segments and the result of walking the last one's final headers, which is `None` if they cannot be
@@ -262,9 +234,7 @@ impl<'a> LogRead<'a> {
         for (number, group) in groups.iter().enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
             let way = TimestampMethod::of(group, next, recovered_from);
-            let tail = (way != TimestampMethod::TimeIndex || next.is_none())
-                .then(|| self.tail(group, way))
-                .flatten();
+            let tail = (way != TimestampMethod::TimeIndex || next.is_none()).then(|| self.tail(group, way)).flatten();
             if next.is_none() {
                 end = tail;
             }
@@ -273,12 +243,7 @@ impl<'a> LogRead<'a> {
         (segments, end)
     }
 
-    pub(super) fn segment(
-        &mut self,
-        group: &Files,
-        way: TimestampMethod,
-        tail: Option<HeaderTimes>,
-    ) -> SegmentFacts {
+    pub(super) fn segment(&mut self, group: &Files, way: TimestampMethod, tail: Option<HeaderTimes>) -> SegmentFacts {
         let log = group.log;
         let len = log.map_or(0, |stat| stat.len);
         let by_index = match way {
@@ -297,19 +262,14 @@ impl<'a> LogRead<'a> {
             (None, Some(headers)) => (headers, TimeSource::Batches),
             (None, None) => {
                 let mtime_ns = log.map_or(0, |stat| stat.mtime_ns);
-                (
-                    Timestamp(mtime_ns.div_euclid(1_000_000)),
-                    TimeSource::FileTime,
-                )
+                (Timestamp(mtime_ns.div_euclid(1_000_000)), TimeSource::FileTime)
             }
         };
         SegmentFacts {
             base_offset: group.base_offset,
             // Startup trims a preallocated or torn tail, and a running broker does not count it.
             bytes: match tail {
-                Some(tail) if way == TimestampMethod::Tail && tail.next_offset.is_some() => {
-                    len.min(tail.end.0)
-                }
+                Some(tail) if way == TimestampMethod::Tail && tail.next_offset.is_some() => len.min(tail.end.0),
                 _ => len,
             },
             allocated: log.map_or(0, |stat| stat.allocated),
@@ -375,9 +335,7 @@ impl<'a> LogRead<'a> {
 
     pub(super) fn first_timestamp(&mut self, active: &Files) -> Option<Timestamp> {
         let len = active.log.map_or(0, |stat| stat.len);
-        self.walk(active, TimeWalk::first_batch(len))?
-            .first_timestamp
-            .filter(|timestamp| timestamp.0 >= 0)
+        self.walk(active, TimeWalk::first_batch(len))?.first_timestamp.filter(|timestamp| timestamp.0 >= 0)
     }
 
     pub(super) fn walk(&mut self, group: &Files, mut walk: TimeWalk) -> Option<HeaderTimes> {
@@ -391,11 +349,7 @@ impl<'a> LogRead<'a> {
         let len = group.log.map_or(0, |stat| stat.len);
         let counter = AtomicU64::new(0);
         let walked = self.files.storage.open(&path).and_then(|file| {
-            let manner = ReadOptions {
-                pace: self.files.pace,
-                keeps_cache: self.files.is_live,
-                counter: &counter,
-            };
+            let manner = ReadOptions { pace: self.files.pace, keeps_cache: self.files.is_live, counter: &counter };
             let mut bytes = SegmentBytes::new(file, &path, len, &mut self.buffer, manner).growing();
             let mut needed = 0;
             loop {
@@ -412,10 +366,7 @@ impl<'a> LogRead<'a> {
     }
 
     pub(super) fn path(&self, base_offset: Offset, kind: FileKind) -> std::path::PathBuf {
-        self.dir.join(crate::format::file_name::segment_file_name(
-            base_offset,
-            kind,
-        ))
+        self.dir.join(crate::format::file_name::segment_file_name(base_offset, kind))
     }
 
     /// Adds a finding for an unreadable file, unless a running broker has just deleted it.
@@ -428,7 +379,6 @@ impl<'a> LogRead<'a> {
 
     fn finding(&mut self, code: FindingCode, path: &Path, text: &str) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        self.findings
-            .push(Finding::new(code, Severity::Warning, text).file(name));
+        self.findings.push(Finding::new(code, Severity::Warning, text).file(name));
     }
 }

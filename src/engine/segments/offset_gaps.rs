@@ -37,9 +37,7 @@ pub(super) fn without_compaction_gaps(
         let with_len = |it: &Files| (it.base_offset, it.log.map_or(0, |stat| stat.len));
         let segments: Vec<_> = group(listed).0.iter().map(with_len).collect();
         let left = leftovers(listed.iter().map(|it| (&*it.name, it.stat.len)));
-        search
-            .gaps
-            .retain(|it| !is_compaction_gap(storage, dir, &segments, &left, it.from));
+        search.gaps.retain(|it| !is_compaction_gap(storage, dir, &segments, &left, it.from));
     }
     search
 }
@@ -47,23 +45,14 @@ pub(super) fn without_compaction_gaps(
 /// Returns the gap that names and sizes prove. Any other takes the end of a segment to prove.
 pub(in crate::engine) fn listed_gaps(listed: &[Listed]) -> GapSearch {
     let gap = gap_at_start(listed, &group(listed).0).filter(|_| !listed.iter().any(is_swap));
-    GapSearch {
-        gaps: gap.into_iter().collect(),
-        unread: 0,
-    }
+    GapSearch { gaps: gap.into_iter().collect(), unread: 0 }
 }
 
 /// Checks, without reading a batch, whether the indexes of a suspect segment end too far before the next segment.
-pub(in crate::engine) fn indexes_end_early(
-    storage: &dyn Storage,
-    dir: &Path,
-    listed: &[Listed],
-) -> bool {
+pub(in crate::engine) fn indexes_end_early(storage: &dyn Storage, dir: &Path, listed: &[Listed]) -> bool {
     let (groups, _) = group(listed);
-    let sizes: Vec<(Offset, u64)> = groups
-        .iter()
-        .map(|it| (it.base_offset, it.log.map_or(0, |stat| stat.len)))
-        .collect();
+    let sizes: Vec<(Offset, u64)> =
+        groups.iter().map(|it| (it.base_offset, it.log.map_or(0, |stat| stat.len))).collect();
     let reaches_next = |number: usize| -> Option<bool> {
         let ((base, len), (next, _)) = (*sizes.get(number)?, *sizes.get(number + 1)?);
         let open = |kind| storage.open(&dir.join(segment_file_name(base, kind))).ok();
@@ -77,14 +66,9 @@ pub(in crate::engine) fn indexes_end_early(
         let slot = index.opened_len().ok()?.checked_sub(bytes.len() as u64)?;
         index.fill(&mut bytes, slot).ok()?;
         let entry = offset_index::decode(&bytes).next()?;
-        let (offset, position) = (
-            i128::from(entry.relative_offset),
-            i128::from(entry.position),
-        );
+        let (offset, position) = (i128::from(entry.relative_offset), i128::from(entry.position));
         // The bytes after the entry may hold twice as many offsets as the same number of bytes before it.
-        Some(
-            position > 0 && (last - offset) * position <= 2 * (i128::from(len) - position) * offset,
-        )
+        Some(position > 0 && (last - offset) * position <= 2 * (i128::from(len) - position) * offset)
     };
     let mut suspects = with_orphans(listed, &groups).chain(gap_suspects(&sizes));
     suspects.any(|number| reaches_next(number) != Some(true))
@@ -101,12 +85,7 @@ fn suspect_gaps(
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> GapSearch {
     let pace = ReadRateLimiter::unlimited();
-    let files = LogFiles {
-        storage,
-        pace: &pace,
-        is_live: false,
-        is_wanted,
-    };
+    let files = LogFiles { storage, pace: &pace, is_live: false, is_wanted };
     let (groups, _) = group(listed);
     LogRead::new(&files, dir).gaps(listed, &groups, Gaps::Suspects)
 }
@@ -162,11 +141,7 @@ fn gap_at_start(listed: &[Listed], groups: &[Files]) -> Option<OffsetGap> {
     let to = groups.first()?.base_offset;
     let left = leftovers(listed.iter().map(|it| (&*it.name, it.stat.len)));
     let from = *left.first().filter(|it| **it < to)?;
-    Some(OffsetGap {
-        after: from,
-        from,
-        to,
-    })
+    Some(OffsetGap { after: from, from, to })
 }
 
 /// The maximum number of bytes walked at the end of a closed segment. The default index interval is 4 KiB, and
@@ -197,11 +172,7 @@ impl LogRead<'_> {
             let (Some(group), Some(next)) = (groups.get(number), groups.get(number + 1)) else {
                 continue;
             };
-            let tail = if (self.files.is_wanted)() {
-                self.near_tail(group)
-            } else {
-                Err(TooFar)
-            };
+            let tail = if (self.files.is_wanted)() { self.near_tail(group) } else { Err(TooFar) };
             let Ok(tail) = tail else {
                 search.unread += 1;
                 continue;
@@ -211,11 +182,7 @@ impl LogRead<'_> {
             };
             // A corrupt or torn segment is reported by recovery instead.
             if tail.end.0 == len(group) && from < next.base_offset {
-                search.gaps.push(OffsetGap {
-                    after: group.base_offset,
-                    from,
-                    to: next.base_offset,
-                });
+                search.gaps.push(OffsetGap { after: group.base_offset, from, to: next.base_offset });
             }
         }
         search

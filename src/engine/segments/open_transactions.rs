@@ -24,15 +24,12 @@ impl LogRead<'_> {
         log_end: Option<Offset>,
         context: &LogContext,
     ) -> Option<OpenTransaction> {
-        let snapshots = listed
-            .iter()
-            .filter(|entry| entry.stat.kind == EntryKind::File && entry.is_utf8)
-            .filter_map(|entry| match PartitionFile::parse(&entry.name) {
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Snapshot,
-                } => Some((offset, entry)),
-                _ => None,
+        let snapshots =
+            listed.iter().filter(|entry| entry.stat.kind == EntryKind::File && entry.is_utf8).filter_map(|entry| {
+                match PartitionFile::parse(&entry.name) {
+                    PartitionFile::Segment { offset, kind: FileKind::Snapshot } => Some((offset, entry)),
+                    _ => None,
+                }
             });
         // Kafka deletes a snapshot that is past the log end offset.
         let snapshots = snapshots.filter(|(offset, _)| log_end.is_none_or(|end| *offset <= end));
@@ -44,11 +41,8 @@ impl LogRead<'_> {
             let first_offset = entry.current_txn_first_offset?;
             Some((entry.producer_id, (first_offset, entry.timestamp)))
         });
-        let mut open = OpenTransactions {
-            since,
-            by_producer: started.collect(),
-            adds_new: context.finds_new_transactions,
-        };
+        let mut open =
+            OpenTransactions { since, by_producer: started.collect(), adds_new: context.finds_new_transactions };
         let first = groups.partition_point(|group| group.base_offset <= since);
         for group in groups.iter().skip(first.saturating_sub(1)) {
             if open.is_settled() || log_end == Some(since) || !(self.files.is_wanted)() {
@@ -58,12 +52,8 @@ impl LogRead<'_> {
             self.parse(group, &mut open.walk(len))?;
         }
         let all = open.by_producer.into_iter();
-        all.map(|(producer_id, (first_offset, timestamp))| OpenTransaction {
-            producer_id,
-            first_offset,
-            timestamp,
-        })
-        .min_by_key(|open| open.first_offset)
+        all.map(|(producer_id, (first_offset, timestamp))| OpenTransaction { producer_id, first_offset, timestamp })
+            .min_by_key(|open| open.first_offset)
     }
 
     fn snapshot(&mut self, file: &Listed, is_compacted: bool) -> Option<Vec<SnapshotEntry>> {
@@ -78,11 +68,7 @@ impl LogRead<'_> {
         let entries = producer_snapshot::decode(&bytes).ok();
         if entries.is_none() {
             // Only the verdicts of a compacted log depend on the answer. A roll creates the file before it writes it.
-            let severity = if is_compacted && !bytes.is_empty() {
-                Severity::Warning
-            } else {
-                Severity::Routine
-            };
+            let severity = if is_compacted && !bytes.is_empty() { Severity::Warning } else { Severity::Routine };
             let text = "the newest producer snapshot is corrupt, so open transactions are unknown";
             let finding = Finding::new(FindingCode::SnapshotCorrupt, severity, text);
             self.findings.push(finding.file(&file.name));

@@ -113,9 +113,7 @@ pub(crate) fn read_retention_with_times<'a>(
     for (index, facts) in dirs.iter().enumerate() {
         targets.extend(targets_of(spec, index, facts));
         let findings = facts.findings.iter().cloned();
-        reading
-            .findings
-            .extend(findings.map(|finding| (facts.path.clone(), finding)));
+        reading.findings.extend(findings.map(|finding| (facts.path.clone(), finding)));
         let written = |name: &str| {
             let stamp = facts.stamps.iter().find(|stamp| stamp.name == name);
             stamp.map(|stamp| of_ns(stamp.mtime_ns))
@@ -131,16 +129,9 @@ pub(crate) fn read_retention_with_times<'a>(
     let is_live = spec.beside != BrokerActivity::Nobody;
     let pace = match spec.beside {
         BrokerActivity::Nobody => ReadRateLimiter::unlimited(),
-        BrokerActivity::LiveBroker { bytes_per_second } => {
-            ReadRateLimiter::limited(bytes_per_second)
-        }
+        BrokerActivity::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
     };
-    let files = LogFiles {
-        storage,
-        pace: &pace,
-        is_live,
-        is_wanted,
-    };
+    let files = LogFiles { storage, pace: &pace, is_live, is_wanted };
     let done = Mutex::new(Vec::with_capacity(targets.len()));
     let numbers: Vec<usize> = targets.iter().map(|target| target.dir_index).collect();
     let read = |number: usize| -> Result<(), EngineError> {
@@ -162,9 +153,7 @@ pub(crate) fn read_retention_with_times<'a>(
             }
             Err(error) => Err(error),
         };
-        done.lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push((number, result));
+        done.lock().unwrap_or_else(PoisonError::into_inner).push((number, result));
         Ok(())
     };
     volumes.for_each_log(spec.threads.map(NonZeroUsize::get), &numbers, read)?;
@@ -182,8 +171,7 @@ pub(crate) fn read_retention_with_times<'a>(
             Err(error) => {
                 if let Some(target) = targets.get(number) {
                     let finding =
-                        Finding::new(FindingCode::Unreadable, Severity::Fatal, error.message())
-                            .file(&target.dir_name);
+                        Finding::new(FindingCode::Unreadable, Severity::Fatal, error.message()).file(&target.dir_name);
                     reading.findings.push((target.log_dir.clone(), finding));
                 }
             }
@@ -193,21 +181,14 @@ pub(crate) fn read_retention_with_times<'a>(
 }
 
 /// Returns the directories that Kafka's retention visits: current and future logs, but not deleted or stray ones.
-fn targets_of<'a>(
-    spec: &'a RetentionSpec,
-    dir_index: usize,
-    facts: &'a DirFacts,
-) -> impl Iterator<Item = Target> + 'a {
+fn targets_of<'a>(spec: &'a RetentionSpec, dir_index: usize, facts: &'a DirFacts) -> impl Iterator<Item = Target> + 'a {
     facts.listing.sub_dirs().filter_map(move |sub_dir| {
         let (partition, role) = match &sub_dir.parsed {
             DirName::Normal(partition) => (partition, LogRole::Current),
             DirName::Future(partition) => (partition, LogRole::Future),
             _ => return None,
         };
-        let selected = spec
-            .selection
-            .as_ref()
-            .is_none_or(|selection| selection.contains(partition));
+        let selected = spec.selection.as_ref().is_none_or(|selection| selection.contains(partition));
         if !selected || sub_dir.parsed.is_cluster_metadata() || !sub_dir.is_utf8 {
             return None;
         }
@@ -221,12 +202,7 @@ fn targets_of<'a>(
 }
 
 /// Collects a partition's inputs from the checkpoints and the metadata.
-fn context_of(
-    spec: &RetentionSpec,
-    facts: &DirFacts,
-    partition: &TopicPartition,
-    role: LogRole,
-) -> LogContext {
+fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition, role: LogRole) -> LogContext {
     let point = facts.recovery_points.get(partition).unwrap_or(Offset::ZERO);
     let mut stamps = facts.stamps.iter();
     let cleaner_stamp = stamps.find(|stamp| stamp.name == CLEANER_CHECKPOINT);

@@ -66,11 +66,7 @@ impl ClusterStore {
         self.list(ORDERS, cluster)
     }
 
-    pub(crate) fn set_orders(
-        &self,
-        cluster: Option<&str>,
-        orders: &[ReplicaOrder],
-    ) -> Result<(), EngineError> {
+    pub(crate) fn set_orders(&self, cluster: Option<&str>, orders: &[ReplicaOrder]) -> Result<(), EngineError> {
         if orders.is_empty() {
             return remove(&self.file(ORDERS, &name_of(cluster)));
         }
@@ -81,22 +77,14 @@ impl ClusterStore {
         self.list(RESETS, cluster)
     }
 
-    pub(crate) fn add_resets(
-        &self,
-        cluster: Option<&str>,
-        mut resets: Vec<CommitReset>,
-    ) -> Result<(), EngineError> {
+    pub(crate) fn add_resets(&self, cluster: Option<&str>, mut resets: Vec<CommitReset>) -> Result<(), EngineError> {
         resets.extend(self.resets(cluster)?);
         resets.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
         resets.dedup_by(|a, b| (&a.group, &a.partition) == (&b.group, &b.partition));
         write(&self.dir.join(RESETS), &name_of(cluster), &resets)
     }
 
-    fn list<T: DeserializeOwned>(
-        &self,
-        kind: &str,
-        cluster: Option<&str>,
-    ) -> Result<Vec<T>, EngineError> {
+    fn list<T: DeserializeOwned>(&self, kind: &str, cluster: Option<&str>) -> Result<Vec<T>, EngineError> {
         match read(&self.file(kind, &name_of(cluster))) {
             Err(EngineError::Disk(error)) if error.is_not_found() => Ok(Vec::new()),
             other => other,

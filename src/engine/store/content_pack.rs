@@ -42,19 +42,10 @@ struct PackState {
 impl ContentPack {
     /// Creates an empty pack.
     pub(in crate::engine) fn create(path: &Path) -> Result<Self, DiskError> {
-        let mut file = files::create_new(path, files::PRIVATE)
-            .map_err(DiskError::of(DiskAction::Create, path))?;
-        file.write_all(MAGIC)
-            .map_err(DiskError::of(DiskAction::Write, path))?;
-        let state = PackState {
-            extents: Extents::new(),
-            end: MAGIC.len() as u64,
-        };
-        Ok(Self {
-            path: path.to_owned(),
-            file,
-            state: Mutex::new(state),
-        })
+        let mut file = files::create_new(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
+        file.write_all(MAGIC).map_err(DiskError::of(DiskAction::Write, path))?;
+        let state = PackState { extents: Extents::new(), end: MAGIC.len() as u64 };
+        Ok(Self { path: path.to_owned(), file, state: Mutex::new(state) })
     }
 
     /// Opens a pack and finds its entries.
@@ -65,15 +56,9 @@ impl ContentPack {
         let mut magic = [0; MAGIC.len()];
         file.read_exact_at(&mut magic, 0).map_err(read)?;
         if &magic != MAGIC {
-            return Err(EngineError::damaged(
-                path,
-                "it does not begin with KRCONT01",
-            ));
+            return Err(EngineError::damaged(path, "it does not begin with KRCONT01"));
         }
-        let mut state = PackState {
-            extents: Extents::new(),
-            end: MAGIC.len() as u64,
-        };
+        let mut state = PackState { extents: Extents::new(), end: MAGIC.len() as u64 };
         while state.end < len {
             let mut header = [0; ENTRY_HEADER_LEN];
             file.read_exact_at(&mut header, state.end).map_err(read)?;
@@ -82,19 +67,12 @@ impl ContentPack {
             let start = state.end + ENTRY_HEADER_LEN as u64;
             let end = start.checked_add(size).filter(|end| *end <= len);
             let Some(end) = end else {
-                return Err(EngineError::damaged(
-                    path,
-                    &"an entry extends past the end of the file",
-                ));
+                return Err(EngineError::damaged(path, &"an entry extends past the end of the file"));
             };
             state.extents.insert(hex(hash), (start, size));
             state.end = end;
         }
-        Ok(Self {
-            path: path.to_owned(),
-            file,
-            state: Mutex::new(state),
-        })
+        Ok(Self { path: path.to_owned(), file, state: Mutex::new(state) })
     }
 
     /// Stores a content's bytes, unless they are already in the pack, and frees them in memory.
@@ -117,9 +95,7 @@ impl ContentPack {
             .map_err(|error| DiskError::new(DiskAction::Write, &self.path, error).at(state.end))?;
         let start = state.end + ENTRY_HEADER_LEN as u64;
         state.end += entry.len() as u64;
-        state
-            .extents
-            .insert(content.sha256.clone(), (start, bytes.len() as u64));
+        state.extents.insert(content.sha256.clone(), (start, bytes.len() as u64));
         Ok(())
     }
 
@@ -174,11 +150,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("contents");
         let pack = ContentPack::create(&path).unwrap();
-        let mut contents = [
-            Content::new(b"one".to_vec()),
-            Content::new(Vec::new()),
-            Content::new(b"one".to_vec()),
-        ];
+        let mut contents = [Content::new(b"one".to_vec()), Content::new(Vec::new()), Content::new(b"one".to_vec())];
         for content in &mut contents {
             pack.store(content).unwrap();
             assert_eq!(content.bytes, None);
@@ -187,10 +159,7 @@ mod tests {
         let pack = ContentPack::open(&path).unwrap();
         assert_eq!(&*pack.bytes(&contents[2]).unwrap(), b"one");
         assert_eq!(&*pack.bytes(&contents[1]).unwrap(), b"");
-        let unknown = Content {
-            bytes: None,
-            ..Content::new(b"two".to_vec())
-        };
+        let unknown = Content { bytes: None, ..Content::new(b"two".to_vec()) };
         assert!(pack.bytes(&unknown).is_err());
     }
 

@@ -41,10 +41,7 @@ impl Contents {
 
     /// Returns an empty collection that drops the bytes beyond its budget, unless planning reads them again.
     pub(in crate::engine) fn discarding() -> Self {
-        Self {
-            discards: true,
-            ..Self::new(None)
-        }
+        Self { discards: true, ..Self::new(None) }
     }
 
     /// Checks whether the plan can use an index that an earlier scan has rebuilt.
@@ -68,10 +65,7 @@ impl Contents {
             None => {
                 let mut spilled = self.spilled.lock().unwrap_or_else(PoisonError::into_inner);
                 spilled.insert(content.sha256.clone());
-                RebuiltIndex::Stored {
-                    len,
-                    sha256: content.sha256,
-                }
+                RebuiltIndex::Stored { len, sha256: content.sha256 }
             }
             Some(bytes) => RebuiltIndex::Bytes(bytes.to_vec()),
         }
@@ -80,9 +74,7 @@ impl Contents {
     /// Stores bytes that planning reads again: copied batches, and the indexes of a repaired segment.
     pub(in crate::engine) fn keep_bytes(&self, bytes: Vec<u8>) -> Content {
         let mut content = Content::new(bytes);
-        if self.held.fetch_add(content.len, Ordering::Relaxed) + content.len > self.budget
-            && !self.discards
-        {
+        if self.held.fetch_add(content.len, Ordering::Relaxed) + content.len > self.budget && !self.discards {
             self.spill(&mut content);
         }
         content
@@ -97,8 +89,7 @@ impl Contents {
             }
             let staging = staging.lock().unwrap_or_else(PoisonError::into_inner);
             let pack = &staging.as_ref().ok_or(io::ErrorKind::NotFound)?.pack;
-            pack.unchecked_bytes(content)
-                .map_err(|error| io::Error::other(error.sentence()))
+            pack.unchecked_bytes(content).map_err(|error| io::Error::other(error.sentence()))
         })
     }
 
@@ -153,19 +144,12 @@ mod tests {
         let state = tempfile::tempdir().unwrap();
         let mut contents = Contents::new(Some(PlanStore::new(state.path())));
         contents.budget = 100;
-        assert!(matches!(
-            contents.keep_index(vec![1; 60]),
-            RebuiltIndex::Bytes(_)
-        ));
+        assert!(matches!(contents.keep_index(vec![1; 60]), RebuiltIndex::Bytes(_)));
         let RebuiltIndex::Stored { len, sha256 } = contents.keep_index(vec![2; 60]) else {
             panic!("it is held in memory");
         };
         let staging = contents.into_staging().unwrap();
-        let content = Content {
-            len,
-            sha256,
-            bytes: None,
-        };
+        let content = Content { len, sha256, bytes: None };
         assert_eq!(&*staging.pack.bytes(&content).unwrap(), [2; 60]);
     }
 
@@ -184,10 +168,7 @@ mod tests {
     fn without_a_state_dir_everything_stays_in_memory() {
         let mut contents = Contents::new(None);
         contents.budget = 0;
-        assert!(matches!(
-            contents.keep_index(vec![1; 60]),
-            RebuiltIndex::Bytes(_)
-        ));
+        assert!(matches!(contents.keep_index(vec![1; 60]), RebuiltIndex::Bytes(_)));
         assert!(contents.into_staging().is_none());
     }
 }

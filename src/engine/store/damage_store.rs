@@ -70,11 +70,7 @@ impl DamageStore {
                 tracing::debug!(target: "engine", ?path, "Skipped an unreadable damage record");
             }
         }
-        Self {
-            folder,
-            is_writable,
-            partitions,
-        }
+        Self { folder, is_writable, partitions }
     }
 
     /// Returns the records of a partition from every log dir, so that they follow a partition that is moved.
@@ -115,8 +111,7 @@ impl DamageStore {
         }
         create_dirs(&self.folder)?;
         let dir_name = dir_name.to_owned();
-        write_atomically(&path, &PartitionFile { dir_name, records })
-            .map_err(DiskError::of(DiskAction::Write, &path))
+        write_atomically(&path, &PartitionFile { dir_name, records }).map_err(DiskError::of(DiskAction::Write, &path))
     }
 }
 

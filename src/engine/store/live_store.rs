@@ -57,9 +57,7 @@ pub struct LiveStore {
 impl LiveStore {
     /// Returns the store of a state dir; nothing is created yet.
     pub fn new(state_dir: &Path) -> Self {
-        Self {
-            state_dir: state_dir.to_owned(),
-        }
+        Self { state_dir: state_dir.to_owned() }
     }
 
     /// Stores a plan and returns its hash.
@@ -82,8 +80,7 @@ impl LiveStore {
 
     /// Returns the loss account of a plan. For one that was stored without it, that is what the plan alone shows.
     pub(crate) fn loss_of(&self, hash: &str, plan: &LivePlan) -> LossAccount {
-        read(&self.losses().join(format!("{hash}.json")))
-            .unwrap_or_else(|_| LossAccount::of_admin_plan(plan))
+        read(&self.losses().join(format!("{hash}.json"))).unwrap_or_else(|_| LossAccount::of_admin_plan(plan))
     }
 
     /// Returns the full hash and the plan whose hash starts with `prefix`, which needs at least 8 digits.
@@ -95,10 +92,7 @@ impl LiveStore {
         let hash = find_hash(&self.plans(), prefix)?;
         let plan: LivePlan = read(&self.plans().join(format!("{hash}.json")))?;
         if plan.hash() != hash {
-            return Err(EngineError::damaged(
-                "a plan for the running cluster",
-                &"it does not match its hash",
-            ));
+            return Err(EngineError::damaged("a plan for the running cluster", &"it does not match its hash"));
         }
         Ok((hash, plan))
     }
@@ -162,10 +156,8 @@ impl LiveStore {
     /// Returns the active changes, oldest first. Damaged files are left out.
     pub fn active_changes(&self) -> Vec<ActiveChange> {
         let dir = self.active_dir();
-        let mut all: Vec<ActiveChange> = names(&dir)
-            .iter()
-            .filter_map(|hash| read(&dir.join(format!("{hash}.json"))).ok())
-            .collect();
+        let mut all: Vec<ActiveChange> =
+            names(&dir).iter().filter_map(|hash| read(&dir.join(format!("{hash}.json"))).ok()).collect();
         all.order_by_key(|kept| kept.since);
         all
     }
@@ -186,8 +178,7 @@ impl LiveStore {
     }
 
     pub(crate) fn is_lasting(&self, hash: &str) -> bool {
-        read::<SavedChange>(&self.active_dir().join(format!("{hash}.json")))
-            .is_ok_and(|it| it.lasting)
+        read::<SavedChange>(&self.active_dir().join(format!("{hash}.json"))).is_ok_and(|it| it.lasting)
     }
 
     /// Returns a message for each record that [`Self::active_changes`] leaves out because it cannot be read.
@@ -197,14 +188,11 @@ impl LiveStore {
             && error.kind() != std::io::ErrorKind::NotFound
         {
             let cause = DiskError::new(DiskAction::List, &dir, error).message();
-            return vec![format!(
-                "unknown whether a change to a running cluster is still active: {cause}"
-            )];
+            return vec![format!("unknown whether a change to a running cluster is still active: {cause}")];
         }
         let mut hashes = names(&dir);
         hashes.sort();
-        let message = |hash: &String| match read::<ActiveChange>(&dir.join(format!("{hash}.json")))
-        {
+        let message = |hash: &String| match read::<ActiveChange>(&dir.join(format!("{hash}.json"))) {
             Ok(_) => None,
             // Another process restored the change after the directory was listed.
             Err(EngineError::Disk(error)) if error.is_not_found() => None,
@@ -280,10 +268,7 @@ pub(crate) fn audit_change(
         undoes,
         act,
     };
-    let record = AuditRecord {
-        entry,
-        loss_account: loss.cloned(),
-    };
+    let record = AuditRecord { entry, loss_account: loss.cloned() };
     audit_line(state_dir, &record)
 }
 
@@ -306,20 +291,12 @@ pub(crate) fn audit_confirmed(
 
 /// Returns the full hash of the one plan in `plans` that starts with `prefix`.
 pub(super) fn find_hash(plans: &Path, prefix: &str) -> Result<String, EngineError> {
-    let mut found: Vec<_> = names(plans)
-        .into_iter()
-        .filter(|hash| hash.starts_with(prefix) && prefix.len() >= MIN_PREFIX)
-        .collect();
-    let none = || EngineError::NoSuchPlan {
-        prefix: prefix.to_owned(),
-        plans: plans.to_owned(),
-    };
+    let mut found: Vec<_> =
+        names(plans).into_iter().filter(|hash| hash.starts_with(prefix) && prefix.len() >= MIN_PREFIX).collect();
+    let none = || EngineError::NoSuchPlan { prefix: prefix.to_owned(), plans: plans.to_owned() };
     let hash = found.pop().ok_or_else(none)?;
     if !found.is_empty() {
-        return Err(EngineError::AmbiguousPlan {
-            prefix: prefix.to_owned(),
-            count: found.len() + 1,
-        });
+        return Err(EngineError::AmbiguousPlan { prefix: prefix.to_owned(), count: found.len() + 1 });
     }
     Ok(hash)
 }
@@ -337,9 +314,7 @@ pub(super) fn write(dir: &Path, name: &str, value: &impl Serialize) -> Result<()
 pub(super) fn names(dir: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
-    names
-        .filter_map(|name| name.strip_suffix(".json").map(str::to_owned))
-        .collect()
+    names.filter_map(|name| name.strip_suffix(".json").map(str::to_owned)).collect()
 }
 
 pub(super) fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {

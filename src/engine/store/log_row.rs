@@ -4,9 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::log::Finding;
-use crate::plan::{
-    FileStamp, LogConfig, PartitionPlan, Quarantine, SegmentSummary, Step, StepAction, Verdict,
-};
+use crate::plan::{FileStamp, LogConfig, PartitionPlan, Quarantine, SegmentSummary, Step, StepAction, Verdict};
 use crate::terms::{Offset, TopicPartition};
 
 type StepRow<Text, Action> = (Text, Action, Quarantine, bool, Text);
@@ -36,12 +34,7 @@ pub(super) fn log_row(log: &PartitionPlan) -> impl Serialize {
         &log.findings,
         step_rows(&log.steps),
         &log.segments,
-        [
-            log.log_start_offset,
-            log.log_end_offset,
-            log.recovery_point,
-            log.high_watermark,
-        ],
+        [log.log_start_offset, log.log_end_offset, log.recovery_point, log.high_watermark],
         log.config,
         log.scan_bytes,
         stamp_rows(&log.stamps),
@@ -66,25 +59,10 @@ pub(super) fn stamp_rows(stamps: &[FileStamp]) -> Vec<StampRow<&str>> {
 
 impl From<LogRow> for PartitionPlan {
     fn from(row: LogRow) -> Self {
-        let step = |(file, action, quarantine, after_sync, reason)| Step {
-            file,
-            action,
-            quarantine,
-            after_sync,
-            reason,
-        };
-        let stamp = |(name, inode, len, mtime_ns)| FileStamp {
-            name,
-            inode,
-            len,
-            mtime_ns,
-        };
-        let [
-            log_start_offset,
-            log_end_offset,
-            recovery_point,
-            high_watermark,
-        ] = row.6;
+        let step =
+            |(file, action, quarantine, after_sync, reason)| Step { file, action, quarantine, after_sync, reason };
+        let stamp = |(name, inode, len, mtime_ns)| FileStamp { name, inode, len, mtime_ns };
+        let [log_start_offset, log_end_offset, recovery_point, high_watermark] = row.6;
         Self {
             dir_name: row.0,
             topic_partition: row.1,

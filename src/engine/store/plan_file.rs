@@ -23,17 +23,14 @@ const MAX_UNPACKED_LINES: usize = 16;
 /// Serializes a plan, which is unchanged afterwards. A path that is not UTF-8 is an error.
 pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
     let dirs = plan.log_dirs.iter_mut();
-    let logs: Vec<_> = dirs
-        .map(|dir| std::mem::take(&mut dir.partitions))
-        .collect();
+    let logs: Vec<_> = dirs.map(|dir| std::mem::take(&mut dir.partitions)).collect();
     let head = packed_line(plan);
     let mut pieces = Vec::new();
     for (number, logs) in logs.iter().enumerate() {
         pieces.extend(logs.chunks(LOGS_PER_PIECE).map(|logs| (number, logs)));
     }
-    let lines = parallel_map(&pieces, |(number, logs)| {
-        packed_line(&(number, logs.iter().map(log_row).collect::<Vec<_>>()))
-    });
+    let lines =
+        parallel_map(&pieces, |(number, logs)| packed_line(&(number, logs.iter().map(log_row).collect::<Vec<_>>())));
     for (dir, logs) in plan.log_dirs.iter_mut().zip(logs) {
         dir.partitions = logs;
     }
@@ -83,9 +80,7 @@ fn packed_line(value: &impl Serialize) -> io::Result<Vec<u8>> {
 mod tests {
     use super::*;
     use crate::engine::store::plan_hash::plan_hash;
-    use crate::plan::{
-        FileStamp, HandOver, LogDirPlan, PlanKind, Quarantine, Step, StepAction, Verdict,
-    };
+    use crate::plan::{FileStamp, HandOver, LogDirPlan, PlanKind, Quarantine, Step, StepAction, Verdict};
     use crate::terms::{KafkaVersion, Offset, Timestamp};
 
     /// Returns a plan whose log dirs have these numbers of partitions.
@@ -102,12 +97,7 @@ mod tests {
             log_end_offset: Some(Offset(4)),
             recovery_point: Some(Offset(5)),
             scan_bytes: 6,
-            stamps: vec![FileStamp {
-                name: "file".to_owned(),
-                inode: 7,
-                len: 8,
-                mtime_ns: -9,
-            }],
+            stamps: vec![FileStamp { name: "file".to_owned(), inode: 7, len: 8, mtime_ns: -9 }],
             ..PartitionPlan::of(format!("t-{number}"), None, Verdict::Recover)
         };
         let dir = |(number, count): (usize, &usize)| LogDirPlan {
@@ -153,9 +143,7 @@ mod tests {
         let plan = plan_of(&[2 * LOGS_PER_PIECE + 1]);
         for number in [0, LOGS_PER_PIECE - 1, LOGS_PER_PIECE, 2 * LOGS_PER_PIECE] {
             let mut other = plan.clone();
-            other.log_dirs[0].partitions[number].verdict = Verdict::Refused {
-                cause: String::new(),
-            };
+            other.log_dirs[0].partitions[number].verdict = Verdict::Refused { cause: String::new() };
             assert_ne!(plan_hash(&other), plan_hash(&plan), "log {number}");
         }
     }

@@ -8,8 +8,7 @@ use super::log_row::{stamp_rows, step_rows};
 use super::parallel::{LOGS_PER_PIECE, parallel_map};
 use crate::plan::salvage::Salvage;
 use crate::plan::{
-    CheckpointEntry, DirUndo, FileStamp, HandOver, LoweredCheckpoints, PartitionPlan, RecoveryPlan,
-    Repair, sha256,
+    CheckpointEntry, DirUndo, FileStamp, HandOver, LoweredCheckpoints, PartitionPlan, RecoveryPlan, Repair, sha256,
 };
 use crate::terms::{KafkaVersion, Offset, TopicPartition};
 
@@ -74,11 +73,7 @@ fn hashed_dir(dir: &crate::plan::LogDirPlan) -> HashedDir<'_> {
         partitions: parallel_map(&pieces, |logs| hash_of_logs(logs)),
         mends: &dir.mends,
         undo: dir.undo.as_ref(),
-        salvages: dir
-            .partitions
-            .iter()
-            .filter_map(|log| log.verdict.salvage())
-            .collect(),
+        salvages: dir.partitions.iter().filter_map(|log| log.verdict.salvage()).collect(),
     }
 }
 

@@ -27,11 +27,7 @@ struct ChangeTimes {
 
 impl PlanStore {
     /// Stores the change times of the segments that a plan has scanned. `listed` has the listings from before the scan.
-    pub(crate) fn save_change_times(
-        &self,
-        stored: &StoredPlan,
-        listed: &dyn Storage,
-    ) -> Result<(), EngineError> {
+    pub(crate) fn save_change_times(&self, stored: &StoredPlan, listed: &dyn Storage) -> Result<(), EngineError> {
         let mut segments = Vec::new();
         for (log_dir, log) in recovered(&stored.plan) {
             let names: HashSet<_> = scanned(log).map(|(name, _)| name).collect();
@@ -67,13 +63,8 @@ impl PlanStore {
 /// Fails if a segment that the plan has scanned was changed, or was found damaged, since.
 ///
 /// The change times do not count for a resumed job: its own steps, and the remedy for its failure, set them too.
-pub(in crate::engine) fn check_scan(
-    state_dir: &Path,
-    stored: &StoredPlan,
-    is_resumed: bool,
-) -> Result<(), String> {
-    let stale =
-        |path: &Path, how: &str| format!("{} {how} since the plan was made", path.display());
+pub(in crate::engine) fn check_scan(state_dir: &Path, stored: &StoredPlan, is_resumed: bool) -> Result<(), String> {
+    let stale = |path: &Path, how: &str| format!("{} {how} since the plan was made", path.display());
     let damage = DamageStore::open(state_dir, false);
     for (log_dir, log) in recovered(&stored.plan) {
         let mut records = damage.records_in(log_dir, &log.dir_name).iter();
@@ -94,10 +85,7 @@ fn contradicts(record: &DamageRecord, log: &PartitionPlan) -> bool {
         return false;
     };
     let (name, position) = (&record.file.name, place.position.0);
-    let mut findings = log
-        .findings
-        .iter()
-        .filter(|it| it.file.as_ref() == Some(name));
+    let mut findings = log.findings.iter().filter(|it| it.file.as_ref() == Some(name));
     log.verdict.salvage().is_none()
         && log.stamps.contains(&record.file)
         && scanned(log).any(|(it, valid)| it == *name && position < valid)
@@ -106,15 +94,10 @@ fn contradicts(record: &DamageRecord, log: &PartitionPlan) -> bool {
 
 /// Returns the partitions that a plan recovers in Kafka's place, each with its log dir.
 fn recovered(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan)> {
-    let recovers =
-        matches!(plan.act, PlanKind::Recover | PlanKind::Truncate) && plan.undoes.is_none();
+    let recovers = matches!(plan.act, PlanKind::Recover | PlanKind::Truncate) && plan.undoes.is_none();
     let dirs = plan.log_dirs.iter().filter(move |_| recovers);
-    dirs.flat_map(|dir| {
-        dir.partitions
-            .iter()
-            .map(move |log| (dir.path.as_path(), log))
-    })
-    .filter(|(_, log)| log.verdict.reaches_end())
+    dirs.flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)))
+        .filter(|(_, log)| log.verdict.reaches_end())
 }
 
 /// Returns the name and the valid bytes of each segment in which the scan found any.

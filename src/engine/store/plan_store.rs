@@ -35,10 +35,7 @@ pub struct DraftPlan {
 impl DraftPlan {
     /// Returns a plan whose contents are all in memory.
     pub fn of(plan: RecoveryPlan) -> Self {
-        Self {
-            plan,
-            staging: None,
-        }
+        Self { plan, staging: None }
     }
 
     /// Returns the plan's hash, which names it in the store.
@@ -51,10 +48,7 @@ impl DraftPlan {
         match (&content.bytes, &self.staging) {
             (Some(bytes), _) => Ok(Arc::clone(bytes)),
             (None, Some(staging)) => staging.pack.bytes(content),
-            (None, None) => Err(EngineError::damaged(
-                "the plan",
-                &"the content of a file is missing",
-            )),
+            (None, None) => Err(EngineError::damaged("the plan", &"the content of a file is missing")),
         }
     }
 }
@@ -99,10 +93,7 @@ impl Staging {
         // A dead process with the same id may have left one.
         remove_if_there(&path)?;
         let pack = ContentPack::create(&path)?;
-        Ok(Self {
-            dir: RemoveOnDrop(dir),
-            pack,
-        })
+        Ok(Self { dir: RemoveOnDrop(dir), pack })
     }
 }
 
@@ -125,9 +116,7 @@ static NEXT_TEMP_NUMBER: AtomicU64 = AtomicU64::new(0);
 impl PlanStore {
     /// Returns the store of a state dir; nothing is created yet.
     pub fn new(state_dir: &Path) -> Self {
-        Self {
-            plans: state_dir.join("plans"),
-        }
+        Self { plans: state_dir.join("plans") }
     }
 
     /// Creates a staging folder for a plan's contents.
@@ -151,8 +140,7 @@ impl PlanStore {
         let Staging { dir, pack } = staging;
         let path = dir.0.join(PLAN);
         write_plan(&path, &mut plan)?;
-        pack.sync()
-            .map_err(DiskError::of(DiskAction::Sync, &dir.0.join(CONTENTS)))?;
+        pack.sync().map_err(DiskError::of(DiskAction::Sync, &dir.0.join(CONTENTS)))?;
         sync_dir(&dir.0)?;
         match files::rename(&dir.0, &folder) {
             Ok(()) => sync_dir(&self.plans)?,
@@ -163,12 +151,7 @@ impl PlanStore {
             }
         }
         tracing::debug!(target: "engine", "Stored plan {hash}");
-        Ok(StoredPlan {
-            hash,
-            plan,
-            pack: pack.renamed(folder.join(CONTENTS)),
-            _in_use: mark_in_use(&folder),
-        })
+        Ok(StoredPlan { hash, plan, pack: pack.renamed(folder.join(CONTENTS)), _in_use: mark_in_use(&folder) })
     }
 
     /// Reopens an already stored plan and refreshes its findings and its modification time. Findings are not part of
@@ -220,10 +203,8 @@ impl PlanStore {
         let saved = std::fs::read(path).ok();
         let saved = saved.and_then(|bytes| serde_json::from_slice(&bytes).ok());
         saved.unwrap_or_else(|| {
-            let mut loss =
-                LossAccount::of_plan(&stored.plan, Outlook::AfterPlan, &|_| Holders::default());
-            loss.unchecked
-                .extend([Unchecked::Leader, Unchecked::Retention]);
+            let mut loss = LossAccount::of_plan(&stored.plan, Outlook::AfterPlan, &|_| Holders::default());
+            loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);
             loss
         })
     }
@@ -232,22 +213,14 @@ impl PlanStore {
     pub fn find(&self, prefix: &str) -> Result<StoredPlan, EngineError> {
         let wanted = prefix.to_ascii_lowercase();
         if wanted.len() < MIN_PREFIX || !wanted.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err(EngineError::BadPlanHash {
-                prefix: prefix.to_owned(),
-            });
+            return Err(EngineError::BadPlanHash { prefix: prefix.to_owned() });
         }
         let mut found = self.hashes()?;
         found.retain(|hash| hash.starts_with(&wanted));
         match found.as_slice() {
             [hash] => self.open(hash),
-            [] => Err(EngineError::NoSuchPlan {
-                prefix: prefix.to_owned(),
-                plans: self.plans.clone(),
-            }),
-            several => Err(EngineError::AmbiguousPlan {
-                prefix: prefix.to_owned(),
-                count: several.len(),
-            }),
+            [] => Err(EngineError::NoSuchPlan { prefix: prefix.to_owned(), plans: self.plans.clone() }),
+            several => Err(EngineError::AmbiguousPlan { prefix: prefix.to_owned(), count: several.len() }),
         }
     }
 
@@ -267,10 +240,7 @@ impl PlanStore {
     }
 
     /// Returns the stored recovery plans of these log dirs, newest first. Each is read lazily.
-    pub fn recoveries<'a>(
-        &'a self,
-        log_dirs: &'a [PathBuf],
-    ) -> impl Iterator<Item = RecoveryPlan> + 'a {
+    pub fn recoveries<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = RecoveryPlan> + 'a {
         let mut by_time: Vec<(std::time::SystemTime, String)> = self
             .hashes()
             .unwrap_or_default()
@@ -281,10 +251,7 @@ impl PlanStore {
             })
             .collect();
         by_time.sort();
-        let plans = by_time
-            .into_iter()
-            .rev()
-            .filter_map(|(_, hash)| self.open(&hash).ok());
+        let plans = by_time.into_iter().rev().filter_map(|(_, hash)| self.open(&hash).ok());
         plans.map(|stored| stored.plan).filter(move |plan| {
             let dirs = plan.log_dirs.iter().map(|dir| &dir.path);
             plan.act == PlanKind::Recover && plan.undoes.is_none() && dirs.eq(log_dirs)
@@ -300,22 +267,15 @@ impl PlanStore {
             return Err(EngineError::damaged(&path, &"it does not match its hash"));
         }
         let pack = ContentPack::open(&folder.join(CONTENTS))?;
-        Ok(StoredPlan {
-            hash: hash.to_owned(),
-            plan,
-            pack,
-            _in_use: in_use,
-        })
+        Ok(StoredPlan { hash: hash.to_owned(), plan, pack, _in_use: in_use })
     }
 
     fn remove_dead_staging(&self) {
         let entries = std::fs::read_dir(&self.plans).into_iter().flatten();
         for entry in entries.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            let pid = name
-                .strip_prefix(STAGING)
-                .and_then(|rest| rest.split('-').next())
-                .and_then(|pid| pid.parse().ok());
+            let pid =
+                name.strip_prefix(STAGING).and_then(|rest| rest.split('-').next()).and_then(|pid| pid.parse().ok());
             if pid.is_some_and(|pid| !is_alive(pid)) {
                 tracing::debug!(target: "engine", path = ?entry.path(), "Removing a stale staging folder");
                 let _ = files::remove_dir_all(&entry.path());
@@ -330,9 +290,7 @@ pub(super) fn is_plan_hash(name: &str) -> bool {
 
 /// Takes the shared lock that keeps a plan's folder from being pruned, if the file system has locks.
 fn mark_in_use(folder: &Path) -> Option<File> {
-    File::open(folder)
-        .ok()
-        .filter(|it| it.lock_shared().is_ok())
+    File::open(folder).ok().filter(|it| it.lock_shared().is_ok())
 }
 
 fn write_plan(path: &Path, plan: &mut RecoveryPlan) -> Result<(), EngineError> {
@@ -347,21 +305,18 @@ fn read_plan(path: &Path) -> Result<RecoveryPlan, EngineError> {
 
 /// Returns every content that the plan's steps write.
 fn contents_of(plan: &mut RecoveryPlan) -> impl Iterator<Item = &mut Content> {
-    plan.log_dirs
-        .iter_mut()
-        .flat_map(|dir| &mut dir.partitions)
-        .flat_map(|partition| {
-            let steps = partition.steps.iter_mut();
-            let written = steps.filter_map(|step| match &mut step.action {
-                StepAction::Write { content, .. } => Some(content),
-                _ => None,
-            });
-            let salvage = match &mut partition.verdict {
-                crate::plan::Verdict::Salvage(salvage) => Some(salvage.contents()),
-                _ => None,
-            };
-            written.chain(salvage.into_iter().flatten())
-        })
+    plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions).flat_map(|partition| {
+        let steps = partition.steps.iter_mut();
+        let written = steps.filter_map(|step| match &mut step.action {
+            StepAction::Write { content, .. } => Some(content),
+            _ => None,
+        });
+        let salvage = match &mut partition.verdict {
+            crate::plan::Verdict::Salvage(salvage) => Some(salvage.contents()),
+            _ => None,
+        };
+        written.chain(salvage.into_iter().flatten())
+    })
 }
 
 /// Creates a directory and its parents with mode 0700.
@@ -371,25 +326,18 @@ pub(in crate::engine) fn create_dirs(dir: &Path) -> Result<(), DiskError> {
 
 /// Writes a file with mode 0600 and syncs it.
 pub(in crate::engine) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-    let mut file =
-        files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
-    file.write_all(bytes)
-        .and_then(|()| file.sync_all())
-        .map_err(DiskError::of(DiskAction::Write, path))
+    let mut file = files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
+    file.write_all(bytes).and_then(|()| file.sync_all()).map_err(DiskError::of(DiskAction::Write, path))
 }
 
 /// Syncs a directory, which makes its entries durable.
 pub(in crate::engine) fn sync_dir(dir: &Path) -> Result<(), DiskError> {
-    File::open(dir)
-        .and_then(|file| file.sync_all())
-        .map_err(DiskError::of(DiskAction::Sync, dir))
+    File::open(dir).and_then(|file| file.sync_all()).map_err(DiskError::of(DiskAction::Sync, dir))
 }
 
 pub(super) fn remove_if_there(path: &Path) -> Result<(), DiskError> {
     match files::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(DiskError::new(DiskAction::Remove, path, error))
-        }
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(DiskError::new(DiskAction::Remove, path, error)),
         _ => Ok(()),
     }
 }

@@ -69,9 +69,7 @@ fn needed_jobs<'a>(state_dir: &Path, jobs: &'a [JobSummary]) -> Vec<&'a JobSumma
         };
         let is_last_run = plans.insert(&job.spec.plan);
         log_dirs.insert(&job.spec.also_locked)
-            || is_last_run
-                && !is_finished
-                && journal_may(state_dir, &job.spec.plan, JournalContents::is_interrupted)
+            || is_last_run && !is_finished && journal_may(state_dir, &job.spec.plan, JournalContents::is_interrupted)
     };
     jobs.iter().rev().filter(is_needed).collect()
 }
@@ -84,12 +82,9 @@ fn remove_unused_plan(state_dir: &Path, plans: &Path, hash: &str) -> Result<(), 
     };
     let is_needed = |journal: &JournalContents| {
         let backup = journal.begin.quarantine.as_ref();
-        journal.is_interrupted()
-            || backup.is_some_and(|it| journal.purged.is_none() || !is_missing(it))
+        journal.is_interrupted() || backup.is_some_and(|it| journal.purged.is_none() || !is_missing(it))
     };
-    if matches!(lock.try_lock(), Err(TryLockError::WouldBlock))
-        || journal_may(state_dir, hash, is_needed)
-    {
+    if matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) || journal_may(state_dir, hash, is_needed) {
         return Ok(());
     }
     remove_file(&journal_path(state_dir, hash))?;
@@ -114,10 +109,7 @@ fn old_folders(dir: &Path) -> Vec<String> {
     for (index, folder) in folders.into_iter().enumerate() {
         let path = dir.join(&folder.name);
         if index < MIN_FOLDERS || index < MAX_FOLDERS && bytes <= MAX_BYTES {
-            bytes += newest_first(&path)
-                .iter()
-                .map(|it| it.stat.len)
-                .sum::<u64>();
+            bytes += newest_first(&path).iter().map(|it| it.stat.len).sum::<u64>();
         } else if !path.is_symlink() {
             old.push(folder.name);
         }

@@ -42,17 +42,12 @@ fn dir_of(state_dir: &Path) -> PathBuf {
 pub(crate) fn saved_throttles(state_dir: &Path) -> Vec<Result<SavedThrottle, EngineError>> {
     let dir = dir_of(state_dir);
     let keys = names(&dir).into_iter();
-    keys.map(|key| read(&dir.join(format!("{key}.json"))))
-        .collect()
+    keys.map(|key| read(&dir.join(format!("{key}.json")))).collect()
 }
 
 impl BalanceLock {
     /// Takes the lock, or returns `None` if a balance of the broker is running.
-    pub(crate) fn take(
-        state_dir: &Path,
-        cluster_id: Option<&str>,
-        broker: i32,
-    ) -> Result<Option<Self>, EngineError> {
+    pub(crate) fn take(state_dir: &Path, cluster_id: Option<&str>, broker: i32) -> Result<Option<Self>, EngineError> {
         let dir = dir_of(state_dir);
         create_dirs(&dir)?;
         // A cluster id comes from the network, and may not be a file name.
@@ -62,15 +57,9 @@ impl BalanceLock {
         let file = files::append(&path);
         let file = file.map_err(DiskError::of(DiskAction::Create, &path))?;
         match file.try_lock() {
-            Ok(()) => Ok(Some(Self {
-                dir,
-                key,
-                _file: file,
-            })),
+            Ok(()) => Ok(Some(Self { dir, key, _file: file })),
             Err(TryLockError::WouldBlock) => Ok(None),
-            Err(TryLockError::Error(error)) => {
-                Err(DiskError::new(DiskAction::Lock, &path, error).into())
-            }
+            Err(TryLockError::Error(error)) => Err(DiskError::new(DiskAction::Lock, &path, error).into()),
         }
     }
 

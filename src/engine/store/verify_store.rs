@@ -60,17 +60,9 @@ impl VerifyStore {
                 }
             }
         }
-        let file = if resume {
-            files::append(&path)
-        } else {
-            files::create(&path, files::PRIVATE)
-        };
+        let file = if resume { files::append(&path) } else { files::create(&path, files::PRIVATE) };
         let file = file.map_err(DiskError::of(DiskAction::Create, &path))?;
-        Ok(Self {
-            path,
-            known,
-            file: Some(file),
-        })
+        Ok(Self { path, known, file: Some(file) })
     }
 
     /// Returns a partition's stored result if its files still have the same `stamp`.
@@ -86,8 +78,7 @@ impl VerifyStore {
         };
         // The leading newline terminates a partial line of a killed run.
         let line = serde_json::to_string(log).unwrap_or_default();
-        file.write_all(format!("\n{line}\n").as_bytes())
-            .map_err(DiskError::of(DiskAction::Write, &self.path))?;
+        file.write_all(format!("\n{line}\n").as_bytes()).map_err(DiskError::of(DiskAction::Write, &self.path))?;
         Ok(())
     }
 }
@@ -96,11 +87,7 @@ impl VerifyStore {
 pub fn verify_stamp(stamps: &[FileStamp]) -> String {
     let mut sorted: Vec<&FileStamp> = stamps.iter().collect();
     sorted.order_by(|a, b| a.name.cmp(&b.name));
-    let lines = sorted.into_iter().map(|stamp| {
-        format!(
-            "{}\0{}\0{}\0{}\n",
-            stamp.name, stamp.inode, stamp.len, stamp.mtime_ns
-        )
-    });
+    let lines =
+        sorted.into_iter().map(|stamp| format!("{}\0{}\0{}\0{}\n", stamp.name, stamp.inode, stamp.len, stamp.mtime_ns));
     sha256(lines.collect::<String>().as_bytes())
 }

@@ -11,16 +11,9 @@ use crate::terms::Order;
 /// the usage and any problems that other sources report.
 pub fn volume_facts(dirs: &[PathBuf]) -> Vec<VolumeFacts> {
     let volumes: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
-    let devices: Vec<u64> = volumes
-        .iter()
-        .flatten()
-        .map(|volume| volume.device)
-        .collect();
+    let devices: Vec<u64> = volumes.iter().flatten().map(|volume| volume.device).collect();
     let held = deleted_open_files(&devices);
-    dirs.iter()
-        .zip(&volumes)
-        .map(|(dir, volume)| facts_of(dir, volume.as_ref(), &held))
-        .collect()
+    dirs.iter().zip(&volumes).map(|(dir, volume)| facts_of(dir, volume.as_ref(), &held)).collect()
 }
 
 fn facts_of(dir: &Path, volume: Option<&Volume>, held: &[DeletedOpenFile]) -> VolumeFacts {
@@ -37,9 +30,7 @@ fn facts_of(dir: &Path, volume: Option<&Volume>, held: &[DeletedOpenFile]) -> Vo
         mount_point: volume.map(|volume| volume.mount_point.clone()),
         fs_type: volume.map(|volume| volume.fs_type.clone()),
         source: volume.map(|volume| volume.source.clone()),
-        options: volume
-            .map(|volume| volume.options.clone())
-            .unwrap_or_default(),
+        options: volume.map(|volume| volume.options.clone()).unwrap_or_default(),
         space: VolumeSpace::of(dir).ok().map(|space| SpaceFacts {
             total: space.total,
             free: space.free_user,
@@ -59,15 +50,13 @@ fn held_on(device: u64, held: &[DeletedOpenFile]) -> Vec<OpenDeletedFiles> {
     let mut by_process: BTreeMap<u32, OpenDeletedFiles> = BTreeMap::new();
     // The largest file of a process comes first.
     for file in held.iter().filter(|file| file.device == device) {
-        let sum = by_process
-            .entry(file.pid)
-            .or_insert_with(|| OpenDeletedFiles {
-                pid: file.pid,
-                command: file.command.clone(),
-                files: 0,
-                allocated: 0,
-                largest: file.file.clone(),
-            });
+        let sum = by_process.entry(file.pid).or_insert_with(|| OpenDeletedFiles {
+            pid: file.pid,
+            command: file.command.clone(),
+            files: 0,
+            allocated: 0,
+            largest: file.file.clone(),
+        });
         sum.files += 1;
         sum.allocated = sum.allocated.saturating_add(file.allocated);
     }

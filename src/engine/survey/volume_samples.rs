@@ -19,17 +19,11 @@ pub fn volume_samples(state_dir: &Path) -> Vec<UsedSample> {
     let Ok(text) = std::fs::read(state_dir.join(FILE)) else {
         return Vec::new();
     };
-    text.split(|byte| *byte == b'\n')
-        .filter_map(|line| serde_json::from_slice(line).ok())
-        .collect()
+    text.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok()).collect()
 }
 
 /// Stores each new sample, unless its volume has one from the last minute. `known` is the result of [`volume_samples`].
-pub fn keep_volume_samples(
-    state_dir: &Path,
-    known: &[UsedSample],
-    new: &[UsedSample],
-) -> Result<(), DiskError> {
+pub fn keep_volume_samples(state_dir: &Path, known: &[UsedSample], new: &[UsedSample]) -> Result<(), DiskError> {
     let is_due = |sample: &&UsedSample| {
         let of_volume = known.iter().filter(|old| old.volume == sample.volume);
         let last = of_volume.map(|old| old.at).max();
@@ -43,11 +37,7 @@ pub fn keep_volume_samples(
     let path = state_dir.join(FILE);
     let long = std::fs::metadata(&path).is_ok_and(|metadata| metadata.len() > MAX_LEN as u64);
     if long {
-        let now = due
-            .iter()
-            .map(|sample| sample.at)
-            .max()
-            .unwrap_or(Timestamp(0));
+        let now = due.iter().map(|sample| sample.at).max().unwrap_or(Timestamp(0));
         let oldest = now.0.saturating_sub(WINDOWS_MS[1].saturating_mul(2));
         let kept = known.iter().filter(|sample| sample.at.0 >= oldest);
         let text: Vec<u8> = kept.chain(due).flat_map(line).collect();
@@ -57,8 +47,7 @@ pub fn keep_volume_samples(
     }
     let text: Vec<u8> = due.into_iter().flat_map(line).collect();
     let mut file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
-    file.write_all(&text)
-        .map_err(DiskError::of(DiskAction::Write, &path))
+    file.write_all(&text).map_err(DiskError::of(DiskAction::Write, &path))
 }
 
 fn line(sample: &UsedSample) -> Vec<u8> {
@@ -75,24 +64,14 @@ mod tests {
     #[test]
     fn a_volume_is_sampled_once_a_minute_and_torn_lines_are_skipped() {
         let dir = tempfile::tempdir().unwrap();
-        let sample = |at, volume: &str| UsedSample {
-            at: Timestamp(at),
-            volume: volume.to_owned(),
-            used: 7,
-        };
+        let sample = |at, volume: &str| UsedSample { at: Timestamp(at), volume: volume.to_owned(), used: 7 };
         let keep = |new: &[UsedSample]| {
             keep_volume_samples(dir.path(), &volume_samples(dir.path()), new).unwrap();
         };
         keep(&[sample(0, "a"), sample(0, "b")]);
         keep(&[sample(59_999, "a"), sample(60_000, "b")]);
-        let mut file = File::options()
-            .append(true)
-            .open(dir.path().join(FILE))
-            .unwrap();
+        let mut file = File::options().append(true).open(dir.path().join(FILE)).unwrap();
         file.write_all(b"{\"at\":").unwrap();
-        assert_eq!(
-            volume_samples(dir.path()),
-            [sample(0, "a"), sample(0, "b"), sample(60_000, "b")]
-        );
+        assert_eq!(volume_samples(dir.path()), [sample(0, "a"), sample(0, "b"), sample(60_000, "b")]);
     }
 }

@@ -9,9 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use crate::disk::pool_of;
-use crate::disk::{
-    DiskError, EntryKind, Listed, LockState, Storage, Volume, lock_state, tree_usage,
-};
+use crate::disk::{DiskError, EntryKind, Listed, LockState, Storage, Volume, lock_state, tree_usage};
 use crate::engine::job::volumes::Volumes;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::segments::offset_gaps;
@@ -83,26 +81,17 @@ pub fn survey(
             Ok(entries) => {
                 let (own, found) = split_entries(path, entries);
                 let count = found.len();
-                emit(SurveyEvent::Begun {
-                    dir,
-                    usage: own,
-                    logs: count,
-                });
+                emit(SurveyEvent::Begun { dir, usage: own, logs: count });
                 logs.extend(found.into_iter().map(|entry| (dir, entry)));
             }
-            Err(error) => emit(SurveyEvent::Failed {
-                dir,
-                cause: error.message(),
-            }),
+            Err(error) => emit(SurveyEvent::Failed { dir, cause: error.message() }),
         }
     }
     let is_free = |dir: &PathBuf| matches!(lock_state(dir), Ok(LockState::Free));
     // Read no file content while a broker is running.
     let may_read = dirs.iter().all(is_free);
-    let cleaned: Vec<Option<BTreeSet<TopicPartition>>> = dirs
-        .iter()
-        .map(|dir| may_read.then(|| compacted(storage, dir)).flatten())
-        .collect();
+    let cleaned: Vec<Option<BTreeSet<TopicPartition>>> =
+        dirs.iter().map(|dir| may_read.then(|| compacted(storage, dir)).flatten()).collect();
     let on: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
     let volumes = Volumes::of(on.iter().map(Option::as_ref));
     let of_logs: Vec<usize> = logs.iter().map(|(dir, _)| *dir).collect();
@@ -119,10 +108,7 @@ pub fn survey(
         let cleaned = cleaned.get(*dir).and_then(Option::as_ref);
         let is_wanted = || !stop.load(Ordering::Relaxed);
         let usage = measure_dir(storage, path, entry, *device, cleaned, &is_wanted, now);
-        emit(SurveyEvent::Log {
-            dir: *dir,
-            usage: Box::new(usage),
-        });
+        emit(SurveyEvent::Log { dir: *dir, usage: Box::new(usage) });
         Ok(())
     });
     // A stopped survey has already emitted its partial results.
@@ -131,11 +117,7 @@ pub fn survey(
 
 /// Returns the partitions that the cleaner has compacted; `None` where its checkpoint cannot be read.
 fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartition>> {
-    let bytes = match read_whole(
-        storage,
-        &dir.join(CLEANER_CHECKPOINT),
-        limits::OFFSET_CHECKPOINT.bytes(),
-    ) {
+    let bytes = match read_whole(storage, &dir.join(CLEANER_CHECKPOINT), limits::OFFSET_CHECKPOINT.bytes()) {
         Ok(bytes) => bytes,
         Err(error) if error.is_not_found() => return Some(BTreeSet::new()),
         Err(_) => return None,
@@ -145,36 +127,25 @@ fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartitio
 }
 
 /// Runs [`survey`] and returns the usage of each log dir, or the reason why it cannot be listed.
-pub fn survey_all(
-    storage: &dyn Storage,
-    dirs: &[PathBuf],
-    now: Timestamp,
-) -> Vec<Result<DirUsage, String>> {
-    let mut found: Vec<Result<DirUsage, String>> =
-        dirs.iter().map(|_| Ok(DirUsage::default())).collect();
-    survey(
-        storage,
-        dirs,
-        now,
-        &AtomicBool::new(false),
-        |event| match event {
-            SurveyEvent::Begun { dir, usage, .. } => {
-                if let Some(slot) = found.get_mut(dir) {
-                    *slot = Ok(usage);
-                }
+pub fn survey_all(storage: &dyn Storage, dirs: &[PathBuf], now: Timestamp) -> Vec<Result<DirUsage, String>> {
+    let mut found: Vec<Result<DirUsage, String>> = dirs.iter().map(|_| Ok(DirUsage::default())).collect();
+    survey(storage, dirs, now, &AtomicBool::new(false), |event| match event {
+        SurveyEvent::Begun { dir, usage, .. } => {
+            if let Some(slot) = found.get_mut(dir) {
+                *slot = Ok(usage);
             }
-            SurveyEvent::Log { dir, usage } => {
-                if let Some(Ok(slot)) = found.get_mut(dir) {
-                    slot.logs.push(*usage);
-                }
+        }
+        SurveyEvent::Log { dir, usage } => {
+            if let Some(Ok(slot)) = found.get_mut(dir) {
+                slot.logs.push(*usage);
             }
-            SurveyEvent::Failed { dir, cause } => {
-                if let Some(slot) = found.get_mut(dir) {
-                    *slot = Err(cause);
-                }
+        }
+        SurveyEvent::Failed { dir, cause } => {
+            if let Some(slot) = found.get_mut(dir) {
+                *slot = Err(cause);
             }
-        },
-    );
+        }
+    });
     for usage in found.iter_mut().flatten() {
         usage.logs.order_by(|a, b| a.name.cmp(&b.name));
         usage.is_whole = true;
@@ -200,29 +171,17 @@ fn split_entries(path: &Path, entries: Vec<Listed>) -> (DirUsage, Vec<Listed>) {
         }
         let size = if is_dir && entry.is_utf8 {
             let tree = tree_usage(&path.join(&entry.name));
-            Usage {
-                files: tree.files,
-                len: tree.len,
-                allocated: tree.allocated,
-            }
+            Usage { files: tree.files, len: tree.len, allocated: tree.allocated }
         } else {
             of_file(&entry)
         };
-        usage.foreign.push(ForeignEntry {
-            name: entry.name,
-            usage: size,
-            stops_boot: is_dir,
-        });
+        usage.foreign.push(ForeignEntry { name: entry.name, usage: size, stops_boot: is_dir });
     }
     (usage, dirs)
 }
 
 fn of_file(entry: &Listed) -> Usage {
-    Usage {
-        files: 1,
-        len: entry.stat.len,
-        allocated: entry.stat.allocated,
-    }
+    Usage { files: 1, len: entry.stat.len, allocated: entry.stat.allocated }
 }
 
 /// Measures one subdirectory of a log dir.
@@ -251,13 +210,7 @@ fn measure_dir(
         error: None,
         gaps: GapSearch::default(),
     };
-    log.usage.add(
-        kind,
-        Usage {
-            allocated: entry.stat.allocated,
-            ..Usage::default()
-        },
-    );
+    log.usage.add(kind, Usage { allocated: entry.stat.allocated, ..Usage::default() });
     match storage.list(&path) {
         Ok(files) => {
             let partition = DirName::parse(&entry.name);
@@ -285,11 +238,7 @@ fn add_files(log: &mut LogUsage, path: &Path, files: Vec<Listed>, now: Timestamp
         if file.stat.kind == EntryKind::Dir && file.is_utf8 {
             // Kafka creates no directory here, so its content is not Kafka's.
             let tree = tree_usage(&path.join(&file.name));
-            let usage = Usage {
-                files: tree.files,
-                len: tree.len,
-                allocated: tree.allocated,
-            };
+            let usage = Usage { files: tree.files, len: tree.len, allocated: tree.allocated };
             log.usage.add(UsageKind::Foreign, usage);
             continue;
         }
@@ -297,10 +246,7 @@ fn add_files(log: &mut LogUsage, path: &Path, files: Vec<Listed>, now: Timestamp
         let usage = of_file(&file);
         let written_at = Timestamp(file.stat.mtime_ns.div_euclid(1_000_000));
         match parsed {
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Log,
-            } => {
+            PartitionFile::Segment { offset, kind: FileKind::Log } => {
                 log.segments += 1;
                 log.data.add(usage);
                 // Allocation is in whole blocks, so this counts only whole missing blocks.
@@ -325,9 +271,7 @@ fn add_files(log: &mut LogUsage, path: &Path, files: Vec<Listed>, now: Timestamp
     }
     log.written = Written::of(&mut segments, created, now);
     for (base, usage) in indexes {
-        let has_log = segments
-            .binary_search_by_key(&base, |segment| segment.base_offset)
-            .is_ok();
+        let has_log = segments.binary_search_by_key(&base, |segment| segment.base_offset).is_ok();
         let is_whole_dirs = log.kind.is_leftover();
         let kind = if has_log || is_whole_dirs || log.kind == UsageKind::IndexCache {
             log.kind
@@ -343,15 +287,9 @@ fn add_files(log: &mut LogUsage, path: &Path, files: Vec<Listed>, now: Timestamp
 /// # Errors
 ///
 /// Returns a message if the directory cannot be listed.
-pub fn log_files(
-    storage: &dyn Storage,
-    log_dir: &Path,
-    name: &str,
-) -> Result<Vec<FileUsage>, String> {
+pub fn log_files(storage: &dyn Storage, log_dir: &Path, name: &str) -> Result<Vec<FileUsage>, String> {
     let kind = UsageKind::of_dir(&DirName::parse(name));
-    let files = storage
-        .list(&log_dir.join(name))
-        .map_err(|error| error.message())?;
+    let files = storage.list(&log_dir.join(name)).map_err(|error| error.message())?;
     let parsed: Vec<(Listed, PartitionFile)> = files
         .into_iter()
         .map(|file| {
@@ -362,10 +300,7 @@ pub fn log_files(
     let bases: BTreeSet<i64> = parsed
         .iter()
         .filter_map(|(_, file)| match file {
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Log,
-            } => Some(offset.0),
+            PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset.0),
             _ => None,
         })
         .collect();
@@ -375,9 +310,7 @@ pub fn log_files(
             _ => None,
         };
         let is_orphan = match &parsed {
-            PartitionFile::Segment { offset, kind } => {
-                kind.is_index() && !bases.contains(&offset.0)
-            }
+            PartitionFile::Segment { offset, kind } => kind.is_index() && !bases.contains(&offset.0),
             _ => false,
         };
         let is_log = parsed.is_log();

@@ -5,8 +5,8 @@
 //! block is added. The two halves of each 128-bit lane stand for different powers, so each has its own constant.
 
 use std::arch::x86_64::{
-    __m256i, _mm_crc32_u64, _mm256_castsi256_si128, _mm256_clmulepi64_epi128,
-    _mm256_extracti128_si256, _mm256_set_epi64x, _mm256_xor_si256,
+    __m256i, _mm_crc32_u64, _mm256_castsi256_si128, _mm256_clmulepi64_epi128, _mm256_extracti128_si256,
+    _mm256_set_epi64x, _mm256_xor_si256,
 };
 
 use super::lanes::{LANES, WORD, finish, interleaved, word};
@@ -70,10 +70,8 @@ pub(super) fn crc32c_x4(pieces: [&[u8]; LANES]) -> [u32; LANES] {
 fn fold(sum: __m256i, next: &[u8; BLOCK]) -> __m256i {
     let [first, second] = OVER_BLOCK;
     let over = _mm256_set_epi64x(second, first, second, first);
-    let carried = _mm256_xor_si256(
-        _mm256_clmulepi64_epi128::<0x00>(sum, over),
-        _mm256_clmulepi64_epi128::<0x11>(sum, over),
-    );
+    let carried =
+        _mm256_xor_si256(_mm256_clmulepi64_epi128::<0x00>(sum, over), _mm256_clmulepi64_epi128::<0x11>(sum, over));
     _mm256_xor_si256(carried, block(next))
 }
 
@@ -81,10 +79,7 @@ fn fold(sum: __m256i, next: &[u8; BLOCK]) -> __m256i {
 #[inline]
 #[target_feature(enable = "sse4.2,avx2,pclmulqdq,vpclmulqdq")]
 fn reduce(sum: __m256i) -> u64 {
-    let (half, last) = (
-        _mm256_castsi256_si128(sum),
-        _mm256_extracti128_si256::<1>(sum),
-    );
+    let (half, last) = (_mm256_castsi256_si128(sum), _mm256_extracti128_si256::<1>(sum));
     narrow_folding::reduce(narrow_folding::fold(half, last))
 }
 

@@ -114,10 +114,7 @@ pub(super) fn word(bytes: [u8; WORD]) -> u64 {
 }
 
 #[cfg(target_arch = "x86_64")]
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "the instruction leaves the upper half zero"
-)]
+#[expect(clippy::cast_possible_truncation, reason = "the instruction leaves the upper half zero")]
 #[inline]
 pub(super) fn low(sum: u64) -> u32 {
     sum as u32

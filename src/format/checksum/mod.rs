@@ -82,11 +82,7 @@ mod tests {
         let bytes: Vec<u8> = (0..=250).cycle().take(70_000).collect();
         for len in [16_127, 16_128, 16_129, 32_256, 70_000] {
             let (crc, bytes) = (0xdead_beef, &bytes[..len]);
-            assert_eq!(
-                crc32c_append(crc, bytes),
-                crc32c::crc32c_append(crc, bytes),
-                "{len}"
-            );
+            assert_eq!(crc32c_append(crc, bytes), crc32c::crc32c_append(crc, bytes), "{len}");
         }
     }
 
@@ -95,11 +91,7 @@ mod tests {
         let bytes: Vec<u8> = (0..=255).cycle().take(5000).collect();
         for split in [0, 1, 7, 64, 255, 1024, 4999, 5000] {
             let (first, rest) = bytes.split_at(split);
-            assert_eq!(
-                crc32c_append(crc32c(first), rest),
-                crc32c(&bytes),
-                "{split}"
-            );
+            assert_eq!(crc32c_append(crc32c(first), rest), crc32c(&bytes), "{split}");
         }
         assert_eq!(crc32c_append(0, b"123456789"), 0xe306_9283);
     }

@@ -1,8 +1,7 @@
 //! Carry-less multiplication with 128 bits: it joins the checksums of chunks, and ends a [`folding`](super::folding).
 
 use std::arch::x86_64::{
-    __m128i, _mm_clmulepi64_si128, _mm_crc32_u64, _mm_cvtsi128_si64, _mm_extract_epi64,
-    _mm_set_epi64x, _mm_xor_si128,
+    __m128i, _mm_clmulepi64_si128, _mm_crc32_u64, _mm_cvtsi128_si64, _mm_extract_epi64, _mm_set_epi64x, _mm_xor_si128,
 };
 
 use super::folding::shift_constants;

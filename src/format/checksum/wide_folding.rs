@@ -5,10 +5,10 @@
 //! steps.
 
 use std::arch::x86_64::{
-    __m128i, __m512i, _mm_crc32_u64, _mm_cvtsi128_si64, _mm_extract_epi64, _mm_xor_si128,
-    _mm256_castsi256_si128, _mm256_extracti128_si256, _mm256_xor_si256, _mm512_castsi512_si256,
-    _mm512_clmulepi64_epi128, _mm512_extracti64x4_epi64, _mm512_maskz_mov_epi8,
-    _mm512_maskz_mov_epi64, _mm512_set_epi64, _mm512_ternarylogic_epi64, _mm512_xor_si512,
+    __m128i, __m512i, _mm_crc32_u64, _mm_cvtsi128_si64, _mm_extract_epi64, _mm_xor_si128, _mm256_castsi256_si128,
+    _mm256_extracti128_si256, _mm256_xor_si256, _mm512_castsi512_si256, _mm512_clmulepi64_epi128,
+    _mm512_extracti64x4_epi64, _mm512_maskz_mov_epi8, _mm512_maskz_mov_epi64, _mm512_set_epi64,
+    _mm512_ternarylogic_epi64, _mm512_xor_si512,
 };
 
 use super::folding::shift_constants;
@@ -19,11 +19,7 @@ const BLOCK: usize = 64;
 /// The constants that shift the two halves of a 128-bit lane by one block.
 const OVER_BLOCK: [i64; 2] = shift_constants(8 * BLOCK);
 /// The constants that shift the first three 128-bit lanes of a block onto the last one.
-const OVER_QUARTERS: [[i64; 2]; 3] = [
-    shift_constants(384),
-    shift_constants(256),
-    shift_constants(128),
-];
+const OVER_QUARTERS: [[i64; 2]; 3] = [shift_constants(384), shift_constants(256), shift_constants(128)];
 /// The constants that shift a 128-bit lane by 0 to 63 bytes.
 const OVER_BYTES: [[i64; 2]; BLOCK] = over_bytes();
 /// The mask of the two 64-bit elements in the last 128-bit lane.
@@ -105,22 +101,14 @@ fn fold(sum: __m512i, [first, second]: [i64; 2], next: &[u8; BLOCK]) -> __m512i 
 #[target_feature(enable = "sse4.2,avx512f,vpclmulqdq")]
 fn reduce(sum: __m512i) -> u32 {
     let [first, second, third] = OVER_QUARTERS;
-    let over = _mm512_set_epi64(
-        0, 0, third[1], third[0], second[1], second[0], first[1], first[0],
-    );
+    let over = _mm512_set_epi64(0, 0, third[1], third[0], second[1], second[0], first[1], first[0]);
     let carried = _mm512_ternarylogic_epi64::<XOR>(
         _mm512_clmulepi64_epi128::<0x00>(sum, over),
         _mm512_clmulepi64_epi128::<0x11>(sum, over),
         _mm512_maskz_mov_epi64(LAST_QUARTER, sum),
     );
-    let half = _mm256_xor_si256(
-        _mm512_castsi512_si256(carried),
-        _mm512_extracti64x4_epi64::<1>(carried),
-    );
-    let sum: __m128i = _mm_xor_si128(
-        _mm256_castsi256_si128(half),
-        _mm256_extracti128_si256::<1>(half),
-    );
+    let half = _mm256_xor_si256(_mm512_castsi512_si256(carried), _mm512_extracti64x4_epi64::<1>(carried));
+    let sum: __m128i = _mm_xor_si128(_mm256_castsi256_si128(half), _mm256_extracti128_si256::<1>(half));
     let crc = _mm_crc32_u64(0, _mm_cvtsi128_si64(sum).cast_unsigned());
     let crc = _mm_crc32_u64(crc, _mm_extract_epi64::<1>(sum).cast_unsigned());
     !super::lanes::low(crc)
@@ -133,9 +121,7 @@ fn block(bytes: &[u8; BLOCK]) -> __m512i {
     for (to, from) in words.iter_mut().zip(bytes.as_chunks::<WORD>().0) {
         *to = word(*from).cast_signed();
     }
-    _mm512_set_epi64(
-        words[7], words[6], words[5], words[4], words[3], words[2], words[1], words[0],
-    )
+    _mm512_set_epi64(words[7], words[6], words[5], words[4], words[3], words[2], words[1], words[0])
 }
 
 const fn over_bytes() -> [[i64; 2]; BLOCK] {

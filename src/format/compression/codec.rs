@@ -91,10 +91,7 @@ pub enum DecompressError {
 
 impl DecompressError {
     pub(super) fn corrupt(codec: Compression, detail: impl fmt::Display) -> Self {
-        Self::Corrupt {
-            codec,
-            detail: detail.to_string(),
-        }
+        Self::Corrupt { codec, detail: detail.to_string() }
     }
 }
 
@@ -127,9 +124,7 @@ pub(super) fn read_capped(
 ) -> Result<(), DecompressError> {
     let remaining = cap.saturating_sub(out.len());
     let mut limited = reader.take(remaining as u64 + 1);
-    limited
-        .read_to_end(out)
-        .map_err(|error| DecompressError::corrupt(codec, error))?;
+    limited.read_to_end(out).map_err(|error| DecompressError::corrupt(codec, error))?;
     if out.len() > cap {
         return Err(DecompressError::TooLarge { codec, cap });
     }
@@ -144,21 +139,15 @@ pub(crate) mod tests {
 
     use super::*;
 
-    pub(crate) const CODECS: [Compression; 5] = [
-        Compression::None,
-        Compression::Gzip,
-        Compression::Snappy,
-        Compression::Lz4,
-        Compression::Zstd,
-    ];
+    pub(crate) const CODECS: [Compression; 5] =
+        [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
     /// Compresses as Kafka's producers do, except for the block sizes.
     pub(crate) fn compress(codec: Compression, bytes: &[u8]) -> Vec<u8> {
         match codec {
             Compression::None => bytes.to_vec(),
             Compression::Gzip => {
-                let mut encoder =
-                    flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+                let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
                 encoder.write_all(bytes).unwrap();
                 encoder.finish().unwrap()
             }
@@ -176,10 +165,7 @@ pub(crate) mod tests {
                 encoder.write_all(bytes).unwrap();
                 encoder.finish().unwrap()
             }
-            Compression::Zstd => ruzstd::encoding::compress_to_vec(
-                bytes,
-                ruzstd::encoding::CompressionLevel::Fastest,
-            ),
+            Compression::Zstd => ruzstd::encoding::compress_to_vec(bytes, ruzstd::encoding::CompressionLevel::Fastest),
         }
     }
 
@@ -190,26 +176,18 @@ pub(crate) mod tests {
             let packed = compress(codec, &bytes);
             let plain = |cap| decompress(codec, Lz4Header::Checked, &packed, cap);
             assert_eq!(plain(100_000), Ok(bytes.clone()), "{codec}");
-            assert_eq!(
-                plain(99_999),
-                Err(DecompressError::TooLarge { codec, cap: 99_999 })
-            );
+            assert_eq!(plain(99_999), Err(DecompressError::TooLarge { codec, cap: 99_999 }));
         }
     }
 
     #[test]
     fn a_torn_stream_is_corrupt() {
-        let bytes: Vec<u8> = (0..10_000_u32)
-            .flat_map(|i| (i * i).to_be_bytes())
-            .collect();
+        let bytes: Vec<u8> = (0..10_000_u32).flat_map(|i| (i * i).to_be_bytes()).collect();
         for codec in &CODECS[1..] {
             let packed = compress(*codec, &bytes);
             for cut in [0, 3, packed.len() / 2, packed.len() - 9] {
                 let plain = decompress(*codec, Lz4Header::Checked, &packed[..cut], 1 << 20);
-                assert!(
-                    matches!(plain, Err(DecompressError::Corrupt { .. })),
-                    "{codec} {cut}"
-                );
+                assert!(matches!(plain, Err(DecompressError::Corrupt { .. })), "{codec} {cut}");
             }
         }
     }

@@ -22,11 +22,7 @@ use crate::format::cursor::Cursor;
 const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
 const PLAIN: u32 = 0x8000_0000;
 
-pub(super) fn decompress(
-    bytes: &[u8],
-    header: Lz4Header,
-    cap: usize,
-) -> Result<Vec<u8>, DecompressError> {
+pub(super) fn decompress(bytes: &[u8], header: Lz4Header, cap: usize) -> Result<Vec<u8>, DecompressError> {
     let mut cursor = Cursor::new(bytes);
     let frame = Frame::read(&mut cursor, header)?;
     let mut out = Vec::new();
@@ -36,8 +32,7 @@ pub(super) fn decompress(
             Block::Plain(bytes) => bytes,
             Block::Packed(bytes) => {
                 buffer.resize(frame.max_block, 0);
-                let length =
-                    lz4_flex::block::decompress_into(bytes, &mut buffer).map_err(corrupt)?;
+                let length = lz4_flex::block::decompress_into(bytes, &mut buffer).map_err(corrupt)?;
                 buffer.get(..length).unwrap_or_default()
             }
         };
@@ -72,14 +67,10 @@ impl Frame {
         let descriptor = cursor.rest();
         let [flags, block] = cursor.array().map_err(corrupt)?;
         if flags & 0xe3 != 0x60 {
-            return Err(corrupt(format_args!(
-                "frame flags {flags:#04x} are not supported"
-            )));
+            return Err(corrupt(format_args!("frame flags {flags:#04x} are not supported")));
         }
         if !matches!(block, 0x40 | 0x50 | 0x60 | 0x70) {
-            return Err(corrupt(format_args!(
-                "block descriptor {block:#04x} is not valid"
-            )));
+            return Err(corrupt(format_args!("block descriptor {block:#04x} is not valid")));
         }
         let mut length = 2;
         if flags & Self::CONTENT_SIZE != 0 {
@@ -91,16 +82,10 @@ impl Frame {
         if header == Lz4Header::Checked && stored != computed {
             return Err(corrupt("frame descriptor's checksum does not match"));
         }
-        Ok(Self {
-            max_block: 1 << (2 * (block >> 4) + 8),
-            flags,
-        })
+        Ok(Self { max_block: 1 << (2 * (block >> 4) + 8), flags })
     }
 
-    fn next_block<'a>(
-        &self,
-        cursor: &mut Cursor<'a>,
-    ) -> Result<Option<Block<'a>>, DecompressError> {
+    fn next_block<'a>(&self, cursor: &mut Cursor<'a>) -> Result<Option<Block<'a>>, DecompressError> {
         let word = u32_from_le(cursor.array().map_err(corrupt)?);
         let size = usize::try_from(word & !PLAIN).map_err(corrupt)?;
         if size == 0 {
@@ -119,11 +104,7 @@ impl Frame {
                 return Err(corrupt("block's checksum does not match"));
             }
         }
-        Ok(Some(if word & PLAIN == 0 {
-            Block::Packed(bytes)
-        } else {
-            Block::Plain(bytes)
-        }))
+        Ok(Some(if word & PLAIN == 0 { Block::Packed(bytes) } else { Block::Plain(bytes) }))
     }
 }
 
@@ -163,23 +144,14 @@ mod tests {
         let mut bytes = compress(Compression::Lz4, b"kafka");
         bytes[6] ^= 0xff;
         assert!(decompress(&bytes, Lz4Header::Checked, 100).is_err());
-        assert_eq!(
-            decompress(&bytes, Lz4Header::Unreliable, 100),
-            Ok(b"kafka".to_vec())
-        );
+        assert_eq!(decompress(&bytes, Lz4Header::Unreliable, 100), Ok(b"kafka".to_vec()));
     }
 
     #[test]
     fn a_frame_by_the_reference_tool_is_read() {
         // printf kafka | lz4 -c --no-frame-crc
-        let bytes = [
-            0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82, 5, 0, 0, 0x80, b'k', b'a', b'f', b'k', b'a',
-            0, 0, 0, 0,
-        ];
-        assert_eq!(
-            decompress(&bytes, Lz4Header::Checked, 5),
-            Ok(b"kafka".to_vec())
-        );
+        let bytes = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82, 5, 0, 0, 0x80, b'k', b'a', b'f', b'k', b'a', 0, 0, 0, 0];
+        assert_eq!(decompress(&bytes, Lz4Header::Checked, 5), Ok(b"kafka".to_vec()));
     }
 
     #[test]

@@ -49,10 +49,7 @@ fn read_header(cursor: &mut Cursor<'_>) -> Result<bool, DecompressError> {
 }
 
 fn append_block(block: &[u8], out: &mut Vec<u8>, cap: usize) -> Result<(), DecompressError> {
-    let too_large = DecompressError::TooLarge {
-        codec: Compression::Snappy,
-        cap,
-    };
+    let too_large = DecompressError::TooLarge { codec: Compression::Snappy, cap };
     let claim = snap::raw::decompress_len(block).map_err(corrupt)?;
     if claim > cap.saturating_sub(out.len()) {
         return Err(too_large);
@@ -63,9 +60,8 @@ fn append_block(block: &[u8], out: &mut Vec<u8>, cap: usize) -> Result<(), Decom
     }
     let start = out.len();
     out.resize(start + claim, 0);
-    let written = snap::raw::Decoder::new()
-        .decompress(block, out.get_mut(start..).unwrap_or_default())
-        .map_err(corrupt)?;
+    let written =
+        snap::raw::Decoder::new().decompress(block, out.get_mut(start..).unwrap_or_default()).map_err(corrupt)?;
     out.truncate(start + written);
     Ok(())
 }
@@ -80,9 +76,7 @@ mod tests {
 
     #[test]
     fn a_raw_block_needs_no_framing() {
-        let block = snap::raw::Encoder::new()
-            .compress_vec(b"kafka-kafka-kafka")
-            .unwrap();
+        let block = snap::raw::Encoder::new().compress_vec(b"kafka-kafka-kafka").unwrap();
         assert_eq!(decompress(&block, 100), Ok(b"kafka-kafka-kafka".to_vec()));
     }
 

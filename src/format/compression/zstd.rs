@@ -18,10 +18,7 @@ pub(super) fn decompress(bytes: &[u8], cap: usize) -> Result<Vec<u8>, Decompress
                     return Err(corrupt("content checksum does not match"));
                 }
             }
-            Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
-                length,
-                ..
-            })) => {
+            Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame { length, .. })) => {
                 rest = usize::try_from(length)
                     .ok()
                     .and_then(|length| rest.get(length..))
@@ -45,8 +42,8 @@ mod tests {
 
     // printf kafka-kafka-kafka-kafka-kafka | zstd -19 --check
     const FRAME: [u8; 25] = [
-        0x28, 0xb5, 0x2f, 0xfd, 0x04, 0x68, 0x65, 0x00, 0x00, 0x30, 0x6b, 0x61, 0x66, 0x6b, 0x61,
-        0x2d, 0x01, 0x00, 0xa9, 0x4b, 0x11, 0x83, 0x07, 0xa7, 0xf3,
+        0x28, 0xb5, 0x2f, 0xfd, 0x04, 0x68, 0x65, 0x00, 0x00, 0x30, 0x6b, 0x61, 0x66, 0x6b, 0x61, 0x2d, 0x01, 0x00,
+        0xa9, 0x4b, 0x11, 0x83, 0x07, 0xa7, 0xf3,
     ];
 
     #[test]
@@ -55,21 +52,14 @@ mod tests {
         assert_eq!(decompress(&FRAME, 29), Ok(plain));
         let mut damaged = FRAME;
         damaged[24] ^= 1;
-        assert_eq!(
-            decompress(&damaged, 29),
-            Err(corrupt("content checksum does not match"))
-        );
+        assert_eq!(decompress(&damaged, 29), Err(corrupt("content checksum does not match")));
     }
 
     #[test]
     fn frames_are_joined_and_skippable_ones_skipped() {
-        let mut bytes =
-            crate::format::compression::codec::tests::compress(Compression::Zstd, b"one");
+        let mut bytes = crate::format::compression::codec::tests::compress(Compression::Zstd, b"one");
         bytes.extend([0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 9, 9]);
-        bytes.extend(crate::format::compression::codec::tests::compress(
-            Compression::Zstd,
-            b", two",
-        ));
+        bytes.extend(crate::format::compression::codec::tests::compress(Compression::Zstd, b", two"));
         assert_eq!(decompress(&bytes, 100), Ok(b"one, two".to_vec()));
     }
 }

@@ -76,18 +76,16 @@ impl DirName {
     /// Returns the partition in the name, even if its topic name was truncated.
     pub fn partition(&self) -> Option<&TopicPartition> {
         match self {
-            Self::Normal(partition)
-            | Self::Future(partition)
-            | Self::Delete(partition)
-            | Self::Stray(partition) => Some(partition),
+            Self::Normal(partition) | Self::Future(partition) | Self::Delete(partition) | Self::Stray(partition) => {
+                Some(partition)
+            }
             Self::RemoteLogIndexCache | Self::Invalid => None,
         }
     }
 
     /// Returns whether this is the KRaft metadata directory, which the log manager does not load.
     pub fn is_cluster_metadata(&self) -> bool {
-        self.partition()
-            .is_some_and(|it| it.topic == METADATA_TOPIC && it.partition == 0)
+        self.partition().is_some_and(|it| it.topic == METADATA_TOPIC && it.partition == 0)
     }
 }
 
@@ -143,10 +141,7 @@ mod tests {
             (format!("a.b-9.{id}-future"), DirName::Future(t("a.b", 9))),
             (format!("t-1.{id}-stray"), DirName::Stray(t("t", 1))),
             ("t-1.x-stray".to_owned(), DirName::Stray(t("t", 1))),
-            (
-                "remote-log-index-cache".to_owned(),
-                DirName::RemoteLogIndexCache,
-            ),
+            ("remote-log-index-cache".to_owned(), DirName::RemoteLogIndexCache),
         ] {
             assert_eq!(DirName::parse(&name), want, "{name}");
         }

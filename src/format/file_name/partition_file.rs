@@ -37,13 +37,7 @@ pub enum FileKind {
 
 impl FileKind {
     /// All kinds, in the order in which Kafka renames those of a segment.
-    pub const ALL: [Self; 5] = [
-        Self::Log,
-        Self::Index,
-        Self::TimeIndex,
-        Self::TxnIndex,
-        Self::Snapshot,
-    ];
+    pub const ALL: [Self; 5] = [Self::Log, Self::Index, Self::TimeIndex, Self::TxnIndex, Self::Snapshot];
 
     /// Returns the file extension, including the dot.
     pub fn suffix(self) -> &'static str {
@@ -62,9 +56,7 @@ impl FileKind {
     }
 
     fn of(name: &str) -> Option<Self> {
-        Self::ALL
-            .into_iter()
-            .find(|kind| name.ends_with(kind.suffix()))
+        Self::ALL.into_iter().find(|kind| name.ends_with(kind.suffix()))
     }
 }
 
@@ -123,13 +115,7 @@ pub enum PartitionFile {
 impl PartitionFile {
     /// Returns whether the file is a segment's `.log`.
     pub fn is_log(&self) -> bool {
-        matches!(
-            self,
-            Self::Segment {
-                kind: FileKind::Log,
-                ..
-            }
-        )
+        matches!(self, Self::Segment { kind: FileKind::Log, .. })
     }
 
     /// Parses a file's name.
@@ -142,8 +128,7 @@ impl PartitionFile {
         let (digits, suffix) = name.as_bytes().split_first_chunk::<OFFSET_WIDTH>()?;
         let mut kinds = FileKind::ALL.into_iter();
         let kind = kinds.find(|kind| suffix == kind.suffix().as_bytes())?;
-        let ([b'0', b'0', digits @ ..], true) = (digits, digits.iter().all(u8::is_ascii_digit))
-        else {
+        let ([b'0', b'0', digits @ ..], true) = (digits, digits.iter().all(u8::is_ascii_digit)) else {
             return None;
         };
         let add = |value: i64, digit: &u8| value * 10 + i64::from(digit - b'0');
@@ -184,12 +169,8 @@ impl PartitionFile {
 }
 
 fn parse_metadata_snapshot(name: &str) -> Option<PartitionFile> {
-    let (offset, epoch) = name
-        .strip_suffix(SNAPSHOT_SUFFIX)?
-        .split_at_checked(OFFSET_WIDTH)?;
-    let epoch = epoch
-        .strip_prefix('-')
-        .filter(|epoch| epoch.len() == EPOCH_WIDTH)?;
+    let (offset, epoch) = name.strip_suffix(SNAPSHOT_SUFFIX)?.split_at_checked(OFFSET_WIDTH)?;
+    let epoch = epoch.strip_prefix('-').filter(|epoch| epoch.len() == EPOCH_WIDTH)?;
     Some(PartitionFile::MetadataSnapshot {
         end_offset: Offset(java::parse_i64(offset)?),
         epoch: LeaderEpoch(java::parse_i32(epoch)?),
@@ -209,9 +190,7 @@ pub fn segment_file_name(offset: Offset, kind: FileKind) -> String {
     let sign = if offset.0 < 0 { "-" } else { "" };
     // `format!` pads one character at a time, and planning one partition builds dozens of names.
     let digits = offset.0.unsigned_abs().to_string();
-    let zeros = "00000000000000000000"
-        .get(digits.len()..)
-        .unwrap_or_default();
+    let zeros = "00000000000000000000".get(digits.len()..).unwrap_or_default();
     [sign, zeros, &digits, kind.suffix()].concat()
 }
 
@@ -238,18 +217,9 @@ mod tests {
     #[test]
     fn names_are_classified_as_kafka_does_at_startup() {
         use FileKind::{Index, Log, Snapshot, TimeIndex, TxnIndex};
-        let segment = |offset, kind| PartitionFile::Segment {
-            offset: Offset(offset),
-            kind,
-        };
-        let swap = |offset, kind| PartitionFile::Swap {
-            offset: Offset(offset),
-            kind,
-        };
-        let cleaned = |offset, kind| PartitionFile::Cleaned {
-            offset: Offset(offset),
-            kind,
-        };
+        let segment = |offset, kind| PartitionFile::Segment { offset: Offset(offset), kind };
+        let swap = |offset, kind| PartitionFile::Swap { offset: Offset(offset), kind };
+        let cleaned = |offset, kind| PartitionFile::Cleaned { offset: Offset(offset), kind };
         for (name, file) in [
             ("00000000000000000042.log", segment(42, Log)),
             ("42.index", segment(42, Index)),
@@ -263,38 +233,20 @@ mod tests {
             ("x.cleaned", PartitionFile::BadNumber),
             ("00000000000000000042.log.deleted", PartitionFile::Deleted),
             ("x.deleted", PartitionFile::Deleted),
-            (
-                "00000000000000000000-0000000000.checkpoint.deleted",
-                PartitionFile::MetadataSnapshotDeleted,
-            ),
+            ("00000000000000000000-0000000000.checkpoint.deleted", PartitionFile::MetadataSnapshotDeleted),
             ("00000000000000000042.log.swap", swap(42, Some(Log))),
-            (
-                "00000000000000000042.timeindex.swap",
-                swap(42, Some(TimeIndex)),
-            ),
+            ("00000000000000000042.timeindex.swap", swap(42, Some(TimeIndex))),
             ("42.swap", swap(42, None)),
-            (
-                "00000000000000000042.index.cleaned",
-                cleaned(42, Some(Index)),
-            ),
-            (
-                "leader-epoch-checkpoint",
-                PartitionFile::LeaderEpochCheckpoint,
-            ),
+            ("00000000000000000042.index.cleaned", cleaned(42, Some(Index))),
+            ("leader-epoch-checkpoint", PartitionFile::LeaderEpochCheckpoint),
             ("leader-epoch-checkpoint.tmp", PartitionFile::Other),
             ("partition.metadata", PartitionFile::PartitionMetadata),
             ("quorum-state", PartitionFile::QuorumState),
             (
                 "00000000000000000123-0000000004.checkpoint",
-                PartitionFile::MetadataSnapshot {
-                    end_offset: Offset(123),
-                    epoch: LeaderEpoch(4),
-                },
+                PartitionFile::MetadataSnapshot { end_offset: Offset(123), epoch: LeaderEpoch(4) },
             ),
-            (
-                "00000000000000000123-0000000004-99.checkpoint.part",
-                PartitionFile::MetadataSnapshotPart,
-            ),
+            ("00000000000000000123-0000000004-99.checkpoint.part", PartitionFile::MetadataSnapshotPart),
             ("1-2.checkpoint", PartitionFile::Other),
             ("recovery-point-offset-checkpoint", PartitionFile::Other),
             ("42.txt", PartitionFile::Other),
@@ -311,10 +263,7 @@ mod tests {
         assert_eq!(name(42), "00000000000000000042.log");
         assert_eq!(name(i64::MAX), "09223372036854775807.log");
         assert_eq!(name(-5), "-00000000000000000005.log");
-        assert_eq!(
-            metadata_snapshot_name(Offset(123), LeaderEpoch(4)),
-            "00000000000000000123-0000000004.checkpoint"
-        );
+        assert_eq!(metadata_snapshot_name(Offset(123), LeaderEpoch(4)), "00000000000000000123-0000000004.checkpoint");
     }
 
     proptest! {

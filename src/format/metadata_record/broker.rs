@@ -72,10 +72,7 @@ pub struct BrokerRegistrationChange {
     pub log_dirs: Vec<Uuid>,
 }
 
-pub(super) fn register_broker(
-    cursor: &mut Cursor<'_>,
-    version: u32,
-) -> Result<RegisterBroker, FormatError> {
+pub(super) fn register_broker(cursor: &mut Cursor<'_>, version: u32) -> Result<RegisterBroker, FormatError> {
     let broker_id = cursor.i32()?;
     if version >= 2 {
         // Whether this is a ZooKeeper broker in migration.
@@ -98,20 +95,10 @@ pub(super) fn register_broker(
         }
         Ok(())
     })?;
-    Ok(RegisterBroker {
-        broker_id,
-        incarnation_id,
-        broker_epoch,
-        rack,
-        fenced,
-        log_dirs,
-        endpoints,
-    })
+    Ok(RegisterBroker { broker_id, incarnation_id, broker_epoch, rack, fenced, log_dirs, endpoints })
 }
 
-pub(super) fn registration_change(
-    cursor: &mut Cursor<'_>,
-) -> Result<BrokerRegistrationChange, FormatError> {
+pub(super) fn registration_change(cursor: &mut Cursor<'_>) -> Result<BrokerRegistrationChange, FormatError> {
     let broker_id = cursor.i32()?;
     let broker_epoch = cursor.i64()?;
     let mut fenced = FencingChange::None;
@@ -130,12 +117,7 @@ pub(super) fn registration_change(
         }
         Ok(())
     })?;
-    Ok(BrokerRegistrationChange {
-        broker_id,
-        broker_epoch,
-        fenced,
-        log_dirs,
-    })
+    Ok(BrokerRegistrationChange { broker_id, broker_epoch, fenced, log_dirs })
 }
 
 fn end_point(cursor: &mut Cursor<'_>) -> Result<EndPoint, FormatError> {
@@ -144,12 +126,7 @@ fn end_point(cursor: &mut Cursor<'_>) -> Result<EndPoint, FormatError> {
     let port = cursor.u16()?;
     let security_protocol = cursor.i16()?;
     cursor.skip_tagged_fields()?;
-    Ok(EndPoint {
-        name,
-        host,
-        port,
-        security_protocol,
-    })
+    Ok(EndPoint { name, host, port, security_protocol })
 }
 
 fn skip_feature(cursor: &mut Cursor<'_>) -> Result<(), FormatError> {
@@ -167,11 +144,9 @@ mod tests {
 
     #[test]
     fn log_dirs_are_tagged() {
-        let value = hex(
-            "01 00 03 00000001 00 00112233445566778899aabbccddeeff 0000000000000005 \
+        let value = hex("01 00 03 00000001 00 00112233445566778899aabbccddeeff 0000000000000005 \
              02 0a 504c41494e54455854 0a 3132372e302e302e31 2384 0000 00 01 00 01 00 \
-             01 00 11 02 ffeeddccbbaa99887766554433221100",
-        );
+             01 00 11 02 ffeeddccbbaa99887766554433221100");
         let Ok(MetadataRecord::RegisterBroker(broker)) = MetadataRecord::decode(&value) else {
             panic!("{:?}", MetadataRecord::decode(&value));
         };
@@ -189,8 +164,7 @@ mod tests {
     #[test]
     fn a_change_may_only_unfence() {
         let value = hex("01 11 00 00000001 0000000000000005 01 00 01 ff");
-        let Ok(MetadataRecord::BrokerRegistrationChange(change)) = MetadataRecord::decode(&value)
-        else {
+        let Ok(MetadataRecord::BrokerRegistrationChange(change)) = MetadataRecord::decode(&value) else {
             panic!("{:?}", MetadataRecord::decode(&value));
         };
         assert_eq!(change.fenced, FencingChange::Unfence);

@@ -77,11 +77,7 @@ pub fn decode_voters(value: &[u8]) -> Result<Vec<Voter>, FormatError> {
         cursor.i16()?;
         cursor.skip_tagged_fields()?;
         cursor.skip_tagged_fields()?;
-        Ok(Voter {
-            id,
-            directory_id,
-            endpoints,
-        })
+        Ok(Voter { id, directory_id, endpoints })
     })
 }
 
@@ -89,18 +85,14 @@ pub fn decode_voters(value: &[u8]) -> Result<Vec<Voter>, FormatError> {
 pub fn decode_leader_change(value: &[u8]) -> Result<LeaderChange, FormatError> {
     let mut cursor = Cursor::new(value);
     cursor.i16()?;
-    Ok(LeaderChange {
-        leader_id: cursor.i32()?,
-    })
+    Ok(LeaderChange { leader_id: cursor.i32()? })
 }
 
 /// Decodes the value of a `SNAPSHOT_HEADER`.
 pub fn decode_snapshot_header(value: &[u8]) -> Result<SnapshotHeader, FormatError> {
     let mut cursor = Cursor::new(value);
     cursor.i16()?;
-    Ok(SnapshotHeader {
-        last_contained_log_timestamp: Timestamp(cursor.i64()?),
-    })
+    Ok(SnapshotHeader { last_contained_log_timestamp: Timestamp(cursor.i64()?) })
 }
 
 #[cfg(test)]
@@ -110,15 +102,10 @@ mod tests {
 
     #[test]
     fn values_begin_with_their_version() {
-        assert_eq!(
-            decode_leader_change(&hex("0000 00000001 01 01 00")),
-            Ok(LeaderChange { leader_id: 1 })
-        );
+        assert_eq!(decode_leader_change(&hex("0000 00000001 01 01 00")), Ok(LeaderChange { leader_id: 1 }));
         assert_eq!(
             decode_snapshot_header(&hex("0000 0000018bcfe56800 00")),
-            Ok(SnapshotHeader {
-                last_contained_log_timestamp: Timestamp(1_700_000_000_000)
-            })
+            Ok(SnapshotHeader { last_contained_log_timestamp: Timestamp(1_700_000_000_000) })
         );
         assert!(decode_snapshot_header(&[0]).is_err());
     }
@@ -127,16 +114,11 @@ mod tests {
     #[test]
     fn the_quorum_of_a_formatted_node_is_read() {
         assert_eq!(decode_kraft_version(&hex("0000 0001 00")), Ok(1));
-        let value = hex(
-            "0000 02 00000001 a66d3f77314f47038b546541102791 7e 02 0b 434f4e54524f4c4c4552 \
-             0a 3132372e302e302e31 4a95 00 0000 0001 00 00 00",
-        );
+        let value = hex("0000 02 00000001 a66d3f77314f47038b546541102791 7e 02 0b 434f4e54524f4c4c4552 \
+             0a 3132372e302e302e31 4a95 00 0000 0001 00 00 00");
         let voters = decode_voters(&value).unwrap();
         let shown: Vec<_> = voters.iter().map(ToString::to_string).collect();
-        assert_eq!(
-            shown,
-            ["1@pm0_dzFPRwOLVGVBECeRfg CONTROLLER://127.0.0.1:19093"]
-        );
+        assert_eq!(shown, ["1@pm0_dzFPRwOLVGVBECeRfg CONTROLLER://127.0.0.1:19093"]);
         assert!(decode_voters(&value[..40]).is_err());
     }
 }

@@ -70,10 +70,7 @@ impl Fields {
 
 /// Returns a `FeatureLevelRecord`.
 pub(crate) fn feature_level(name: &str, level: i16) -> Vec<u8> {
-    Fields::record(12, 0)
-        .text(name)
-        .bytes(&level.to_be_bytes())
-        .end()
+    Fields::record(12, 0).text(name).bytes(&level.to_be_bytes()).end()
 }
 
 /// Returns a `TopicRecord`.
@@ -108,9 +105,7 @@ pub(crate) fn partition(record: &PartitionRecord, transition: &Transition) -> Ve
     if version > 0 {
         fields = fields.array(&record.directories, |fields, id| fields.bytes(&id.0));
     }
-    let tag = |fields: Fields, (tag, value): &(u8, Vec<u8>)| {
-        fields.bytes(&[*tag]).number(value.len()).bytes(value)
-    };
+    let tag = |fields: Fields, (tag, value): &(u8, Vec<u8>)| fields.bytes(&[*tag]).number(value.len()).bytes(value);
     tagged.iter().fold(fields.number(tagged.len()), tag).0
 }
 
@@ -125,12 +120,7 @@ pub(crate) fn broker_default(key: &str, value: &str) -> Vec<u8> {
 }
 
 fn config(resource: u8, name: &str, key: &str, value: &str) -> Vec<u8> {
-    Fields::record(4, 0)
-        .bytes(&[resource])
-        .text(name)
-        .text(key)
-        .text(value)
-        .end()
+    Fields::record(4, 0).bytes(&[resource]).text(name).text(key).text(value).end()
 }
 
 /// Returns a `ProducerIdsRecord` that belongs to no broker, as Kafka writes it into a snapshot.
@@ -149,11 +139,7 @@ fn voters_value(voters: &[Voter]) -> Vec<u8> {
             .bytes(&voter.id.to_be_bytes())
             .bytes(&voter.directory_id.0)
             .array(&voter.endpoints, |fields, (name, host, port)| {
-                fields
-                    .text(name)
-                    .text(host)
-                    .bytes(&port.to_be_bytes())
-                    .no_tags()
+                fields.text(name).text(host).bytes(&port.to_be_bytes()).no_tags()
             })
             .bytes(&SUPPORTS_KRAFT_0_TO_1)
             .no_tags()

@@ -3,9 +3,7 @@
 use crate::format::cursor::{Cursor, FormatError};
 use crate::format::metadata_record::broker::{self, BrokerRegistrationChange, RegisterBroker};
 use crate::format::metadata_record::quota::{self, ClientQuotaRecord};
-use crate::format::metadata_record::topic::{
-    self, ConfigRecord, PartitionChangeRecord, PartitionRecord,
-};
+use crate::format::metadata_record::topic::{self, ConfigRecord, PartitionChangeRecord, PartitionRecord};
 use crate::terms::Uuid;
 
 const FRAME_VERSION: u32 = 1;
@@ -109,10 +107,7 @@ impl MetadataRecord {
                 let broker_id = cursor.i32()?;
                 cursor.i64()?;
                 cursor.skip_tagged_fields()?;
-                Self::FenceBroker {
-                    broker_id,
-                    fenced: kind.key == 7,
-                }
+                Self::FenceBroker { broker_id, fenced: kind.key == 7 }
             }
             (9, 0) => {
                 let topic_id = cursor.uuid()?;
@@ -126,9 +121,7 @@ impl MetadataRecord {
                 Self::FeatureLevel { name, level }
             }
             (14, 0) => Self::ClientQuota(quota::client_quota(&mut cursor)?),
-            (17, 0..=3) => {
-                Self::BrokerRegistrationChange(broker::registration_change(&mut cursor)?)
-            }
+            (17, 0..=3) => Self::BrokerRegistrationChange(broker::registration_change(&mut cursor)?),
             (23, 0) => {
                 cursor.skip_tagged_fields()?;
                 Self::BeginTransaction
@@ -161,15 +154,9 @@ impl MetadataRecord {
 fn decode_frame(cursor: &mut Cursor<'_>) -> Result<RecordType, FormatError> {
     let frame_version = cursor.unsigned_varint()?;
     if frame_version != FRAME_VERSION {
-        return Err(FormatError::UnknownVersion {
-            version: frame_version.cast_signed(),
-            position: 0,
-        });
+        return Err(FormatError::UnknownVersion { version: frame_version.cast_signed(), position: 0 });
     }
-    Ok(RecordType {
-        key: cursor.unsigned_varint()?,
-        version: cursor.unsigned_varint()?,
-    })
+    Ok(RecordType { key: cursor.unsigned_varint()?, version: cursor.unsigned_varint()? })
 }
 
 /// Returns the name of a record type in Kafka's schemas, without its `Record`.
@@ -223,50 +210,31 @@ mod tests {
             Ok(MetadataRecord::Topic {
                 name: "size".to_owned(),
                 topic_id: Uuid([
-                    0, 0x11, 0x22, 0x33, 0x44, 0x55, 0x66, 0x77, 0x88, 0x99, 0xaa, 0xbb, 0xcc,
-                    0xdd, 0xee, 0xff
+                    0, 0x11, 0x22, 0x33, 0x44, 0x55, 0x66, 0x77, 0x88, 0x99, 0xaa, 0xbb, 0xcc, 0xdd, 0xee, 0xff
                 ]),
             })
         );
         let feature = hex("01 0c 00 11 6d657461646174612e76657273696f6e 001e 00");
         assert_eq!(
             MetadataRecord::decode(&feature),
-            Ok(MetadataRecord::FeatureLevel {
-                name: "metadata.version".to_owned(),
-                level: 30,
-            })
+            Ok(MetadataRecord::FeatureLevel { name: "metadata.version".to_owned(), level: 30 })
         );
-        let kind = RecordType {
-            key: 20,
-            version: 0,
-        };
-        assert_eq!(
-            MetadataRecord::decode(&hex("01 14 00 00")),
-            Ok(MetadataRecord::Other(kind))
-        );
+        let kind = RecordType { key: 20, version: 0 };
+        assert_eq!(MetadataRecord::decode(&hex("01 14 00 00")), Ok(MetadataRecord::Other(kind)));
     }
 
     #[test]
     fn a_newer_version_is_identified_by_its_frame() {
         let kind = RecordType { key: 3, version: 9 };
-        assert_eq!(
-            MetadataRecord::decode(&[1, 3, 9, 77]),
-            Ok(MetadataRecord::Other(kind))
-        );
+        assert_eq!(MetadataRecord::decode(&[1, 3, 9, 77]), Ok(MetadataRecord::Other(kind)));
     }
 
     #[test]
     fn another_frame_and_trailing_bytes_are_errors() {
-        assert!(matches!(
-            MetadataRecord::decode(&[0, 2, 0]),
-            Err(FormatError::UnknownVersion { version: 0, .. })
-        ));
+        assert!(matches!(MetadataRecord::decode(&[0, 2, 0]), Err(FormatError::UnknownVersion { version: 0, .. })));
         assert!(matches!(
             MetadataRecord::decode(&[1, 23, 0, 0, 7]),
-            Err(FormatError::TrailingBytes {
-                count: 1,
-                position: 4
-            })
+            Err(FormatError::TrailingBytes { count: 1, position: 4 })
         ));
     }
 

@@ -19,12 +19,10 @@ mod transition;
 
 pub use broker::{BrokerRegistrationChange, EndPoint, FencingChange, RegisterBroker};
 pub use control::{
-    LeaderChange, SnapshotHeader, Voter, decode_kraft_version, decode_leader_change,
-    decode_snapshot_header, decode_voters,
+    LeaderChange, SnapshotHeader, Voter, decode_kraft_version, decode_leader_change, decode_snapshot_header,
+    decode_voters,
 };
 pub use frame::{MetadataRecord, RecordType, record_type_name};
 pub use quota::{ClientQuotaRecord, QuotaEntity};
-pub use topic::{
-    BrokerIds, ConfigRecord, DirectoryIds, PartitionChangeRecord, PartitionRecord, ResourceType,
-};
+pub use topic::{BrokerIds, ConfigRecord, DirectoryIds, PartitionChangeRecord, PartitionRecord, ResourceType};
 pub(crate) use transition::Transition;

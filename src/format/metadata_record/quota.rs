@@ -29,11 +29,7 @@ pub(super) fn client_quota(cursor: &mut Cursor<'_>) -> Result<ClientQuotaRecord,
     let value = f64::from_bits(cursor.i64()?.cast_unsigned());
     let is_removed = cursor.bool()?;
     cursor.skip_tagged_fields()?;
-    Ok(ClientQuotaRecord {
-        entity,
-        key,
-        value: (!is_removed).then_some(value),
-    })
+    Ok(ClientQuotaRecord { entity, key, value: (!is_removed).then_some(value) })
 }
 
 #[cfg(test)]

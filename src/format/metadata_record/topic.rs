@@ -126,10 +126,7 @@ pub(super) fn config(cursor: &mut Cursor<'_>) -> Result<ConfigRecord, FormatErro
     Ok(record)
 }
 
-pub(super) fn partition(
-    cursor: &mut Cursor<'_>,
-    version: u32,
-) -> Result<PartitionRecord, FormatError> {
+pub(super) fn partition(cursor: &mut Cursor<'_>, version: u32) -> Result<PartitionRecord, FormatError> {
     let partition = cursor.i32()?;
     let topic_id = cursor.uuid()?;
     let replicas = broker_ids(cursor.compact_chunks()?);
@@ -156,8 +153,7 @@ pub(super) fn partition(
         match tag {
             1 => record.elr = broker_ids(field.compact_nullable_chunks()?.unwrap_or_default()),
             2 => {
-                record.last_known_elr =
-                    broker_ids(field.compact_nullable_chunks()?.unwrap_or_default());
+                record.last_known_elr = broker_ids(field.compact_nullable_chunks()?.unwrap_or_default());
             }
             _ => {}
         }
@@ -166,9 +162,7 @@ pub(super) fn partition(
     Ok(record)
 }
 
-pub(super) fn partition_change(
-    cursor: &mut Cursor<'_>,
-) -> Result<PartitionChangeRecord, FormatError> {
+pub(super) fn partition_change(cursor: &mut Cursor<'_>) -> Result<PartitionChangeRecord, FormatError> {
     let partition = cursor.i32()?;
     let topic_id = cursor.uuid()?;
     let mut record = PartitionChangeRecord {
@@ -213,24 +207,15 @@ mod tests {
     fn a_partition_has_directories_from_version_1_on() {
         let body = "00000002 00112233445566778899aabbccddeeff 02 00000001 02 00000001 01 01 \
                     00000001 00000003 00000004";
-        let decode = |version: &str, tail: &str| {
-            MetadataRecord::decode(&hex(&format!("01 03 {version} {body} {tail}")))
-        };
+        let decode =
+            |version: &str, tail: &str| MetadataRecord::decode(&hex(&format!("01 03 {version} {body} {tail}")));
         let Ok(MetadataRecord::Partition(old)) = decode("00", "00") else {
             panic!("no partition");
         };
-        assert_eq!(
-            (old.partition, old.leader, old.leader_epoch),
-            (2, 1, LeaderEpoch(3))
-        );
-        assert_eq!(
-            (old.replicas.to_vec(), old.isr.to_vec()),
-            (vec![1], vec![1])
-        );
+        assert_eq!((old.partition, old.leader, old.leader_epoch), (2, 1, LeaderEpoch(3)));
+        assert_eq!((old.replicas.to_vec(), old.isr.to_vec()), (vec![1], vec![1]));
         let directory = "ffeeddccbbaa99887766554433221100";
-        let Ok(MetadataRecord::Partition(new)) =
-            decode("01", &format!("02 {directory} 01 00 01 01"))
-        else {
+        let Ok(MetadataRecord::Partition(new)) = decode("01", &format!("02 {directory} 01 00 01 01")) else {
             panic!("no partition");
         };
         assert_eq!(*new.directories, [Uuid(hex(directory).try_into().unwrap())]);
@@ -246,10 +231,7 @@ mod tests {
             }
         };
         let nothing = change("00");
-        assert_eq!(
-            (nothing.isr, nothing.leader, nothing.replicas),
-            (None, None, None)
-        );
+        assert_eq!((nothing.isr, nothing.leader, nothing.replicas), (None, None, None));
         let both = change("02 00 05 02 00000001 01 04 ffffffff");
         assert_eq!((both.isr, both.leader), (Some(vec![1].into()), Some(-1)));
         assert_eq!(change("01 01 04 fffffffe").leader, None);
@@ -263,10 +245,7 @@ mod tests {
         };
         let set = config("01 04 00 02 02 74 0b 7365676d656e742e6d73 03 3130 00");
         assert_eq!(set.resource_type, ResourceType::Topic);
-        assert_eq!(
-            (set.resource_name.as_str(), set.value.as_deref()),
-            ("t", Some("10"))
-        );
+        assert_eq!((set.resource_name.as_str(), set.value.as_deref()), ("t", Some("10")));
         let removed = config("01 04 00 04 01 02 61 00 00");
         assert_eq!(removed.resource_type, ResourceType::Broker);
         assert_eq!((removed.resource_name.as_str(), removed.value), ("", None));

@@ -87,10 +87,7 @@ mod tests {
             panic!("no partition");
         };
         let transition = Transition::of_partition(&value).unwrap();
-        assert_eq!(
-            (&*transition.removing, &*transition.adding),
-            (&[1][..], &[2][..])
-        );
+        assert_eq!((&*transition.removing, &*transition.adding), (&[1][..], &[2][..]));
         assert_eq!(encode::partition(&record, &transition), value);
     }
 
@@ -98,9 +95,7 @@ mod tests {
     fn a_change_replaces_only_its_own_fields() {
         let mut transition = Transition::default();
         let mut change = |tags: &str| {
-            transition
-                .change(&hex(&format!("01 05 00 {ID} {tags}")))
-                .unwrap();
+            transition.change(&hex(&format!("01 05 00 {ID} {tags}"))).unwrap();
             (transition.adding.to_vec(), transition.is_recovering)
         };
         assert_eq!(change("02 04 05 02 00000007 05 01 01"), (vec![7], true));

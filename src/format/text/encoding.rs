@@ -17,11 +17,7 @@ const UNSUPPORTED: [(&[u8], &str, &str); 7] = [
     (b"BZh9", "compressed with bzip2", "bzip2 -dc"),
     (b"\x04\x22\x4d\x18", "compressed with lz4", "lz4 -dc"),
     (b"PK\x03\x04", "a zip archive", "unzip -p"),
-    (
-        b"\xff\xfe\0\0",
-        "encoded as UTF-32",
-        "iconv -f UTF-32 -t UTF-8",
-    ),
+    (b"\xff\xfe\0\0", "encoded as UTF-32", "iconv -f UTF-32 -t UTF-8"),
     (b"LPKS", "a binary journal file", "journalctl --file"),
 ];
 
@@ -69,10 +65,7 @@ pub fn decode(bytes: &[u8], limit: usize) -> Result<String, TextError> {
     let text = without_colors(&text);
     let mut plain = String::with_capacity(text.len());
     // A terminal between two hosts turns `\r\n` into `\r\r\n`.
-    for line in text
-        .lines()
-        .flat_map(|line| line.trim_end_matches('\r').split('\r'))
-    {
+    for line in text.lines().flat_map(|line| line.trim_end_matches('\r').split('\r')) {
         // Files that were joined with `cat` have a mark at the start of each part.
         plain.push_str(line.trim_start_matches(BYTE_ORDER_MARK));
         plain.push('\n');
@@ -136,36 +129,21 @@ enum Depth {
 
 impl Stage {
     fn detect(start: &[u8], depth: Depth) -> Self {
-        let utf_16 = |unit: fn([u8; 2]) -> u16| Self::Utf16 {
-            unit,
-            held: Vec::new(),
-        };
-        let unsupported =
-            |format, command| Self::Failed(TextError::Unsupported { format, command });
+        let utf_16 = |unit: fn([u8; 2]) -> u16| Self::Utf16 { unit, held: Vec::new() };
+        let unsupported = |format, command| Self::Failed(TextError::Unsupported { format, command });
         if let Some((_, format, command)) = UNSUPPORTED.iter().find(|it| start.starts_with(it.0)) {
             return unsupported(format, command);
         }
         match start {
-            [0x1f, 0x8b, ..] if depth == Depth::Unpacked => {
-                unsupported("compressed twice", "gzip -dc")
-            }
-            [0x1f, 0x8b, ..] => {
-                Self::Gzip(Box::new((MultiGzDecoder::new(Vec::new()), Self::default())))
-            }
-            [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => {
-                utf_16(|[low, high]| u16::from_be_bytes([high, low]))
-            }
+            [0x1f, 0x8b, ..] if depth == Depth::Unpacked => unsupported("compressed twice", "gzip -dc"),
+            [0x1f, 0x8b, ..] => Self::Gzip(Box::new((MultiGzDecoder::new(Vec::new()), Self::default()))),
+            [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => utf_16(|[low, high]| u16::from_be_bytes([high, low])),
             [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => utf_16(u16::from_be_bytes),
             _ => Self::Plain,
         }
     }
 
-    fn feed(
-        &mut self,
-        bytes: &[u8],
-        depth: Depth,
-        sink: &mut dyn FnMut(&[u8]),
-    ) -> Result<(), TextError> {
+    fn feed(&mut self, bytes: &[u8], depth: Depth, sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
         match self {
             Self::Start(held) => {
                 let (first, rest) = bytes.split_at(bytes.len().min(4 - held.len()));
@@ -180,8 +158,7 @@ impl Stage {
             Self::Plain => sink(bytes),
             Self::Utf16 { unit, held } => {
                 held.extend_from_slice(bytes);
-                let mut units: Vec<u16> =
-                    held.as_chunks::<2>().0.iter().copied().map(*unit).collect();
+                let mut units: Vec<u16> = held.as_chunks::<2>().0.iter().copied().map(*unit).collect();
                 units.pop_if(|last| (0xd800..0xdc00).contains(last));
                 held.drain(..units.len() * 2);
                 sink(String::from_utf16_lossy(&units).as_bytes());
@@ -202,8 +179,7 @@ impl Stage {
     fn finish(self, sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
         match self {
             Self::Start(held) if held.starts_with(b"\x1f\x8b") => return Err(TextError::Gzip),
-            Self::Start(held) if held.starts_with(b"\xff\xfe") || held.starts_with(b"\xfe\xff") => {
-            }
+            Self::Start(held) if held.starts_with(b"\xff\xfe") || held.starts_with(b"\xfe\xff") => {}
             Self::Start(held) => sink(&held),
             Self::Plain | Self::Utf16 { .. } => {}
             Self::Gzip(state) => {

@@ -37,9 +37,7 @@ const ERROR_WORDS: [&str; 16] = [
     "\"",
 ];
 /// The words before a colon that are no host.
-const PROGRAMS: [&str; 8] = [
-    "ssh", "sudo", "bash", "sh", "Warning", "warning", "Error", "error",
-];
+const PROGRAMS: [&str; 8] = ["ssh", "sudo", "bash", "sh", "Warning", "warning", "Error", "error"];
 /// The starts of lines that the tools print about themselves.
 const CHATTER: [&str; 7] = [
     "PLAY ",
@@ -72,30 +70,18 @@ pub fn host_output(text: &str, kind: &str) -> HostOutput {
         let has_label = !part.text.is_empty() && label(part.text) == part.text;
         (part.object.is_some() && has_label) || tool_message(part.text).is_some()
     });
-    let mut collector = Collector {
-        kind,
-        has_labels,
-        ..Collector::default()
-    };
+    let mut collector = Collector { kind, has_labels, ..Collector::default() };
     for part in &parts {
         collector.part(part);
     }
     let mut output = collector.output;
-    output
-        .silent
-        .retain(|host, _| !collector.answered.contains(host));
+    output.silent.retain(|host, _| !collector.answered.contains(host));
     output.error_lines.dedup();
     output.other_lines.dedup();
     let mut seen = BTreeSet::new();
-    let is_new: Vec<bool> = output
-        .objects
-        .iter()
-        .map(|json| seen.insert(json.as_str()))
-        .collect();
+    let is_new: Vec<bool> = output.objects.iter().map(|json| seen.insert(json.as_str())).collect();
     let objects = std::mem::take(&mut output.objects).into_iter().zip(is_new);
-    output.objects = objects
-        .filter_map(|(json, is_new)| is_new.then_some(json))
-        .collect();
+    output.objects = objects.filter_map(|(json, is_new)| is_new.then_some(json)).collect();
     output
 }
 
@@ -150,9 +136,7 @@ impl<'a> Collector<'a> {
         let labeled = name.strip_suffix(": ").filter(|_| self.has_labels);
         let labeled = labeled.map(|host| (host, text.get(name.len()..).unwrap_or_default()));
         let in_block = self.current.map(|host| (host, text));
-        let found = tool_message(text)
-            .or(labeled.filter(|(host, _)| !PROGRAMS.contains(host)))
-            .or(in_block);
+        let found = tool_message(text).or(labeled.filter(|(host, _)| !PROGRAMS.contains(host))).or(in_block);
         match found.or_else(|| ssh_error(text)) {
             Some((host, message)) => (Some(host), message),
             None => (None, text),
@@ -200,9 +184,7 @@ impl<'a> Collector<'a> {
                 is_used = self.object(&value.to_string(), host);
             }
             Value::Object(fields) => {
-                let texts = ["stderr", "msg"]
-                    .iter()
-                    .filter_map(|key| fields.get(*key)?.as_str());
+                let texts = ["stderr", "msg"].iter().filter_map(|key| fields.get(*key)?.as_str());
                 for (host, text) in host.into_iter().cycle().zip(texts) {
                     self.note(host, text);
                 }
@@ -237,49 +219,27 @@ fn heading(text: &str) -> Option<(&str, &str)> {
         };
         return Some((host.trim(), message));
     }
-    let tasks = [
-        "ok: [",
-        "changed: [",
-        "fatal: [",
-        "failed: [",
-        "skipping: [",
-    ];
+    let tasks = ["ok: [", "changed: [", "fatal: [", "failed: [", "skipping: ["];
     if let Some(rest) = tasks.iter().find_map(|start| text.strip_prefix(start)) {
         return Some((rest.split([']', ' ']).next()?, ""));
     }
-    let (_, rest) = text
-        .split_once(" [SUCCESS] ")
-        .or(text.split_once(" [FAILURE] "))?;
+    let (_, rest) = text.split_once(" [SUCCESS] ").or(text.split_once(" [FAILURE] "))?;
     Some(rest.split_once(' ').unwrap_or((rest, "")))
 }
 
 /// Parses a message of `pdsh` or `clush` about a host.
 fn tool_message(text: &str) -> Option<(&str, &str)> {
     let (tool, rest) = text.split_once(": ")?;
-    rest.split_once(": ")
-        .filter(|_| tool == "clush" || tool.starts_with("pdsh@"))
+    rest.split_once(": ").filter(|_| tool == "clush" || tool.starts_with("pdsh@"))
 }
 
 /// Returns the host that an error of `ssh` names, and the error.
 fn ssh_error(text: &str) -> Option<(&str, &str)> {
-    const STARTS: [&str; 4] = [
-        "ssh: connect to host ",
-        "ssh: Could not resolve hostname ",
-        "Connection closed by ",
-        "Connection reset by ",
-    ];
+    const STARTS: [&str; 4] =
+        ["ssh: connect to host ", "ssh: Could not resolve hostname ", "Connection closed by ", "Connection reset by "];
     let named = STARTS.iter().find_map(|start| text.strip_prefix(start));
-    let denied = || {
-        Some(
-            text.split_once(": Permission denied (")?
-                .0
-                .split_once('@')?
-                .1,
-        )
-    };
-    let host = named
-        .and_then(|rest| rest.split(' ').next())
-        .or_else(denied)?;
+    let denied = || Some(text.split_once(": Permission denied (")?.0.split_once('@')?.1);
+    let host = named.and_then(|rest| rest.split(' ').next()).or_else(denied)?;
     Some((host.trim_end_matches(':'), text))
 }
 
@@ -314,10 +274,7 @@ mod tests {
     fn a_skipped_host_is_named_and_a_warning_is_no_host() {
         let a = status("a");
         for (text, silent) in [
-            (
-                format!("a | CHANGED | rc=0 >>\n{a}\nb | SKIPPED\n"),
-                &["b"][..],
-            ),
+            (format!("a | CHANGED | rc=0 >>\n{a}\nb | SKIPPED\n"), &["b"][..]),
             (format!("ok: [a] => {a}\nskipping: [b]\n"), &["b"]),
             (format!("Warning: an old key\na: {a}\n"), &[]),
         ] {
@@ -344,30 +301,18 @@ mod tests {
 
     #[test]
     fn playbook_output_is_read() {
-        let result =
-            |host| json!({"rc": 3, "stdout": status(host), "stdout_lines": [status(host)]});
-        let (a, b, c) = (
-            result("a"),
-            result("b"),
-            json!({"msg": "refused", "unreachable": true}),
-        );
+        let result = |host| json!({"rc": 3, "stdout": status(host), "stdout_lines": [status(host)]});
+        let (a, b, c) = (result("a"), result("b"), json!({"msg": "refused", "unreachable": true}));
         check(&format!(
             "PLAY [kafka] ***\n\nTASK [status] ***\nchanged: [a] => {a:#}\nfatal: [b]: FAILED! => {b}\n...ignoring\n\
              fatal: [c]: UNREACHABLE! => {c}\nPLAY RECAP ***\na   : ok=1 changed=1 unreachable=0 failed=0\n"
         ));
-        check(&format!(
-            "{:#}",
-            json!({"plays": [{"tasks": [{"hosts": {"a": a, "b": b, "c": c}}]}]})
-        ));
+        check(&format!("{:#}", json!({"plays": [{"tasks": [{"hosts": {"a": a, "b": b, "c": c}}]}]})));
     }
 
     #[test]
     fn pdsh_pssh_and_ssh_output_is_read() {
-        let (a, b, refused) = (
-            status("a"),
-            status("b"),
-            "ssh: connect to host c port 22: Connection refused",
-        );
+        let (a, b, refused) = (status("a"), status("b"), "ssh: connect to host c port 22: Connection refused");
         check(&format!(
             "a: Welcome\na: {a}\nc: {refused}\nb: {b}\npdsh@admin: b: ssh exited with exit code 3\n\
              pdsh@admin: c: ssh exited with exit code 255\n"
@@ -380,15 +325,9 @@ mod tests {
 
     #[test]
     fn lines_of_no_host_are_counted() {
-        let text = format!(
-            "Welcome\n{}\nbash: krescue: command not found\n{{\"kind\":\"status\",\n",
-            status("a")
-        );
+        let text = format!("Welcome\n{}\nbash: krescue: command not found\n{{\"kind\":\"status\",\n", status("a"));
         let output = host_output(&text, "status");
-        assert_eq!(
-            (output.other_lines, output.error_lines),
-            (vec![1], vec![3, 4])
-        );
+        assert_eq!((output.other_lines, output.error_lines), (vec![1], vec![3, 4]));
     }
 
     proptest::proptest! {

@@ -59,9 +59,7 @@ impl Nesting {
         let rest = line.trim_start_matches([' ', '\t', '{', '}', '[', ']', ',']);
         let scalar = rest.trim_end_matches([' ', '\t', ']', '}', ',']);
         let is_number = |byte: u8| byte.is_ascii_digit() || b"+-.eE, ".contains(&byte);
-        rest.starts_with('"')
-            || matches!(scalar, "null" | "true" | "false")
-            || scalar.bytes().all(is_number)
+        rest.starts_with('"') || matches!(scalar, "null" | "true" | "false") || scalar.bytes().all(is_number)
     }
 }
 
@@ -78,11 +76,7 @@ struct Open<'a> {
 impl<'a> Open<'a> {
     /// Returns the first line as text, for an object that never ends.
     fn unfinished(self) -> Part<'a> {
-        Part {
-            line: self.line,
-            text: self.first,
-            object: None,
-        }
+        Part { line: self.line, text: self.first, object: None }
     }
 }
 
@@ -123,31 +117,17 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
             let (before, json) = rest.split_at(start);
             let mut nesting = Nesting::default();
             let Some(end) = nesting.end_in(json) else {
-                let object = Open {
-                    line: number,
-                    first: rest,
-                    before,
-                    json: format!("{json}\n"),
-                    nesting,
-                };
+                let object = Open { line: number, first: rest, before, json: format!("{json}\n"), nesting };
                 parts.extend(open.insert(own, object).map(Open::unfinished));
                 (newest, rest) = (own, "");
                 break;
             };
             let (json, after) = json.split_at(end);
-            parts.push(Part {
-                line: number,
-                text: before,
-                object: Some(Cow::Borrowed(json)),
-            });
+            parts.push(Part { line: number, text: before, object: Some(Cow::Borrowed(json)) });
             rest = after;
         }
         if !rest.trim().is_empty() {
-            parts.push(Part {
-                line: number,
-                text: rest,
-                object: None,
-            });
+            parts.push(Part { line: number, text: rest, object: None });
         }
     }
     parts.extend(open.into_values().map(Open::unfinished));
@@ -160,9 +140,7 @@ pub(super) fn label(line: &str) -> &str {
     let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"._-@".contains(byte);
     let len = line.bytes().take_while(is_name).count();
     let has_label = len > 0 && line.get(len..len + 2) == Some(": ");
-    line.get(..len + 2)
-        .filter(|_| has_label)
-        .unwrap_or_default()
+    line.get(..len + 2).filter(|_| has_label).unwrap_or_default()
 }
 
 /// Returns valid JSON without the white space between its values.
@@ -185,38 +163,19 @@ mod tests {
 
     fn objects(text: &str) -> Vec<Value> {
         let objects = parts(text).into_iter().filter_map(|part| part.object);
-        objects
-            .map(|json| serde_json::from_str(&json).unwrap())
-            .collect()
+        objects.map(|json| serde_json::from_str(&json).unwrap()).collect()
     }
 
     #[test]
     fn text_around_an_object_is_kept() {
         let found = parts("{motd}\n\nh | {\"a\":\"}\"}rc 3\n");
-        let texts: Vec<_> = found
-            .iter()
-            .map(|it| (it.line, it.text, it.object.as_deref()))
-            .collect();
-        assert_eq!(
-            texts,
-            [
-                (1, "{motd}", None),
-                (3, "h | ", Some("{\"a\":\"}\"}")),
-                (3, "rc 3", None)
-            ]
-        );
+        let texts: Vec<_> = found.iter().map(|it| (it.line, it.text, it.object.as_deref())).collect();
+        assert_eq!(texts, [(1, "{motd}", None), (3, "h | ", Some("{\"a\":\"}\"}")), (3, "rc 3", None)]);
     }
 
     #[test]
     fn an_object_that_is_cut_off_does_not_hide_the_next() {
-        for torn in [
-            "{\"a\":[1,",
-            "{\"a\":\"x",
-            "{\n  \"a\": 1,",
-            "h: {\"a\":",
-            "{\"a\":",
-            "{\"a\":[{\"c\":1},",
-        ] {
+        for torn in ["{\"a\":[1,", "{\"a\":\"x", "{\n  \"a\": 1,", "h: {\"a\":", "{\"a\":", "{\"a\":[{\"c\":1},"] {
             let text = format!("{torn}\nConnection closed.\n{{\"b\":2}}\n");
             assert_eq!(objects(&text), [json!({"b": 2})], "{torn}");
         }

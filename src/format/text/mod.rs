@@ -23,8 +23,7 @@ pub fn without_colors(text: &str) -> Cow<'_, str> {
     let mut plain = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
         let after_color = piece.strip_prefix('[').and_then(|rest| {
-            let rest =
-                rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';' || c == ':');
+            let rest = rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';' || c == ':');
             rest.strip_prefix(['m', 'K'])
         });
         // `tput sgr0` also selects the ASCII character set.

@@ -61,8 +61,7 @@ impl SegmentContext {
     /// Checks whether a batch has the segment's base offset, and no other epoch is listed for that.
     pub(super) fn starts_with(&self, header: &BatchHeader) -> bool {
         let listed = self.epoch_at(self.base_offset);
-        header.base_offset == self.base_offset
-            && listed.is_none_or(|it| it.epoch == header.partition_leader_epoch)
+        header.base_offset == self.base_offset && listed.is_none_or(|it| it.epoch == header.partition_leader_epoch)
     }
 
     pub(super) fn lists_epoch(&self, epoch: LeaderEpoch) -> bool {
@@ -77,9 +76,7 @@ impl SegmentContext {
             self.index.get(at.ok()?)
         });
         // An entry can name the last offset of several batches that were appended together.
-        found.is_some_and(|it| {
-            self.base_offset.plus(i64::from(it.relative_offset)) >= header.base_offset
-        })
+        found.is_some_and(|it| self.base_offset.plus(i64::from(it.relative_offset)) >= header.base_offset)
     }
 
     /// Checks whether this segment can hold the offsets of a batch.

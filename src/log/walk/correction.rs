@@ -87,24 +87,13 @@ pub(crate) fn correct(
     corrections.extend(changed_fields(&stored, &header));
     let unchecked = bytes.iter_mut().take(HEADER_UP_TO_MAGIC);
     unchecked.zip(header.encode()).for_each(|(to, it)| *to = it);
-    has_valid_records(&header, &bytes).then_some(Corrected {
-        header,
-        bytes,
-        corrections,
-    })
+    has_valid_records(&header, &bytes).then_some(Corrected { header, bytes, corrections })
 }
 
 /// Returns the size at which the stored checksum fits: the stored size, one that differs in a bit, or all of `range`.
-pub(super) fn checked_size(
-    source: &mut impl SegmentSource,
-    header: &BatchHeader,
-    range: Range<u64>,
-) -> Option<u64> {
+pub(super) fn checked_size(source: &mut impl SegmentSource, header: &BatchHeader, range: Range<u64>) -> Option<u64> {
     let with_length = |batch_length| {
-        let changed = BatchHeader {
-            batch_length,
-            ..*header
-        };
+        let changed = BatchHeader { batch_length, ..*header };
         changed.size()
     };
     let all = range.end - range.start;
@@ -160,35 +149,24 @@ fn base_offset(
         return Some(right);
     }
     let end = range.position + header.size();
-    let following = if end == range.end() {
-        range.resume_offset
-    } else {
-        header_at(source, end).map(|it| it.base_offset)
-    };
+    let following =
+        if end == range.end() { range.resume_offset } else { header_at(source, end).map(|it| it.base_offset) };
     let expected_end = first.plus(span(header));
     if following == Some(expected_end) {
         let is_inside = range.resume_offset.is_none_or(|it| expected_end <= it);
         return is_inside.then_some(first);
     }
-    let placed = Placed {
-        segment,
-        position: range.position,
-        header,
-        lowest: first,
-        shift_before: range.shift_before,
-    };
+    let placed = Placed { segment, position: range.position, header, lowest: first, shift_before: range.shift_before };
     let placement = placed.judge(source);
     if let Placement::Moved(right) = placement {
         return Some(right);
     }
     let is_gapless = range.is_dense && segment.is_gapless;
-    let has_room =
-        |base: &Offset| (range.resume_offset).is_none_or(|it| base.plus(span(header)) <= it);
+    let has_room = |base: &Offset| (range.resume_offset).is_none_or(|it| base.plus(span(header)) <= it);
     let mut others = placed.alternatives(source);
     others.retain(has_room);
     let is_one_bit = is_one_bit_from(stored, first.0, first.0) && has_room(&first);
-    let ends_log =
-        range.resume_offset.is_none() && segment.checkpoints.contains(&Some(expected_end));
+    let ends_log = range.resume_offset.is_none() && segment.checkpoints.contains(&Some(expected_end));
     let is_between = stored >= first && segment.can_hold(header) && has_room(&stored);
     // Only a base offset that cannot be right is replaced. A gap before it does not show that.
     if range.defect == Defect::BaseOffset || !is_between || ends_log && is_one_bit {
@@ -196,12 +174,7 @@ fn base_offset(
         return (ends_log || is_one_bit && is_only_fit).then_some(first);
     }
     // A late start, a damaged batch and more damage after it are three faults. A foreign sector explains two of them.
-    if is_gapless
-        && range.position == 0
-        && segment.previous_epoch.is_some()
-        && stored > first
-        && end < range.end()
-    {
+    if is_gapless && range.position == 0 && segment.previous_epoch.is_some() && stored > first && end < range.end() {
         return None;
     }
     if matches!(placement, Placement::Ambiguous { .. }) && !segment.keeps_ambiguous {
@@ -209,8 +182,7 @@ fn base_offset(
     }
     // Where the leader epoch disagrees too, either field can be the wrong one.
     let listed = segment.epoch_at(stored).map(|it| it.epoch);
-    let has_its_epoch =
-        |it| segment.epoch_at(it).map(|it| it.epoch) == Some(header.partition_leader_epoch);
+    let has_its_epoch = |it| segment.epoch_at(it).map(|it| it.epoch) == Some(header.partition_leader_epoch);
     let may_have_moved = !(is_gapless && stored == first)
         && range.defect == Defect::Invalid
         && listed != Some(header.partition_leader_epoch)
@@ -219,18 +191,13 @@ fn base_offset(
 }
 
 /// Returns the leader epoch that fits the neighbors.
-fn epoch(
-    segment: &SegmentContext,
-    range: &DamagedRange,
-    header: &BatchHeader,
-) -> Option<LeaderEpoch> {
+fn epoch(segment: &SegmentContext, range: &DamagedRange, header: &BatchHeader) -> Option<LeaderEpoch> {
     if let Defect::Epoch(right) = range.defect {
         return Some(right);
     }
     let after = range.after.map(|it| it.partition_leader_epoch);
-    let fits = |epoch: &LeaderEpoch| {
-        range.epoch_before.is_none_or(|it| it <= *epoch) && after.is_none_or(|it| *epoch <= it)
-    };
+    let fits =
+        |epoch: &LeaderEpoch| range.epoch_before.is_none_or(|it| it <= *epoch) && after.is_none_or(|it| *epoch <= it);
     let listed = segment.epoch_at(header.base_offset).map(|it| it.epoch);
     let stored = Some(header.partition_leader_epoch).filter(fits);
     let is_confirmed = stored.is_some() && [listed, range.epoch_before, after].contains(&stored);

@@ -34,19 +34,15 @@ pub(super) fn right_epoch(
         let is_next_epoch = i64::from(stored.0) == i64::from(listed.0) + 1;
         // The checkpoint may lack a true epoch. Upgraded batches have none at all.
         let is_unlisted = !segment.lists_epoch(stored)
-            && after.map_or(
-                fits(stored) && (is_next_epoch || !is_one_bit(&listed)),
-                |after| after == stored,
-            );
+            && after.map_or(fits(stored) && (is_next_epoch || !is_one_bit(&listed)), |after| after == stored);
         if is_confirmed && !is_unlisted {
             return Some(Ok(listed));
         }
     }
     let is_doubted = listed != Some(stored);
     let is_dip = before.is_some_and(|b| stored < b && after.map_or(is_doubted, |a| a >= b));
-    let is_spike = after.is_some_and(|a| {
-        a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |it| it < stored)
-    });
+    let is_spike = after
+        .is_some_and(|a| a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |it| it < stored));
     let nearest = match (before, after) {
         (Some(b), Some(a)) if a != b && is_one_bit(&a) == is_one_bit(&b) => Err([b, a]),
         _ => Ok(after.filter(is_one_bit).or(before).or(after)?),

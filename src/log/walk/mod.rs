@@ -99,8 +99,7 @@ impl<'a> BatchWalk<'a> {
             self.search.survey(source, 0, self.next_offset);
         }
         let header = valid_at(source, position, len);
-        let may_be_foreign = header
-            .is_some_and(|it| is_spliced(source, self.segment, position, &it, self.next_offset));
+        let may_be_foreign = header.is_some_and(|it| is_spliced(source, self.segment, position, &it, self.next_offset));
         if may_be_foreign {
             self.search.survey(source, position, self.next_offset);
         }
@@ -189,16 +188,12 @@ impl<'a> BatchWalk<'a> {
             position,
             header,
             lowest: self.next_offset,
-            shift_before: before
-                .and_then(|(it, shift)| (it == header.producer_epoch).then_some(shift)),
+            shift_before: before.and_then(|(it, shift)| (it == header.producer_epoch).then_some(shift)),
         }
     }
 
     fn floor(&self) -> Floor {
-        Floor {
-            offset: self.next_offset,
-            epoch: self.epoch,
-        }
+        Floor { offset: self.next_offset, epoch: self.epoch }
     }
 
     fn not_a_batch(&mut self, source: &mut impl SegmentSource) -> Found {
@@ -268,19 +263,11 @@ impl<'a> BatchWalk<'a> {
     }
 
     /// Checks the base offset of the first batch after damage, which no batch before it can contradict.
-    fn after_damage(
-        &self,
-        source: &mut impl SegmentSource,
-        position: u64,
-        header: &BatchHeader,
-    ) -> Placement {
+    fn after_damage(&self, source: &mut impl SegmentSource, position: u64, header: &BatchHeader) -> Placement {
         let (segment, placed) = (self.segment, self.placed(position, header));
         let end = position + header.size();
         if !self.is_dense {
-            return match (
-                placed.judge(source),
-                self.offset_before_zeroing(source, position, header),
-            ) {
+            return match (placed.judge(source), self.offset_before_zeroing(source, position, header)) {
                 // The damaged bytes had at least one offset.
                 (Placement::Unopposed, Some(other)) if header.base_offset == self.next_offset => {
                     Placement::Moved(other)
@@ -305,10 +292,9 @@ impl<'a> BatchWalk<'a> {
         // A lost sector can end inside the base offset.
         let is_split = position % SECTOR + LOG_OVERHEAD_I64.unsigned_abs() > SECTOR;
         let stored = header.base_offset;
-        let Some(other) = right.filter(|it| {
-            *it >= self.next_offset
-                && (is_one_bit_from(stored, it.0, it.0) || is_split && *it != stored)
-        }) else {
+        let Some(other) = right
+            .filter(|it| *it >= self.next_offset && (is_one_bit_from(stored, it.0, it.0) || is_split && *it != stored))
+        else {
             return Placement::Unopposed;
         };
         // A checkpoint can be older than the last batch, and a gap after a batch can be the cleaner's.
@@ -332,11 +318,7 @@ impl<'a> BatchWalk<'a> {
         header: &BatchHeader,
     ) -> Option<Offset> {
         let zeroed = SECTOR - position % SECTOR;
-        if source
-            .read(position - position % SECTOR, SECTOR)
-            .iter()
-            .any(|it| *it != 0)
-        {
+        if source.read(position - position % SECTOR, SECTOR).iter().any(|it| *it != 0) {
             return None;
         }
         let other = header.base_offset.plus(1 << (8 * (8 - zeroed.min(8))));
@@ -349,11 +331,8 @@ impl<'a> BatchWalk<'a> {
     fn flaw(&mut self, source: &mut impl SegmentSource, header: &BatchHeader) -> Option<Flaw> {
         let (stored, end) = (header.base_offset, self.position + header.size());
         let is_in_sequence = stored == self.next_offset;
-        let mut placement = if self.is_dense {
-            Placement::Unopposed
-        } else {
-            self.placed(self.position, header).judge(source)
-        };
+        let mut placement =
+            if self.is_dense { Placement::Unopposed } else { self.placed(self.position, header).judge(source) };
         match placement {
             Placement::Moved(_) => {}
             Placement::Confirmed if stored >= self.next_offset => {}
@@ -383,25 +362,15 @@ impl<'a> BatchWalk<'a> {
             let listed = self.segment.epoch_at(*it);
             listed.is_some_and(|it| it.epoch == header.partition_leader_epoch)
         };
-        let mut others = self
-            .placed(self.position, header)
-            .alternatives(source)
-            .into_iter();
-        let may_have_moved =
-            !(self.is_gapless() && is_in_sequence) && placement != Placement::Confirmed;
-        Some(
-            match others.find(has_its_epoch).filter(|_| may_have_moved) {
-                Some(other) => {
-                    let doubt = Doubt::OffsetOrEpoch {
-                        stored,
-                        other,
-                        epoch,
-                    };
-                    (Defect::Unplaced, end, Some(doubt))
-                }
-                None => (Defect::Epoch(epoch), end, None),
-            },
-        )
+        let mut others = self.placed(self.position, header).alternatives(source).into_iter();
+        let may_have_moved = !(self.is_gapless() && is_in_sequence) && placement != Placement::Confirmed;
+        Some(match others.find(has_its_epoch).filter(|_| may_have_moved) {
+            Some(other) => {
+                let doubt = Doubt::OffsetOrEpoch { stored, other, epoch };
+                (Defect::Unplaced, end, Some(doubt))
+            }
+            None => (Defect::Epoch(epoch), end, None),
+        })
     }
 }
 
@@ -409,8 +378,7 @@ impl<'a> BatchWalk<'a> {
 ///
 /// A gap before an empty batch or a marker does not, because salvage leaves such gaps.
 pub(crate) fn shows_compaction(header: &BatchHeader, expected: Offset) -> bool {
-    let is_filler =
-        header.attributes.is_control() || header.records_count == 0 && span(header) == 1;
+    let is_filler = header.attributes.is_control() || header.records_count == 0 && span(header) == 1;
     !is_filler && (header.base_offset > expected || i64::from(header.records_count) < span(header))
 }
 
@@ -428,11 +396,7 @@ fn is_one_bit_from(stored: Offset, lowest: i64, highest: i64) -> bool {
 ///
 /// A batch that is only the value of a record is not among them.
 pub fn valid_batches(mut segment: &[u8], base_offset: Offset) -> Vec<Range<u64>> {
-    let context = SegmentContext {
-        base_offset,
-        len: segment.len() as u64,
-        ..SegmentContext::default()
-    };
+    let context = SegmentContext { base_offset, len: segment.len() as u64, ..SegmentContext::default() };
     let mut walk = BatchWalk::new(&context);
     let parts = std::iter::from_fn(|| walk.next(&mut segment));
     let batches = parts.filter_map(|found| match found {

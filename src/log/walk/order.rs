@@ -52,12 +52,7 @@ impl BatchWalk<'_> {
     ///
     /// One flipped bit explains it as well as compaction does if the successor that would tell them apart is damaged,
     /// or was never written.
-    pub(super) fn after_first_gap(
-        &self,
-        source: &mut impl SegmentSource,
-        header: &BatchHeader,
-        end: u64,
-    ) -> Placement {
+    pub(super) fn after_first_gap(&self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> Placement {
         let (segment, other) = (self.segment, self.next_offset);
         let placed = self.placed(self.position, header);
         let lacks_successor = if end < segment.len {
@@ -92,8 +87,7 @@ impl BatchWalk<'_> {
             return Some(false);
         }
         let highest = limit.map_or(i64::MAX, |it| it.0.saturating_sub(span(next)));
-        let ends_log =
-            limit.is_none() && self.segment.checkpoints.contains(&Some(next.next_offset()));
+        let ends_log = limit.is_none() && self.segment.checkpoints.contains(&Some(next.next_offset()));
         if ends_log || highest < header.next_offset().0 {
             return Some(true);
         }
@@ -104,8 +98,7 @@ impl BatchWalk<'_> {
             Placement::Moved(_) => return Some(true),
             _ => {}
         }
-        let may_be_raised = room == self.next_offset.0
-            || is_one_bit_from(header.base_offset, self.next_offset.0, room);
+        let may_be_raised = room == self.next_offset.0 || is_one_bit_from(header.base_offset, self.next_offset.0, room);
         let may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, highest);
         if may_be_raised == may_be_lowered {
             // Without compaction, the gap before this batch speaks against it.
@@ -117,8 +110,7 @@ impl BatchWalk<'_> {
     /// Judges a gap before the last batch of the log, which no later batch can contradict.
     fn raises_log_end(&self, header: &BatchHeader) -> bool {
         let checkpoints = || self.segment.checkpoints.into_iter().flatten();
-        let is_one_bit =
-            is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0);
+        let is_one_bit = is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0);
         let is_confirmed = checkpoints().any(|it| it == self.next_offset.plus(span(header)));
         let is_real_gap = checkpoints().any(|it| it == header.next_offset());
         // Salvage itself leaves a gap before an empty batch or a restored marker.

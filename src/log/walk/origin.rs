@@ -75,13 +75,7 @@ struct Seam {
 impl Seam {
     /// Returns a seam without bytes, before a batch that does not continue the run.
     fn abrupt(end: u64, next: BatchHeader) -> Self {
-        Self {
-            end,
-            next: Some(next),
-            is_bridge: false,
-            is_explained: false,
-            is_garbled: false,
-        }
+        Self { end, next: Some(next), is_bridge: false, is_explained: false, is_garbled: false }
     }
 }
 
@@ -104,26 +98,17 @@ pub(super) struct Survey<'a> {
 
 impl<'a> Survey<'a> {
     pub(super) fn new(segment: &'a SegmentContext) -> Self {
-        Self {
-            segment,
-            excluded: Vec::new(),
-            budget: segment.len.saturating_mul(4).saturating_add(8 << 20),
-        }
+        Self { segment, excluded: Vec::new(), budget: segment.len.saturating_mul(4).saturating_add(8 << 20) }
     }
 
     /// Returns what is excluded from `position` on, in order. The log's own batches end there with `expected`.
     ///
     /// At position 0, the result is `None` as soon as the first run is proven. A healthy segment is not read twice.
-    pub(super) fn run(
-        mut self,
-        source: &mut impl SegmentSource,
-        position: u64,
-        expected: Offset,
-    ) -> Option<Origins> {
+    pub(super) fn run(mut self, source: &mut impl SegmentSource, position: u64, expected: Offset) -> Option<Origins> {
         let mut left = self.seam(source, position, expected);
-        if let Some(next) = left.next.filter(|it| {
-            left.end == position && is_spliced(source, self.segment, position, it, expected)
-        }) {
+        if let Some(next) =
+            left.next.filter(|it| left.end == position && is_spliced(source, self.segment, position, it, expected))
+        {
             left = Seam::abrupt(position, next);
         }
         let mut continues_log = position > 0 && left.is_bridge;
@@ -137,11 +122,8 @@ impl<'a> Survey<'a> {
                 votes: Votes::default(),
             };
             let right = self.follow(source, &mut run)?;
-            let origin = if std::mem::take(&mut continues_log) {
-                Origin::Own
-            } else {
-                self.judge(source, &run, &left, &right)
-            };
+            let origin =
+                if std::mem::take(&mut continues_log) { Origin::Own } else { self.judge(source, &run, &left, &right) };
             // A damaged first batch has the origin of the run that it leads to.
             if left.is_bridge {
                 run.range.start = position;
@@ -166,10 +148,7 @@ impl<'a> Survey<'a> {
                 last.range.end == self.segment.len
                     && last.range.end > last.range.start + last.first.size()
                     && last.votes.result().1 > 0
-                    && self
-                        .segment
-                        .next_base
-                        .is_some_and(|it| it != last.next_offset)
+                    && self.segment.next_base.is_some_and(|it| it != last.next_offset)
             })
     }
 
@@ -205,11 +184,7 @@ impl<'a> Survey<'a> {
         excluded.dedup_by(|inner, outer| inner.range.start < outer.range.end);
         let possible = runs.iter().filter(|it| it.1 != Origin::Foreign);
         let starts = possible.flat_map(|it| &it.0.starts).copied().collect();
-        Origins {
-            excluded,
-            kept,
-            starts,
-        }
+        Origins { excluded, kept, starts }
     }
 
     /// Extends a run across its bridges, and returns the seam after it. Returns `None` to end the pass early.
@@ -219,15 +194,7 @@ impl<'a> Survey<'a> {
             // Where the last batch ends if a flipped bit has raised its base offset.
             let mut moved_end = None;
             while let Some(header) = valid_at(source, run.range.end, self.segment.len) {
-                if !run.range.is_empty()
-                    && is_spliced(
-                        source,
-                        self.segment,
-                        run.range.end,
-                        &header,
-                        run.next_offset,
-                    )
-                {
+                if !run.range.is_empty() && is_spliced(source, self.segment, run.range.end, &header, run.next_offset) {
                     return Some(Seam::abrupt(run.range.end, header));
                 }
                 run.votes.add(self.segment, run.range.end, &header);
@@ -272,35 +239,22 @@ impl<'a> Survey<'a> {
         })
     }
 
-    fn judge(
-        &self,
-        source: &mut impl SegmentSource,
-        run: &Run,
-        left: &Seam,
-        right: &Seam,
-    ) -> Origin {
+    fn judge(&self, source: &mut impl SegmentSource, run: &Run, left: &Seam, right: &Seam) -> Origin {
         let (segment, Range { start, end }) = (self.segment, run.range.clone());
         // Garbled bytes also follow a batch that is a record's value.
-        let is_explained =
-            left.is_explained && (right.is_explained || right.is_garbled && left.is_bridge);
-        let is_suspect =
-            (!is_explained || self.has_two_faults(run, right)) && end - start <= LONG_RUN;
+        let is_explained = left.is_explained && (right.is_explained || right.is_garbled && left.is_bridge);
+        let is_suspect = (!is_explained || self.has_two_faults(run, right)) && end - start <= LONG_RUN;
         // Partitions with the same producer can share timestamps, offsets and sequence numbers.
         let needs_index = is_suspect && !left.is_explained && end < segment.len;
         let ends_exactly = end == segment.len
-            && (!segment.is_dense_at(segment.base_offset)
-                || segment.next_base.is_none_or(|it| it == run.next_offset));
+            && (!segment.is_dense_at(segment.base_offset) || segment.next_base.is_none_or(|it| it == run.next_offset));
         let is_cut_file = start == 0 && right.next.is_none() && segment.next_base.is_some();
         let starts_exactly = start == 0 && segment.starts_with(&run.first);
         match run.votes.result() {
-            (pro, contra) if pro > contra && (!needs_index || run.votes.is_indexed()) => {
-                Origin::Own
-            }
+            (pro, contra) if pro > contra && (!needs_index || run.votes.is_indexed()) => Origin::Own,
             // A file that also ends at another offset than the segment can be a whole foreign one.
             (pro, contra)
-                if pro == contra
-                    && !is_suspect
-                    && (pro == 0 || end < segment.len && !is_cut_file || ends_exactly) =>
+                if pro == contra && !is_suspect && (pro == 0 || end < segment.len && !is_cut_file || ends_exactly) =>
             {
                 Origin::Own
             }
@@ -316,9 +270,8 @@ impl<'a> Survey<'a> {
     fn has_two_faults(&self, run: &Run, right: &Seam) -> bool {
         let (segment, first) = (self.segment, &run.first);
         // A follower can copy a gap into an empty segment, and crash.
-        let may_be_torn = right.next.is_none()
-            && segment.next_base.is_none()
-            && !segment.continued_after(run.next_offset);
+        let may_be_torn =
+            right.next.is_none() && segment.next_base.is_none() && !segment.continued_after(run.next_offset);
         let is_late = first.base_offset > segment.base_offset
             && shows_compaction(first, segment.base_offset)
             && segment.is_dense_at(segment.base_offset)
@@ -332,13 +285,7 @@ impl<'a> Survey<'a> {
     /// Returns the seam that starts at `start`, after a batch that ends with `expected`. It can be empty.
     fn seam(&mut self, source: &mut impl SegmentSource, start: u64, expected: Offset) -> Seam {
         let len = self.segment.len;
-        let bridge = |end, next| Seam {
-            end,
-            next,
-            is_bridge: true,
-            is_explained: true,
-            is_garbled: false,
-        };
+        let bridge = |end, next| Seam { end, next, is_bridge: true, is_explained: true, is_garbled: false };
         let here = valid_at(source, start, len);
         if here.is_some() || start >= len {
             return bridge(start, here);
@@ -365,8 +312,7 @@ impl<'a> Survey<'a> {
                 && (crc_of(source, 0, start + CHECKED_FROM as u64..end) == it.crc
                     || start + it.size() == end && flipped_bit(source, &it, start..end).is_some())
         });
-        let is_torn =
-            next.is_none() && header.is_none_or(|it| it.magic == MAGIC && start + it.size() > len);
+        let is_torn = next.is_none() && header.is_none_or(|it| it.magic == MAGIC && start + it.size() > len);
         Seam {
             end,
             next,
@@ -387,9 +333,8 @@ impl<'a> Survey<'a> {
         records_end: u64,
     ) -> (u64, Option<BatchHeader>) {
         let len = self.segment.len;
-        let is_plausible = |at, it: &BatchHeader| {
-            fits(it, at, len) && (0..=span(it)).contains(&i64::from(it.records_count))
-        };
+        let is_plausible =
+            |at, it: &BatchHeader| fits(it, at, len) && (0..=span(it)).contains(&i64::from(it.records_count));
         while self.budget > 0
             && let Some((found, _)) = next_header(source, position, len, is_plausible)
         {
@@ -453,24 +398,15 @@ pub(super) fn is_spliced(
             return listed.is_some_and(|it| header.partition_leader_epoch < it.epoch);
         }
         next.base_offset < header.next_offset()
-            && header_at(source, end + next.size())
-                .is_some_and(|it| it.base_offset == next.next_offset())
+            && header_at(source, end + next.size()).is_some_and(|it| it.base_offset == next.next_offset())
     })
 }
 
 /// Checks whether the sector at `start` goes on with bytes that are neither zeros nor the header of a batch from `expected`.
-fn is_garbled(
-    source: &mut impl SegmentSource,
-    start: u64,
-    header: &BatchHeader,
-    expected: Offset,
-) -> bool {
+fn is_garbled(source: &mut impl SegmentSource, start: u64, header: &BatchHeader, expected: Offset) -> bool {
     let rest = source.read(start, SECTOR - start % SECTOR);
     let gap = header.base_offset.0.saturating_sub(expected.0);
-    rest.len() >= CHECKED_FROM
-        && !are_zeros(rest)
-        && header.magic != MAGIC
-        && !(0..=i64::from(i32::MAX)).contains(&gap)
+    rest.len() >= CHECKED_FROM && !are_zeros(rest) && header.magic != MAGIC && !(0..=i64::from(i32::MAX)).contains(&gap)
 }
 
 /// Checks whether `range` has a sector of zeros, which is also how an unreadable one reads.

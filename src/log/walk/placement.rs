@@ -66,8 +66,8 @@ impl Placed<'_> {
         if end == segment.len {
             return segment.next_base;
         }
-        let next = header_at(source, end)
-            .filter(|it| it.magic == MAGIC && fits(it, end, segment.len) && segment.can_hold(it));
+        let next =
+            header_at(source, end).filter(|it| it.magic == MAGIC && fits(it, end, segment.len) && segment.can_hold(it));
         next.map(|it| it.base_offset)
     }
 
@@ -109,15 +109,10 @@ impl Placed<'_> {
         match (named.as_slice(), by_sequence) {
             ([first, second, ..], _) if first == second => Placement::Moved(*first),
             ([one], _) if overlaps => Placement::Moved(*one),
-            ([one], Placement::Moved(other) | Placement::Ambiguous { other, .. })
-                if *one == other =>
-            {
+            ([one], Placement::Moved(other) | Placement::Ambiguous { other, .. }) if *one == other => {
                 Placement::Moved(other)
             }
-            ([other, ..], _) => Placement::Ambiguous {
-                other: *other,
-                until: self.end(),
-            },
+            ([other, ..], _) => Placement::Ambiguous { other: *other, until: self.end() },
             ([], _) => by_sequence,
         }
     }
@@ -138,25 +133,14 @@ impl Placed<'_> {
         let indexed = indexed.filter(|it| is_bounded || *it == header.last_offset());
         let aborts = &segment.witnesses.aborts;
         let abort = aborts.get(aborts.partition_point(|it| it.last_offset < first));
-        let abort = abort
-            .filter(|it| header.attributes.is_control() && it.producer_id == header.producer_id);
-        let last_offsets = [
-            snapshot,
-            snapshot,
-            indexed,
-            segment.timed_offset(header),
-            abort.map(|it| it.last_offset),
-        ];
+        let abort = abort.filter(|it| header.attributes.is_control() && it.producer_id == header.producer_id);
+        let last_offsets = [snapshot, snapshot, indexed, segment.timed_offset(header), abort.map(|it| it.last_offset)];
         let last_offsets = last_offsets.into_iter().flatten();
         last_offsets.map(|it| it.plus(-delta)).collect()
     }
 
     /// Compares the batch with the producer's previous and next one.
-    fn by_sequence(
-        &self,
-        source: &mut impl SegmentSource,
-        room: RangeInclusive<Offset>,
-    ) -> Placement {
+    fn by_sequence(&self, source: &mut impl SegmentSource, room: RangeInclusive<Offset>) -> Placement {
         let Some(own) = shift(self.header) else {
             return Placement::Unopposed;
         };
@@ -181,10 +165,7 @@ impl Placed<'_> {
             own > lowest && header_at(source, *end).is_none_or(|n| n.base_offset > it.next_offset())
         };
         let until = later.filter(may_be_lowered).map(|(end, ..)| end);
-        Placement::Ambiguous {
-            other,
-            until: until.unwrap_or(self.end()),
-        }
+        Placement::Ambiguous { other, until: until.unwrap_or(self.end()) }
     }
 
     /// Returns the producer's next data batch of the same epoch with its end position, if that is near.

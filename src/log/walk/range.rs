@@ -42,11 +42,7 @@ pub(crate) enum Doubt {
     /// The leader epoch is wrong, and that of either neighbor fits.
     Epoch([LeaderEpoch; 2]),
     /// Either the base offset is `other`, or the leader epoch is `epoch`.
-    OffsetOrEpoch {
-        stored: Offset,
-        other: Offset,
-        epoch: LeaderEpoch,
-    },
+    OffsetOrEpoch { stored: Offset, other: Offset, epoch: LeaderEpoch },
 }
 
 impl Doubt {
@@ -61,14 +57,10 @@ impl Doubt {
                 "an intact batch starts either at offset {stored}, as its header says, or at offset {other}, as an \
                  index, a neighbor or its producer's sequence numbers suggest"
             ),
-            Self::Epoch([before, after]) => format!(
-                "an intact batch has a wrong leader epoch, which should be either {before} or {after}"
-            ),
-            Self::OffsetOrEpoch {
-                stored,
-                other,
-                epoch,
-            } => format!(
+            Self::Epoch([before, after]) => {
+                format!("an intact batch has a wrong leader epoch, which should be either {before} or {after}")
+            }
+            Self::OffsetOrEpoch { stored, other, epoch } => format!(
                 "an intact batch either starts at offset {other} instead of {stored}, or has a wrong leader epoch \
                  that should be {epoch}"
             ),
@@ -108,11 +100,7 @@ pub(crate) struct DamagedRange {
 
 impl DamagedRange {
     /// Returns a range without bytes for the offsets from `first_offset` that are missing at the end of a segment.
-    pub(crate) fn missing(
-        segment: &SegmentContext,
-        first_offset: Offset,
-        epoch_before: Option<LeaderEpoch>,
-    ) -> Self {
+    pub(crate) fn missing(segment: &SegmentContext, first_offset: Offset, epoch_before: Option<LeaderEpoch>) -> Self {
         Self {
             position: segment.len,
             len: 0,

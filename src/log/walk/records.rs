@@ -9,11 +9,7 @@ use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 const RECORD_START: u64 = 26;
 
 /// Returns the position up to which the records of the damaged batch at `start` still parse. The last can be torn.
-pub(super) fn records_end(
-    source: &mut impl SegmentSource,
-    start: u64,
-    header: &BatchHeader,
-) -> u64 {
+pub(super) fn records_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader) -> u64 {
     let mut end = start + HEADER_LEN as u64;
     if header.attributes.compression() != Ok(Compression::None) {
         return end;

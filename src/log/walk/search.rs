@@ -57,20 +57,11 @@ pub(super) struct Search<'a> {
 impl<'a> Search<'a> {
     pub(super) fn new(segment: &'a SegmentContext) -> Self {
         let budget = segment.len.saturating_mul(3 * MAX_RUNS as u64);
-        Self {
-            segment,
-            budget: Some(budget.saturating_add(8 << 20)),
-            origins: None,
-        }
+        Self { segment, budget: Some(budget.saturating_add(8 << 20)), origins: None }
     }
 
     /// Surveys the segment from `position`, where the log's batches end with `expected`, unless that is done already.
-    pub(super) fn survey(
-        &mut self,
-        source: &mut impl SegmentSource,
-        position: u64,
-        expected: Offset,
-    ) {
+    pub(super) fn survey(&mut self, source: &mut impl SegmentSource, position: u64, expected: Offset) {
         if self.origins.is_none() {
             self.origins = Survey::new(self.segment).run(source, position, expected);
         }
@@ -78,8 +69,7 @@ impl<'a> Search<'a> {
 
     fn excluded_from(&self, position: u64) -> impl Iterator<Item = &Excluded> {
         let all = self.origins.as_ref().map_or(&[][..], |it| &it.excluded);
-        all.iter()
-            .skip(all.partition_point(|it| it.range.end <= position))
+        all.iter().skip(all.partition_point(|it| it.range.end <= position))
     }
 
     pub(super) fn is_excluded(&self, position: u64) -> bool {
@@ -93,10 +83,7 @@ impl<'a> Search<'a> {
             let later = self.excluded_from(range.start);
             later.take_while(|it| it.range.start < range.end)
         };
-        (
-            inside().next().map(|it| it.range.start),
-            inside().find_map(|it| it.ambiguous),
-        )
+        (inside().next().map(|it| it.range.start), inside().find_map(|it| it.ambiguous))
     }
 
     /// Returns each position in `range` at which valid batches resume that may be this log's.
@@ -171,14 +158,9 @@ impl<'a> Search<'a> {
             let is_lowered = run.end == later.position
                 && later.contiguous_end == later.first.next_offset()
                 && (run.end > run.position + run.first.size()
-                    || header_at(source, later.position + later.first.size()).is_some_and(|it| {
-                        it.base_offset == run.contiguous_end.plus(super::span(&later.first))
-                    }));
-            if run.contiguous_end <= later.first.base_offset || is_lowered {
-                run
-            } else {
-                later
-            }
+                    || header_at(source, later.position + later.first.size())
+                        .is_some_and(|it| it.base_offset == run.contiguous_end.plus(super::span(&later.first))));
+            if run.contiguous_end <= later.first.base_offset || is_lowered { run } else { later }
         });
         first.map(|run| (run.position, run.first))
     }
@@ -197,11 +179,7 @@ impl<'a> Search<'a> {
             if !self.is_candidate(source, found, &header, floor) {
                 continue;
             }
-            let value_lens = if boundary == Some(found) {
-                Vec::new()
-            } else {
-                lengths_before(source, found)
-            };
+            let value_lens = if boundary == Some(found) { Vec::new() } else { lengths_before(source, found) };
             match self.follow(source, found, header, &value_lens) {
                 Ok(run) if self.has_right_epoch(&run, floor) => return Some(run),
                 Ok(_) => position = found + header.size(),
@@ -241,13 +219,7 @@ impl<'a> Search<'a> {
         first: BatchHeader,
         value_lens: &[u64],
     ) -> Result<Run, u64> {
-        let mut run = Run {
-            position,
-            first,
-            end: position,
-            contiguous_end: first.base_offset,
-            is_anchored: true,
-        };
+        let mut run = Run { position, first, end: position, contiguous_end: first.base_offset, is_anchored: true };
         let longest = value_lens.iter().copied().fold(LONG_RUN, u64::max);
         let mut header = first;
         loop {
@@ -260,10 +232,7 @@ impl<'a> Search<'a> {
             if is_indexed {
                 return Ok(run);
             }
-            let floor = Floor {
-                offset: header.next_offset(),
-                epoch: None,
-            };
+            let floor = Floor { offset: header.next_offset(), epoch: None };
             let next = header_at(source, run.end).filter(|next| {
                 next.partition_leader_epoch >= header.partition_leader_epoch
                     && self.is_candidate(source, run.end, next, floor)
@@ -290,9 +259,8 @@ impl<'a> Search<'a> {
         let listed = self.segment.epoch_at(run.first.base_offset);
         let is_several = run.end > run.position + run.first.size();
         let is_proven = run.is_anchored && is_several;
-        listed.map_or(floor.epoch.is_none_or(|it| it <= epoch), |it| {
-            it.epoch == epoch
-        }) || self.segment.indexes(run.position, &run.first)
+        listed.map_or(floor.epoch.is_none_or(|it| it <= epoch), |it| it.epoch == epoch)
+            || self.segment.indexes(run.position, &run.first)
             || is_proven && (floor.epoch == Some(epoch) || !self.segment.lists_epoch(epoch))
     }
 }
@@ -336,9 +304,7 @@ pub(super) fn next_legacy(
         let mut start = Cursor::new(source.read(at, HEADER_UP_TO_MAGIC as u64));
         let (offset, size) = (Offset(start.i64().ok()?), start.i32().ok()?);
         let is_near = offset.0.saturating_sub(segment.base_offset.0) <= i64::from(i32::MAX);
-        let size = u64::try_from(size)
-            .ok()
-            .filter(|it| *it > 0 && at + it < end)?;
+        let size = u64::try_from(size).ok().filter(|it| *it > 0 && at + it < end)?;
         if !offsets.contains(&offset) || !is_near || !matches!(start.rest(), [_, _, _, _, 0 | 1]) {
             return None;
         }
@@ -347,8 +313,7 @@ pub(super) fn next_legacy(
         let is_followed = at + size == end
             || Some(at) == claimed
             || legacy_at(source, at + size, end).is_some_and(|(_, next)| next > offset);
-        let is_value =
-            source.read(at.saturating_sub(4), 4) == u32::try_from(size).ok()?.to_be_bytes();
+        let is_value = source.read(at.saturating_sub(4), 4) == u32::try_from(size).ok()?.to_be_bytes();
         (is_followed && !is_value).then_some((at, offset))
     })
 }

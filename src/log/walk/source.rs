@@ -62,11 +62,7 @@ pub(super) fn crc_of(source: &mut impl SegmentSource, mut crc: u32, range: Range
 }
 
 /// Returns the header of the batch at `position` if it has magic 2, ends at or before `limit` and matches its checksum.
-pub(crate) fn valid_at(
-    source: &mut impl SegmentSource,
-    position: u64,
-    limit: u64,
-) -> Option<BatchHeader> {
+pub(crate) fn valid_at(source: &mut impl SegmentSource, position: u64, limit: u64) -> Option<BatchHeader> {
     if let Some(header) = source.remembered(position) {
         return fits(&header, position, limit).then_some(header);
     }
@@ -83,11 +79,7 @@ pub(crate) fn valid_at(
 }
 
 /// Returns the size and the last offset of a valid message of magic 0 or 1 at `position`.
-pub(super) fn legacy_at(
-    source: &mut impl SegmentSource,
-    position: u64,
-    limit: u64,
-) -> Option<(u64, Offset)> {
+pub(super) fn legacy_at(source: &mut impl SegmentSource, position: u64, limit: u64) -> Option<(u64, Offset)> {
     if source.remembered(position).is_some() {
         return None;
     }

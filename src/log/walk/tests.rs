@@ -9,11 +9,7 @@ use crate::terms::{ProducerEpoch, ProducerId, Timestamp};
 fn batch(base: i64, epoch: i32, values: &[&[u8]]) -> Vec<u8> {
     let mut records = Vec::new();
     for (offset_delta, value) in (0..).zip(values) {
-        let record = NewRecord {
-            offset_delta,
-            value: Some(value),
-            ..NewRecord::default()
-        };
+        let record = NewRecord { offset_delta, value: Some(value), ..NewRecord::default() };
         record.encode_into(&mut records);
     }
     let count = i32::try_from(values.len()).unwrap();
@@ -43,10 +39,7 @@ fn log(step: i64) -> Vec<u8> {
 }
 
 fn context(bytes: &[u8], step: i64, epochs: &[(i32, i64)]) -> SegmentContext {
-    let entry = |&(epoch, start): &(i32, i64)| EpochEntry {
-        epoch: LeaderEpoch(epoch),
-        start_offset: Offset(start),
-    };
+    let entry = |&(epoch, start): &(i32, i64)| EpochEntry { epoch: LeaderEpoch(epoch), start_offset: Offset(start) };
     SegmentContext {
         len: bytes.len() as u64,
         epochs: epochs.iter().map(entry).collect(),
@@ -93,10 +86,7 @@ fn gaps_of_a_compacted_log_are_not_damage_but_an_overlap_is() {
     assert_eq!(damage(&bytes, &segment), []);
     bytes[2 * 128 + 6] ^= 4;
     let ranges = damage(&bytes, &segment);
-    assert_eq!(
-        (ranges.len(), ranges[0].position, ranges[0].len),
-        (1, 256, 128)
-    );
+    assert_eq!((ranges.len(), ranges[0].position, ranges[0].len), (1, 256, 128));
     assert_eq!(correct(&mut bytes.as_slice(), &segment, &ranges[0]), None);
 }
 
@@ -183,10 +173,7 @@ fn an_overlap_that_one_bit_of_either_batch_explains_condemns_neither_alone() {
     let segment = context(&bytes, 100, &[]);
     let ranges = damage(&bytes, &segment);
     let size = batches[0].len() as u64;
-    let found: Vec<_> = ranges
-        .iter()
-        .map(|it| (it.position, it.len, it.defect))
-        .collect();
+    let found: Vec<_> = ranges.iter().map(|it| (it.position, it.len, it.defect)).collect();
     assert_eq!(found, [(size, 2 * size, Defect::Overlap)]);
     assert_eq!(correct(&mut bytes.as_slice(), &segment, &ranges[0]), None);
 }

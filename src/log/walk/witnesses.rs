@@ -34,11 +34,7 @@ impl SegmentContext {
     }
 
     /// Returns the snapshot's entries whose last batch ends from `first` to `last`.
-    pub(super) fn last_batches(
-        &self,
-        first: Offset,
-        last: Offset,
-    ) -> impl Iterator<Item = &SnapshotEntry> {
+    pub(super) fn last_batches(&self, first: Offset, last: Offset) -> impl Iterator<Item = &SnapshotEntry> {
         let all = self.witnesses.producers.as_deref().unwrap_or_default();
         let from = all.partition_point(|it| it.last_offset < first);
         let later = all.iter().skip(from);
@@ -65,8 +61,7 @@ impl SegmentContext {
 /// Checks whether a snapshot's entry has the producer, the sequence numbers and the timestamp of this batch.
 pub(super) fn describes(entry: &SnapshotEntry, header: &BatchHeader) -> bool {
     // A marker changes the entry's timestamp, and compaction changes the batch's.
-    let keeps_time =
-        !header.attributes.is_transactional() && i64::from(header.records_count) == span(header);
+    let keeps_time = !header.attributes.is_transactional() && i64::from(header.records_count) == span(header);
     entry.producer_id == header.producer_id
         && (!keeps_time || entry.timestamp == header.max_timestamp)
         && entry.last_sequence == header.last_sequence()
@@ -149,28 +144,22 @@ impl Votes {
             let skipped = segment.base_offset..previous.base_offset;
             let lacks_abort = at == 0
                 && segment.is_dense_at(segment.base_offset)
-                && (segment.witnesses.aborts.first())
-                    .is_some_and(|it| skipped.contains(&it.last_offset));
-            self.is_out_of_place |= starts_late
-                || lacks_abort
-                || !segment.can_hold(&previous) && !segment.can_hold(header);
+                && (segment.witnesses.aborts.first()).is_some_and(|it| skipped.contains(&it.last_offset));
+            self.is_out_of_place |=
+                starts_late || lacks_abort || !segment.can_hold(&previous) && !segment.can_hold(header);
         }
         // One wrong base offset contradicts every file, but says nothing against the batches around it.
         let may_have_moved = self.previous.is_some_and(|(_, previous)| {
             differ_in_one_bit(header.base_offset.0, after.0) && segment.is_dense_at(after)
-                || after != header.base_offset
-                    && segment.can_hold(&previous)
-                    && !segment.can_hold(header)
+                || after != header.base_offset && segment.can_hold(&previous) && !segment.can_hold(header)
         });
         self.previous = Some((position, *header));
         let is_moved_first = position == 0
             && !segment.can_hold(header)
             && (0..64).any(|bit| {
                 let base_offset = Offset(header.base_offset.0 ^ (1 << bit));
-                segment.can_hold(&BatchHeader {
-                    base_offset,
-                    ..*header
-                }) && (base_offset == after || !segment.is_gapless)
+                segment.can_hold(&BatchHeader { base_offset, ..*header })
+                    && (base_offset == after || !segment.is_gapless)
             });
         if may_have_moved || is_moved_first {
             [self.index.misses, self.times.misses, self.snapshot.misses] = misses;
@@ -201,9 +190,7 @@ impl Votes {
                         && epoch > listed.epoch
                         && segment.next_epoch.is_none_or(|it| epoch <= it)
                 }
-                None => {
-                    epoch > listed.epoch || segment.next_epoch.is_none_or(|it| it < listed.epoch)
-                }
+                None => epoch > listed.epoch || segment.next_epoch.is_none_or(|it| it < listed.epoch),
             };
             self.other_epochs += u32::from(!may_be_true);
             self.is_out_of_place |= self.other_epochs > 1;
@@ -231,9 +218,7 @@ impl Votes {
             self.times.hits += u32::from(offset == last);
             let shift = offset.0.wrapping_sub(last.0);
             // Older releases name the record instead of the batch. One flipped bit is no sign of another log.
-            if (header.base_offset..=last).contains(&offset)
-                || shift.unsigned_abs().is_power_of_two()
-            {
+            if (header.base_offset..=last).contains(&offset) || shift.unsigned_abs().is_power_of_two() {
                 return;
             }
         }
@@ -241,8 +226,7 @@ impl Votes {
         let at = times.partition_point(|it| segment.absolute(it.relative_offset) < first);
         if let Some(entry) = times.get(at) {
             let offset = segment.absolute(entry.relative_offset);
-            let is_flipped =
-                offset == last && differ_in_one_bit(entry.timestamp.0, header.max_timestamp.0);
+            let is_flipped = offset == last && differ_in_one_bit(entry.timestamp.0, header.max_timestamp.0);
             self.times.misses += u32::from(offset <= last && !is_flipped);
         }
     }
@@ -270,10 +254,7 @@ impl Votes {
         let counts = [self.index, self.times, self.snapshot];
         let agrees = |it: &&Count| it.hits > it.misses;
         let against = counts.iter().filter(|it| it.misses > it.hits).count();
-        (
-            counts.iter().filter(agrees).count(),
-            against + usize::from(self.is_out_of_place),
-        )
+        (counts.iter().filter(agrees).count(), against + usize::from(self.is_out_of_place))
     }
 }
 

@@ -70,14 +70,9 @@ impl ConnectFile {
     /// Fails if the text is malformed, has no source connector, or has one connector of a flow twice.
     pub fn parse(text: &str) -> Result<Option<Self>, ConnectFileError> {
         let mut found = Found::default();
-        let has_line = |start: &str| {
-            text.lines()
-                .any(|line| line.trim_start_matches([' ', '-']).starts_with(start))
-        };
+        let has_line = |start: &str| text.lines().any(|line| line.trim_start_matches([' ', '-']).starts_with(start));
         let properties = Properties::parse(text.as_bytes()).unwrap_or_default();
-        let is_json = |line: &str| {
-            line.contains("\"connector.class\"") || line.trim_start().starts_with(['{', '['])
-        };
+        let is_json = |line: &str| line.contains("\"connector.class\"") || line.trim_start().starts_with(['{', '[']);
         if has_line("apiVersion:") || has_line("kind:") {
             // The fences of Markdown become comments, so that the line numbers stay.
             let text = format!("\n{text}").replace("\n```", "\n#");
@@ -101,10 +96,7 @@ impl ConnectFile {
 
 /// The connectors of a file.
 #[derive(Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "two independent facts about a file"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "two independent facts about a file")]
 struct Found {
     connectors: BTreeMap<FlowName, Vec<(Connector, usize, Config)>>,
     /// Whether the file lists all connectors, so that a missing one does not run.
@@ -121,10 +113,7 @@ impl Found {
     /// Notes a connector that does not run. `node` is a connector of Strimzi, or the `connector` of Connect's status.
     fn add_state(&mut self, node: &Node) {
         let paused = (node.text_of("pause") == Some("true")).then_some("paused");
-        let state = node
-            .text_of("state")
-            .or(paused)
-            .map(str::to_ascii_lowercase);
+        let state = node.text_of("state").or(paused).map(str::to_ascii_lowercase);
         let state = state.filter(|it| ["paused", "stopped", "failed"].contains(&it.as_str()));
         let line = node.get("state").or(node.get("pause")).map(|it| it.line);
         self.halted.extend(line.zip(state));
@@ -153,12 +142,7 @@ impl Found {
     }
 
     /// Adds the connectors at or below `node`. `name` is the nearest name above it.
-    fn search<'a>(
-        &mut self,
-        node: &'a Node,
-        name: Option<&'a Node>,
-        depth: usize,
-    ) -> Result<(), ConnectFileError> {
+    fn search<'a>(&mut self, node: &'a Node, name: Option<&'a Node>, depth: usize) -> Result<(), ConnectFileError> {
         let name = node.get("metadata").unwrap_or(node).get("name").or(name);
         let named = |mut config: Config| {
             put(&mut config, "name", name);
@@ -170,9 +154,7 @@ impl Found {
                 self.add_state(spec);
                 self.add_by_class(spec.line, named(strimzi::connector_settings(spec)))
             }
-            _ if node.get("connector.class").is_some() => {
-                self.add_by_class(node.line, named(config_of(node)))
-            }
+            _ if node.get("connector.class").is_some() => self.add_by_class(node.line, named(config_of(node))),
             _ if depth == MAX_SEARCH_DEPTH => Ok(()),
             _ => {
                 // Only the listing of all connectors has this key.
@@ -180,18 +162,14 @@ impl Found {
                 if let Some(connector) = node.get("status").and_then(|it| it.get("connector")) {
                     self.add_state(connector);
                 }
-                node.children()
-                    .into_iter()
-                    .try_for_each(|child| self.search(child, name, depth + 1))
+                node.children().into_iter().try_for_each(|child| self.search(child, name, depth + 1))
             }
         }
     }
 
     /// Adds a connector if it is one of MirrorMaker 2's.
     fn add_by_class(&mut self, line: usize, config: Config) -> Result<(), ConnectFileError> {
-        let class = config
-            .get("connector.class")
-            .and_then(|(class, _)| class.trim().rsplit('.').next());
+        let class = config.get("connector.class").and_then(|(class, _)| class.trim().rsplit('.').next());
         let is_class = |connector: &Connector| {
             // Connect also accepts the name without its last word.
             class == Some(connector.class()) || class == connector.class().strip_suffix("Connector")
@@ -202,34 +180,21 @@ impl Found {
         }
     }
 
-    fn add(
-        &mut self,
-        connector: Connector,
-        line: usize,
-        config: Config,
-    ) -> Result<(), ConnectFileError> {
+    fn add(&mut self, connector: Connector, line: usize, config: Config) -> Result<(), ConnectFileError> {
         let flow = flow_of(&config);
-        let is_usable =
-            |alias: &str| !alias.is_empty() && !alias.contains(',') && !alias.contains("->");
+        let is_usable = |alias: &str| !alias.is_empty() && !alias.contains(',') && !alias.contains("->");
         if flow.source == flow.target || !is_usable(&flow.source) || !is_usable(&flow.target) {
-            let cause = format!(
-                "krescue needs two different aliases without commas, but the flow is {:?}",
-                flow.to_string()
-            );
+            let cause =
+                format!("krescue needs two different aliases without commas, but the flow is {:?}", flow.to_string());
             return Err(ConnectFileError::new(line, cause));
         }
         if self.connectors.len() > MAX_FLOWS {
-            return Err(ConnectFileError::new(
-                line,
-                format!("the file has more than {MAX_FLOWS} flows"),
-            ));
+            return Err(ConnectFileError::new(line, format!("the file has more than {MAX_FLOWS} flows")));
         }
         let known = self.connectors.entry(flow.clone()).or_default();
         if let Some((_, first, _)) = known.iter().find(|(other, ..)| *other == connector) {
-            let cause = format!(
-                "{flow} has a second {} (the first is on line {first}); keep one of them",
-                connector.class()
-            );
+            let cause =
+                format!("{flow} has a second {} (the first is on line {first}); keep one of them", connector.class());
             return Err(ConnectFileError::new(line, cause));
         }
         known.push((connector, line, config));
@@ -238,21 +203,12 @@ impl Found {
 
     fn into_file(self) -> Result<ConnectFile, ConnectFileError> {
         let all = || self.connectors.values().flatten();
-        let Some((_, line, _)) = all().find(|(connector, ..)| *connector == Connector::Source)
-        else {
-            return Err(ConnectFileError::new(
-                1,
-                "the file configures no MirrorSourceConnector",
-            ));
+        let Some((_, line, _)) = all().find(|(connector, ..)| *connector == Connector::Source) else {
+            return Err(ConnectFileError::new(1, "the file configures no MirrorSourceConnector"));
         };
-        let aliases: BTreeSet<&str> = self
-            .connectors
-            .keys()
-            .flat_map(|it| [&*it.source, &*it.target])
-            .collect();
+        let aliases: BTreeSet<&str> = self.connectors.keys().flat_map(|it| [&*it.source, &*it.target]).collect();
         let mut file = Config::new();
-        let mut set =
-            |key: &str, value: &str| file.insert(key.to_owned(), (value.to_owned(), *line));
+        let mut set = |key: &str, value: &str| file.insert(key.to_owned(), (value.to_owned(), *line));
         set("clusters", &Vec::from_iter(aliases).join(", "));
         // Connect runs no flow that is not listed, and its workers always have a REST API.
         set("emit.heartbeats.enabled", "false");
@@ -264,10 +220,7 @@ impl Found {
         }
         for (flow, connectors) in &self.connectors {
             for (key, value) in self.flow_settings(connectors) {
-                let key = match (
-                    key.strip_prefix("source.cluster."),
-                    key.strip_prefix("target.cluster."),
-                ) {
+                let key = match (key.strip_prefix("source.cluster."), key.strip_prefix("target.cluster.")) {
                     (Some("alias"), _) | (_, Some("alias")) => continue,
                     (Some(key), _) => format!("{}.{key}", flow.source),
                     (_, Some(key)) => format!("{}.{key}", flow.target),
@@ -276,13 +229,9 @@ impl Found {
                 file.entry(key).or_insert(value);
             }
         }
-        let entries = file
-            .into_iter()
-            .map(|(key, (value, line))| Property { key, value, line });
+        let entries = file.into_iter().map(|(key, (value, line))| Property { key, value, line });
         Ok(ConnectFile {
-            properties: Properties {
-                entries: entries.collect(),
-            },
+            properties: Properties { entries: entries.collect() },
             version: self.version,
             halted: self.halted,
         })
@@ -291,18 +240,12 @@ impl Found {
     /// Merges the settings of a flow's connectors. Each key comes from the connector that reads it.
     fn flow_settings(&self, connectors: &[(Connector, usize, Config)]) -> Config {
         let mut merged = Config::new();
-        let has = |wanted| {
-            connectors
-                .iter()
-                .any(|(connector, ..)| *connector == wanted)
-        };
+        let has = |wanted| connectors.iter().any(|(connector, ..)| *connector == wanted);
         for (connector, _, config) in connectors {
             for (key, value) in config {
                 let reader = Connector::reading(key);
                 // Without a source connector, the others still name the clusters.
-                if reader == *connector
-                    || (!has(reader) && (key.contains(".cluster.") || !self.is_complete))
-                {
+                if reader == *connector || (!has(reader) && (key.contains(".cluster.") || !self.is_complete)) {
                     merged.insert(key.clone(), value.clone());
                 }
                 if *connector != Connector::Source && Connector::must_agree_on(key) {
@@ -318,19 +261,12 @@ impl Found {
         ] {
             // A file with some connectors does not show that the others are off.
             let runs = has(connector) || (!self.is_complete && connector != Connector::Source);
-            merged
-                .entry(switch.to_owned())
-                .or_insert((runs.to_string(), line));
+            merged.entry(switch.to_owned()).or_insert((runs.to_string(), line));
         }
         if has(Connector::Source) {
-            let classes: Vec<&str> = connectors
-                .iter()
-                .map(|(connector, ..)| connector.class())
-                .collect();
+            let classes: Vec<&str> = connectors.iter().map(|(connector, ..)| connector.class()).collect();
             merged.insert(CONNECTORS_KEY.to_owned(), (classes.join(","), line));
-            let names = connectors
-                .iter()
-                .filter_map(|(.., config)| config.get("name"));
+            let names = connectors.iter().filter_map(|(.., config)| config.get("name"));
             let names: Vec<&String> = names.map(|(name, _)| name).collect();
             let failures = self.failures.iter();
             let failures = failures.filter(|(_, it)| names.contains(&&it.connector));
@@ -339,9 +275,8 @@ impl Found {
                 merged.insert(format!("{number}.{FAILURE_KEY}"), (json, *line));
             }
         } else {
-            merged.retain(|key, _| {
-                key.contains(".cluster.") || key == "enabled" || key.starts_with("emit.heartbeats.")
-            });
+            merged
+                .retain(|key, _| key.contains(".cluster.") || key == "enabled" || key.starts_with("emit.heartbeats."));
         }
         merged.remove("connector.class");
         merged
@@ -350,11 +285,7 @@ impl Found {
 
 /// Returns the flow that a connector belongs to.
 fn flow_of(config: &Config) -> FlowName {
-    let alias = |role: &'static str| {
-        config
-            .get(&format!("{role}.cluster.alias"))
-            .map_or(role, |(it, _)| it.trim())
-    };
+    let alias = |role: &'static str| config.get(&format!("{role}.cluster.alias")).map_or(role, |(it, _)| it.trim());
     FlowName::new(alias("source"), alias("target"))
 }
 
@@ -373,9 +304,6 @@ fn put(config: &mut Config, key: &str, node: Option<&Node>) {
             let texts: Vec<_> = node.children().into_iter().filter_map(Node::text).collect();
             texts.join(",")
         };
-        config.insert(
-            key.to_owned(),
-            (node.text().map_or_else(items, str::to_owned), node.line),
-        );
+        config.insert(key.to_owned(), (node.text().map_or_else(items, str::to_owned), node.line));
     }
 }

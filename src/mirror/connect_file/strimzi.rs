@@ -25,10 +25,7 @@ pub(super) fn mirror_maker(spec: &Node, found: &mut Found) -> Result<(), Connect
     found.version = spec.text_of("version").and_then(|text| text.parse().ok());
     for mirror in spec.get("mirrors").map(Node::children).unwrap_or_default() {
         let mut common = Config::new();
-        for (role, inline) in [
-            ("source", mirror.get("source")),
-            ("target", spec.get("target")),
-        ] {
+        for (role, inline) in [("source", mirror.get("source")), ("target", spec.get("target"))] {
             let cluster = inline.map_or_else(|| named_cluster(spec, mirror, role), Ok)?;
             let settings = cluster_settings(cluster).into_iter();
             common.extend(settings.map(|(key, value)| (format!("{role}.cluster.{key}"), value)));
@@ -59,43 +56,23 @@ pub(super) fn connector_settings(spec: &Node) -> Config {
     config
 }
 
-fn named_cluster<'a>(
-    spec: &'a Node,
-    mirror: &Node,
-    role: &str,
-) -> Result<&'a Node, ConnectFileError> {
+fn named_cluster<'a>(spec: &'a Node, mirror: &Node, role: &str) -> Result<&'a Node, ConnectFileError> {
     let field = format!("{role}Cluster");
     let alias = mirror.text_of(&field);
-    let alias = alias
-        .ok_or_else(|| ConnectFileError::new(mirror.line, format!("this mirror has no {field}")))?;
-    let mut clusters = spec
-        .get("clusters")
-        .map(Node::children)
-        .unwrap_or_default()
-        .into_iter();
-    clusters
-        .find(|cluster| cluster.text_of("alias") == Some(alias))
-        .ok_or_else(|| {
-            let line = mirror.get(&field).map_or(mirror.line, |node| node.line);
-            ConnectFileError::new(
-                line,
-                format!("spec.clusters has no cluster with the alias {alias:?}"),
-            )
-        })
+    let alias = alias.ok_or_else(|| ConnectFileError::new(mirror.line, format!("this mirror has no {field}")))?;
+    let mut clusters = spec.get("clusters").map(Node::children).unwrap_or_default().into_iter();
+    clusters.find(|cluster| cluster.text_of("alias") == Some(alias)).ok_or_else(|| {
+        let line = mirror.get(&field).map_or(mirror.line, |node| node.line);
+        ConnectFileError::new(line, format!("spec.clusters has no cluster with the alias {alias:?}"))
+    })
 }
 
 /// Returns a cluster's client and worker settings. Its credentials are in secrets, so they are missing.
 fn cluster_settings(cluster: &Node) -> Config {
     let mut config = Config::new();
     put(&mut config, "alias", cluster.get("alias"));
-    put(
-        &mut config,
-        "bootstrap.servers",
-        cluster.get("bootstrapServers"),
-    );
-    let kind = cluster
-        .get("authentication")
-        .and_then(|it| it.text_of("type"));
+    put(&mut config, "bootstrap.servers", cluster.get("bootstrapServers"));
+    let kind = cluster.get("authentication").and_then(|it| it.text_of("type"));
     let mechanism = kind.filter(|kind| *kind != "tls").map(|kind| match kind {
         "oauth" => "OAUTHBEARER".to_owned(),
         kind => kind.to_ascii_uppercase(),
@@ -106,10 +83,7 @@ fn cluster_settings(cluster: &Node) -> Config {
         (Some(_), None) => "SASL_PLAINTEXT",
         (Some(_), Some(_)) => "SASL_SSL",
     };
-    config.insert(
-        "security.protocol".to_owned(),
-        (protocol.to_owned(), cluster.line),
-    );
+    config.insert("security.protocol".to_owned(), (protocol.to_owned(), cluster.line));
     config.extend(mechanism.map(|name| ("sasl.mechanism".to_owned(), (name, cluster.line))));
     config.extend(cluster.get("config").map(config_of).unwrap_or_default());
     config

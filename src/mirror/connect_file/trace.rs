@@ -2,9 +2,7 @@
 
 /// Returns the innermost exception of a Java stack trace.
 pub(in crate::mirror) fn last_cause(trace: &str) -> Option<String> {
-    let mut causes = trace
-        .lines()
-        .filter_map(|line| line.strip_prefix("Caused by: "));
+    let mut causes = trace.lines().filter_map(|line| line.strip_prefix("Caused by: "));
     let cause = causes.next_back().or_else(|| trace.lines().next())?;
     Some(cause.trim().to_owned())
 }
@@ -13,8 +11,5 @@ pub(in crate::mirror) fn last_cause(trace: &str) -> Option<String> {
 pub(in crate::mirror) fn oversized_record(cause: &str) -> Option<i64> {
     let (_, rest) = cause.split_once("RecordTooLargeException: The message is ")?;
     let (bytes, rest) = rest.split_once(' ')?;
-    bytes
-        .parse()
-        .ok()
-        .filter(|_| rest.contains("max.request.size"))
+    bytes.parse().ok().filter(|_| rest.contains("max.request.size"))
 }

@@ -36,9 +36,7 @@ impl Node {
         let Value::Map(map) = &self.value else {
             return None;
         };
-        map.get(key)
-            .map(Rc::as_ref)
-            .filter(|node| !matches!(node.value, Value::Null))
+        map.get(key).map(Rc::as_ref).filter(|node| !matches!(node.value, Value::Null))
     }
 
     pub(super) fn text(&self) -> Option<&str> {
@@ -55,10 +53,7 @@ impl Node {
     /// Returns the keys and values of a mapping.
     pub(super) fn entries(&self) -> Vec<(&str, &Self)> {
         match &self.value {
-            Value::Map(map) => map
-                .iter()
-                .map(|(key, node)| (key.as_str(), node.as_ref()))
-                .collect(),
+            Value::Map(map) => map.iter().map(|(key, node)| (key.as_str(), node.as_ref())).collect(),
             _ => Vec::new(),
         }
     }
@@ -99,45 +94,26 @@ pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<Node>>, Conn
                     return Err(fail("the values are nested more than 64 levels deep"));
                 }
                 let items = Vec::new();
-                open.push(Open {
-                    line,
-                    anchor,
-                    items,
-                });
+                open.push(Open { line, anchor, items });
                 continue;
             }
             Event::Scalar(text, style, anchor, _) => {
-                let is_null =
-                    style == TScalarStyle::Plain && matches!(text.as_str(), "" | "~" | "null");
+                let is_null = style == TScalarStyle::Plain && matches!(text.as_str(), "" | "~" | "null");
                 let size = NODE_SIZE + text.len();
                 total += size;
-                let value = if is_null {
-                    Value::Null
-                } else {
-                    Value::Text(text)
-                };
+                let value = if is_null { Value::Null } else { Value::Text(text) };
                 (Rc::new(Node { line, size, value }), anchor)
             }
             Event::Alias(anchor) => {
-                let node = anchors
-                    .get(&anchor)
-                    .ok_or_else(|| fail("an alias refers to itself"))?;
+                let node = anchors.get(&anchor).ok_or_else(|| fail("an alias refers to itself"))?;
                 total += node.size;
                 (Rc::clone(node), 0)
             }
             Event::SequenceEnd | Event::MappingEnd => {
-                let Open {
-                    line,
-                    anchor,
-                    items,
-                } = open.pop().ok_or_else(|| fail("unexpected end"))?;
+                let Open { line, anchor, items } = open.pop().ok_or_else(|| fail("unexpected end"))?;
                 let size = NODE_SIZE + items.iter().map(|item| item.size).sum::<usize>();
                 total += NODE_SIZE;
-                let value = if event == Event::MappingEnd {
-                    mapping(&items)
-                } else {
-                    Value::List(items)
-                };
+                let value = if event == Event::MappingEnd { mapping(&items) } else { Value::List(items) };
                 (Rc::new(Node { line, size, value }), anchor)
             }
             _ => continue,
@@ -151,9 +127,7 @@ pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<Node>>, Conn
         if anchor > 0 {
             anchors.insert(anchor, Rc::clone(&node));
         }
-        open.last_mut()
-            .map_or(&mut documents, |open| &mut open.items)
-            .push(node);
+        open.last_mut().map_or(&mut documents, |open| &mut open.items).push(node);
     }
 }
 

@@ -45,20 +45,10 @@ fn patterns(rules: &mut Rules<'_>, flow: &Flow) {
                 "{key}: {error}. Either the connector fails, or krescue cannot determine what it \
                  matches."
             );
-            rules.add_for_flow(
-                "E-RE-SYNTAX",
-                flow,
-                at.clone(),
-                text,
-                "Fix the pattern, using Java regex syntax.",
-            );
+            rules.add_for_flow("E-RE-SYNTAX", flow, at.clone(), text, "Fix the pattern, using Java regex syntax.");
         }
         let raw = flow.value(key).unwrap_or_default();
-        if raw.contains('{')
-            && raw
-                .split(',')
-                .any(|part| part.contains('{') && !part.contains('}'))
-        {
+        if raw.contains('{') && raw.split(',').any(|part| part.contains('{') && !part.contains('}')) {
             let text = format!("{key}: the list is split at the comma inside {{m,n}}.");
             rules.add_for_flow(
                 "W-RE-COMMA",
@@ -76,25 +66,13 @@ fn patterns(rules: &mut Rules<'_>, flow: &Flow) {
         };
         let topics = source.topics();
         for item in pattern.items() {
-            let plain = item
-                .bytes()
-                .all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+            let plain = item.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
             let after = topics.partition_point(|topic| *topic <= item.as_str());
-            let longer = topics
-                .get(after)
-                .filter(|topic| topic.starts_with(item.as_str()));
+            let longer = topics.get(after).filter(|topic| topic.starts_with(item.as_str()));
             let is_topic = source.has_topic(item);
             if let (true, false, Some(longer)) = (plain && !item.is_empty(), is_topic, longer) {
-                let text = format!(
-                    "\"{item}\" matches only the topic with exactly that name, not {longer}."
-                );
-                rules.add_for_flow(
-                    "W-RE-PARTIAL",
-                    flow,
-                    at.clone(),
-                    text,
-                    format!("Use {item}.*"),
-                );
+                let text = format!("\"{item}\" matches only the topic with exactly that name, not {longer}.");
+                rules.add_for_flow("W-RE-PARTIAL", flow, at.clone(), text, format!("Use {item}.*"));
             }
         }
     }
@@ -115,9 +93,7 @@ fn separators(rules: &mut Rules<'_>, flow: &Flow) {
         return;
     }
     if separator.trim() != separator {
-        let text = format!(
-            "The separator \"{separator}\" contains spaces, which topic names do not allow."
-        );
+        let text = format!("The separator \"{separator}\" contains spaces, which topic names do not allow.");
         rules.add_for_flow("E-SEP-BLANK", flow, at.clone(), text, "Remove the spaces.");
     }
     for alias in [&flow.name.source, &flow.name.target] {
@@ -126,24 +102,12 @@ fn separators(rules: &mut Rules<'_>, flow: &Flow) {
                 "The alias \"{alias}\" contains the separator. Topic names are parsed incorrectly \
                  and cycles go undetected."
             );
-            rules.add_for_flow(
-                "E-ALIAS-SEP",
-                flow,
-                at.clone(),
-                text,
-                "Choose another alias or separator.",
-            );
+            rules.add_for_flow("E-ALIAS-SEP", flow, at.clone(), text, "Choose another alias or separator.");
         }
     }
     if separator == "-" {
         let text = "Topic names with dashes look like copies from other clusters.";
-        rules.add_for_flow(
-            "W-SEP-DASH",
-            flow,
-            at,
-            text,
-            "Choose a separator that no topic name contains.",
-        );
+        rules.add_for_flow("W-SEP-DASH", flow, at, text, "Choose a separator that no topic name contains.");
     }
 }
 
@@ -154,13 +118,7 @@ fn policy_class(rules: &mut Rules<'_>, flow: &Flow) {
             "{class} is a custom policy. krescue cannot determine remote topic names, cycles or \
              offset translations."
         );
-        rules.add_for_flow(
-            "I-POLICY-OTHER",
-            flow,
-            at,
-            text,
-            "Check the target's topics manually.",
-        );
+        rules.add_for_flow("I-POLICY-OTHER", flow, at, text, "Check the target's topics manually.");
     }
 }
 
@@ -169,13 +127,7 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
     match flow.number("offset.lag.max", 100) {
         Some(0) => {
             let text = "An offset sync is written for every record.";
-            rules.add_for_flow(
-                "W-LAG0",
-                flow,
-                at,
-                text,
-                "Keep the default of 100 unless the topics are small.",
-            );
+            rules.add_for_flow("W-LAG0", flow, at, text, "Keep the default of 100 unless the topics are small.");
         }
         Some(10_001..) => {
             let text = "Offset syncs are far apart. After a failover, groups replay up to that many \
@@ -192,30 +144,21 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
             flow,
             None,
             text,
-            format!(
-                "Set {}, or use krescue mirror failover.",
-                setting(flow, "sync.group.offsets.enabled", true)
-            ),
+            format!("Set {}, or use krescue mirror failover.", setting(flow, "sync.group.offsets.enabled", true)),
         );
     }
     if flow.syncs_location == SyncsLocation::Source {
-        let text =
-            "The offset syncs are stored on the source and are lost with it. Checkpoints remain.";
+        let text = "The offset syncs are stored on the source and are lost with it. Checkpoints remain.";
         rules.add_for_flow(
             "W-LOC",
             flow,
             None,
             text,
-            format!(
-                "For disaster recovery, set {}.",
-                setting(flow, "offset-syncs.topic.location", "target")
-            ),
+            format!("For disaster recovery, set {}.", setting(flow, "offset-syncs.topic.location", "target")),
         );
     }
     let isolation = flow.value("source.consumer.isolation.level");
-    let eos = flow
-        .value("target.cluster.exactly.once.source.support")
-        .unwrap_or_default();
+    let eos = flow.value("target.cluster.exactly.once.source.support").unwrap_or_default();
     if eos.eq_ignore_ascii_case("enabled") && isolation != Some("read_committed") {
         let text = "Records of aborted transactions are copied, even with exactly-once.";
         let key = "source.consumer.isolation.level";
@@ -240,13 +183,7 @@ fn version(rules: &mut Rules<'_>, flow: &Flow) {
         return;
     };
     let text = format!("MirrorMaker 2 {} {text}.", flow.version);
-    rules.add_for_flow(
-        "W-VER",
-        flow,
-        None,
-        text,
-        "Upgrade MirrorMaker 2 to 3.7.1 or later.",
-    );
+    rules.add_for_flow("W-VER", flow, None, text, "Upgrade MirrorMaker 2 to 3.7.1 or later.");
 }
 
 /// Compares the properties file with the configuration in effect.
@@ -254,14 +191,8 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
     if rules.facts.properties.is_none() {
         return;
     }
-    let Some(target) = rules
-        .cluster(&flow.name.target)
-        .filter(|it| !it.connectors().is_empty())
-    else {
-        let missing = format!(
-            "mm2-configs.{}.internal on {}",
-            flow.name.source, flow.name.target
-        );
+    let Some(target) = rules.cluster(&flow.name.target).filter(|it| !it.connectors().is_empty()) else {
+        let missing = format!("mm2-configs.{}.internal on {}", flow.name.source, flow.name.target);
         return rules.skip(&["W-CONF-DRIFT"], missing);
     };
     let in_force = flows_of_connectors(target, flow.version);
@@ -282,15 +213,9 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
     ] {
         let (file, force) = (flow.value(key), other.value(key));
         if file != force {
-            let word = |value: Option<&str>| {
-                value.map_or_else(|| "not set".to_owned(), |it| format!("\"{it}\""))
-            };
+            let word = |value: Option<&str>| value.map_or_else(|| "not set".to_owned(), |it| format!("\"{it}\""));
             let at = place(rules, flow, key);
-            let text = format!(
-                "{key} is {} in the file but {} in effect.",
-                word(file),
-                word(force)
-            );
+            let text = format!("{key} is {} in the file but {} in effect.", word(file), word(force));
             rules.add_for_flow(
                 "W-CONF-DRIFT",
                 flow,
@@ -318,10 +243,7 @@ fn pairs(rules: &mut Rules<'_>) {
         _ => false,
     });
     if let Some([a, b]) = mixed {
-        let text = format!(
-            "{} and {} use different topic naming policies, so cycles go undetected.",
-            a.name, b.name
-        );
+        let text = format!("{} and {} use different topic naming policies, so cycles go undetected.", a.name, b.name);
         rules.add(
             "W-POLICY-MIX",
             None,
@@ -335,10 +257,7 @@ fn pairs(rules: &mut Rules<'_>) {
     }
     for flow in all {
         let back = FlowName::new(flow.name.target.clone(), flow.name.source.clone());
-        let Some(back) = flows
-            .get(&back)
-            .filter(|_| flow.name.source < flow.name.target)
-        else {
+        let Some(back) = flows.get(&back).filter(|_| flow.name.source < flow.name.target) else {
             continue;
         };
         let identity = |flow: &Flow| matches!(flow.policy.class, PolicyClass::Identity { .. });
@@ -357,10 +276,7 @@ fn pairs(rules: &mut Rules<'_>) {
             );
         }
         if flow.syncs_location != back.syncs_location {
-            let text = format!(
-                "{} and {} write their offset syncs to the same topic.",
-                flow.name, back.name
-            );
+            let text = format!("{} and {} write their offset syncs to the same topic.", flow.name, back.name);
             rules.add_for_flow(
                 "W-SYNCS-SHARED",
                 flow,
@@ -400,10 +316,7 @@ fn shared_copies(rules: &mut Rules<'_>) {
         let Some(source) = rules.cluster(&flow.name.source) else {
             continue;
         };
-        let copied = source
-            .topics()
-            .into_iter()
-            .filter(|topic| flow.topic(topic).is_copied() == Some(true));
+        let copied = source.topics().into_iter().filter(|topic| flow.topic(topic).is_copied() == Some(true));
         for remote in copied.filter_map(|topic| flow.remote_topic(topic)) {
             let key = (flow.name.target.as_str(), remote);
             by_copy.entry(key).or_default().insert(&flow.name);
@@ -435,9 +348,10 @@ fn shared_copies(rules: &mut Rules<'_>) {
     }
     let keeps_names = |flow: &&&Flow| matches!(flow.policy.class, PolicyClass::Identity { .. });
     for flow in flows.iter().filter(keeps_names) {
-        let beside = flows.iter().filter(keeps_names).any(|other| {
-            other.name.target == flow.name.target && other.name.source != flow.name.source
-        });
+        let beside = flows
+            .iter()
+            .filter(keeps_names)
+            .any(|other| other.name.target == flow.name.target && other.name.source != flow.name.source);
         if beside && rules.cluster(&flow.name.source).is_none() {
             let missing = format!("the topics of {} (pass its log dirs)", flow.name.source);
             rules.skip(&["E-REMOTE-SHARED"], missing);
@@ -453,9 +367,7 @@ fn same_cluster(rules: &mut Rules<'_>) {
             continue;
         };
         if let Some(other) = by_id.insert(id, alias) {
-            let text = format!(
-                "{other} and {alias} are the same cluster ({id}), so it is copied to itself."
-            );
+            let text = format!("{other} and {alias} are the same cluster ({id}), so it is copied to itself.");
             rules.add("E-SAME-CLUSTER", None, text, "List each cluster only once.");
         }
     }
@@ -472,12 +384,7 @@ fn same_cluster(rules: &mut Rules<'_>) {
         if let Some(other) = by_address.insert(address, alias.clone()) {
             let place = Some(format!("{}:{}", file.file, property.line));
             let text = format!("The clusters {other} and {alias} have the same bootstrap.servers.");
-            rules.add(
-                "E-SAME-CLUSTER",
-                place,
-                text,
-                "List each cluster only once.",
-            );
+            rules.add("E-SAME-CLUSTER", place, text, "List each cluster only once.");
         }
     }
 }

@@ -19,48 +19,24 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
         };
         if let Some(checkpoint) = Connector::Checkpoint.view(rules.facts, flow) {
             let effect = "Checkpoints and group sync use topic names that the source connector does not write";
-            policy(
-                rules,
-                POLICY_SPLIT,
-                &source,
-                Connector::Checkpoint,
-                &checkpoint,
-                effect,
-            );
+            policy(rules, POLICY_SPLIT, &source, Connector::Checkpoint, &checkpoint, effect);
             syncs_location(rules, &source, &checkpoint);
         }
         if let Some(heartbeat) = Connector::Heartbeat.view(rules.facts, flow) {
             let effect = "This matters only if a policy renames the heartbeats topic";
-            policy(
-                rules,
-                "I-POLICY-SPLIT",
-                &source,
-                Connector::Heartbeat,
-                &heartbeat,
-                effect,
-            );
+            policy(rules, "I-POLICY-SPLIT", &source, Connector::Heartbeat, &heartbeat, effect);
         }
     }
 }
 
-fn policy(
-    rules: &mut Rules<'_>,
-    code: &'static str,
-    source: &Flow,
-    connector: Connector,
-    other: &Flow,
-    effect: &str,
-) {
+fn policy(rules: &mut Rules<'_>, code: &'static str, source: &Flow, connector: Connector, other: &Flow, effect: &str) {
     let (ours, theirs) = (&source.policy, &other.policy);
     let (key, default) = if ours.class != theirs.class {
         ("replication.policy.class", "DefaultReplicationPolicy")
     } else if ours.separator != theirs.separator {
         ("replication.policy.separator", ".")
     } else if ours.internal_separator != theirs.internal_separator {
-        (
-            "replication.policy.internal.topic.separator.enabled",
-            "true",
-        )
+        ("replication.policy.internal.topic.separator.enabled", "true")
     } else {
         return;
     };
@@ -70,10 +46,7 @@ fn policy(
         source,
         Some(connector.class().to_owned()),
         format!("{difference}. {effect}"),
-        format!(
-            "Give {} the same {key} as the source connector.",
-            connector.class()
-        ),
+        format!("Give {} the same {key} as the source connector.", connector.class()),
     );
 }
 
@@ -88,30 +61,15 @@ fn syncs_location(rules: &mut Rules<'_>, source: &Flow, checkpoint: &Flow) {
         source,
         Some(connector.class().to_owned()),
         format!("{difference}. The checkpoint connector reads offset syncs on the wrong cluster"),
-        format!(
-            "Give {} the same {key} as the source connector.",
-            connector.class()
-        ),
+        format!("Give {} the same {key} as the source connector.", connector.class()),
     );
 }
 
 /// Describes the values of `key` in the source connector and in another one.
-fn difference(
-    key: &str,
-    default: &str,
-    source: &Flow,
-    connector: Connector,
-    other: &Flow,
-) -> String {
+fn difference(key: &str, default: &str, source: &Flow, connector: Connector, other: &Flow) -> String {
     let shown = |flow: &Flow| match flow.config.get(key) {
         Some(set) => format!("{:?}", set.value),
         None => format!("{default:?} (the default)"),
     };
-    format!(
-        "{key} is {} in {} and {} in {}",
-        shown(source),
-        Connector::Source.class(),
-        shown(other),
-        connector.class()
-    )
+    format!("{key} is {} in {} and {} in {}", shown(source), Connector::Source.class(), shown(other), connector.class())
 }

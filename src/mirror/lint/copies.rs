@@ -16,10 +16,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
         let status = flow_status(rules.facts, flow);
         tasks::failed(rules, flow, &status.tasks);
         if rules.cluster(&flow.name.target).is_none() {
-            rules.skip(
-                &["W-REBUILT", "W-PARTS", "W-FOREIGN-ARITH"],
-                format!("the log dirs of {}", flow.name.target),
-            );
+            rules.skip(&["W-REBUILT", "W-PARTS", "W-FOREIGN-ARITH"], format!("the log dirs of {}", flow.name.target));
         }
         if rules.cluster(&flow.name.source).is_none() {
             rules.skip(
@@ -28,15 +25,8 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
             );
         }
         let (alias, topic) = flow.offset_syncs_topic();
-        if rules
-            .cluster(alias)
-            .and_then(|it| it.offset_syncs(&topic))
-            .is_none()
-        {
-            rules.skip(
-                &["W-GAP", "W-DOWN-RESET", "I-EXCESS", "W-FOREIGN-ARITH"],
-                format!("{topic} on {alias}"),
-            );
+        if rules.cluster(alias).and_then(|it| it.offset_syncs(&topic)).is_none() {
+            rules.skip(&["W-GAP", "W-DOWN-RESET", "I-EXCESS", "W-FOREIGN-ARITH"], format!("{topic} on {alias}"));
         }
         for lag in &status.partitions {
             let syncs = partition_syncs(rules.facts, flow, &lag.topic, lag.partition).flatten();
@@ -110,10 +100,8 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
 fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) {
     for event in &syncs.events {
         let (before, after) = (event.before, event.after);
-        let pairs = format!(
-            "syncs ({},{}) then ({},{})",
-            before.upstream, before.downstream, after.upstream, after.downstream
-        );
+        let pairs =
+            format!("syncs ({},{}) then ({},{})", before.upstream, before.downstream, after.upstream, after.downstream);
         let up = after.upstream.0 - before.upstream.0;
         match event.kind {
             SyncEventKind::DownstreamReset => {
@@ -205,9 +193,7 @@ fn tail(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partitio
     };
     let down = to_end.0 - 1 - syncs.last.downstream.0;
     let up = from_end.0 - 1 - syncs.last.upstream.0;
-    let eos = flow
-        .value("target.cluster.exactly.once.source.support")
-        .is_some();
+    let eos = flow.value("target.cluster.exactly.once.source.support").is_some();
     if up >= 0 && down > up && !eos {
         let text = format!(
             "Another producer writes to {}: {down} records follow the last sync on the target, \
@@ -225,10 +211,7 @@ fn tail(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partitio
 }
 
 fn partitions(rules: &mut Rules<'_>, flow: &Flow) {
-    let (Some(source), Some(target)) = (
-        rules.cluster(&flow.name.source),
-        rules.cluster(&flow.name.target),
-    ) else {
+    let (Some(source), Some(target)) = (rules.cluster(&flow.name.source), rules.cluster(&flow.name.target)) else {
         return;
     };
     for topic in source.topics() {
@@ -238,10 +221,7 @@ fn partitions(rules: &mut Rules<'_>, flow: &Flow) {
         let Some(remote) = flow.remote_topic(topic) else {
             continue;
         };
-        let counts = [
-            source.partitions(topic).len(),
-            target.partitions(&remote).len(),
-        ];
+        let counts = [source.partitions(topic).len(), target.partitions(&remote).len()];
         let text = match counts {
             [_, 0] => format!("Topic {remote} does not exist on {}.", flow.name.target),
             [from, to] if to < from => {
@@ -272,25 +252,17 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
     let checkpoints = flow.emits_checkpoints().then_some(checkpoints);
     for (alias, topic) in [(syncs_on, syncs)].into_iter().chain(checkpoints) {
         let Some(cluster) = rules.cluster(alias).filter(|it| it.metadata.is_some()) else {
-            rules.skip(
-                &["W-INT-POLICY", "W-CP-GONE"],
-                format!("the metadata log of {alias}"),
-            );
+            rules.skip(&["W-INT-POLICY", "W-CP-GONE"], format!("the metadata log of {alias}"));
             continue;
         };
         if cluster.topic(&topic).is_none() {
-            let text = format!(
-                "Topic {topic} does not exist on {alias}. Without it, no group offsets are translated."
-            );
+            let text = format!("Topic {topic} does not exist on {alias}. Without it, no group offsets are translated.");
             rules.add_for_flow(
                 "W-CP-GONE",
                 flow,
                 Some(topic),
                 text,
-                format!(
-                    "To recreate it as a compacted topic, {}.",
-                    Deployment::of(flow).restart()
-                ),
+                format!("To recreate it as a compacted topic, {}.", Deployment::of(flow).restart()),
             );
         } else if cluster.topic_config(&topic, "cleanup.policy") != Some("compact") {
             let text = format!(

@@ -7,11 +7,8 @@ use crate::mirror::deployment::{Deployment, setting};
 use crate::mirror::flow::{ConfigOrigin, Flow, FlowName};
 
 /// Replication factors of the worker's own topics (`DistributedConfig`).
-const WORKER_FACTORS: [&str; 3] = [
-    "config.storage.replication.factor",
-    "offset.storage.replication.factor",
-    "status.storage.replication.factor",
-];
+const WORKER_FACTORS: [&str; 3] =
+    ["config.storage.replication.factor", "offset.storage.replication.factor", "status.storage.replication.factor"];
 
 /// Reports replication factors above the number of brokers.
 pub(super) fn factors(rules: &mut Rules<'_>, flow: &Flow) {
@@ -38,23 +35,15 @@ pub(super) fn factors(rules: &mut Rules<'_>, flow: &Flow) {
     // Connect's own topics take the cluster's keys or the top-level ones. Without the file their settings are unknown.
     if let Some(file) = &rules.facts.properties {
         for key in WORKER_FACTORS {
-            let value = file
-                .get(&format!("{target}.{key}"))
-                .or_else(|| file.get(key));
+            let value = file.get(&format!("{target}.{key}")).or_else(|| file.get(key));
             let factor = value.map_or(Some(3), |it| it.value.trim().parse().ok());
             factors.push((key, factor, target));
         }
     }
     for (key, factor, alias) in factors {
-        let brokers = rules
-            .cluster(alias)
-            .and_then(|it| it.metadata.as_ref())
-            .map(|it| it.brokers.len());
+        let brokers = rules.cluster(alias).and_then(|it| it.metadata.as_ref()).map(|it| it.brokers.len());
         let Some(brokers) = brokers.filter(|brokers| *brokers > 0) else {
-            rules.skip(
-                &["E-RF"],
-                format!("the brokers of {source} and {target} (pass their metadata logs)"),
-            );
+            rules.skip(&["E-RF"], format!("the brokers of {source} and {target} (pass their metadata logs)"));
             continue;
         };
         // −1 leaves it to the brokers.

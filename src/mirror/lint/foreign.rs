@@ -14,8 +14,7 @@ use crate::mirror::translate::partition_syncs;
 const MAX_LISTED: usize = 4;
 /// A part of the transactional id of every MirrorMaker 2 source task, whatever the worker's group.
 const OWN_ID: &str = "MirrorSourceConnector-";
-const NEXT: &str =
-    "Find the producer with kafka-transactions.sh describe-producers, and give it its own topic.";
+const NEXT: &str = "Find the producer with kafka-transactions.sh describe-producers, and give it its own topic.";
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
@@ -85,9 +84,7 @@ impl<'a> OwnProducers<'a> {
                 (Some(true), _) | (_, Some(true)) => Some(true),
                 _ => by_file.or(by_ids),
             },
-            idempotent: idempotent
-                .into_iter()
-                .any(|key| value(key).as_deref() == Some("true")),
+            idempotent: idempotent.into_iter().any(|key| value(key).as_deref() == Some("true")),
             ids,
         }
     }
@@ -153,20 +150,13 @@ fn producers(
     if !foreign.is_empty() {
         let more = foreign.len().saturating_sub(MAX_LISTED);
         foreign.truncate(MAX_LISTED);
-        let more = if more > 0 {
-            format!(" and {more} more")
-        } else {
-            String::new()
-        };
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         let whose = if own.exactly_once == Some(true) {
             "other than MirrorMaker 2"
         } else {
             "with an id (MirrorMaker 2 has none)"
         };
-        evidence.push(format!(
-            "a producer {whose} wrote to the topic ({}{more})",
-            foreign.join(", ")
-        ));
+        evidence.push(format!("a producer {whose} wrote to the topic ({}{more})", foreign.join(", ")));
     }
     match copy.map(|copy| copy.unlike) {
         Some(Some(unlike)) if unlike.unlike > 0 => evidence.push(format!(
@@ -174,19 +164,14 @@ fn producers(
             unlike.unlike,
             unlike.compared,
             flow.name.source,
-            unlike
-                .first
-                .map_or_else(|| "unknown".to_owned(), |it| it.to_string())
+            unlike.first.map_or_else(|| "unknown".to_owned(), |it| it.to_string())
         )),
         _ => {}
     }
     if evidence.is_empty() {
         return false;
     }
-    let text = format!(
-        "Offsets cannot be translated after a foreign write: {}.",
-        evidence.join("; ")
-    );
+    let text = format!("Offsets cannot be translated after a foreign write: {}.", evidence.join("; "));
     rules.add_for_flow("E-FOREIGN", flow, Some(place.to_owned()), text, NEXT);
     true
 }
@@ -194,10 +179,7 @@ fn producers(
 /// Reports batches with a codec other than MirrorMaker 2's. This is weak evidence.
 fn codecs(rules: &mut Rules<'_>, flow: &Flow, target: &ClusterFacts, copy: &CopyFact, place: &str) {
     let Some(file) = &rules.facts.properties else {
-        return rules.skip(
-            &["I-CODEC"],
-            "MirrorMaker 2's compression type (pass --mm2 FILE)",
-        );
+        return rules.skip(&["I-CODEC"], "MirrorMaker 2's compression type (pass --mm2 FILE)");
     };
     let topic = place.rsplit_once('-').map_or(place, |(topic, _)| topic);
     let by_broker = target.topic_setting(topic, "compression.type");
@@ -212,9 +194,7 @@ fn codecs(rules: &mut Rules<'_>, flow: &Flow, target: &ClusterFacts, copy: &Copy
     let configured = set.map_or("none", |it| it.value.trim());
     // A producer does not compress a batch that would not get smaller.
     let others = copy.codecs.iter().map(String::as_str);
-    let others: Vec<&str> = others
-        .filter(|codec| *codec != configured && *codec != "none")
-        .collect();
+    let others: Vec<&str> = others.filter(|codec| *codec != configured && *codec != "none").collect();
     if !others.is_empty() {
         let text = format!(
             "Some batches are compressed with {}, but MirrorMaker 2 is set to {configured}. \

@@ -17,9 +17,7 @@ const MAX_LISTED: usize = 4;
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
-        let source = rules
-            .cluster(&flow.name.source)
-            .and_then(ClusterFacts::groups);
+        let source = rules.cluster(&flow.name.source).and_then(ClusterFacts::groups);
         if !flow.emits_checkpoints() {
             rules.add_for_flow(
                 "I-CP-OFF",
@@ -36,35 +34,22 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
         } else {
             rules.skip(
                 &["W-GRP-EXCL", "W-GRP-TOPIC", "W-NO-CP"],
-                format!(
-                    "the groups of {} (pass log dirs with {GROUPS_TOPIC})",
-                    flow.name.source
-                ),
+                format!("the groups of {} (pass log dirs with {GROUPS_TOPIC})", flow.name.source),
             );
         }
-        if rules
-            .cluster(&flow.name.target)
-            .and_then(ClusterFacts::groups)
-            .is_some()
-        {
+        if rules.cluster(&flow.name.target).and_then(ClusterFacts::groups).is_some() {
             on_target(rules, flow);
         } else {
             rules.skip(
                 &["W-GRP-BUSY", "W-GRP-AHEAD", "W-GRP-NEG", "W-MULTI"],
-                format!(
-                    "the groups of {} (pass log dirs with {GROUPS_TOPIC})",
-                    flow.name.target
-                ),
+                format!("the groups of {} (pass log dirs with {GROUPS_TOPIC})", flow.name.target),
             );
         }
     }
 }
 
 fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
-    let Some(groups) = rules
-        .cluster(&flow.name.source)
-        .and_then(ClusterFacts::groups)
-    else {
+    let Some(groups) = rules.cluster(&flow.name.source).and_then(ClusterFacts::groups) else {
         return;
     };
     let deployment = Deployment::of(flow);
@@ -87,10 +72,7 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
                 left_out.entry((why, " out")).or_default().push(name);
             }
             FilterResult::Yes => {
-                let none = group
-                    .commits
-                    .keys()
-                    .all(|topic| flow.filter_topic(topic).known() == Some(false));
+                let none = group.commits.keys().all(|topic| flow.filter_topic(topic).known() == Some(false));
                 if none {
                     let topics = group.commits.keys().map(String::as_str).collect();
                     reads_nothing.entry(topics).or_default().push(name);
@@ -118,10 +100,7 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
     }
     for (topics, groups) in reads_nothing {
         let text = match &groups[..] {
-            [_] => {
-                "The group gets no checkpoint because none of the topics that it reads is copied."
-                    .to_owned()
-            }
+            [_] => "The group gets no checkpoint because none of the topics that it reads is copied.".to_owned(),
             _ => format!(
                 "{} groups read only topics that are not copied ({}), so they get no checkpoint.",
                 groups.len(),
@@ -137,11 +116,7 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
             flow,
             Some(place),
             text,
-            format!(
-                "Add {} to the flow's {} setting.",
-                short_list(&topics, MAX_LISTED),
-                deployment.filter("topics")
-            ),
+            format!("Add {} to the flow's {} setting.", short_list(&topics, MAX_LISTED), deployment.filter("topics")),
         );
     }
 }
@@ -158,9 +133,7 @@ fn without_checkpoint(rules: &mut Rules<'_>, flow: &Flow) {
                 "the partition has no offset sync, so either nothing was copied yet or the syncs \
                  are lost"
             }
-            (_, Some(Translated::TooOld { .. })) => {
-                "all remaining offset syncs are newer than the commit"
-            }
+            (_, Some(Translated::TooOld { .. })) => "all remaining offset syncs are newer than the commit",
             _ => {
                 unknown = true;
                 continue;
@@ -173,10 +146,7 @@ fn without_checkpoint(rules: &mut Rules<'_>, flow: &Flow) {
         let Some(first) = all.first() else { continue };
         let at = place(group, topic, first.partition, all.len());
         let more = others(all.len());
-        let text = format!(
-            "Committed offset {} has no checkpoint{more}: {why}.",
-            first.upstream
-        );
+        let text = format!("Committed offset {} has no checkpoint{more}: {why}.", first.upstream);
         rules.add_for_flow(
             "W-NO-CP",
             flow,
@@ -193,11 +163,7 @@ fn without_checkpoint(rules: &mut Rules<'_>, flow: &Flow) {
 
 /// Names the partition, or only its topic if `count` partitions are affected.
 fn place(group: &str, topic: &str, partition: i32, count: usize) -> String {
-    if count == 1 {
-        format!("{group} {topic}-{partition}")
-    } else {
-        format!("{group} {topic}")
-    }
+    if count == 1 { format!("{group} {topic}-{partition}") } else { format!("{group} {topic}") }
 }
 
 /// Describes how many more partitions have the same problem.
@@ -209,11 +175,7 @@ fn others(count: usize) -> String {
 }
 
 fn counted(partitions: usize) -> String {
-    let word = if partitions == 1 {
-        "partition"
-    } else {
-        "partitions"
-    };
+    let word = if partitions == 1 { "partition" } else { "partitions" };
     format!("{partitions} {word}")
 }
 
@@ -251,9 +213,7 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
             add("W-GRP-AHEAD", text);
         }
         if let Some(end) = end.filter(|end| commit > *end) {
-            let text = format!(
-                "The group's offset on the target is {commit}, past the log end offset {end}"
-            );
+            let text = format!("The group's offset on the target is {commit}, past the log end offset {end}");
             add("W-GRP-NEG", text);
         }
     }
@@ -277,31 +237,17 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
         let at = Some(place(group, topic, *partition, all.len()));
         let more = others(all.len());
         let (follows, next) = if code == "W-GRP-AHEAD" {
-            (
-                "Group sync never moves it back",
-                "Stop MirrorMaker 2, then reset the group with krescue mirror failover.",
-            )
+            ("Group sync never moves it back", "Stop MirrorMaker 2, then reset the group with krescue mirror failover.")
         } else {
-            (
-                "The lag is negative",
-                "Reset the group to the log end or to its translated offset.",
-            )
+            ("The lag is negative", "Reset the group to the log end or to its translated offset.")
         };
         rules.add_for_flow(code, flow, at, format!("{text}{more}. {follows}."), next);
     }
     let workers = format!("{}-mm2", flow.name.source);
-    let groups = rules
-        .cluster(&flow.name.target)
-        .and_then(ClusterFacts::groups)
-        .unwrap_or_default();
-    let members = groups
-        .get(workers.as_str())
-        .map_or(0, |group| group.members.len());
-    let rest = rules
-        .facts
-        .properties
-        .as_ref()
-        .and_then(|file| file.is_loosely_true("dedicated.mode.enable.internal.rest"));
+    let groups = rules.cluster(&flow.name.target).and_then(ClusterFacts::groups).unwrap_or_default();
+    let members = groups.get(workers.as_str()).map_or(0, |group| group.members.len());
+    let rest =
+        rules.facts.properties.as_ref().and_then(|file| file.is_loosely_true("dedicated.mode.enable.internal.rest"));
     if members > 1 && rest != Some(true) {
         let text = format!(
             "{members} workers share {workers} without internal REST. Task changes from all but \

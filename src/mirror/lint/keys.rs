@@ -67,34 +67,20 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
     for property in &file.properties {
         let place = || Some(format!("{}:{}", file.file, property.line));
         if let Some(earlier) = property.earlier_lines.last() {
-            let text = format!(
-                "{} is also set on line {earlier}. The later value wins.",
-                property.key
-            );
+            let text = format!("{} is also set on line {earlier}. The later value wins.", property.key);
             rules.add("W-TWICE", place(), text, "Remove one of them.");
         }
         if aliases.contains(&property.key) && property.value.trim_start().starts_with("->") {
-            let text = format!(
-                "This flow is not configured: a space ends a key, so the key is just \"{}\".",
-                property.key
-            );
-            let right: String = format!("{} {}", property.key, property.value)
-                .split_whitespace()
-                .collect();
-            rules.add(
-                "E-KEY-SPLIT",
-                place(),
-                text,
-                format!("Write it without spaces: {right}"),
-            );
+            let text =
+                format!("This flow is not configured: a space ends a key, so the key is just \"{}\".", property.key);
+            let right: String = format!("{} {}", property.key, property.value).split_whitespace().collect();
+            rules.add("E-KEY-SPLIT", place(), text, format!("Write it without spaces: {right}"));
             continue;
         }
         key(rules, file, &aliases, property);
         if backslash_is_lost(property) {
-            let text = format!(
-                "A single backslash in {} is dropped, so the value is \"{}\".",
-                property.key, property.value
-            );
+            let text =
+                format!("A single backslash in {} is dropped, so the value is \"{}\".", property.key, property.value);
             rules.add("W-RE-ESC", place(), text, "Double each backslash.");
         }
     }
@@ -103,16 +89,8 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
 fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
     let restart = "and restart MirrorMaker 2";
     if rules.active().next().is_none() {
-        let pairs: Vec<String> = rules
-            .flows
-            .iter()
-            .map(|flow| format!("{}.enabled = true", flow.name))
-            .collect();
-        let text = if rules
-            .flows
-            .iter()
-            .any(|it| it.state == FlowState::HeartbeatOnly)
-        {
+        let pairs: Vec<String> = rules.flows.iter().map(|flow| format!("{}.enabled = true", flow.name)).collect();
+        let text = if rules.flows.iter().any(|it| it.state == FlowState::HeartbeatOnly) {
             "No flow copies records. Only heartbeats are written."
         } else {
             "No flow is enabled. MirrorMaker 2 exits with \"No source->target replication flows\"."
@@ -125,59 +103,34 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
         if let Some(enabled) = file.get(&format!("{prefix}enabled")) {
             let place = || Some(format!("{}:{}", file.file, enabled.line));
             let trimmed = enabled.value.trim();
-            let is_bool = ["true", "false"]
-                .iter()
-                .any(|it| trimmed.eq_ignore_ascii_case(it));
+            let is_bool = ["true", "false"].iter().any(|it| trimmed.eq_ignore_ascii_case(it));
             if !is_bool {
-                let text = format!(
-                    "The connector will not start: \"{}\" is neither true nor false.",
-                    enabled.value
-                );
+                let text = format!("The connector will not start: \"{}\" is neither true nor false.", enabled.value);
                 rules.add_for_flow("E-NOT-BOOL", flow, place(), text, "Use true or false.");
             } else if trimmed != enabled.value {
                 let text = "The value has a trailing space. The worker reads it as false, but the \
                      connector ignores the space.";
-                rules.add_for_flow(
-                    "W-TRAIL",
-                    flow,
-                    place(),
-                    text,
-                    "Remove the space at the end of the line.",
-                );
+                rules.add_for_flow("W-TRAIL", flow, place(), text, "Remove the space at the end of the line.");
             }
         }
-        let set = file
-            .below(&prefix)
-            .find(|(key, _)| *key != "enabled" && !key.starts_with("emit.heartbeats"));
+        let set = file.below(&prefix).find(|(key, _)| *key != "enabled" && !key.starts_with("emit.heartbeats"));
         if let (FlowState::HeartbeatOnly, Some((key, property))) = (flow.state, set) {
             let place = Some(format!("{}:{}", file.file, property.line));
-            let text =
-                format!("{key} is set, but the flow copies no records. It only writes heartbeats.");
+            let text = format!("{key} is set, but the flow copies no records. It only writes heartbeats.");
             let next = format!("Add {}.enabled = true {restart}.", flow.name);
             rules.add_for_flow("W-FLOW-HBONLY", flow, place, text, next);
         }
     }
-    if let Some(enabled) = file
-        .get("enabled")
-        .filter(|it| it.value.trim().eq_ignore_ascii_case("true"))
-    {
+    if let Some(enabled) = file.get("enabled").filter(|it| it.value.trim().eq_ignore_ascii_case("true")) {
         let place = Some(format!("{}:{}", file.file, enabled.line));
         let text = "This enables every pair of clusters, in both directions.";
-        rules.add(
-            "W-ENABLED-GLOBAL",
-            place,
-            text,
-            "Set enabled only for the flows that you want.",
-        );
+        rules.add("W-ENABLED-GLOBAL", place, text, "Set enabled only for the flows that you want.");
     }
     for alias in file.aliases() {
         if file.bootstrap(&alias).is_some() {
             continue;
         }
-        let is_target = rules
-            .flows
-            .iter()
-            .any(|it| it.state != FlowState::Off && it.name.target == alias);
+        let is_target = rules.flows.iter().any(|it| it.state != FlowState::Off && it.name.target == alias);
         let text = if is_target {
             "The cluster has no bootstrap.servers. The worker of a flow to it connects to \
              localhost:9092."
@@ -185,15 +138,9 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
             "The cluster has no bootstrap.servers. The connectors of a flow from it will not \
              start."
         };
-        let next = if rules
-            .flows
-            .iter()
-            .any(|it| it.value(CONNECTORS_KEY).is_some())
-        {
+        let next = if rules.flows.iter().any(|it| it.value(CONNECTORS_KEY).is_some()) {
             let role = if is_target { "target" } else { "source" };
-            format!(
-                "Add {role}.cluster.bootstrap.servers = HOST:PORT to the config of each connector."
-            )
+            format!("Add {role}.cluster.bootstrap.servers = HOST:PORT to the config of each connector.")
         } else {
             format!("Add {alias}.bootstrap.servers = HOST:PORT.")
         };
@@ -202,24 +149,14 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
 }
 
 /// Checks the scope and the spelling of one key.
-fn key(
-    rules: &mut Rules<'_>,
-    file: &MirrorProperties,
-    aliases: &[String],
-    property: &MirrorProperty,
-) {
+fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], property: &MirrorProperty) {
     let place = || Some(format!("{}:{}", file.file, property.line));
     let name = property.key.as_str();
     if let Some((source, rest)) = name.split_once("->") {
-        let target = aliases
-            .iter()
-            .find_map(|alias| rest.strip_prefix(alias.as_str())?.strip_prefix('.'));
+        let target = aliases.iter().find_map(|alias| rest.strip_prefix(alias.as_str())?.strip_prefix('.'));
         let known = aliases.iter().any(|alias| alias == source);
         let Some(key) = target.filter(|_| known) else {
-            let text = format!(
-                "{name} is ignored: it names a cluster that is not one of {}.",
-                aliases.join(", ")
-            );
+            let text = format!("{name} is ignored: it names a cluster that is not one of {}.", aliases.join(", "));
             return rules.add(
                 "E-FLOW-ALIAS",
                 place(),
@@ -244,9 +181,7 @@ fn key(
         }
         return spelling(rules, property, key, place());
     }
-    let cluster = aliases
-        .iter()
-        .find_map(|alias| Some((alias, name.strip_prefix(alias.as_str())?.strip_prefix('.')?)));
+    let cluster = aliases.iter().find_map(|alias| Some((alias, name.strip_prefix(alias.as_str())?.strip_prefix('.')?)));
     if let Some((alias, key)) = cluster {
         let of_connector = flow_keys().any(|known| known == key)
             && ![
@@ -263,31 +198,18 @@ fn key(
                 "{key} has no effect on a cluster. Only client and Connect worker settings apply \
                  there."
             );
-            rules.add(
-                "W-SCOPE",
-                place(),
-                text,
-                format!("Set it on a flow: {alias}->OTHER.{key}"),
-            );
+            rules.add("W-SCOPE", place(), text, format!("Set it on a flow: {alias}->OTHER.{key}"));
         }
         return;
     }
     if reaches_every_flow(name) {
         return old_key(rules, property, name, place());
     }
-    let worker = WORKER_PREFIXES
-        .iter()
-        .any(|prefix| name.starts_with(prefix));
+    let worker = WORKER_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
     if worker || OWN.contains(&name) {
         return;
     }
-    let ignored = [
-        "producer.",
-        "consumer.",
-        "admin.",
-        "offset.flush.",
-        "exactly.once.",
-    ];
+    let ignored = ["producer.", "consumer.", "admin.", "offset.flush.", "exactly.once."];
     if ignored.iter().any(|prefix| name.starts_with(prefix)) || name == "use.defaults.from" {
         let text = format!("{name} has no effect at the top level.");
         let next = if name == "use.defaults.from" {
@@ -304,19 +226,11 @@ fn spelling(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: 
     if flow_keys().any(|known| known == key) {
         return old_key(rules, property, key, place);
     }
-    let slip = MISSPELLINGS
-        .iter()
-        .find(|(slip, _)| *slip == key)
-        .map(|(_, right)| *right);
+    let slip = MISSPELLINGS.iter().find(|(slip, _)| *slip == key).map(|(_, right)| *right);
     let meant = slip.or_else(|| flow_keys().find(|known| distance(known, key) <= 2));
     if let Some(meant) = meant {
         let text = format!("{} is not a known setting and is ignored.", property.key);
-        rules.add(
-            "W-TYPO",
-            place,
-            text,
-            format!("Correct the key, probably to {meant}."),
-        );
+        rules.add("W-TYPO", place, text, format!("Correct the key, probably to {meant}."));
     }
 }
 
@@ -325,17 +239,11 @@ fn old_key(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: O
         return;
     };
     if key.ends_with(".blacklist") && version >= KafkaVersion::new(4, 0, 0) {
-        let text = format!(
-            "{} is ignored since Kafka 4.0 (this is {version}).",
-            property.key
-        );
+        let text = format!("{} is ignored since Kafka 4.0 (this is {version}).", property.key);
         let next = format!("Use {}.", key.replace(".blacklist", ".exclude"));
         rules.add("W-OLDKEY", place, text, next);
     } else if key.ends_with(".exclude") && version < KafkaVersion::new(2, 7, 0) {
-        let text = format!(
-            "{} is ignored before Kafka 2.7 (this is {version}).",
-            property.key
-        );
+        let text = format!("{} is ignored before Kafka 2.7 (this is {version}).", property.key);
         let next = format!("Use {}.", key.replace(".exclude", ".blacklist"));
         rules.add("W-OLDKEY", place, text, next);
     }
@@ -375,12 +283,8 @@ mod tests {
 
     #[test]
     fn edit_distance_counts_changed_letters() {
-        for (a, b, want) in [
-            ("topics", "topics", 0),
-            ("topics", "topic", 1),
-            ("tasks.max", "task.mx", 2),
-            ("a", "", 1),
-        ] {
+        for (a, b, want) in [("topics", "topics", 0), ("topics", "topic", 1), ("tasks.max", "task.mx", 2), ("a", "", 1)]
+        {
             assert_eq!(distance(a, b), want, "{a} {b}");
         }
     }

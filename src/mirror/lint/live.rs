@@ -124,14 +124,10 @@ fn young_groups(rules: &mut Rules<'_>, flow: &Flow) {
     let Some(checkpoints) = rules.cluster(target).and_then(|it| it.checkpoints(&topic)) else {
         return rules.skip(&["I-GRP-REFRESH"], format!("{topic} on {target}"));
     };
-    let seconds = flow
-        .number("refresh.groups.interval.seconds", 600)
-        .unwrap_or(600);
+    let seconds = flow.number("refresh.groups.interval.seconds", 600).unwrap_or(600);
     let read_at = cluster.sources.iter().map(|it| it.read_at).max();
     let young = all.iter().filter(|it| {
-        let age = read_at
-            .zip(it.committed_at)
-            .map(|(now, at)| now.0.saturating_sub(at.0) / 1000);
+        let age = read_at.zip(it.committed_at).map(|(now, at)| now.0.saturating_sub(at.0) / 1000);
         age.is_some_and(|age| (0..seconds).contains(&age))
             && it.downstream.is_some()
             && !checkpoints.contains_key(&it.group)
@@ -158,9 +154,7 @@ fn exactly_once(rules: &mut Rules<'_>, flow: &Flow) {
     };
     let target = &flow.name.target;
     let key = format!("{target}.exactly.once.source.support");
-    let support = file
-        .get(&key)
-        .map(|it| it.value.trim().to_ascii_lowercase());
+    let support = file.get(&key).map(|it| it.value.trim().to_ascii_lowercase());
     let rest = file.is_loosely_true("dedicated.mode.enable.internal.rest");
     if matches!(support.as_deref(), Some("enabled" | "preparing")) && rest != Some(true) {
         rules.add_for_flow(

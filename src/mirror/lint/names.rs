@@ -59,13 +59,7 @@ fn heartbeats(rules: &mut Rules<'_>, flow: &Flow) {
              detect the replication path.",
             flow.name.target, flow.name.source
         );
-        rules.add_for_flow(
-            "I-HB-MISSING",
-            flow,
-            None,
-            text,
-            "Also run a worker that writes heartbeats to the source.",
-        );
+        rules.add_for_flow("I-HB-MISSING", flow, None, text, "Also run a worker that writes heartbeats to the source.");
     }
 }
 
@@ -78,55 +72,28 @@ fn check_topic(rules: &mut Rules<'_>, flow: &Flow, topic: &str) {
     if let (true, Some(source), Some(upstream)) = (is_default, policy.source(topic), upstream) {
         let aliases = &rules.facts.clusters;
         // A real remote topic has its original on the source cluster.
-        let original = aliases
-            .get(source)
-            .map(|cluster| cluster.has_topic(upstream));
+        let original = aliases.get(source).map(|cluster| cluster.has_topic(upstream));
         let known = aliases.get(source).is_some();
         if verdict == TopicVerdict::Cycle && source == flow.name.target && original == Some(false) {
             let text = format!(
                 "The topic is never copied to {source}: it looks like a copy from there, but \
                  {source} has no {upstream}."
             );
-            rules.add_for_flow(
-                "W-FALSE-CYCLE",
-                flow,
-                at(),
-                text,
-                "Rename the topic, or choose another separator.",
-            );
+            rules.add_for_flow("W-FALSE-CYCLE", flow, at(), text, "Rename the topic, or choose another separator.");
         } else if known && original == Some(false) || source == flow.name.source {
             let text = format!("The topic looks like a copy from {source} but is not one.");
-            rules.add_for_flow(
-                "W-FALSE-REMOTE",
-                flow,
-                at(),
-                text,
-                "Rename the topic, or choose another separator.",
-            );
+            rules.add_for_flow("W-FALSE-REMOTE", flow, at(), text, "Rename the topic, or choose another separator.");
         }
-        if upstream
-            .strip_prefix(source)
-            .is_some_and(|rest| rest.starts_with(&policy.separator))
-        {
+        if upstream.strip_prefix(source).is_some_and(|rest| rest.starts_with(&policy.separator)) {
             let text = format!(
                 "\"{source}\" appears twice in a row in the name, which indicates a replication \
                  loop."
             );
-            rules.add_for_flow(
-                "E-LOOP",
-                flow,
-                at(),
-                text,
-                "Use the same alias for a cluster in every deployment.",
-            );
+            rules.add_for_flow("E-LOOP", flow, at(), text, "Use the same alias for a cluster in every deployment.");
         }
     }
     let is_path = policy.original(topic) == HEARTBEATS
-        && rules
-            .facts
-            .clusters
-            .keys()
-            .any(|alias| policy.source(topic) == Some(alias));
+        && rules.facts.clusters.keys().any(|alias| policy.source(topic) == Some(alias));
     let heartbeats = match policy.class {
         PolicyClass::Identity { .. } => topic.ends_with(HEARTBEATS),
         _ => policy.is_heartbeats(topic),
@@ -149,31 +116,18 @@ fn check_topic(rules: &mut Rules<'_>, flow: &Flow, topic: &str) {
         let next = format!("Rename the topic, or set {key} explicitly.");
         rules.add_for_flow("W-INTERNAL-NAME", flow, at(), text, next);
     }
-    if let Some(remote) = flow
-        .remote_topic(topic)
-        .filter(|remote| remote.len() > MAX_NAME && verdict.is_copied() == Some(true))
+    if let Some(remote) =
+        flow.remote_topic(topic).filter(|remote| remote.len() > MAX_NAME && verdict.is_copied() == Some(true))
     {
-        let text = format!(
-            "The remote topic name has {} characters, above the limit of {MAX_NAME}.",
-            remote.len()
-        );
-        rules.add_for_flow(
-            "W-NAME-LEN",
-            flow,
-            at(),
-            text,
-            "Shorten the topic name or the alias.",
-        );
+        let text = format!("The remote topic name has {} characters, above the limit of {MAX_NAME}.", remote.len());
+        rules.add_for_flow("W-NAME-LEN", flow, at(), text, "Shorten the topic name or the alias.");
     }
 }
 
 /// Reports remote topic names that collide with existing topics on the target.
 fn collisions(rules: &mut Rules<'_>, flow: &Flow, topics: &[&str]) {
     let Some(target) = rules.cluster(&flow.name.target) else {
-        return rules.skip(
-            &["W-NAME-COLLIDE"],
-            format!("the topics of {} (pass its log dirs)", flow.name.target),
-        );
+        return rules.skip(&["W-NAME-COLLIDE"], format!("the topics of {} (pass its log dirs)", flow.name.target));
     };
     let mut taken: BTreeMap<String, &str> = BTreeMap::new();
     for topic in target.topics() {
@@ -181,28 +135,17 @@ fn collisions(rules: &mut Rules<'_>, flow: &Flow, topics: &[&str]) {
     }
     let mut reported = 0;
     for topic in topics {
-        let Some(remote) = flow
-            .remote_topic(topic)
-            .filter(|_| flow.topic(topic).is_copied() == Some(true))
-        else {
+        let Some(remote) = flow.remote_topic(topic).filter(|_| flow.topic(topic).is_copied() == Some(true)) else {
             continue;
         };
-        let same = taken
-            .get(&remote.replace('.', "_"))
-            .filter(|other| **other != remote);
+        let same = taken.get(&remote.replace('.', "_")).filter(|other| **other != remote);
         if let Some(other) = same.filter(|_| reported < SHOWN) {
             reported += 1;
             let text = format!(
                 "The remote topic {remote} cannot be created: it collides with {other}, because . \
                  and _ are the same in metric names."
             );
-            rules.add_for_flow(
-                "W-NAME-COLLIDE",
-                flow,
-                Some((*topic).to_owned()),
-                text,
-                "Rename one of the topics.",
-            );
+            rules.add_for_flow("W-NAME-COLLIDE", flow, Some((*topic).to_owned()), text, "Rename one of the topics.");
         }
     }
 }

@@ -47,10 +47,7 @@ pub(crate) fn lagging(facts: &Facts, flow: &Flow) -> Vec<PartitionLag> {
         Some(read_at.0.saturating_sub(first.timestamp.0))
     };
     let mut all = flow_status(facts, flow).partitions;
-    all.retain(|it| {
-        it.behind > Some(USUAL_LAG)
-            && waited_ms(it).is_none_or(|ms| ms > i64::from(USUAL_DELAY_S) * 1000)
-    });
+    all.retain(|it| it.behind > Some(USUAL_LAG) && waited_ms(it).is_none_or(|ms| ms > i64::from(USUAL_DELAY_S) * 1000));
     all
 }
 
@@ -60,9 +57,7 @@ impl FlowRate {
         let mut rate = Self::default();
         for lag in lagging(facts, flow) {
             let of = |growth: &Growth, topic: &String| {
-                growth
-                    .get(&TopicPartition::new(topic.clone(), lag.partition))
-                    .copied()
+                growth.get(&TopicPartition::new(topic.clone(), lag.partition)).copied()
             };
             let copied = lag.remote_topic.as_ref().and_then(|it| of(target, it));
             if let Some((written, copied)) = of(source, &lag.topic).zip(copied) {
@@ -89,51 +84,28 @@ impl FlowRate {
 
     /// Returns the finding with the description `text`.
     pub(crate) fn lint(&self, flow: &Flow, text: String) -> Lint {
-        let tasks = flow
-            .number("tasks.max", 1)
-            .filter(|_| !matches!(flow.origin, ConfigOrigin::Defaults));
-        let tasks = tasks
-            .and_then(|it| u64::try_from(it).ok())
-            .filter(|it| (1..self.partitions).contains(it));
+        let tasks = flow.number("tasks.max", 1).filter(|_| !matches!(flow.origin, ConfigOrigin::Defaults));
+        let tasks = tasks.and_then(|it| u64::try_from(it).ok()).filter(|it| (1..self.partitions).contains(it));
         let (code, next) = match (self.trend(), tasks) {
             (LagTrend::Shrinking, _) => ("I-LAG-SHRINKS", "Wait.".to_owned()),
             (LagTrend::Stalled, _) => (
                 "W-LAG-GROWS",
-                format!(
-                    "Check that the workers run and reach both clusters, then {}.",
-                    Deployment::of(flow).restart()
-                ),
+                format!("Check that the workers run and reach both clusters, then {}.", Deployment::of(flow).restart()),
             ),
             (_, Some(tasks)) => ("W-TASKS", self.more_tasks(flow, tasks)),
-            (_, None) => (
-                "W-LAG-GROWS",
-                "Check the client quotas, the network and the workers' CPU.".to_owned(),
-            ),
+            (_, None) => ("W-LAG-GROWS", "Check the client quotas, the network and the workers' CPU.".to_owned()),
         };
-        Lint {
-            code,
-            flow: Some(flow.name.clone()),
-            place: None,
-            text,
-            next,
-        }
+        Lint { code, flow: Some(flow.name.clone()), place: None, text, next }
     }
 
     /// Proposes enough tasks for twice the source's rate. A partition is copied by one task.
     fn more_tasks(&self, flow: &Flow, tasks: u64) -> String {
-        let needed = self
-            .written_per_min
-            .div_ceil(self.copied_per_min.max(1))
-            .saturating_mul(2 * tasks);
+        let needed = self.written_per_min.div_ceil(self.copied_per_min.max(1)).saturating_mul(2 * tasks);
         let wanted = needed.min(self.partitions);
         let change = match Deployment::of(flow) {
             Deployment::Strimzi => format!("tasksMax: {wanted} in sourceConnector"),
             Deployment::Connect => setting(flow, "tasks.max", wanted),
-            other => format!(
-                "{}, then {}",
-                setting(flow, "tasks.max", wanted),
-                other.restart()
-            ),
+            other => format!("{}, then {}", setting(flow, "tasks.max", wanted), other.restart()),
         };
         format!("With tasks.max={tasks}, lagging partitions share a task. Set {change}.")
     }
@@ -142,10 +114,7 @@ impl FlowRate {
 /// Transaction markers and compacted records take up offsets on the source, but are not copied.
 fn in_source_offsets(facts: &Facts, flow: &Flow, lag: &PartitionLag, copied: u64) -> Option<u64> {
     let history = &partition_syncs(facts, flow, &lag.topic, lag.partition)??.history;
-    let (first, last) = (
-        history.get(history.len().saturating_sub(RECENT_SYNCS))?,
-        history.last()?,
-    );
+    let (first, last) = (history.get(history.len().saturating_sub(RECENT_SYNCS))?, history.last()?);
     copied
         .checked_mul(last.upstream.0.abs_diff(first.upstream.0))?
         .checked_div(last.downstream.0.abs_diff(first.downstream.0))
@@ -158,17 +127,7 @@ mod tests {
     #[test]
     fn nearly_equal_rates_are_steady() {
         use LagTrend::{Growing, Shrinking, Stalled, Steady};
-        let trend = |copied_per_min| {
-            FlowRate {
-                written_per_min: 1000,
-                copied_per_min,
-                ..FlowRate::default()
-            }
-            .trend()
-        };
-        assert_eq!(
-            [0, 949, 950, 1050, 1051].map(trend),
-            [Stalled, Growing, Steady, Steady, Shrinking]
-        );
+        let trend = |copied_per_min| FlowRate { written_per_min: 1000, copied_per_min, ..FlowRate::default() }.trend();
+        assert_eq!([0, 949, 950, 1050, 1051].map(trend), [Stalled, Growing, Steady, Steady, Shrinking]);
     }
 }

@@ -78,13 +78,7 @@ impl<'a> Rules<'a> {
         text: impl Into<String>,
         next: impl Into<String>,
     ) {
-        self.report.lints.push(Lint {
-            code,
-            flow: None,
-            place,
-            text: text.into(),
-            next: next.into(),
-        });
+        self.report.lints.push(Lint { code, flow: None, place, text: text.into(), next: next.into() });
     }
 
     /// Reports a finding about `flow`.
@@ -109,10 +103,7 @@ impl<'a> Rules<'a> {
     pub(super) fn skip(&mut self, codes: &[&'static str], missing: impl Into<String>) {
         let missing = missing.into();
         for code in codes {
-            self.report.silent.insert(SkippedLint {
-                code,
-                missing: missing.clone(),
-            });
+            self.report.silent.insert(SkippedLint { code, missing: missing.clone() });
         }
     }
 
@@ -130,11 +121,7 @@ impl<'a> Rules<'a> {
 
 /// Applies every rule.
 pub fn lint(facts: &Facts, flows: &[Flow]) -> LintReport {
-    let mut rules = Rules {
-        facts,
-        flows,
-        report: LintReport::default(),
-    };
+    let mut rules = Rules { facts, flows, report: LintReport::default() };
     keys::apply(&mut rules);
     config::apply(&mut rules);
     connectors::apply(&mut rules);
@@ -144,8 +131,8 @@ pub fn lint(facts: &Facts, flows: &[Flow]) -> LintReport {
     foreign::apply(&mut rules);
     live::apply(&mut rules);
     let mut report = rules.report;
-    report.lints.order_by(|a, b| {
-        (a.severity(), a.code, &a.flow, &a.place).cmp(&(b.severity(), b.code, &b.flow, &b.place))
-    });
+    report
+        .lints
+        .order_by(|a, b| (a.severity(), a.code, &a.flow, &a.place).cmp(&(b.severity(), b.code, &b.flow, &b.place)));
     report
 }

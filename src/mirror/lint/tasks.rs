@@ -26,10 +26,7 @@ pub(super) fn failed(rules: &mut Rules<'_>, flow: &Flow, tasks: &[StatusFact]) {
                 format!("{} task {task}", status.connector),
                 format!("The task failed, and none of its partitions is being copied: {cause}"),
             ),
-            None => (
-                status.connector.clone(),
-                format!("The connector failed: {cause}"),
-            ),
+            None => (status.connector.clone(), format!("The connector failed: {cause}")),
         };
         let next = match oversized_record(cause) {
             Some(bytes) => {
@@ -78,9 +75,9 @@ pub(super) fn request_sizes(rules: &mut Rules<'_>, flow: &Flow) {
 fn request_size(rules: &Rules<'_>, flow: &Flow) -> i64 {
     // A dedicated MirrorMaker 2 passes the keys of a cluster to its worker too, but not those of a flow.
     let of_worker = match (Deployment::of(flow), &rules.facts.properties) {
-        (Deployment::Dedicated, Some(file)) => file
-            .get(&format!("{}.producer.max.request.size", flow.name.target))
-            .map(|property| property.value.trim()),
+        (Deployment::Dedicated, Some(file)) => {
+            file.get(&format!("{}.producer.max.request.size", flow.name.target)).map(|property| property.value.trim())
+        }
         (Deployment::Dedicated, None) => flow.value(OF_TARGET),
         _ => None,
     };
@@ -95,8 +92,7 @@ fn large_topics<'a>(rules: &Rules<'a>, flow: &Flow) -> Vec<(&'a str, i64)> {
     };
     let topics = source.topics().into_iter().filter_map(|topic| {
         let size = source.topic_config(topic, "max.message.bytes")?;
-        let is_copied =
-            InternalTopic::of(topic).is_none() && flow.topic(topic).is_copied() == Some(true);
+        let is_copied = InternalTopic::of(topic).is_none() && flow.topic(topic).is_copied() == Some(true);
         Some((topic, size.parse().ok().filter(|_| is_copied)?))
     });
     topics.collect()

@@ -34,10 +34,7 @@ pub struct History {
 
 /// Returns the startups that failed before `present` since the broker was last up, oldest first.
 pub(super) fn failed_before(boots: &Boots, present: &Boot) -> Vec<Attempt> {
-    let before = boots
-        .all()
-        .iter()
-        .take_while(|boot| !std::ptr::eq(*boot, present));
+    let before = boots.all().iter().take_while(|boot| !std::ptr::eq(*boot, present));
     failed_of(before)
 }
 
@@ -45,10 +42,7 @@ impl History {
     /// Adds the limits of a stopped broker's `unit` to its failed startups.
     pub(crate) fn of_stopped(failed: Vec<Attempt>, unit: Option<&str>) -> Self {
         let supervision = supervision_by(Path::new("/"), unit);
-        Self {
-            failed,
-            supervision,
-        }
+        Self { failed, supervision }
     }
 
     /// Reads the history of a `unit` whose broker is down. `root` is `/`, except in tests.
@@ -61,10 +55,7 @@ impl History {
             ));
             Boots::default()
         });
-        Self {
-            failed: failed_of(boots.all().iter()),
-            supervision,
-        }
+        Self { failed: failed_of(boots.all().iter()), supervision }
     }
 }
 

@@ -49,12 +49,7 @@ impl StartupChanges {
                 )));
             }
         }
-        notices.extend(
-            report
-                .sources
-                .iter()
-                .filter_map(|source| self.source_notice(source)),
-        );
+        notices.extend(report.sources.iter().filter_map(|source| self.source_notice(source)));
         notices
     }
 
@@ -68,16 +63,14 @@ impl StartupChanges {
             BootSource::Metrics => return None,
         };
         match &source.trouble {
-            Some(why) => self.impaired_sources.insert(subject).then(|| {
-                Notice::Warning(format!(
-                    "Startup progress from {subject} may be incomplete: {why}."
-                ))
-            }),
-            None => self.impaired_sources.remove(subject).then(|| {
-                Notice::Info(format!(
-                    "Startup progress from {subject} is available again."
-                ))
-            }),
+            Some(why) => self
+                .impaired_sources
+                .insert(subject)
+                .then(|| Notice::Warning(format!("Startup progress from {subject} may be incomplete: {why}."))),
+            None => self
+                .impaired_sources
+                .remove(subject)
+                .then(|| Notice::Info(format!("Startup progress from {subject} is available again."))),
         }
     }
 }
@@ -86,9 +79,7 @@ fn phase_text(phase: BootPhase) -> Option<&'static str> {
     Some(match phase {
         BootPhase::Starting => "Kafka is starting and has not loaded any partition yet.",
         BootPhase::Loading => "Kafka is loading its partitions.",
-        BootPhase::CatchingUp => {
-            "Kafka has loaded its partitions and is catching up with the cluster metadata."
-        }
+        BootPhase::CatchingUp => "Kafka has loaded its partitions and is catching up with the cluster metadata.",
         BootPhase::Opening => "The controller has unfenced the broker.",
         BootPhase::Ended => return None,
     })
@@ -147,12 +138,7 @@ mod tests {
             refused: 0,
             catch_up: None,
             first_pass: None,
-            sources: vec![SourceReport {
-                source,
-                at: None,
-                trouble: problem.map(str::to_owned),
-                turned: 0,
-            }],
+            sources: vec![SourceReport { source, at: None, trouble: problem.map(str::to_owned), turned: 0 }],
             end: None,
             kernel_kill: None,
         }
@@ -163,23 +149,12 @@ mod tests {
         let mut changes = StartupChanges::default();
         let mut poll = |phase, problem| changes.notices(&report(phase, BootSource::Log, problem));
         let first = poll(BootPhase::Loading, None);
-        assert!(
-            matches!(&first[..], [Notice::Info(_), Notice::Info(dir)] if dir.contains("3 partitions in /d"))
-        );
+        assert!(matches!(&first[..], [Notice::Info(_), Notice::Info(dir)] if dir.contains("3 partitions in /d")));
         assert_eq!(poll(BootPhase::Loading, None), []);
-        assert!(matches!(
-            poll(BootPhase::Loading, Some("1 MiB skipped"))[..],
-            [Notice::Warning(_)]
-        ));
+        assert!(matches!(poll(BootPhase::Loading, Some("1 MiB skipped"))[..], [Notice::Warning(_)]));
         assert_eq!(poll(BootPhase::Loading, Some("2 MiB skipped")), []);
-        assert!(matches!(
-            poll(BootPhase::Loading, None)[..],
-            [Notice::Info(_)]
-        ));
-        assert!(matches!(
-            poll(BootPhase::CatchingUp, None)[..],
-            [Notice::Info(_)]
-        ));
+        assert!(matches!(poll(BootPhase::Loading, None)[..], [Notice::Info(_)]));
+        assert!(matches!(poll(BootPhase::CatchingUp, None)[..], [Notice::Info(_)]));
     }
 
     #[test]
@@ -190,11 +165,7 @@ mod tests {
 
     #[test]
     fn the_metrics_url_is_not_logged() {
-        let failed = report(
-            BootPhase::Starting,
-            BootSource::Metrics,
-            Some("http://me:secret@host:1/ failed"),
-        );
+        let failed = report(BootPhase::Starting, BootSource::Metrics, Some("http://me:secret@host:1/ failed"));
         let notices = StartupChanges::default().notices(&failed);
         assert!(matches!(&notices[..], [Notice::Info(text)] if !text.contains("secret")));
     }

@@ -36,11 +36,7 @@ mod tests {
     use super::*;
 
     fn end(other: (u64, f64), waited: f64) -> Option<i64> {
-        last_end_ms(&[(12_000, 1.0), other].map(|(left_ms, busy)| DirShare {
-            left_ms,
-            busy,
-            waited,
-        }))
+        last_end_ms(&[(12_000, 1.0), other].map(|(left_ms, busy)| DirShare { left_ms, busy, waited }))
     }
 
     #[test]

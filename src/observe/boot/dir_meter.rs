@@ -96,10 +96,7 @@ impl DirMeter {
     }
 
     pub(super) fn finish(&mut self, done: &DoneLog) {
-        let at = self
-            .by_name
-            .get(&done.name)
-            .or_else(|| self.by_name.get(&done.partition));
+        let at = self.by_name.get(&done.name).or_else(|| self.by_name.get(&done.partition));
         let Some(at) = at.copied() else { return };
         let Some(is_done) = self.is_done.get_mut(at) else {
             return;
@@ -156,27 +153,15 @@ impl DirMeter {
     /// read.
     ///
     /// Only the sum is reliable: threads are matched to partitions by their order, which may be wrong.
-    pub(super) fn place(
-        &mut self,
-        boot: &Boot,
-        reads: Option<&(Vec<ThreadReads>, Vec<ThreadReads>)>,
-    ) {
+    pub(super) fn place(&mut self, boot: &Boot, reads: Option<&(Vec<ThreadReads>, Vec<ThreadReads>)>) {
         let mut in_work: u64 = 0;
         if let Some((before, after)) = reads {
             self.learn(before, after);
             let (logged, current) = self.logged();
             let all = over(sum(after), self.ratio).clamp(logged, logged + current) - logged;
             let within = self.spread(after, all);
-            for (name, work) in boot
-                .working
-                .iter()
-                .filter(|(_, work)| work.dir == self.path)
-            {
-                let Some((at, log)) = self
-                    .by_name
-                    .get(name)
-                    .and_then(|at| Some((*at, self.logs.get(*at)?)))
-                else {
+            for (name, work) in boot.working.iter().filter(|(_, work)| work.dir == self.path) {
+                let Some((at, log)) = self.by_name.get(name).and_then(|at| Some((*at, self.logs.get(*at)?))) else {
                     continue;
                 };
                 let within = within.get(work.lane).copied().unwrap_or(0);
@@ -187,30 +172,20 @@ impl DirMeter {
             }
         } else {
             // Count whole segments only: the earlier estimates for each thread do not add up.
-            for (name, work) in boot
-                .working
-                .iter()
-                .filter(|(_, work)| work.dir == self.path)
-            {
+            for (name, work) in boot.working.iter().filter(|(_, work)| work.dir == self.path) {
                 let log = self.by_name.get(name).and_then(|at| self.logs.get(*at));
                 in_work += log.map_or(0, |log| log.before(work.base_offset));
             }
         }
         let total = self.progress.bytes_total;
-        let done = if boot.phase > BootPhase::Loading {
-            total
-        } else {
-            (self.done_bytes + in_work).min(total)
-        };
+        let done = if boot.phase > BootPhase::Loading { total } else { (self.done_bytes + in_work).min(total) };
         self.bytes_done = self.bytes_done.max(done);
     }
 
     /// Returns the bytes read according to the server log, and the bytes of the segments in progress.
     fn logged(&self) -> (u64, u64) {
         let lanes = self.lanes.iter();
-        lanes.fold((0, 0), |(logged, current), lane| {
-            (logged + lane.logged, current + lane.current)
-        })
+        lanes.fold((0, 0), |(logged, current), lane| (logged + lane.logged, current + lane.current))
     }
 
     /// Distributes `all`, the bytes read of the segments in progress, among the threads by their counters.
@@ -243,12 +218,9 @@ impl DirMeter {
     /// in progress.
     fn learn(&mut self, before: &[ThreadReads], after: &[ThreadReads]) {
         let (logged, current) = self.logged();
-        let waits_silently = (self.logs.iter().zip(&self.is_done))
-            .any(|(log, is_done)| !is_done && log.silent() > 0);
+        let waits_silently = (self.logs.iter().zip(&self.is_done)).any(|(log, is_done)| !is_done && log.silent() > 0);
         if logged + current >= MEASURABLE && !waits_silently {
-            self.ratio = self
-                .ratio
-                .max(as_float(sum(before)) / as_float(logged + current));
+            self.ratio = self.ratio.max(as_float(sum(before)) / as_float(logged + current));
         }
         if logged >= MEASURABLE {
             self.ratio = self.ratio.min(as_float(sum(after)) / as_float(logged));
@@ -265,19 +237,16 @@ impl DirMeter {
     }
 
     pub(super) fn cost_left(&self) -> f64 {
-        self.unfinished()
-            .map(|(log, bytes)| as_float(bytes) * cost_factor(log))
-            .sum()
+        self.unfinished().map(|(log, bytes)| as_float(bytes) * cost_factor(log)).sum()
     }
 
     /// Returns the unfinished partitions with their remaining bytes.
     fn unfinished(&self) -> impl Iterator<Item = (&LogBytes, u64)> {
         let logs = self.logs.iter().enumerate().zip(&self.is_done);
-        logs.filter(|(_, is_done)| !**is_done)
-            .map(|((at, log), _)| {
-                let done = self.in_progress.get(&at).copied().unwrap_or(0);
-                (log, log.bytes().saturating_sub(done))
-            })
+        logs.filter(|(_, is_done)| !**is_done).map(|((at, log), _)| {
+            let done = self.in_progress.get(&at).copied().unwrap_or(0);
+            (log, log.bytes().saturating_sub(done))
+        })
     }
 
     /// Returns the minimum number of threads that the server log implies.
@@ -313,9 +282,7 @@ impl DirMeter {
             cpu_ms: threads.and_then(|all| all.iter().map(|thread| thread.cpu_ms).sum()),
             waited_ms: threads.map_or(0, |all| all.iter().map(|thread| thread.waited_ms).sum()),
         });
-        let costs = self
-            .unfinished()
-            .map(|(log, bytes)| as_float(bytes) * cost_factor(log));
+        let costs = self.unfinished().map(|(log, bytes)| as_float(bytes) * cost_factor(log));
         let largest = costs.fold(0.0, f64::max);
         let left = RemainingWork {
             bytes: self.progress.bytes_total.saturating_sub(self.bytes_done),
@@ -336,9 +303,7 @@ impl DirMeter {
 fn cost_factor(log: &LogBytes) -> f64 {
     let bytes = as_float(log.bytes().max(1));
     // Kafka reads 17 extra bytes per batch.
-    let batches = log
-        .reads_per_byte
-        .map_or(1.0 / BATCH_COST, |ratio| (ratio - 1.0) / 17.0);
+    let batches = log.reads_per_byte.map_or(1.0 / BATCH_COST, |ratio| (ratio - 1.0) / 17.0);
     (1.0 + BATCH_COST * batches) * as_float(log.work().max(1)) / bytes
 }
 
@@ -361,11 +326,7 @@ fn over(reads: u64, ratio: f64) -> u64 {
     scaled(reads, 1.0 / ratio)
 }
 
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "a product of two positive numbers"
-)]
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a product of two positive numbers")]
 fn scaled(reads: u64, ratio: f64) -> u64 {
     (as_float(reads) * ratio).round() as u64
 }

@@ -102,19 +102,13 @@ impl Estimator {
     /// Adds a sample. Samples that are too close together replace each other.
     pub(super) fn add_sample(&mut self, sample: Sample) {
         // If the clock was set back, shift the older samples so that the intervals stay correct.
-        let set_back = self
-            .samples
-            .back()
-            .map_or(0, |last| last.at_ms - sample.at_ms);
+        let set_back = self.samples.back().map_or(0, |last| last.at_ms - sample.at_ms);
         if set_back > 0 {
             for older in &mut self.samples {
                 older.at_ms -= set_back;
             }
         }
-        let elapsed = self
-            .samples
-            .front()
-            .map_or(0, |first| sample.at_ms - first.at_ms);
+        let elapsed = self.samples.front().map_or(0, |first| sample.at_ms - first.at_ms);
         let step = (elapsed / i64::try_from(MAX_SAMPLES).unwrap_or(i64::MAX)).max(150);
         if let Some(before) = self.samples.iter().rev().nth(1)
             && sample.at_ms - before.at_ms < step
@@ -124,11 +118,7 @@ impl Estimator {
         }
         self.samples.push_back(sample);
         let kept = (elapsed / 3).max(WINDOW_MS);
-        while self
-            .samples
-            .get(1)
-            .is_some_and(|second| sample.at_ms - second.at_ms > kept)
-        {
+        while self.samples.get(1).is_some_and(|second| sample.at_ms - second.at_ms > kept) {
             self.samples.pop_front();
         }
     }
@@ -153,11 +143,7 @@ impl Estimator {
     /// Estimates the time for `left`, or returns `None` until a speed is known.
     pub(super) fn left(&self, left: &RemainingWork) -> Option<TimeEstimate> {
         if left.bytes == 0 && left.logs == 0 {
-            return Some(TimeEstimate {
-                least_ms: 0,
-                likely_ms: 0,
-                most_ms: 0,
-            });
+            return Some(TimeEstimate { least_ms: 0, likely_ms: 0, most_ms: 0 });
         }
         let (first, last) = (self.samples.front()?, self.samples.back()?);
         let all = self.speed_for(first, last, left)?;
@@ -173,11 +159,8 @@ impl Estimator {
             })
             .collect();
         times.push(likely);
-        let (best, worst) = times
-            .iter()
-            .fold((likely * 0.9, likely * 1.1), |(best, worst), time| {
-                (best.min(*time), worst.max(*time))
-            });
+        let (best, worst) =
+            times.iter().fold((likely * 0.9, likely * 1.1), |(best, worst), time| (best.min(*time), worst.max(*time)));
         // If the JIT compiler gets no CPU time, the current speed never improves.
         let warm = ahead(last.all_cost, left.all_cost) / boost(last.all_cost);
         Some(TimeEstimate {
@@ -191,9 +174,7 @@ impl Estimator {
     pub(super) fn is_cpu_bound(&self, threads: usize) -> bool {
         let first = self.samples.iter().find(|first| first.cpu_ms.is_some());
         let last = self.samples.back().filter(|last| last.cpu_ms.is_some());
-        let speed = first
-            .zip(last)
-            .and_then(|(first, last)| self.speed(first, last, threads));
+        let speed = first.zip(last).and_then(|(first, last)| self.speed(first, last, threads));
         speed.is_some_and(|speed| speed.bytes.is_finite() && speed.on_processor >= 1.0)
     }
 
@@ -202,10 +183,7 @@ impl Estimator {
         let (first, last) = (self.samples.front()?, self.samples.back()?);
         let until = |sample: &Sample| as_float(sample.at_ms.abs_diff(first.at_ms));
         let ended = match left.likely_ms {
-            0 => self
-                .samples
-                .iter()
-                .find(|sample| sample.bytes == last.bytes)?,
+            0 => self.samples.iter().find(|sample| sample.bytes == last.bytes)?,
             _ => last,
         };
         let waited = as_float(last.waited_ms.saturating_sub(first.waited_ms));
@@ -225,9 +203,7 @@ impl Estimator {
     fn log_ms(&self) -> f64 {
         let mut times: Vec<u64> = self.times.iter().copied().collect();
         times.sort_unstable();
-        times
-            .get(times.len() / 2)
-            .map_or(LOG_MS, |ms| as_float(*ms))
+        times.get(times.len() / 2).map_or(LOG_MS, |ms| as_float(*ms))
     }
 
     /// Returns the speed between two samples, or `None` if only nearly empty partitions were read and large ones
@@ -253,11 +229,7 @@ impl Estimator {
         let cost = last.cost - first.cost;
         if bytes == 0 || cost <= 0.0 {
             // Only partitions with nothing to read were finished.
-            return (logs > 0.0).then_some(Speed {
-                cost: f64::INFINITY,
-                bytes: f64::INFINITY,
-                on_processor: 1.0,
-            });
+            return (logs > 0.0).then_some(Speed { cost: f64::INFINITY, bytes: f64::INFINITY, on_processor: 1.0 });
         }
         let share = match (first.cpu_ms, last.cpu_ms) {
             (Some(first), Some(last)) => as_float(last.saturating_sub(first)) / all,
@@ -279,11 +251,7 @@ impl Estimator {
         };
         let threads = as_float(left.threads.max(1) as u64);
         let together = mixed(left.cost, as_float(left.bytes)) + as_float(left.logs) * self.log_ms();
-        let share = if left.cost > 0.0 {
-            left.largest / left.cost
-        } else {
-            0.0
-        };
+        let share = if left.cost > 0.0 { left.largest / left.cost } else { 0.0 };
         let alone = mixed(left.largest, as_float(left.bytes) * share);
         (together / threads).max(alone)
     }
@@ -308,10 +276,7 @@ fn ahead(done: f64, left: f64) -> f64 {
     mean_boost(done, done + left)
 }
 
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "a time in ms; what does not fit is the largest there is"
-)]
+#[expect(clippy::cast_possible_truncation, reason = "a time in ms; what does not fit is the largest there is")]
 pub(super) fn whole_ms(ms: f64) -> i64 {
     ms.min(1e15) as i64
 }
@@ -382,46 +347,24 @@ mod tests {
             });
             pace.add_load_time(10);
         }
-        let span = pace
-            .left(&RemainingWork {
-                logs: 1000,
-                ..left(10.0)
-            })
-            .unwrap();
+        let span = pace.left(&RemainingWork { logs: 1000, ..left(10.0) }).unwrap();
         assert!((9_000..=12_000).contains(&span.likely_ms), "{span:?}");
-        assert_eq!(
-            pace.left(&left(1000.0 * MB)),
-            None,
-            "empty partitions do not predict a large one"
-        );
+        assert_eq!(pace.left(&left(1000.0 * MB)), None, "empty partitions do not predict a large one");
     }
 
     #[test]
     fn the_largest_log_is_a_floor_for_any_number_of_threads() {
         let (pace, _) = fed(1000.0, 8_000.0);
-        let many = RemainingWork {
-            threads: 8,
-            largest: 4_000.0 * MB,
-            ..left(4_000.0 * MB)
-        };
-        let one = RemainingWork {
-            threads: 8,
-            ..left(4_000.0 * MB)
-        };
+        let many = RemainingWork { threads: 8, largest: 4_000.0 * MB, ..left(4_000.0 * MB) };
+        let one = RemainingWork { threads: 8, ..left(4_000.0 * MB) };
         let of = |left: &RemainingWork| pace.left(left).unwrap().likely_ms;
         assert!(of(&many) > of(&one) * 6);
     }
 
     #[test]
     fn no_work_takes_no_time_and_no_samples_give_no_estimate() {
-        let none = RemainingWork {
-            logs: 0,
-            ..left(0.0)
-        };
-        assert_eq!(
-            Estimator::default().left(&none).map(|span| span.most_ms),
-            Some(0)
-        );
+        let none = RemainingWork { logs: 0, ..left(0.0) };
+        assert_eq!(Estimator::default().left(&none).map(|span| span.most_ms), Some(0));
         assert_eq!(Estimator::default().left(&left(1.0)), None);
     }
 

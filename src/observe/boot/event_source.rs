@@ -96,9 +96,7 @@ impl EventSource {
     /// previous result.
     pub(super) fn growth(&self, before: LogGrowth, now: Timestamp) -> LogGrowth {
         match self {
-            Self::Log(log) if before != LogGrowth::BrokerGone && log.is_over(now.0) => {
-                LogGrowth::Ended
-            }
+            Self::Log(log) if before != LogGrowth::BrokerGone && log.is_over(now.0) => LogGrowth::Ended,
             _ if before == LogGrowth::BrokerGone => LogGrowth::BrokerGone,
             _ => LogGrowth::Possible,
         }
@@ -134,12 +132,7 @@ impl EventSource {
 
     /// Reports the health of the server log, and of the inference if it replaces the log. `log_at` is the time of the
     /// log's last new data. `is_unseen` means that no process is known for the log.
-    pub(super) fn reports(
-        &self,
-        log_at: Option<Timestamp>,
-        is_unseen: bool,
-        now: Timestamp,
-    ) -> Vec<SourceReport> {
+    pub(super) fn reports(&self, log_at: Option<Timestamp>, is_unseen: bool, now: Timestamp) -> Vec<SourceReport> {
         match self {
             Self::Log(log) => vec![SourceReport {
                 source: BootSource::Log,
@@ -148,12 +141,7 @@ impl EventSource {
                 turned: log.turned(),
             }],
             Self::Signs(signs) => {
-                let of = |source, at, trouble| SourceReport {
-                    source,
-                    at,
-                    trouble,
-                    turned: 0,
-                };
+                let of = |source, at, trouble| SourceReport { source, at, trouble, turned: 0 };
                 vec![
                     of(BootSource::Log, None, Some(signs.no_log().to_owned())),
                     of(BootSource::Files, signs.at(), None),
@@ -173,9 +161,7 @@ fn trouble(log: &LogSource, is_unseen: bool, now: Timestamp) -> Option<String> {
     match log.cut_lines() {
         0 => {}
         1 => clauses.push("1 line was too long or malformed, and was only partly read".to_owned()),
-        lines => clauses.push(format!(
-            "{lines} lines were too long or malformed, and were only partly read"
-        )),
+        lines => clauses.push(format!("{lines} lines were too long or malformed, and were only partly read")),
     }
     if log.is_gone() {
         clauses.push("the log file was removed and has not been recreated".to_owned());

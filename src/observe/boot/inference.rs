@@ -67,12 +67,7 @@ enum Step {
 impl InferredBoot {
     /// Creates a tracker that has not polled yet.
     pub fn new(sources: InferenceSources) -> Self {
-        let InferenceSources {
-            life,
-            dirs,
-            ports,
-            no_log,
-        } = sources;
+        let InferenceSources { life, dirs, ports, no_log } = sources;
         let began_ms = life.began_ms(Path::new("/proc")).unwrap_or(0);
         Self {
             process: life,
@@ -104,10 +99,7 @@ impl InferredBoot {
     pub(super) fn poll(&mut self, boots: &mut Boots, threads: usize, now: Timestamp) {
         let mut events = Vec::new();
         if self.step == Step::Unseen {
-            boots.take(TimedEvent {
-                time: LineTime(self.began_ms),
-                event: BootEvent::ProcessStarted,
-            });
+            boots.take(TimedEvent { time: LineTime(self.began_ms), event: BootEvent::ProcessStarted });
             self.step = Step::Starting;
         }
         match self.step {
@@ -170,10 +162,7 @@ impl InferredBoot {
     fn end_load(&mut self, now: Timestamp, events: &mut Vec<BootEvent>) {
         self.step = Step::Loaded;
         let took = now.0.saturating_sub(self.loading_since.0);
-        events.push(BootEvent::LogsLoaded {
-            logs: self.logs.all() as u64,
-            took_ms: took.max(0).unsigned_abs(),
-        });
+        events.push(BootEvent::LogsLoaded { logs: self.logs.all() as u64, took_ms: took.max(0).unsigned_abs() });
     }
 
     /// Returns the segments opened since the last poll; `None` if the descriptors are not readable.
@@ -191,12 +180,10 @@ impl InferredBoot {
     /// startup.
     fn is_open(&self, sees_sockets: bool) -> bool {
         let sockets = listening(Path::new("/proc"), self.process.pid, &self.ports);
-        sockets.iter().any(|inode| {
-            if sees_sockets {
-                self.open.has_socket(*inode)
-            } else {
-                !self.others.contains(inode)
-            }
-        })
+        sockets.iter().any(
+            |inode| {
+                if sees_sockets { self.open.has_socket(*inode) } else { !self.others.contains(inode) }
+            },
+        )
     }
 }

@@ -75,10 +75,7 @@ impl InferredPartitions {
         let mut by_name: HashMap<String, Vec<usize>> = HashMap::new();
         for (at, dir) in dirs.iter_mut().enumerate() {
             for log in std::mem::take(&mut dir.logs) {
-                by_name
-                    .entry(log.name.clone())
-                    .or_default()
-                    .push(logs.len());
+                by_name.entry(log.name.clone()).or_default().push(logs.len());
                 logs.push(InferredPartition {
                     dir: at,
                     here: dir.here.join(&log.name),
@@ -90,15 +87,7 @@ impl InferredPartitions {
                 });
             }
         }
-        Self {
-            done: vec![0; dirs.len()],
-            dirs,
-            totals,
-            logs,
-            by_name,
-            began_s,
-            begun: 0,
-        }
+        Self { done: vec![0; dirs.len()], dirs, totals, logs, by_name, began_s, begun: 0 }
     }
 
     pub(super) fn all(&self) -> usize {
@@ -108,9 +97,7 @@ impl InferredPartitions {
     /// Returns the number of unfinished partitions.
     pub(super) fn left(&self) -> usize {
         let done = self.done.iter().sum::<u64>();
-        self.logs
-            .len()
-            .saturating_sub(usize::try_from(done).unwrap_or(usize::MAX))
+        self.logs.len().saturating_sub(usize::try_from(done).unwrap_or(usize::MAX))
     }
 
     /// Emits the events that announce the log dirs.
@@ -121,14 +108,8 @@ impl InferredPartitions {
             let dir_path = dir.path.clone();
             events.push(match (logs, dir.is_clean) {
                 (0, _) => BootEvent::DirEmpty { dir: dir_path },
-                (logs, true) => BootEvent::DirClean {
-                    dir: dir_path,
-                    logs,
-                },
-                (logs, false) => BootEvent::DirUnclean {
-                    dir: dir_path,
-                    logs,
-                },
+                (logs, true) => BootEvent::DirClean { dir: dir_path, logs },
+                (logs, false) => BootEvent::DirUnclean { dir: dir_path, logs },
             });
         }
     }
@@ -184,10 +165,7 @@ impl InferredPartitions {
                 log.emit_segments(before, events);
             }
             let is_read = log.segments_done == log.log.segments.len();
-            let has_begun = in_work
-                || log.opened
-                || log.segments_done > 0
-                || (opened.is_none() && log.is_scanned());
+            let has_begun = in_work || log.opened || log.segments_done > 0 || (opened.is_none() && log.is_scanned());
             match (in_work, has_begun, is_read) {
                 (true, _, true) => self.finish(at, events),
                 (false, true, _) => begun.push(at),
@@ -277,12 +255,7 @@ impl InferredPartition {
         let is_settled = now.0 - changed.0 * 1000 > SETTLED_MS;
         self.changed = is_settled.then_some(changed);
         if let Some(newest) = self.newest_snapshot(began_s) {
-            let next = self
-                .log
-                .segments
-                .iter()
-                .skip(1)
-                .map(|next| Some(next.base_offset));
+            let next = self.log.segments.iter().skip(1).map(|next| Some(next.base_offset));
             let ends = next.chain([None]).zip(&self.log.segments);
             let is_done = |(end, segment): &(Option<Offset>, &super::log_bytes::SegmentBytes)| {
                 end.map_or(newest > segment.base_offset, |end| newest >= end)
@@ -296,18 +269,12 @@ impl InferredPartition {
     fn newest_snapshot(&self, began_s: i64) -> Option<Offset> {
         let first = self.log.segments.first()?.base_offset;
         let entries = fs::read_dir(&self.here).ok()?.flatten();
-        let written =
-            entries.filter_map(
-                |entry| match PartitionFile::parse(entry.file_name().to_str()?) {
-                    PartitionFile::Segment {
-                        offset,
-                        kind: FileKind::Snapshot,
-                    } if offset > first => {
-                        (entry.metadata().ok()?.mtime() >= began_s).then_some(offset)
-                    }
-                    _ => None,
-                },
-            );
+        let written = entries.filter_map(|entry| match PartitionFile::parse(entry.file_name().to_str()?) {
+            PartitionFile::Segment { offset, kind: FileKind::Snapshot } if offset > first => {
+                (entry.metadata().ok()?.mtime() >= began_s).then_some(offset)
+            }
+            _ => None,
+        });
         written.max()
     }
 
@@ -328,10 +295,7 @@ impl InferredPartition {
     fn emit_segments(&self, before: usize, events: &mut Vec<BootEvent>) {
         let segments = self.log.segments.get(before + 1..).unwrap_or_default();
         for next in segments.iter().take(self.segments_done - before) {
-            events.push(BootEvent::SnapshotWritten {
-                log: self.log.name.clone(),
-                offset: next.base_offset,
-            });
+            events.push(BootEvent::SnapshotWritten { log: self.log.name.clone(), offset: next.base_offset });
         }
     }
 }
@@ -360,21 +324,13 @@ mod tests {
                     name: (*name).to_owned(),
                     segments: segments
                         .iter()
-                        .map(|(base, bytes)| SegmentBytes {
-                            base_offset: Offset(*base),
-                            bytes: *bytes,
-                            passes: 1,
-                        })
+                        .map(|(base, bytes)| SegmentBytes { base_offset: Offset(*base), bytes: *bytes, passes: 1 })
                         .collect(),
                     reads_per_byte: None,
                 }
             });
-            let dir = LoadedDir {
-                path: "/d".to_owned(),
-                here: tmp.path().to_owned(),
-                is_clean: false,
-                logs: logs.collect(),
-            };
+            let dir =
+                LoadedDir { path: "/d".to_owned(), here: tmp.path().to_owned(), is_clean: false, logs: logs.collect() };
             let began = fs::metadata(tmp.path()).unwrap().modified().unwrap();
             let since = began.duration_since(SystemTime::UNIX_EPOCH).unwrap();
             let signs = InferredPartitions::new(vec![dir], i64::try_from(since.as_secs()).unwrap());
@@ -388,8 +344,7 @@ mod tests {
 
         /// Returns the events of one poll, each as a label and a number.
         fn look(&mut self, opened: Option<&[&str]>, threads: usize) -> Vec<String> {
-            let opened: Option<Vec<PathBuf>> =
-                opened.map(|names| names.iter().map(PathBuf::from).collect());
+            let opened: Option<Vec<PathBuf>> = opened.map(|names| names.iter().map(PathBuf::from).collect());
             let mut events = Vec::new();
             let signs = &mut self.signs;
             signs.poll(opened.as_deref(), threads, Timestamp(0), &mut events);
@@ -413,9 +368,7 @@ mod tests {
         let old = "a-0/00000000000000000009.snapshot";
         dir.write(old, 1);
         let before = dir.began - std::time::Duration::from_mins(1);
-        let file = fs::File::options()
-            .write(true)
-            .open(dir.tmp.path().join(old));
+        let file = fs::File::options().write(true).open(dir.tmp.path().join(old));
         file.unwrap().set_modified(before).unwrap();
         assert!(dir.look(None, 1).is_empty());
         fs::remove_file(dir.tmp.path().join(old)).unwrap();
@@ -445,13 +398,7 @@ mod tests {
         // A thread recovers one partition at a time, so the other is done although it wrote no snapshot.
         let c = "/d/c-0/00000000000000000000.log";
         assert_eq!(dir.look(Some(&[c]), 1), ["c-0 of 1", "a-0 done 2"]);
-        assert!(
-            dir.signs
-                .has_one_of(&[PathBuf::from("/elsewhere/c-0/1.log")])
-        );
-        assert!(
-            !dir.signs
-                .has_one_of(&[PathBuf::from("/d/__cluster_metadata-0/1.log")])
-        );
+        assert!(dir.signs.has_one_of(&[PathBuf::from("/elsewhere/c-0/1.log")]));
+        assert!(!dir.signs.has_one_of(&[PathBuf::from("/d/__cluster_metadata-0/1.log")]));
     }
 }

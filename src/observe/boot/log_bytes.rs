@@ -61,10 +61,7 @@ impl LogBytes {
     /// Returns the size of the segment at `base_offset`, or 0 if there is none.
     pub fn segment(&self, base_offset: Offset) -> u64 {
         let at = |segment: &&SegmentBytes| segment.base_offset == base_offset;
-        self.segments
-            .iter()
-            .find(at)
-            .map_or(0, |segment| segment.bytes)
+        self.segments.iter().find(at).map_or(0, |segment| segment.bytes)
     }
 }
 
@@ -87,10 +84,7 @@ pub fn reads_per_byte(bytes: u64, records: u64, index_entries: u64) -> Option<f6
     Some(1.0 + HEADER / batch.max(BATCH_OVERHEAD))
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "a ratio; 53 bits are more than enough"
-)]
+#[expect(clippy::cast_precision_loss, reason = "a ratio; 53 bits are more than enough")]
 pub(super) fn as_float(number: u64) -> f64 {
     number as f64
 }
@@ -105,11 +99,7 @@ mod tests {
         let of = |batch: u64, records_in_batch: u64| {
             let bytes = 1_000_000_000;
             let batches = bytes / batch;
-            let entries = if batch > 4096 {
-                batches
-            } else {
-                bytes / (4096 + batch)
-            };
+            let entries = if batch > 4096 { batches } else { bytes / (4096 + batch) };
             reads_per_byte(bytes, batches * records_in_batch, entries).unwrap()
         };
         assert!((of(16_000, 15) - 1.001).abs() < 0.0005);
@@ -125,22 +115,11 @@ mod tests {
             dir: "/d".to_owned(),
             name: "a-0".to_owned(),
             segments: [(0, 10, 1), (5, 20, 2)]
-                .map(|(base, bytes, passes)| SegmentBytes {
-                    base_offset: Offset(base),
-                    bytes,
-                    passes,
-                })
+                .map(|(base, bytes, passes)| SegmentBytes { base_offset: Offset(base), bytes, passes })
                 .to_vec(),
             reads_per_byte: None,
         };
         assert_eq!((log.bytes(), log.silent(), log.work()), (30, 20, 50));
-        assert_eq!(
-            (
-                log.before(Offset(5)),
-                log.segment(Offset(5)),
-                log.segment(Offset(9))
-            ),
-            (10, 20, 0)
-        );
+        assert_eq!((log.before(Offset(5)), log.segment(Offset(5)), log.segment(Offset(9))), (10, 20, 0));
     }
 }

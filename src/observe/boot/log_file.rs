@@ -13,15 +13,7 @@ const SERVER_LOG: &str = "server.log";
 /// The bytes at the start of a file that show what it is.
 const HEAD_BYTES: u64 = 64 << 10;
 /// Parts of the names of Kafka's other logs, which have the same layout.
-const OTHER_LOGS: [&str; 7] = [
-    "controller",
-    "state-change",
-    "cleaner",
-    "request",
-    "authorizer",
-    "audit",
-    "-gc",
-];
+const OTHER_LOGS: [&str; 7] = ["controller", "state-change", "cleaner", "request", "authorizer", "audit", "-gc"];
 /// The pause between two searches is this many times as long as the last one. A broker can have 100,000 files open.
 const PAUSE_PER_SEARCH: u32 = 200;
 

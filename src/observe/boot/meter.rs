@@ -59,12 +59,7 @@ impl BootMeter {
             }
         }
         dirs.iter_mut().for_each(DirMeter::begin);
-        Self {
-            dirs,
-            counted: 0,
-            by_threads: false,
-            core_share: 1.0,
-        }
+        Self { dirs, counted: 0, by_threads: false, core_share: 1.0 }
     }
 
     /// Sets the CPU quota in cores. Below one core, the JIT compiler makes proportionally less progress per byte read:
@@ -102,8 +97,7 @@ impl BootMeter {
             });
             dir.place(boot, own.as_ref());
         }
-        let warming =
-            |cost: fn(&DirMeter) -> f64| self.dirs.iter().map(cost).sum::<f64>() * self.core_share;
+        let warming = |cost: fn(&DirMeter) -> f64| self.dirs.iter().map(cost).sum::<f64>() * self.core_share;
         let (all_cost, all_left) = (warming(DirMeter::cost_done), warming(DirMeter::cost_left));
         for (index, dir) in self.dirs.iter_mut().enumerate() {
             let own = threads.as_ref().and_then(|(reads, counts)| {
@@ -115,11 +109,7 @@ impl BootMeter {
         }
         let shares: Option<Vec<_>> = self.dirs.iter().map(DirMeter::share).collect();
         if let Some(end) = shares.as_deref().and_then(last_end_ms) {
-            for left in self
-                .dirs
-                .iter_mut()
-                .filter_map(|dir| dir.progress.left.as_mut())
-            {
+            for left in self.dirs.iter_mut().filter_map(|dir| dir.progress.left.as_mut()) {
                 left.likely_ms = left.likely_ms.min(end);
                 left.least_ms = left.least_ms.min(end);
             }
@@ -128,11 +118,7 @@ impl BootMeter {
 
     /// Returns the source of the last byte positions: the thread counters, or else `told_by`.
     pub(super) fn bytes_source(&self, told_by: BootSource) -> BootSource {
-        if self.by_threads {
-            BootSource::Threads
-        } else {
-            told_by
-        }
+        if self.by_threads { BootSource::Threads } else { told_by }
     }
 
     /// Returns the combined progress of all log dirs. The time left is that of the slowest.
@@ -190,11 +176,7 @@ impl BootMeter {
     }
 
     /// Returns the progress of the partition `name`, which is being recovered.
-    pub(super) fn partition_progress(
-        &self,
-        work: &BootLog,
-        name: &str,
-    ) -> Option<PartitionProgress> {
+    pub(super) fn partition_progress(&self, work: &BootLog, name: &str) -> Option<PartitionProgress> {
         let dir = self.dirs.iter().find(|dir| dir.path == work.dir)?;
         let at = dir.by_name.get(name)?;
         let log = dir.logs.get(*at)?;
@@ -247,8 +229,7 @@ impl BootMeter {
             }
         }
         let place = |path: &str| boot.dirs.iter().position(|dir| dir.path == path);
-        self.dirs
-            .order_by_key(|dir| place(&dir.path).unwrap_or(usize::MAX));
+        self.dirs.order_by_key(|dir| place(&dir.path).unwrap_or(usize::MAX));
     }
 }
 
@@ -267,11 +248,7 @@ mod tests {
             name: name.to_owned(),
             segments: segments
                 .iter()
-                .map(|(base, mb)| SegmentBytes {
-                    base_offset: Offset(*base),
-                    bytes: mb * MB,
-                    passes: 1,
-                })
+                .map(|(base, mb)| SegmentBytes { base_offset: Offset(*base), bytes: mb * MB, passes: 1 })
                 .collect(),
             reads_per_byte: None,
         }
@@ -287,12 +264,7 @@ mod tests {
 
     impl Simulation {
         fn of(logs: Vec<LogBytes>) -> Self {
-            Self {
-                meter: BootMeter::new(logs),
-                boots: Boots::default(),
-                reader: LogReader::new(),
-                ms: 0,
-            }
+            Self { meter: BootMeter::new(logs), boots: Boots::default(), reader: LogReader::new(), ms: 0 }
         }
 
         fn feed(&mut self, text: &str) {
@@ -325,17 +297,9 @@ mod tests {
 
         /// Measures one second later. `reads` is in MB, by thread.
         fn at(&mut self, reads: &[u64]) -> BootProgress {
-            let reads: Vec<ThreadReads> = reads
-                .iter()
-                .map(|mb| ThreadReads {
-                    bytes: mb * MB,
-                    ..ThreadReads::default()
-                })
-                .collect();
-            let reads = Reads {
-                before: reads.clone(),
-                after: reads,
-            };
+            let reads: Vec<ThreadReads> =
+                reads.iter().map(|mb| ThreadReads { bytes: mb * MB, ..ThreadReads::default() }).collect();
+            let reads = Reads { before: reads.clone(), after: reads };
             self.ms += 1000;
             let boot = self.boots.last().unwrap();
             self.meter.order(boot);
@@ -348,10 +312,7 @@ mod tests {
 
     #[test]
     fn counters_refine_the_server_log_and_progress_never_decreases() {
-        let mut startup = Simulation::of(vec![
-            log("/d", "a-0", &[(0, 100), (50, 100)]),
-            log("/d", "b-0", &[(0, 10)]),
-        ]);
+        let mut startup = Simulation::of(vec![log("/d", "a-0", &[(0, 100), (50, 100)]), log("/d", "b-0", &[(0, 10)])]);
         startup.feed(&format!("Recovering 2 logs from /d {UNCLEAN}"));
         startup.begin("/d", "a-0", 0);
         assert!(startup.at(&[1]).bytes_done <= MB);
@@ -365,12 +326,7 @@ mod tests {
         startup.wrote("a-0", 50);
         let next = startup.at(&[152]).bytes_done;
         assert!((100 * MB..=152 * MB).contains(&next));
-        startup.load(
-            "/d",
-            "a-0",
-            ".0123456789abcdef0123456789abcdef-stray",
-            (1, 2),
-        );
+        startup.load("/d", "a-0", ".0123456789abcdef0123456789abcdef-stray", (1, 2));
         assert_eq!(startup.at(&[201]).bytes_done, 200 * MB);
         startup.feed("Loaded 2 logs in 5000ms (unclean log dirs = [/d])");
         let end = startup.at(&[]);
@@ -393,10 +349,7 @@ mod tests {
         startup.at(&[20, 30, 70]);
         let one = startup.meter.dir("/1").unwrap().bytes_done / MB;
         let two = startup.meter.dir("/2").unwrap().bytes_done / MB;
-        assert!(
-            (49..=50).contains(&one) && (69..=70).contains(&two),
-            "{one} {two}"
-        );
+        assert!((49..=50).contains(&one) && (69..=70).contains(&two), "{one} {two}");
     }
 
     #[test]

@@ -30,9 +30,7 @@ impl OpenFiles {
             let Ok(path) = entry.map(|entry| entry.path()) else {
                 continue;
             };
-            let number = path
-                .file_name()
-                .and_then(|name| name.to_str()?.parse().ok());
+            let number = path.file_name().and_then(|name| name.to_str()?.parse().ok());
             let Some(number) = number else { continue };
             if let Some(known) = self.logs.remove(&number) {
                 logs.insert(number, known);
@@ -72,11 +70,7 @@ pub(super) fn listening(proc: &Path, pid: u32, ports: &[u16]) -> Vec<u64> {
         fs::read_to_string(path).unwrap_or_default()
     });
     let lines = tables.iter().flat_map(|table| table.lines());
-    lines
-        .filter_map(listener)
-        .filter(|(port, _)| ports.contains(port))
-        .map(|(_, inode)| inode)
-        .collect()
+    lines.filter_map(listener).filter(|(port, _)| ports.contains(port)).map(|(_, inode)| inode).collect()
 }
 
 /// Returns whether process `pid` listens on one of `ports`. If its descriptors are not readable, any listener counts.
@@ -157,16 +151,10 @@ mod tests {
         link(2, "socket:[812]");
         link(3, "/d/a-0/00000000000000000000.log");
         let look = |open: &mut OpenFiles| open.poll(tmp.path(), 7).unwrap();
-        assert_eq!(
-            look(&mut open),
-            [Path::new("/d/a-0/00000000000000000000.log")]
-        );
+        assert_eq!(look(&mut open), [Path::new("/d/a-0/00000000000000000000.log")]);
         assert!(open.has_socket(812) && !open.has_socket(1));
         link(4, "/d/b-0/00000000000000000005.log");
-        assert_eq!(
-            look(&mut open),
-            [Path::new("/d/b-0/00000000000000000005.log")]
-        );
+        assert_eq!(look(&mut open), [Path::new("/d/b-0/00000000000000000005.log")]);
         assert!(look(&mut open).is_empty());
         assert!(open.poll(tmp.path(), 8).is_err());
     }
@@ -181,11 +169,7 @@ mod tests {
                 "   0: 0100007F:{port} 00000000:0000 {state} 00000000:00000000 00:00000000 00000000  1000        0 {inode} 1 0\n"
             )
         };
-        let text = format!(
-            "  sl  local_address rem_address   st\n{}{}",
-            line("2384", "0A", 5),
-            line("2385", "01", 6)
-        );
+        let text = format!("  sl  local_address rem_address   st\n{}{}", line("2384", "0A", 5), line("2385", "01", 6));
         fs::write(dir.join("tcp"), text).unwrap();
         assert_eq!(listening(tmp.path(), 7, &[9092, 9093]), [5]);
         assert!(listening(tmp.path(), 7, &[9093]).is_empty());

@@ -155,9 +155,7 @@ pub struct BootReport {
 impl BootReport {
     /// Returns the number of finished partitions and the total, over the log dirs known so far.
     pub fn logs(&self) -> (u64, u64) {
-        self.dirs.iter().fold((0, 0), |(done, all), dir| {
-            (done + dir.logs_done, all + dir.logs_total.unwrap_or(0))
-        })
+        self.dirs.iter().fold((0, 0), |(done, all), dir| (done + dir.logs_done, all + dir.logs_total.unwrap_or(0)))
     }
 
     /// Merges in the one-time items of an `older` report that was not delivered.
@@ -176,8 +174,6 @@ impl BootReport {
             (progress.bytes_done < progress.bytes_total).then_some(progress.left?.likely_ms)
         };
         let working: Vec<&DirReport> = self.dirs.iter().filter(|dir| left(dir).is_some()).collect();
-        (self.dirs.len() > 1)
-            .then(|| working.into_iter().max_by_key(left))
-            .flatten()
+        (self.dirs.len() > 1).then(|| working.into_iter().max_by_key(left)).flatten()
     }
 }

@@ -261,10 +261,7 @@ mod tests {
         thread(8, "log-recovery-/v", 50, 31);
         look(&mut threads);
         let reads = threads.reads();
-        assert_eq!(
-            (bytes(&reads.before), bytes(&reads.after)),
-            (vec![30, 0], vec![31, 12])
-        );
+        assert_eq!((bytes(&reads.before), bytes(&reads.after)), (vec![30, 0], vec![31, 12]));
         // A thread inherits its parent's name until it runs.
         thread(9, "log-recovery-/v", 70, 0);
         look(&mut threads);
@@ -276,10 +273,7 @@ mod tests {
         fs::remove_dir_all(tasks.join("8")).unwrap();
         thread(3, "log-recovery-/v", 60, 20);
         look(&mut threads);
-        assert_eq!(
-            (threads.alive(), bytes(&threads.reads().after)),
-            (1, vec![31, 20])
-        );
+        assert_eq!((threads.alive(), bytes(&threads.reads().after)), (1, vec![31, 20]));
         for _ in 0..NAME_POLLS {
             look(&mut threads);
         }
@@ -298,11 +292,7 @@ mod tests {
         let tmp = tempfile::tempdir().unwrap();
         let dir = tmp.path().join("5");
         fs::create_dir_all(&dir).unwrap();
-        fs::write(
-            dir.join("stat"),
-            "5 (a) b) S 1 5 5 0 -1 4 0 0 0 0 1 2 0 0 20 0 9 0 777 1 1",
-        )
-        .unwrap();
+        fs::write(dir.join("stat"), "5 (a) b) S 1 5 5 0 -1 4 0 0 0 0 1 2 0 0 20 0 9 0 777 1 1").unwrap();
         let life = ProcessIdentity::of(tmp.path(), 5).unwrap();
         assert_eq!((life.pid, life.started), (5, 777));
     }

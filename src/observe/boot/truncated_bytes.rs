@@ -12,18 +12,8 @@ use super::meter::BootMeter;
 /// before it logs the event. It is `None` for other events, and if the truncation happened before the first sample.
 ///
 /// `root` is the root dir of the broker's process, because a container's log dirs have other paths on the host.
-pub(super) fn cut_bytes(
-    trouble: &BootProblem,
-    meter: &BootMeter,
-    root: Option<&Path>,
-) -> Option<u64> {
-    let BootEvent::Cut {
-        log,
-        dir,
-        base_offset,
-        ..
-    } = &trouble.event
-    else {
+pub(super) fn cut_bytes(trouble: &BootProblem, meter: &BootMeter, root: Option<&Path>) -> Option<u64> {
+    let BootEvent::Cut { log, dir, base_offset, .. } = &trouble.event else {
         return None;
     };
     let before = meter.segment_bytes(dir, log, *base_offset)?;
@@ -54,11 +44,7 @@ mod tests {
         let meter = BootMeter::new(vec![LogBytes {
             dir: dir.clone(),
             name: "t-0".to_owned(),
-            segments: vec![SegmentBytes {
-                base_offset: Offset(700),
-                bytes: 100,
-                passes: 1,
-            }],
+            segments: vec![SegmentBytes { base_offset: Offset(700), bytes: 100, passes: 1 }],
             reads_per_byte: None,
         }]);
         let truncated = |base: i64| {
@@ -78,11 +64,7 @@ mod tests {
         assert_eq!(truncated(700), Some(40));
         assert_eq!(truncated(0), None, "its size before is not known");
         std::fs::write(&file, [0; 100]).unwrap();
-        assert_eq!(
-            truncated(700),
-            None,
-            "it was truncated before the first sample"
-        );
+        assert_eq!(truncated(700), None, "it was truncated before the first sample");
         std::fs::remove_file(&file).unwrap();
         assert_eq!(truncated(700), None);
     }

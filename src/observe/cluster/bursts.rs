@@ -78,12 +78,7 @@ impl BurstEstimator {
                 burst.to = at;
                 burst.amount += amount;
             }
-            _ => self.bursts.push_back(Burst {
-                before,
-                from: at,
-                to: at,
-                amount,
-            }),
+            _ => self.bursts.push_back(Burst { before, from: at, to: at, amount }),
         }
         while self.bursts.len() > MAX_BURSTS {
             self.bursts.pop_front();
@@ -98,11 +93,7 @@ impl BurstEstimator {
 
     /// Estimates the time to fetch `left` while the leader adds `appends` per second. Returns `None` if the replica
     /// does not fetch in bursts, or has stopped.
-    #[expect(
-        clippy::cast_precision_loss,
-        clippy::cast_possible_truncation,
-        reason = "an estimate in whole seconds"
-    )]
+    #[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, reason = "an estimate in whole seconds")]
     pub(super) fn ends_in(&self, left: u64, appends: f64, now: Timestamp) -> Option<InSyncIn> {
         let last = self.bursts.back()?;
         let period = self.period()?;
@@ -115,10 +106,7 @@ impl BurstEstimator {
         let are_apart = period > 3 * (last.from.0 - last.before.0);
         let newest = self.bursts.iter().rev();
         let amounts: Vec<u64> = if are_apart {
-            newest
-                .take(MEASURED_BURSTS)
-                .map(|burst| burst.amount)
-                .collect()
+            newest.take(MEASURED_BURSTS).map(|burst| burst.amount).collect()
         } else {
             let whole = newest.skip(usize::from(in_burst));
             whole.map(|burst| burst.amount).collect()
@@ -134,20 +122,11 @@ impl BurstEstimator {
             return Some(InSyncIn::Never);
         }
         // The last burst runs only as long as its remainder takes.
-        let lasting = self
-            .bursts
-            .iter()
-            .rev()
-            .take(MEASURED_BURSTS)
-            .map(Burst::lasted_ms);
+        let lasting = self.bursts.iter().rev().take(MEASURED_BURSTS).map(Burst::lasted_ms);
         let lasts = lasting.max().filter(|_| are_apart).unwrap_or(0) as f64;
         let takes = |amount: f64| (lasts * amount / burst_size) as i64;
         let left = left as f64;
-        let to_come = if in_burst && are_apart {
-            (burst_size - last.amount as f64).max(0.0)
-        } else {
-            0.0
-        };
+        let to_come = if in_burst && are_apart { (burst_size - last.amount as f64).max(0.0) } else { 0.0 };
         let ms = if in_burst && are_apart && left - to_come <= burst_size * LEFT_OVER {
             takes(left)
         } else {
@@ -163,11 +142,7 @@ impl BurstEstimator {
     /// Returns the period of the bursts in ms, ignoring outliers; `None` until there are two bursts.
     fn period(&self) -> Option<i64> {
         let began: Vec<i64> = self.bursts.iter().map(Burst::began).collect();
-        let mut gaps: Vec<i64> = began
-            .iter()
-            .zip(began.iter().skip(1))
-            .map(|(one, next)| next - one)
-            .collect();
+        let mut gaps: Vec<i64> = began.iter().zip(began.iter().skip(1)).map(|(one, next)| next - one).collect();
         // A period cannot be shorter than a burst: such a gap predates a quota change.
         let longest = self.bursts.iter().map(Burst::lasted_ms).max()?;
         gaps.retain(|gap| *gap > longest);
@@ -254,10 +229,7 @@ mod tests {
             assert!(all.len() > 5);
             for (estimate, was, lag) in all {
                 let tolerance = least.max(was * 3 / 10);
-                assert!(
-                    (estimate - was).abs() <= tolerance,
-                    "{estimate} for {was}, {lag} behind, {every}"
-                );
+                assert!((estimate - was).abs() <= tolerance, "{estimate} for {was}, {lag} behind, {every}");
             }
         }
     }
@@ -265,15 +237,8 @@ mod tests {
     #[test]
     fn the_estimate_also_decreases_between_bursts() {
         let all = estimates(1);
-        let between: Vec<i64> = all
-            .iter()
-            .filter(|(_, _, lag)| *lag == 1568)
-            .map(|(estimate, ..)| *estimate)
-            .collect();
-        assert!(
-            between.windows(2).all(|pair| pair[1] < pair[0]),
-            "{between:?}"
-        );
+        let between: Vec<i64> = all.iter().filter(|(_, _, lag)| *lag == 1568).map(|(estimate, ..)| *estimate).collect();
+        assert!(between.windows(2).all(|pair| pair[1] < pair[0]), "{between:?}");
     }
 
     #[test]
@@ -291,14 +256,7 @@ mod tests {
     #[test]
     fn a_leader_that_appends_more_than_a_burst_brings_is_never_reached() {
         let mut pace = BurstEstimator::default();
-        for (second, had) in [
-            (0, 0),
-            (1, 1000),
-            (2, 1000),
-            (10, 1000),
-            (11, 2000),
-            (12, 2000),
-        ] {
+        for (second, had) in [(0, 0), (1, 1000), (2, 1000), (10, 1000), (11, 2000), (12, 2000)] {
             pace.note(Timestamp(second * 1000), had);
         }
         let at = Timestamp(12_000);

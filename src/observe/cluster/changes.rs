@@ -50,9 +50,7 @@ impl ClusterChanges {
         let listed: BTreeSet<i32> = sample.brokers.keys().copied().collect();
         if let Some(before) = &self.brokers {
             for id in before.difference(&listed) {
-                notices.push(Notice::Warning(format!(
-                    "Broker {id} has left the cluster: it is down or fenced."
-                )));
+                notices.push(Notice::Warning(format!("Broker {id} has left the cluster: it is down or fenced.")));
             }
             for id in listed.difference(before) {
                 notices.push(Notice::Info(format!("Broker {id} has joined the cluster.")));
@@ -63,9 +61,7 @@ impl ClusterChanges {
         for (id, broker) in &sample.brokers {
             if let Some(failure) = &broker.failure {
                 if self.unresponsive.insert(*id) {
-                    notices.push(Notice::Warning(format!(
-                        "Broker {id} does not respond: {failure}."
-                    )));
+                    notices.push(Notice::Warning(format!("Broker {id} does not respond: {failure}.")));
                 }
             } else if self.unresponsive.remove(id) {
                 notices.push(Notice::Info(format!("Broker {id} responds again.")));
@@ -80,14 +76,10 @@ impl ClusterChanges {
                 let (key, path) = ((*id, dir.path.clone()), dir.path.display());
                 if dir.error.is_some() {
                     if self.offline_dirs.insert(key) {
-                        notices.push(Notice::Warning(format!(
-                            "Log dir {path} of broker {id} is offline."
-                        )));
+                        notices.push(Notice::Warning(format!("Log dir {path} of broker {id} is offline.")));
                     }
                 } else if self.offline_dirs.remove(&key) {
-                    notices.push(Notice::Info(format!(
-                        "Log dir {path} of broker {id} is online again."
-                    )));
+                    notices.push(Notice::Info(format!("Log dir {path} of broker {id} is online again.")));
                 }
             }
         }
@@ -98,25 +90,14 @@ impl ClusterChanges {
     fn compare_partitions(&mut self, sample: &ClusterSample, notices: &mut Vec<Notice>) {
         let partitions = || sample.metadata.partitions.values();
         let leaderless = partitions().filter(|it| it.leader.is_none()).count();
-        let under_replicated = partitions()
-            .filter(|it| it.isr.len() < it.replicas.len())
-            .count();
+        let under_replicated = partitions().filter(|it| it.isr.len() < it.replicas.len()).count();
         for (before, now, problem) in [
             (&mut self.leaderless, leaderless, "leaderless partition"),
-            (
-                &mut self.under_replicated,
-                under_replicated,
-                "under-replicated partition",
-            ),
+            (&mut self.under_replicated, under_replicated, "under-replicated partition"),
         ] {
             match (std::mem::replace(before, now), now) {
-                (0, 1..) => notices.push(Notice::Warning(format!(
-                    "krescue sees {}.",
-                    counted(now, problem)
-                ))),
-                (1.., 0) => notices.push(Notice::Info(format!(
-                    "krescue no longer sees any {problem}."
-                ))),
+                (0, 1..) => notices.push(Notice::Warning(format!("krescue sees {}.", counted(now, problem)))),
+                (1.., 0) => notices.push(Notice::Info(format!("krescue no longer sees any {problem}."))),
                 _ => {}
             }
         }
@@ -132,19 +113,14 @@ mod tests {
 
     fn sample(brokers: &[i32], isr: &[i32]) -> ClusterSample {
         let mut sample = ClusterSample::new(Timestamp(0));
-        sample
-            .brokers
-            .extend(brokers.iter().map(|id| (*id, BrokerSample::default())));
+        sample.brokers.extend(brokers.iter().map(|id| (*id, BrokerSample::default())));
         let partition = PartitionMetadata {
             leader: Some(1),
             replicas: vec![1, 2],
             isr: isr.to_vec(),
             ..PartitionMetadata::default()
         };
-        sample
-            .metadata
-            .partitions
-            .insert(TopicPartition::new("orders", 0), partition);
+        sample.metadata.partitions.insert(TopicPartition::new("orders", 0), partition);
         sample
     }
 
@@ -153,15 +129,9 @@ mod tests {
         let mut changes = ClusterChanges::default();
         let (healthy, down) = (sample(&[1, 2], &[1, 2]), sample(&[1], &[1]));
         assert_eq!(changes.notices(&healthy), []);
-        assert!(matches!(
-            changes.notices(&down)[..],
-            [Notice::Warning(_), Notice::Warning(_)]
-        ));
+        assert!(matches!(changes.notices(&down)[..], [Notice::Warning(_), Notice::Warning(_)]));
         assert_eq!(changes.notices(&down), []);
-        assert!(matches!(
-            changes.notices(&healthy)[..],
-            [Notice::Info(_), Notice::Info(_)]
-        ));
+        assert!(matches!(changes.notices(&healthy)[..], [Notice::Info(_), Notice::Info(_)]));
         assert_eq!(changes.notices(&healthy), []);
     }
 
@@ -169,27 +139,15 @@ mod tests {
     fn an_unreported_log_dir_is_not_called_online() {
         let with_dir = |error: Option<KafkaError>| {
             let mut sample = sample(&[1, 2], &[1, 2]);
-            let dir = LogDirReport {
-                path: "/d".into(),
-                error,
-                total: None,
-                usable: None,
-                replicas: Vec::new(),
-            };
+            let dir = LogDirReport { path: "/d".into(), error, total: None, usable: None, replicas: Vec::new() };
             sample.brokers.get_mut(&2).unwrap().log_dirs = Some(vec![dir]);
             sample
         };
         let mut changes = ClusterChanges::default();
         let offline = with_dir(Some(KafkaError(56)));
-        assert!(matches!(
-            changes.notices(&offline)[..],
-            [Notice::Warning(_)]
-        ));
+        assert!(matches!(changes.notices(&offline)[..], [Notice::Warning(_)]));
         assert_eq!(changes.notices(&sample(&[1, 2], &[1, 2])), []);
         assert_eq!(changes.notices(&offline), []);
-        assert!(matches!(
-            changes.notices(&with_dir(None))[..],
-            [Notice::Info(_)]
-        ));
+        assert!(matches!(changes.notices(&with_dir(None))[..], [Notice::Info(_)]));
     }
 }

@@ -3,9 +3,7 @@
 use std::sync::Arc;
 
 use super::sample::{Configs, Throttle};
-use crate::client::{
-    Client, ClientError, ClusterMetadata, ConfigResource, Recipient, ResourceConfigs,
-};
+use crate::client::{Client, ClientError, ClusterMetadata, ConfigResource, Recipient, ResourceConfigs};
 use crate::terms::Timestamp;
 
 const MIN_ISR: &str = "min.insync.replicas";
@@ -25,15 +23,8 @@ pub async fn read_configs(
     metadata: &ClusterMetadata,
     at: Timestamp,
 ) -> Result<Configs, ClientError> {
-    let mut configs = Configs {
-        at: Some(at),
-        ..Configs::default()
-    };
-    let mut topics: Vec<_> = metadata
-        .partitions
-        .keys()
-        .map(|key| key.topic.clone())
-        .collect();
+    let mut configs = Configs { at: Some(at), ..Configs::default() };
+    let mut topics: Vec<_> = metadata.partitions.keys().map(|key| key.topic.clone()).collect();
     topics.dedup();
     if !topics.is_empty() {
         let resources: Vec<_> = topics.into_iter().map(ConfigResource::Topic).collect();
@@ -49,13 +40,7 @@ pub async fn read_configs(
         for broker in &metadata.brokers {
             let resource = ConfigResource::Broker(broker.id);
             let keys = [LEADER_RATE, FOLLOWER_RATE];
-            let found = client
-                .configs(
-                    Recipient::Broker(broker.id),
-                    std::slice::from_ref(&resource),
-                    &keys,
-                )
-                .await;
+            let found = client.configs(Recipient::Broker(broker.id), std::slice::from_ref(&resource), &keys).await;
             // The sample already reports a broker that does not answer.
             let Some(Ok(found)) = found.ok().and_then(|mut found| found.remove(&resource)) else {
                 continue;
@@ -65,10 +50,7 @@ pub async fn read_configs(
                 // Kafka's default, the largest number, means no limit.
                 (value < i64::MAX.unsigned_abs()).then_some(value)
             };
-            let throttle = Throttle {
-                leader: rate(LEADER_RATE),
-                follower: rate(FOLLOWER_RATE),
-            };
+            let throttle = Throttle { leader: rate(LEADER_RATE), follower: rate(FOLLOWER_RATE) };
             configs.throttles.insert(broker.id, throttle);
         }
     }
@@ -95,7 +77,5 @@ fn note_topic(configs: &mut Configs, topic: String, found: &ResourceConfigs) {
 /// Checks whether a topic's list of throttled replicas has the replica of `partition` on `broker`.
 pub(crate) fn lists_replica(list: &str, partition: i32, broker: i32) -> bool {
     let entry = format!("{partition}:{broker}");
-    list.split(',')
-        .map(str::trim)
-        .any(|item| item == "*" || item == entry)
+    list.split(',').map(str::trim).any(|item| item == "*" || item == entry)
 }

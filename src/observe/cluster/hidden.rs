@@ -76,9 +76,5 @@ pub(crate) async fn find_hidden_topics(
     let denied = client.denied_topics(&names).await?;
     let may_be_more = !unlisted.is_empty() && client.topics_may_be_hidden().await?;
     on_disk.retain(|partition| denied.contains(&partition.topic));
-    Ok(HiddenTopics {
-        topics: denied.into_iter().collect(),
-        partitions: on_disk.len() as u64,
-        may_be_more,
-    })
+    Ok(HiddenTopics { topics: denied.into_iter().collect(), partitions: on_disk.len() as u64, may_be_more })
 }

@@ -49,12 +49,8 @@ impl ReplicaMeter {
     pub fn take(&mut self, sample: &ClusterSample) -> Vec<ReplicaRow> {
         self.changes.log(sample);
         let replicas = sample.metadata.partitions.iter();
-        let keys = replicas.flat_map(|(partition, known)| {
-            known
-                .replicas
-                .iter()
-                .map(move |broker| (partition.clone(), *broker))
-        });
+        let keys = replicas
+            .flat_map(|(partition, known)| known.replicas.iter().map(move |broker| (partition.clone(), *broker)));
         let keys: Vec<_> = keys.collect();
         let mut tracks = BTreeMap::new();
         for key in &keys {
@@ -65,10 +61,7 @@ impl ReplicaMeter {
             tracks.insert(key.clone(), track);
         }
         self.tracks = tracks;
-        let mut rows: Vec<_> = keys
-            .iter()
-            .filter_map(|key| self.row(sample, key))
-            .collect();
+        let mut rows: Vec<_> = keys.iter().filter_map(|key| self.row(sample, key)).collect();
         let appended: Vec<_> = rows.iter().map(|row| self.appended_bytes(row)).collect();
         for (row, appended) in rows.iter_mut().zip(appended) {
             let key = (row.partition.clone(), row.broker);
@@ -110,19 +103,12 @@ impl ReplicaMeter {
             (zero, zero)
         } else {
             let after = leader.and_then(|leader| leader.log_end_after.or(leader.log_end));
-            (
-                lag_of(leader.and_then(|leader| leader.log_end)),
-                lag_of(after),
-            )
+            (lag_of(leader.and_then(|leader| leader.log_end)), lag_of(after))
         };
         let (lag_bytes, lag_bytes_exact) = lag_bytes(replica, leader, lag_records);
         let leader_records_per_s = leader_track.and_then(|track| rate(&track.ends, |end| end.0));
-        let (lag_ms, lag_ms_exact) = lag_ms(
-            leader_track.map(|track| &track.history),
-            replica.log_end,
-            lag_records,
-            leader_records_per_s,
-        );
+        let (lag_ms, lag_ms_exact) =
+            lag_ms(leader_track.map(|track| &track.history), replica.log_end, lag_records, leader_records_per_s);
         let min_isr = sample.configs.min_isr.get(&partition.topic);
         let min_isr = min_isr.and_then(|least| usize::try_from(*least).ok());
         Some(ReplicaRow {
@@ -169,8 +155,7 @@ impl Track {
             if last.is_none_or(|(_, last)| last != end) {
                 self.stalled_since = Some(at);
             }
-            self.record_bursts
-                .note(at, u64::try_from(end.0).unwrap_or(0));
+            self.record_bursts.note(at, u64::try_from(end.0).unwrap_or(0));
             push(&mut self.ends, at, end);
             self.history.note(at, end);
         }
@@ -214,20 +199,13 @@ fn i64_of(bytes: u64) -> i64 {
 
 fn push<T>(values: &mut VecDeque<(Timestamp, T)>, at: Timestamp, value: T) {
     values.push_back((at, value));
-    while values.len() > 2
-        && values
-            .front()
-            .is_some_and(|(first, _)| at.0 - first.0 > WINDOW_MS)
-    {
+    while values.len() > 2 && values.front().is_some_and(|(first, _)| at.0 - first.0 > WINDOW_MS) {
         values.pop_front();
     }
 }
 
 /// Returns the change a second over the window; `None` before the second sample.
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "a rate is shown with two digits"
-)]
+#[expect(clippy::cast_precision_loss, reason = "a rate is shown with two digits")]
 fn rate<T: Copy>(values: &VecDeque<(Timestamp, T)>, number: impl Fn(T) -> i64) -> Option<f64> {
     let ((begin, first), (end, last)) = (values.front()?, values.back()?);
     let ms = end.0.saturating_sub(begin.0);
@@ -241,11 +219,7 @@ fn is_offline(known: &PartitionMetadata, broker: i32) -> bool {
 
 /// Returns the lag in bytes, and whether it is exact. If both logs start at the same offset, it is the difference of
 /// their sizes. Otherwise it is estimated from the leader's average record size.
-fn lag_bytes(
-    replica: &ReplicaSample,
-    leader: Option<&ReplicaSample>,
-    lag_records: Option<u64>,
-) -> (Option<u64>, bool) {
+fn lag_bytes(replica: &ReplicaSample, leader: Option<&ReplicaSample>, lag_records: Option<u64>) -> (Option<u64>, bool) {
     let Some((leader, lag)) = leader.zip(lag_records) else {
         return (None, false);
     };
@@ -259,13 +233,8 @@ fn lag_bytes(
     {
         return (Some(its - own), true);
     }
-    let records = leader
-        .log_end
-        .zip(leader.log_start)
-        .map(|((end, _), start)| end.0 - start.0);
-    let records = records
-        .and_then(|records| u128::try_from(records).ok())
-        .filter(|records| *records > 0);
+    let records = leader.log_end.zip(leader.log_start).map(|((end, _), start)| end.0 - start.0);
+    let records = records.and_then(|records| u128::try_from(records).ok()).filter(|records| *records > 0);
     let average = its.zip(records).map(|(bytes, records)| {
         let scaled = u128::from(bytes) * u128::from(lag) / records;
         u64::try_from(scaled).unwrap_or(u64::MAX)
@@ -285,15 +254,8 @@ fn in_sync_in(row: &ReplicaRow, track: &Track, appended_bytes: Option<f64>) -> I
         return InSyncIn::Unknown;
     };
     if lag == 0 {
-        let lasts = row
-            .causes
-            .iter()
-            .any(|cause| matches!(cause, Cause::NotTakenIn { .. }));
-        return if lasts {
-            InSyncIn::Never
-        } else {
-            InSyncIn::Seconds(0)
-        };
+        let lasts = row.causes.iter().any(|cause| matches!(cause, Cause::NotTakenIn { .. }));
+        return if lasts { InSyncIn::Never } else { InSyncIn::Seconds(0) };
     }
     // A throttle counts bytes, but only records are exact if the two logs start at different offsets.
     let bytes = row.lag_bytes.filter(|_| row.lag_bytes_exact);
@@ -309,9 +271,7 @@ fn in_sync_in(row: &ReplicaRow, track: &Track, appended_bytes: Option<f64>) -> I
     }
     // After a pause, the rate counts from the end of the pause.
     let since = track.record_bursts.continuous_since();
-    let takes = since
-        .and_then(|since| rate_since(&track.ends, since))
-        .unwrap_or(takes);
+    let takes = since.and_then(|since| rate_since(&track.ends, since)).unwrap_or(takes);
     seconds(lag, takes - appends).map_or(InSyncIn::Never, InSyncIn::Seconds)
 }
 
@@ -337,11 +297,7 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause>
     if row.leader.is_none() {
         causes.push(Cause::NoLeader);
     }
-    let is_listed = sample
-        .metadata
-        .brokers
-        .iter()
-        .any(|broker| broker.id == row.broker);
+    let is_listed = sample.metadata.brokers.iter().any(|broker| broker.id == row.broker);
     let itself = sample.brokers.get(&row.broker);
     if !is_listed {
         causes.push(Cause::BrokerGone);
@@ -351,23 +307,14 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause>
         let dirs = itself.and_then(|broker| broker.log_dirs.as_ref());
         let mut gone = dirs.into_iter().flatten().filter(|dir| dir.error.is_some());
         let dir = gone.next().filter(|_| gone.next().is_none());
-        causes.push(Cause::DirOffline {
-            dir: dir.map(|dir| dir.path.clone()),
-        });
+        causes.push(Cause::DirOffline { dir: dir.map(|dir| dir.path.clone()) });
     } else if row.log_end.is_none()
-        && let Some(error) = sample
-            .replicas
-            .get(&(row.partition.clone(), row.broker))
-            .and_then(|replica| replica.error)
+        && let Some(error) = sample.replicas.get(&(row.partition.clone(), row.broker)).and_then(|replica| replica.error)
     {
         causes.push(Cause::Refused { error });
     }
     let leader_silent = row.leader.is_some_and(|leader| {
-        leader != row.broker
-            && sample
-                .brokers
-                .get(&leader)
-                .is_some_and(|broker| broker.failure.is_some())
+        leader != row.broker && sample.brokers.get(&leader).is_some_and(|broker| broker.failure.is_some())
     });
     if leader_silent {
         causes.push(Cause::LeaderSilent);
@@ -395,12 +342,9 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause>
     let standing = since(track.stalled_since).filter(|_| lags && row.log_end_at >= Some(sample.at));
     if let Some(seconds) = standing {
         causes.push(Cause::StandsStill { seconds });
-    } else if let (true, false, Some(takes), Some(appends)) = (
-        lags,
-        row.is_in_sync(),
-        row.records_per_s,
-        row.leader_records_per_s,
-    ) && takes > 0.0
+    } else if let (true, false, Some(takes), Some(appends)) =
+        (lags, row.is_in_sync(), row.records_per_s, row.leader_records_per_s)
+        && takes > 0.0
         && takes <= appends
     {
         causes.push(Cause::SlowerThanLeader { takes, appends });
@@ -426,21 +370,10 @@ fn ahead(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
 /// Returns the throttle of a replica, if one is set for it on either side.
 fn throttle(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
     let (leaders, followers) = sample.configs.throttled.get(&row.partition.topic)?;
-    let named =
-        |list: &str, broker| super::configs::lists_replica(list, row.partition.partition, broker);
-    let of = |broker: i32| {
-        sample
-            .configs
-            .throttles
-            .get(&broker)
-            .copied()
-            .unwrap_or_default()
-    };
+    let named = |list: &str, broker| super::configs::lists_replica(list, row.partition.partition, broker);
+    let of = |broker: i32| sample.configs.throttles.get(&broker).copied().unwrap_or_default();
     let follower = named(followers, row.broker).then(|| of(row.broker).follower);
-    let leader = row
-        .leader
-        .filter(|leader| named(leaders, *leader))
-        .map(|leader| of(leader).leader);
+    let leader = row.leader.filter(|leader| named(leaders, *leader)).map(|leader| of(leader).leader);
     // A list without a rate throttles nothing.
     follower.into_iter().chain(leader).flatten().min()
 }
@@ -456,11 +389,7 @@ mod tests {
     fn sample_at(s: i64, leader: i64, follower: i64, isr: &[i32]) -> ClusterSample {
         let at = Timestamp(s * 1000);
         let partition = TopicPartition::new("orders", 7);
-        let node = |id| BrokerNode {
-            id,
-            address: Address::parse("h:1").unwrap(),
-            rack: None,
-        };
+        let node = |id| BrokerNode { id, address: Address::parse("h:1").unwrap(), rack: None };
         let replica = |end: i64| ReplicaSample {
             log_end: Some((Offset(end), at)),
             log_end_after: Some((Offset(end), at)),
@@ -482,40 +411,23 @@ mod tests {
                 ..ClusterMetadata::default()
             },
             brokers: BTreeMap::from([(1, BrokerSample::default()), (2, BrokerSample::default())]),
-            replicas: BTreeMap::from([
-                ((partition.clone(), 1), replica(leader)),
-                ((partition, 2), replica(follower)),
-            ]),
-            configs: Configs {
-                min_isr: BTreeMap::from([("orders".to_owned(), 2)]),
-                ..Configs::default()
-            },
+            replicas: BTreeMap::from([((partition.clone(), 1), replica(leader)), ((partition, 2), replica(follower))]),
+            configs: Configs { min_isr: BTreeMap::from([("orders".to_owned(), 2)]), ..Configs::default() },
             ..ClusterSample::new(at)
         }
     }
 
     fn follower(meter: &mut ReplicaMeter, sample: &ClusterSample) -> ReplicaRow {
-        meter
-            .take(sample)
-            .into_iter()
-            .find(|row| row.broker == 2)
-            .unwrap()
+        meter.take(sample).into_iter().find(|row| row.broker == 2).unwrap()
     }
 
     #[test]
     fn a_follower_that_catches_up_has_an_estimate() {
         let mut meter = ReplicaMeter::new();
         let first = follower(&mut meter, &sample_at(0, 1000, 100, &[1]));
-        assert_eq!(
-            (first.lag_records, first.lag_bytes),
-            (Some(900), Some(90_000))
-        );
+        assert_eq!((first.lag_records, first.lag_bytes), (Some(900), Some(90_000)));
         assert!(first.lag_bytes_exact && first.catches_up());
-        assert_eq!(
-            first.in_sync_in,
-            InSyncIn::Unknown,
-            "one sample_at has no rate"
-        );
+        assert_eq!(first.in_sync_in, InSyncIn::Unknown, "one sample_at has no rate");
         let second = follower(&mut meter, &sample_at(10, 1100, 400, &[1]));
         // It fetches 30 records a second, the leader appends 10, and the lag is 700.
         assert_eq!(second.in_sync_in, InSyncIn::Seconds(35));
@@ -530,13 +442,7 @@ mod tests {
         meter.take(&sample_at(0, 1000, 100, &[1]));
         let row = follower(&mut meter, &sample_at(10, 2000, 200, &[1]));
         assert_eq!(row.in_sync_in, InSyncIn::Never);
-        assert_eq!(
-            row.causes,
-            [Cause::SlowerThanLeader {
-                takes: 10.0,
-                appends: 100.0
-            }]
-        );
+        assert_eq!(row.causes, [Cause::SlowerThanLeader { takes: 10.0, appends: 100.0 }]);
     }
 
     #[test]
@@ -589,10 +495,7 @@ mod tests {
         let failure = "it did not answer".to_owned();
         sample.brokers.get_mut(&2).unwrap().failure = Some(failure.clone());
         let row = follower(&mut ReplicaMeter::new(), &sample);
-        assert_eq!(
-            (row.log_end, row.lag_records, row.lag_bytes),
-            (None, None, None)
-        );
+        assert_eq!((row.log_end, row.lag_records, row.lag_bytes), (None, None, None));
         assert_eq!(row.causes, [Cause::NoAnswer { failure }]);
         sample.replicas.clear();
         let rows = ReplicaMeter::new().take(&sample);
@@ -603,28 +506,12 @@ mod tests {
     fn a_throttle_counts_where_its_list_names_the_replica() {
         let mut sample = sample_at(0, 1000, 900, &[1]);
         let lists = |followers: &str| (String::new(), followers.to_owned());
-        let throttle = Throttle {
-            follower: Some(1000),
-            leader: None,
-        };
+        let throttle = Throttle { follower: Some(1000), leader: None };
         sample.configs.throttles.insert(2, throttle);
-        for (list, expected) in [
-            ("7:2", true),
-            ("0:2,7:2", true),
-            ("*", true),
-            ("7:1", false),
-            ("17:2", false),
-        ] {
-            sample
-                .configs
-                .throttled
-                .insert("orders".to_owned(), lists(list));
+        for (list, expected) in [("7:2", true), ("0:2,7:2", true), ("*", true), ("7:1", false), ("17:2", false)] {
+            sample.configs.throttled.insert("orders".to_owned(), lists(list));
             let row = follower(&mut ReplicaMeter::new(), &sample);
-            let causes = if expected {
-                vec![Cause::Throttled { rate: 1000 }]
-            } else {
-                vec![]
-            };
+            let causes = if expected { vec![Cause::Throttled { rate: 1000 }] } else { vec![] };
             assert_eq!(row.causes, causes, "{list}");
         }
     }
@@ -680,10 +567,7 @@ mod tests {
 
     #[test]
     fn an_unclean_election_is_a_risk_only_with_one_in_sync_replica() {
-        for (isr, expected) in [
-            (vec![1], vec![Cause::UncleanElection]),
-            (vec![1, 3], vec![]),
-        ] {
+        for (isr, expected) in [(vec![1], vec![Cause::UncleanElection]), (vec![1, 3], vec![])] {
             let causes = causes_after(|sample| {
                 sample.configs.unclean.insert("orders".to_owned());
                 partition(sample).isr = isr;

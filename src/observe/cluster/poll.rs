@@ -29,9 +29,7 @@ pub async fn sample_cluster(
     clock: fn() -> Timestamp,
 ) -> Result<ClusterSample, ClientError> {
     let span = tracing::debug_span!(target: "cluster", "sample_cluster");
-    take_sample(client, topics, configs, clock)
-        .instrument(span)
-        .await
+    take_sample(client, topics, configs, clock).instrument(span).await
 }
 
 async fn take_sample(
@@ -47,11 +45,7 @@ async fn take_sample(
     let mut sampling = Sampling {
         client,
         clock,
-        brokers: metadata
-            .brokers
-            .iter()
-            .map(|broker| (broker.id, BrokerSample::default()))
-            .collect(),
+        brokers: metadata.brokers.iter().map(|broker| (broker.id, BrokerSample::default())).collect(),
         replicas: BTreeMap::new(),
     };
     let led = by_broker(&metadata, Role::Leader);
@@ -79,9 +73,7 @@ async fn take_sample(
     }
     let mut high_watermarks = BTreeMap::new();
     for (_, (_, answers)) in sampling.ask(&led, OffsetSpec::HighWatermark).await {
-        let known = answers
-            .into_iter()
-            .filter_map(|(key, answer)| Some((key, answer.ok()??)));
+        let known = answers.into_iter().filter_map(|(key, answer)| Some((key, answer.ok()??)));
         high_watermarks.extend(known);
     }
     sampling.log_dirs().await;
@@ -126,11 +118,7 @@ enum Role {
 
 /// Returns the partitions of each listed broker, in a role.
 fn by_broker(metadata: &ClusterMetadata, role: Role) -> BTreeMap<i32, Vec<TopicPartition>> {
-    let mut brokers: BTreeMap<i32, Vec<_>> = metadata
-        .brokers
-        .iter()
-        .map(|broker| (broker.id, Vec::new()))
-        .collect();
+    let mut brokers: BTreeMap<i32, Vec<_>> = metadata.brokers.iter().map(|broker| (broker.id, Vec::new())).collect();
     for (partition, known) in &metadata.partitions {
         for broker in &known.replicas {
             let leads = known.leader == Some(*broker);
@@ -180,9 +168,7 @@ impl Sampling<'_> {
     }
 
     fn has_failed(&self, broker: i32) -> bool {
-        self.brokers
-            .get(&broker)
-            .is_some_and(|broker| broker.failure.is_some())
+        self.brokers.get(&broker).is_some_and(|broker| broker.failure.is_some())
     }
 
     fn fail(&mut self, broker: i32, error: &ClientError) {

@@ -170,9 +170,7 @@ impl ReplicaRow {
 
     /// Returns whether it is an eligible leader replica.
     pub fn is_eligible(&self) -> bool {
-        self.eligible
-            .as_ref()
-            .is_some_and(|list| list.contains(&self.broker))
+        self.eligible.as_ref().is_some_and(|list| list.contains(&self.broker))
     }
 
     /// Returns whether the partition has fewer in-sync replicas than `min.insync.replicas`; `None` if that is unknown.
@@ -187,9 +185,6 @@ impl ReplicaRow {
 
     /// Returns whether it needs an operator's attention.
     pub fn needs_attention(&self) -> bool {
-        !self.is_in_sync()
-            || self.offline
-            || self.leader.is_none()
-            || self.is_under_min_isr() == Some(true)
+        !self.is_in_sync() || self.offline || self.leader.is_none() || self.is_under_min_isr() == Some(true)
     }
 }

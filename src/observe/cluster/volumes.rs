@@ -41,9 +41,8 @@ pub enum DirState {
 impl BrokerVolume {
     /// Returns the log dirs that the brokers reported: the offline ones first, then from the fullest down.
     pub fn worst_first<'a>(reports: impl Iterator<Item = (i32, &'a [LogDirReport])>) -> Vec<Self> {
-        let mut all: Vec<Self> = reports
-            .flat_map(|(broker, dirs)| dirs.iter().map(move |dir| Self::of(broker, dir)))
-            .collect();
+        let mut all: Vec<Self> =
+            reports.flat_map(|(broker, dirs)| dirs.iter().map(move |dir| Self::of(broker, dir))).collect();
         all.order_by_key(|it| std::cmp::Reverse((it.state, it.used_percent)));
         all
     }
@@ -69,10 +68,7 @@ impl BrokerVolume {
                 let used = u128::from(total.saturating_sub(free)) * 100 / u128::from(total);
                 u64::try_from(used).unwrap_or(100)
             }),
-            kafka: dir
-                .error
-                .is_none()
-                .then(|| current().map(|replica| replica.bytes).sum()),
+            kafka: dir.error.is_none().then(|| current().map(|replica| replica.bytes).sum()),
             replicas: current().count() as u64,
             moving_here: dir.replicas.len() as u64 - current().count() as u64,
         }

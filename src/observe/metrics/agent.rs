@@ -48,9 +48,7 @@ impl MetricsAgent {
         let rest = match url.split_once("://") {
             Some(("http", rest)) => rest,
             Some((scheme, _)) => {
-                return Err(format!(
-                    "{scheme}:// is not supported: use http://HOST:PORT/PATH"
-                ));
+                return Err(format!("{scheme}:// is not supported: use http://HOST:PORT/PATH"));
             }
             None => url,
         };
@@ -59,28 +57,17 @@ impl MetricsAgent {
             None => (rest, ""),
         };
         let (host, port) = place.rsplit_once(':').unwrap_or((place, "80"));
-        let port = port
-            .parse()
-            .map_err(|_| format!("{port} is not a port: use http://HOST:PORT/PATH"))?;
+        let port = port.parse().map_err(|_| format!("{port} is not a port: use http://HOST:PORT/PATH"))?;
         let host = host.trim_matches(['[', ']']);
         if host.is_empty() || path.contains(char::is_whitespace) {
             return Err("expected http://HOST:PORT/PATH".to_owned());
         }
-        let kind = if path.contains("jolokia") {
-            AgentKind::Jolokia
-        } else {
-            AgentKind::JmxExporter
-        };
+        let kind = if path.contains("jolokia") { AgentKind::Jolokia } else { AgentKind::JmxExporter };
         let path = match (kind, path.trim_end_matches('/')) {
             (AgentKind::JmxExporter, "") => EXPORTER_PATH,
             (_, path) => path,
         };
-        Ok(Self {
-            kind,
-            host: host.to_owned(),
-            port,
-            path: path.to_owned(),
-        })
+        Ok(Self { kind, host: host.to_owned(), port, path: path.to_owned() })
     }
 
     /// Returns the agent that a command-line argument starts, if it starts one. `process` is its `/proc/PID`.
@@ -90,9 +77,8 @@ impl MetricsAgent {
         let jar = jar.rsplit('/').next()?.to_ascii_lowercase();
         if jar.contains("jmx_prometheus") {
             // The options are `[HOST:]PORT:FILE`. A host with colons is in brackets.
-            let (front, _) = options
-                .split_once(":/")
-                .unwrap_or_else(|| options.rsplit_once(':').unwrap_or((options, "")));
+            let (front, _) =
+                options.split_once(":/").unwrap_or_else(|| options.rsplit_once(':').unwrap_or((options, "")));
             let (host, port) = front.rsplit_once(':').unwrap_or(("", front));
             return Some(Self {
                 kind: AgentKind::JmxExporter,
@@ -136,9 +122,7 @@ impl MetricsAgent {
 
 impl fmt::Display for MetricsAgent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self {
-            host, port, path, ..
-        } = self;
+        let Self { host, port, path, .. } = self;
         if host.contains(':') {
             write!(f, "http://[{host}]:{port}{path}")
         } else {
@@ -173,10 +157,7 @@ fn reachable(host: &str) -> String {
 
 /// Returns the agents that the JVM options start, cheapest first: a scrape of all beans takes a second.
 fn agents_of<'a>(words: impl IntoIterator<Item = &'a str>, process: &Path) -> Vec<MetricsAgent> {
-    let mut agents: Vec<_> = words
-        .into_iter()
-        .filter_map(|word| MetricsAgent::from_argument(word, process))
-        .collect();
+    let mut agents: Vec<_> = words.into_iter().filter_map(|word| MetricsAgent::from_argument(word, process)).collect();
     agents.order_by_key(|agent| agent.kind != AgentKind::Jolokia);
     agents
 }
@@ -204,9 +185,7 @@ pub fn agents_of_process(proc: &Path, pid: u32) -> Option<Vec<MetricsAgent>> {
 
 fn split_at_nul(bytes: &[u8]) -> Vec<String> {
     let words = bytes.split(|byte| *byte == 0);
-    words
-        .map(|word| String::from_utf8_lossy(word).into_owned())
-        .collect()
+    words.map(|word| String::from_utf8_lossy(word).into_owned()).collect()
 }
 
 #[cfg(test)]
@@ -239,29 +218,17 @@ mod tests {
     fn jolokia_takes_its_address_from_its_config_file() {
         let tmp = tempfile::tempdir().unwrap();
         for (dir, text) in [
-            (
-                "root/etc",
-                "# Jolokia\nport = 7777\nhost=*\nagentContext=/jmx/\n",
-            ),
+            ("root/etc", "# Jolokia\nport = 7777\nhost=*\nagentContext=/jmx/\n"),
             ("cwd", "port=7778\nprotocol=https\n"),
         ] {
             fs::create_dir_all(tmp.path().join(dir)).unwrap();
             fs::write(tmp.path().join(dir).join("j.properties"), text).unwrap();
         }
         for (options, url) in [
-            (
-                "config=/etc/j.properties",
-                Some("http://127.0.0.1:7777/jmx"),
-            ),
-            (
-                "port=1,config=/etc/j.properties",
-                Some("http://127.0.0.1:1/jmx"),
-            ),
+            ("config=/etc/j.properties", Some("http://127.0.0.1:7777/jmx")),
+            ("port=1,config=/etc/j.properties", Some("http://127.0.0.1:1/jmx")),
             ("config=j.properties", None),
-            (
-                "config=j.properties,protocol=http",
-                Some("http://127.0.0.1:7778/jolokia"),
-            ),
+            ("config=j.properties,protocol=http", Some("http://127.0.0.1:7778/jolokia")),
             ("config=missing.properties", None),
         ] {
             let word = format!("-javaagent:/opt/jolokia.jar={options}");
@@ -283,10 +250,7 @@ mod tests {
                 "-javaagent:/opt/jmx_prometheus_javaagent-1.0.1.jar=9404:/etc/kafka/jmx.yml",
                 "-javaagent:/opt/jolokia-agent-jvm-2.1.2-javaagent.jar",
             ]),
-            [
-                "http://127.0.0.1:8778/jolokia",
-                "http://127.0.0.1:9404/metrics"
-            ]
+            ["http://127.0.0.1:8778/jolokia", "http://127.0.0.1:9404/metrics"]
         );
         for (options, url) in [
             ("10.0.0.7:7071:/etc/a:b.yml", "http://10.0.0.7:7071/metrics"),
@@ -321,10 +285,7 @@ mod tests {
         assert_eq!(urls("http://h").unwrap(), "http://h:80/metrics");
         assert_eq!(urls("http://[::1]:1/x").unwrap(), "http://[::1]:1/x");
         let jolokia = MetricsAgent::parse_url("http://h:8778/jolokia/").unwrap();
-        assert_eq!(
-            (jolokia.kind, jolokia.path.as_str()),
-            (AgentKind::Jolokia, "/jolokia")
-        );
+        assert_eq!((jolokia.kind, jolokia.path.as_str()), (AgentKind::Jolokia, "/jolokia"));
         for bad in ["https://h:1/", "http://h:x/", "http://:1/", "h:1/a b", ""] {
             assert!(urls(bad).is_err(), "{bad}");
         }

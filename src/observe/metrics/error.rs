@@ -23,10 +23,7 @@ pub(in crate::observe) enum MetricsError {
     #[error("not a Jolokia response: {0}")]
     NotJolokia(serde_json::Error),
     #[error("Jolokia returned {}", jolokia_failure(*.status, .message))]
-    Jolokia {
-        status: Option<u64>,
-        message: String,
-    },
+    Jolokia { status: Option<u64>, message: String },
 }
 
 impl MetricsError {
@@ -69,10 +66,7 @@ mod tests {
             MetricsError::Timeout(Duration::from_secs(15)),
             MetricsError::Io(io::Error::other("cannot resolve secret")),
             MetricsError::Status(401),
-            MetricsError::Jolokia {
-                status: Some(403),
-                message: "secret".to_owned(),
-            },
+            MetricsError::Jolokia { status: Some(403), message: "secret".to_owned() },
         ] {
             assert!(error.describe(&agent).contains("secret"), "{error}");
             assert!(!error.redacted().contains("secret"), "{error}");

@@ -17,11 +17,7 @@ const MAX_HEADER_BYTES: usize = 64 << 10;
 /// # Errors
 ///
 /// Fails on a timeout, a connection error, or any response other than a complete one with status 200.
-pub(super) fn get(
-    agent: &MetricsAgent,
-    path: &str,
-    timeout: Duration,
-) -> Result<Vec<u8>, MetricsError> {
+pub(super) fn get(agent: &MetricsAgent, path: &str, timeout: Duration) -> Result<Vec<u8>, MetricsError> {
     let end = Instant::now() + timeout;
     let answer = exchange(agent, path, end).map_err(|error| match error.kind() {
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => MetricsError::Timeout(timeout),
@@ -35,12 +31,7 @@ fn exchange(agent: &MetricsAgent, path: &str, end: Instant) -> io::Result<Vec<u8
     ask(stream, agent, path, end)
 }
 
-fn ask(
-    mut stream: TcpStream,
-    agent: &MetricsAgent,
-    path: &str,
-    end: Instant,
-) -> io::Result<Vec<u8>> {
+fn ask(mut stream: TcpStream, agent: &MetricsAgent, path: &str, end: Instant) -> io::Result<Vec<u8>> {
     stream.set_write_timeout(Some(left(end)?))?;
     // With HTTP/1.0 the response is not chunked and ends when the connection closes.
     let request = format!(
@@ -59,10 +50,7 @@ fn ask(
             Err(error) => return Err(error),
         }
         if answer.len() as u64 > limits::RESPONSE.bytes() {
-            let cause = format!(
-                "the response is larger than the limit of {}",
-                limits::RESPONSE
-            );
+            let cause = format!("the response is larger than the limit of {}", limits::RESPONSE);
             return Err(io::Error::other(cause));
         }
     }
@@ -92,9 +80,7 @@ pub(in crate::observe) fn body(answer: &[u8]) -> Result<Vec<u8>, MetricsError> {
     }
     let field = |name: &str| {
         let mut fields = head.lines().filter_map(|line| line.split_once(':'));
-        fields
-            .find(|(key, _)| key.trim() == name)
-            .map(|(_, value)| value.trim())
+        fields.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
     };
     if field("transfer-encoding").is_some_and(|coding| coding.contains("chunked")) {
         return Err(MetricsError::Chunked);
@@ -129,36 +115,20 @@ mod tests {
         let agent = MetricsAgent::parse_url(&format!("http://127.0.0.1:{port}/m")).unwrap();
         let result = get(&agent, &agent.path, TIMEOUT);
         let request = server.join().unwrap();
-        assert!(
-            request.starts_with("GET /m HTTP/1.0\r\nHost: 127.0.0.1:"),
-            "{request}"
-        );
+        assert!(request.starts_with("GET /m HTTP/1.0\r\nHost: 127.0.0.1:"), "{request}");
         result.map_err(|error| error.describe(&agent))
     }
 
     #[test]
     fn only_a_complete_ok_response_gives_a_body() {
-        assert_eq!(
-            asked(b"HTTP/1.1 200 OK\r\nA: b\r\n\r\nx 1\n"),
-            Ok(b"x 1\n".to_vec())
-        );
+        assert_eq!(asked(b"HTTP/1.1 200 OK\r\nA: b\r\n\r\nx 1\n"), Ok(b"x 1\n".to_vec()));
         let long = b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nx 1\n";
-        assert!(
-            asked(long)
-                .unwrap_err()
-                .contains("in the middle of its response")
-        );
+        assert!(asked(long).unwrap_err().contains("in the middle of its response"));
         let refused = b"HTTP/1.1 401 Unauthorized\r\n\r\n";
         assert!(asked(refused).unwrap_err().contains("status 401"));
-        let chunks =
-            b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nx 1\n\r\n0\r\n\r\n";
+        let chunks = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nx 1\n\r\n0\r\n\r\n";
         assert!(asked(chunks).unwrap_err().contains("chunked"));
-        for other in [
-            &b"SSH-2.0-OpenSSH\r\n"[..],
-            b"",
-            b"\r\n\r\n",
-            b"HTTP/1.1\r\n\r\n",
-        ] {
+        for other in [&b"SSH-2.0-OpenSSH\r\n"[..], b"", b"\r\n\r\n", b"HTTP/1.1\r\n\r\n"] {
             assert!(asked(other).unwrap_err().contains("does not speak HTTP"));
         }
     }
@@ -176,11 +146,6 @@ mod tests {
         closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let url = format!("http://{}", closed.local_addr().unwrap());
         let agent = MetricsAgent::parse_url(&url).unwrap();
-        assert!(
-            get(&agent, "/", TIMEOUT)
-                .unwrap_err()
-                .describe(&agent)
-                .contains("http://127.0.0.1:")
-        );
+        assert!(get(&agent, "/", TIMEOUT).unwrap_err().describe(&agent).contains("http://127.0.0.1:"));
     }
 }

@@ -22,11 +22,7 @@ pub(in crate::observe) fn parse(text: &[u8]) -> Result<BootMetrics, MetricsError
         // No bean matches: no recovery is running.
         Some(404) => return Ok(metrics),
         status => {
-            let message = answer
-                .get("error")
-                .and_then(Value::as_str)
-                .unwrap_or("")
-                .to_owned();
+            let message = answer.get("error").and_then(Value::as_str).unwrap_or("").to_owned();
             return Err(MetricsError::Jolokia { status, message });
         }
     }
@@ -56,18 +52,15 @@ mod tests {
     fn real_answers_are_read() {
         let of_3_9_1 = include_bytes!("../../../tests/golden/metrics/3.9.1-jolokia.json");
         let of_4_4_0 = include_bytes!("../../../tests/golden/metrics/4.4.0-jolokia.json");
-        for (text, logs, segments) in [
-            (&of_3_9_1[..], [2, 1204], [4, 3, 3, 1]),
-            (&of_4_4_0[..], [7, 1214], [2, 1, 0, 0]),
-        ] {
+        for (text, logs, segments) in
+            [(&of_3_9_1[..], [2, 1204], [4, 3, 3, 1]), (&of_4_4_0[..], [7, 1214], [2, 1, 0, 0])]
+        {
             let mut parsed = parse(text).unwrap();
             parsed.logs_left.sort();
             let dirs = ["/var/lib/kafka/data1", "/var/lib/kafka/data2"].map(str::to_owned);
             let left: Vec<_> = dirs.into_iter().zip(logs).collect();
             assert_eq!(parsed.logs_left, left);
-            parsed
-                .segments_left
-                .sort_by_key(|of| (of.dir.clone(), of.thread));
+            parsed.segments_left.sort_by_key(|of| (of.dir.clone(), of.thread));
             let left_segments = parsed.segments_left.iter().map(|of| of.segments);
             assert_eq!(left_segments.collect::<Vec<_>>(), segments);
         }
@@ -78,21 +71,13 @@ mod tests {
     #[test]
     fn other_responses_are_empty_or_errors() {
         assert_eq!(parse(br#"{"status":404}"#).unwrap(), BootMetrics::default());
-        assert!(
-            parse(b"<html>")
-                .unwrap_err()
-                .to_string()
-                .contains("not a Jolokia response")
-        );
+        assert!(parse(b"<html>").unwrap_err().to_string().contains("not a Jolokia response"));
         let refused = br#"{"status":403,"error":"java.lang.SecurityException : no"}"#;
         assert_eq!(
             parse(refused).unwrap_err().to_string(),
             "Jolokia returned status 403 java.lang.SecurityException : no"
         );
-        assert_eq!(
-            parse(b"[]").unwrap_err().to_string(),
-            "Jolokia returned no status"
-        );
+        assert_eq!(parse(b"[]").unwrap_err().to_string(), "Jolokia returned no status");
         let odd = br#"{"status":200,"value":{"kafka.log:name=remainingLogsToRecover":{"Value":"x"},"":1}}"#;
         assert_eq!(parse(odd).unwrap(), BootMetrics::default());
     }

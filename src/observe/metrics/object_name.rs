@@ -8,10 +8,7 @@ pub(super) fn properties(name: &str) -> Vec<(String, String)> {
         let (value, remainder) = if after.starts_with('"') {
             let end = quoted_end(after);
             let (quoted, remainder) = after.split_at(end);
-            (
-                unquoted(quoted),
-                remainder.strip_prefix(',').unwrap_or(remainder),
-            )
+            (unquoted(quoted), remainder.strip_prefix(',').unwrap_or(remainder))
         } else {
             let (value, remainder) = after.split_once(',').unwrap_or((after, ""));
             (value.to_owned(), remainder)
@@ -38,10 +35,7 @@ fn quoted_end(text: &str) -> usize {
 
 /// Reverses `ObjectName.quote`. A value without quotes is returned unchanged.
 pub(super) fn unquoted(value: &str) -> String {
-    let Some(inside) = value
-        .strip_prefix('"')
-        .and_then(|rest| rest.strip_suffix('"'))
-    else {
+    let Some(inside) = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) else {
         return value.to_owned();
     };
     let mut plain = String::with_capacity(inside.len());
@@ -67,12 +61,7 @@ mod tests {
     fn a_quoted_value_may_hold_anything() {
         let name = r#"kafka.log:dir="/a,b=\"c\"\\",name=remainingLogsToRecover,type=LogManager"#;
         let found = properties(name);
-        let of = |key: &str| {
-            found
-                .iter()
-                .find(|(k, _)| k == key)
-                .map(|(_, v)| v.as_str())
-        };
+        let of = |key: &str| found.iter().find(|(k, _)| k == key).map(|(_, v)| v.as_str());
         assert_eq!(of("dir"), Some(r#"/a,b="c"\"#));
         assert_eq!(of("name"), Some("remainingLogsToRecover"));
         assert_eq!(of("type"), Some("LogManager"));

@@ -81,13 +81,8 @@ fn run(agents: &[MetricsAgent], shared: &Shared) {
         let result = ask(agents, &mut responding);
         number += 1;
         let mut state = shared.lock();
-        state.answer = Some(MetricsAnswer {
-            number,
-            said: result,
-        });
-        let waited = shared
-            .changed
-            .wait_timeout_while(state, PAUSE, |state| !state.stop);
+        state.answer = Some(MetricsAnswer { number, said: result });
+        let waited = shared.changed.wait_timeout_while(state, PAUSE, |state| !state.stop);
         let (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
         if state.stop {
             return;

@@ -73,11 +73,7 @@ mod tests {
             kafka_log_LogManager_remaining_segments_to_recover{thread_num=\"3\",dir=\"/d 1\"} 2.0 1700000000\n";
         let parsed = parse(usual);
         assert_eq!(parsed.logs_left, [("/d 1".to_owned(), 7)]);
-        let left = SegmentsLeft {
-            dir: "/d 1".to_owned(),
-            thread: 3,
-            segments: 2,
-        };
+        let left = SegmentsLeft { dir: "/d 1".to_owned(), thread: 3, segments: 2 };
         assert_eq!(parsed.segments_left, [left]);
     }
 
@@ -86,28 +82,16 @@ mod tests {
     fn real_answers_are_read() {
         let of_3_9_1 = include_str!("../../../tests/golden/metrics/3.9.1-jmx_exporter.txt");
         let of_4_4_0 = include_str!("../../../tests/golden/metrics/4.4.0-jmx_exporter.txt");
-        for (text, logs, segments) in [
-            (of_3_9_1, [13, 1216], [1, 3, 1, 1]),
-            (of_4_4_0, [21, 1222], [1, 1, 0, 1]),
-        ] {
+        for (text, logs, segments) in [(of_3_9_1, [13, 1216], [1, 3, 1, 1]), (of_4_4_0, [21, 1222], [1, 1, 0, 1])] {
             let parsed = parse(text);
             let dirs = ["/var/lib/kafka/data1", "/var/lib/kafka/data2"].map(str::to_owned);
             let left: Vec<_> = dirs.iter().cloned().zip(logs).collect();
             assert_eq!(parsed.logs_left, left);
             let left_segments = parsed.segments_left.iter();
-            let places: Vec<_> = left_segments
-                .clone()
-                .map(|of| (of.dir.as_str(), of.thread))
-                .collect();
+            let places: Vec<_> = left_segments.clone().map(|of| (of.dir.as_str(), of.thread)).collect();
             let [first, second] = &dirs;
-            assert_eq!(
-                places,
-                [(first.as_str(), 0), (first, 1), (second, 0), (second, 1)]
-            );
-            assert_eq!(
-                left_segments.map(|of| of.segments).collect::<Vec<_>>(),
-                segments
-            );
+            assert_eq!(places, [(first.as_str(), 0), (first, 1), (second, 0), (second, 1)]);
+            assert_eq!(left_segments.map(|of| of.segments).collect::<Vec<_>>(), segments);
         }
     }
 

@@ -44,11 +44,7 @@ impl BootMetrics {
     pub(super) fn take(&mut self, gauge: Gauge, dir: String, thread: Option<u64>, value: u64) {
         match (gauge, thread) {
             (Gauge::Logs, _) => self.logs_left.push((dir, value)),
-            (Gauge::Segments, Some(thread)) => self.segments_left.push(SegmentsLeft {
-                dir,
-                thread,
-                segments: value,
-            }),
+            (Gauge::Segments, Some(thread)) => self.segments_left.push(SegmentsLeft { dir, thread, segments: value }),
             (Gauge::Segments, None) => {}
         }
     }
@@ -64,11 +60,7 @@ pub(super) fn plain(name: &str) -> String {
 pub(super) fn count(value: f64) -> Option<u64> {
     const MAX_COUNT: f64 = 1e12;
     (0.0..=MAX_COUNT).contains(&value).then(|| {
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "within the bounds above"
-        )]
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "within the bounds above")]
         let count = value as u64;
         count
     })

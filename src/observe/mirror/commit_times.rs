@@ -17,27 +17,14 @@ const MAX_OFFSETS: i64 = 2_000_000;
 /// renewed.
 ///
 /// If a partition is unreadable or too long, the times of its groups stay unknown. Brokers have no API for them.
-pub(super) async fn read_commit_times(
-    client: &Client,
-    described: &ClusterMetadata,
-    facts: &mut ClusterFacts,
-) {
-    let count = described
-        .partitions
-        .keys()
-        .filter(|partition| partition.topic == GROUPS_TOPIC)
-        .count();
+pub(super) async fn read_commit_times(client: &Client, described: &ClusterMetadata, facts: &mut ClusterFacts) {
+    let count = described.partitions.keys().filter(|partition| partition.topic == GROUPS_TOPIC).count();
     let count = i32::try_from(count).unwrap_or(0);
-    let wanted: BTreeSet<i32> = idle_groups(facts)
-        .into_iter()
-        .filter_map(|group| partition_of_group(&group, count))
-        .collect();
+    let wanted: BTreeSet<i32> =
+        idle_groups(facts).into_iter().filter_map(|group| partition_of_group(&group, count)).collect();
     for number in wanted {
         let partition = TopicPartition::new(GROUPS_TOPIC, number);
-        let leader = described
-            .partitions
-            .get(&partition)
-            .and_then(|known| known.leader);
+        let leader = described.partitions.get(&partition).and_then(|known| known.leader);
         let (Some(leader), Some(log)) = (leader, facts.log(GROUPS_TOPIC, number)) else {
             continue;
         };
@@ -51,9 +38,7 @@ pub(super) async fn read_commit_times(
         if read.error.is_some() {
             continue;
         }
-        if let (Folded::Groups(stored), Some(groups)) =
-            (read.content.folded, &mut facts.live_groups)
-        {
+        if let (Folded::Groups(stored), Some(groups)) = (read.content.folded, &mut facts.live_groups) {
             take_times(groups, &stored);
         }
     }
@@ -68,11 +53,7 @@ fn idle_groups(facts: &ClusterFacts) -> BTreeSet<String> {
     };
     let topics = facts.topics().into_iter();
     let named = topics.filter_map(|topic| facts.checkpoints(topic));
-    named
-        .flat_map(BTreeMap::keys)
-        .filter(|name| is_idle(name))
-        .cloned()
-        .collect()
+    named.flat_map(BTreeMap::keys).filter(|name| is_idle(name)).cloned().collect()
 }
 
 /// Adds the times to the groups that the coordinators reported. A commit that has changed in between gets no time.
@@ -124,8 +105,7 @@ mod tests {
             ("moved".to_owned(), group(8, None, &[])),
             ("busy".to_owned(), group(7, None, &["a"])),
         ]);
-        let stored = ["same", "moved", "busy", "gone"]
-            .map(|name| (name.to_owned(), group(7, Some(1000), &[])));
+        let stored = ["same", "moved", "busy", "gone"].map(|name| (name.to_owned(), group(7, Some(1000), &[])));
         take_times(&mut groups, &BTreeMap::from(stored));
         let time = |name: &str| {
             let group: &GroupFacts = &groups[name];

@@ -5,9 +5,7 @@ use std::ops::Range;
 use super::read::{add_finding, tail_start};
 use crate::client::{Client, ClientError, ClusterMetadata, Fetched};
 use crate::format::batch::{HEADER_UP_TO_MAGIC, frame};
-use crate::mirror::{
-    ClusterFacts, CommittedRecords, Content, GROUPS_TOPIC, InternalTopic, Thinning,
-};
+use crate::mirror::{ClusterFacts, CommittedRecords, Content, GROUPS_TOPIC, InternalTopic, Thinning};
 use crate::terms::{Offset, TopicPartition};
 
 /// The fetch size in bytes. A larger batch is still returned whole.
@@ -49,11 +47,7 @@ pub(super) async fn read_contents(
             add_finding(facts, partition.to_string(), text);
         }
         let content = reader.content;
-        if let Some(error) = content
-            .first_error
-            .as_ref()
-            .filter(|_| topic != InternalTopic::Heartbeats)
-        {
+        if let Some(error) = content.first_error.as_ref().filter(|_| topic != InternalTopic::Heartbeats) {
             let text = format!(
                 "{} of {} records could not be decoded; first error: {error}",
                 content.undecodable, content.records
@@ -156,9 +150,7 @@ impl Reader {
                 let text = format!("skipped the batch at offset {}: {text}", framed.offset);
                 self.left_out.push(text);
             }
-            next = next
-                .max(framed.offset.plus(1))
-                .max(self.records.log_end_offset().unwrap_or(next));
+            next = next.max(framed.offset.plus(1)).max(self.records.log_end_offset().unwrap_or(next));
             rest = after;
         }
         next

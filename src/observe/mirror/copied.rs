@@ -15,13 +15,8 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 /// Fails if no broker answers.
 pub async fn read_copied(client: &Client, now: Timestamp) -> Result<ClusterFacts, ClientError> {
     let mut described = client.metadata(None).await?;
-    let mut facts = ClusterFacts {
-        metadata: Some(metadata(&described, now)),
-        ..ClusterFacts::default()
-    };
-    described
-        .partitions
-        .retain(|partition, _| records_copy_progress(&partition.topic) && partition.partition == 0);
+    let mut facts = ClusterFacts { metadata: Some(metadata(&described, now)), ..ClusterFacts::default() };
+    described.partitions.retain(|partition, _| records_copy_progress(&partition.topic) && partition.partition == 0);
     for (partition, known) in &described.partitions {
         if let Some(leader) = known.leader
             && let Some((start, end)) = ends(client, leader, partition).await
@@ -42,17 +37,10 @@ pub async fn read_copied(client: &Client, now: Timestamp) -> Result<ClusterFacts
     Ok(facts)
 }
 
-async fn ends(
-    client: &Client,
-    leader: i32,
-    partition: &TopicPartition,
-) -> Option<(Offset, Offset)> {
+async fn ends(client: &Client, leader: i32, partition: &TopicPartition) -> Option<(Offset, Offset)> {
     let one = std::slice::from_ref(partition);
     let mut ends = [None; 2];
-    for (place, special) in ends
-        .iter_mut()
-        .zip([OffsetSpec::LogStart, OffsetSpec::HighWatermark])
-    {
+    for (place, special) in ends.iter_mut().zip([OffsetSpec::LogStart, OffsetSpec::HighWatermark]) {
         let mut answers = client.offsets(leader, special, one).await.ok()?;
         *place = answers.remove(partition)?.ok().flatten();
     }

@@ -6,9 +6,7 @@ use std::collections::btree_map::Entry;
 use super::read::add_finding;
 use crate::client::{Client, ClientError};
 use crate::format::record_batch::BatchHeader;
-use crate::mirror::{
-    AclFact, Acls, ClusterFacts, DetailRequest, LogFacts, ProducerFact, UncopiedFact,
-};
+use crate::mirror::{AclFact, Acls, ClusterFacts, DetailRequest, LogFacts, ProducerFact, UncopiedFact};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// A fetch size that returns exactly one batch.
@@ -36,9 +34,7 @@ pub async fn read_details(
         }
         let bytes = sizes.get(&leader).and_then(|of| of.get(partition));
         let log = facts.log(&partition.topic, partition.partition);
-        let share = bytes
-            .zip(log)
-            .map(|(bytes, log)| share(*bytes, log, *first));
+        let share = bytes.zip(log).map(|(bytes, log)| share(*bytes, log, *first));
         if let Some(fact) = first_record(client, leader, partition, *first, share).await {
             let here = facts.uncopied.entry(partition.topic.clone()).or_default();
             here.insert(partition.partition, fact);
@@ -54,10 +50,9 @@ pub async fn read_details(
     for (leader, partitions) in copies {
         let response = client.producers(leader, &partitions).await;
         for (partition, producers) in response.unwrap_or_default() {
-            let producers = producers.iter().map(|it| ProducerFact {
-                producer_id: it.producer_id,
-                last_timestamp: it.last_timestamp,
-            });
+            let producers = producers
+                .iter()
+                .map(|it| ProducerFact { producer_id: it.producer_id, last_timestamp: it.last_timestamp });
             let here = live.producers.entry(partition.topic).or_default();
             here.insert(partition.partition, producers.collect());
         }
@@ -93,11 +88,7 @@ async fn first_record(
     let fetched = client.fetch(leader, partition, first, ONE_BATCH).await;
     let header = BatchHeader::decode(&fetched.ok()?.records)?;
     let timestamp: Timestamp = header.max_timestamp;
-    (timestamp.0 >= 0).then(|| UncopiedFact {
-        offset: header.base_offset.max(first),
-        timestamp,
-        bytes_behind,
-    })
+    (timestamp.0 >= 0).then(|| UncopiedFact { offset: header.base_offset.max(first), timestamp, bytes_behind })
 }
 
 /// Returns the size of each replica of a broker. The result is empty if the request fails.
@@ -105,9 +96,7 @@ async fn replica_bytes(client: &Client, broker: i32) -> BTreeMap<TopicPartition,
     let dirs = client.log_dirs(broker).await.unwrap_or_default();
     let replicas = dirs.into_iter().flat_map(|dir| dir.replicas);
     let current = replicas.filter(|replica| !replica.is_future);
-    current
-        .map(|replica| (replica.partition, replica.bytes))
-        .collect()
+    current.map(|replica| (replica.partition, replica.bytes)).collect()
 }
 
 /// Estimates the bytes of a partition from offset `first` on, in proportion to its offsets.

@@ -12,10 +12,7 @@ use crate::terms::Offset;
 /// # Errors
 ///
 /// Never fails: a broker's refusal becomes a finding.
-pub(super) async fn read_groups(
-    client: &Client,
-    facts: &mut ClusterFacts,
-) -> Result<(), ClientError> {
+pub(super) async fn read_groups(client: &Client, facts: &mut ClusterFacts) -> Result<(), ClientError> {
     let mut groups = BTreeMap::new();
     let mut whole = true;
     if let Some(reason) = client.groups_may_be_hidden().await {
@@ -50,11 +47,7 @@ pub(super) async fn read_groups(
     Ok(())
 }
 
-async fn read_group(
-    client: &Client,
-    broker: i32,
-    group: &ListedGroup,
-) -> Result<GroupFacts, ClientError> {
+async fn read_group(client: &Client, broker: i32, group: &ListedGroup) -> Result<GroupFacts, ClientError> {
     let mut facts = GroupFacts {
         protocol_type: Some(group.protocol_type.clone()),
         state: group.state.clone(),
@@ -66,21 +59,10 @@ async fn read_group(
         facts.members = client.members(broker, &group.id).await.unwrap_or_default();
     }
     for commit in client.commits(broker, &group.id, None).await? {
-        let Committed {
-            partition,
-            offset,
-            leader_epoch,
-            metadata,
-        } = commit;
+        let Committed { partition, offset, leader_epoch, metadata } = commit;
         facts.commits.entry(partition.topic).or_default().insert(
             partition.partition,
-            CommitFact {
-                offset,
-                leader_epoch,
-                metadata,
-                timestamp: None,
-                record_offset: Offset(0),
-            },
+            CommitFact { offset, leader_epoch, metadata, timestamp: None, record_offset: Offset(0) },
         );
     }
     Ok(facts)

@@ -9,12 +9,11 @@ use super::commit_times::read_commit_times;
 use super::contents::read_contents;
 use super::groups::read_groups;
 use crate::client::{
-    Client, ClientError, ClusterMetadata as Described, ConfigOrigin, ConfigResource, OffsetResult,
-    OffsetSpec, PartitionMetadata, Recipient,
+    Client, ClientError, ClusterMetadata as Described, ConfigOrigin, ConfigResource, OffsetResult, OffsetSpec,
+    PartitionMetadata, Recipient,
 };
 use crate::mirror::{
-    ClusterFacts, ClusterMetadata, FactFinding, FactSource, LiveFacts, LogFacts, Thinning,
-    TopicMetadata,
+    ClusterFacts, ClusterMetadata, FactFinding, FactSource, LiveFacts, LogFacts, Thinning, TopicMetadata,
 };
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -39,10 +38,7 @@ pub struct LiveRequest<'a> {
 /// # Errors
 ///
 /// Fails if no broker answers.
-pub async fn read_live_facts(
-    client: &Client,
-    request: LiveRequest<'_>,
-) -> Result<ClusterFacts, ClientError> {
+pub async fn read_live_facts(client: &Client, request: LiveRequest<'_>) -> Result<ClusterFacts, ClientError> {
     let started = Instant::now();
     let span = tracing::debug_span!(target: "mirror", "read_mirror_facts");
     let facts = read_facts(client, request).instrument(span).await?;
@@ -58,10 +54,7 @@ pub async fn read_live_facts(
     Ok(facts)
 }
 
-async fn read_facts(
-    client: &Client,
-    request: LiveRequest<'_>,
-) -> Result<ClusterFacts, ClientError> {
+async fn read_facts(client: &Client, request: LiveRequest<'_>) -> Result<ClusterFacts, ClientError> {
     let described = client.metadata(None).await?;
     let mut facts = ClusterFacts {
         cluster_id: described.cluster_id.clone(),
@@ -93,36 +86,21 @@ async fn read_facts(
 }
 
 /// Records a problem in reading the cluster.
-pub(super) fn add_finding(
-    facts: &mut ClusterFacts,
-    place: impl Into<String>,
-    text: impl Into<String>,
-) {
+pub(super) fn add_finding(facts: &mut ClusterFacts, place: impl Into<String>, text: impl Into<String>) {
     let place = place.into();
     // The text is not logged: a decoding error may quote a record, and connector configurations hold secrets.
     tracing::debug!(target: "mirror", place, "Some facts could not be read.");
-    facts.findings.push(FactFinding {
-        place,
-        text: text.into(),
-    });
+    facts.findings.push(FactFinding { place, text: text.into() });
 }
 
 pub(super) fn metadata(described: &Described, now: Timestamp) -> ClusterMetadata {
     let mut topics: BTreeMap<String, TopicMetadata> = BTreeMap::new();
     for (partition, known) in &described.partitions {
-        topics
-            .entry(partition.topic.clone())
-            .or_default()
-            .replicas
-            .insert(partition.partition, known.replicas.clone());
+        topics.entry(partition.topic.clone()).or_default().replicas.insert(partition.partition, known.replicas.clone());
     }
     ClusterMetadata {
         timestamp: Some(now),
-        brokers: described
-            .brokers
-            .iter()
-            .map(|broker| (broker.id, broker.rack.clone()))
-            .collect(),
+        brokers: described.brokers.iter().map(|broker| (broker.id, broker.rack.clone())).collect(),
         hosts: BTreeMap::new(),
         topics,
     }
@@ -160,26 +138,15 @@ async fn read_configs(client: &Client, facts: &mut ClusterFacts) -> Result<(), C
 }
 
 /// Asks each leader for the start offset, the high watermark and the newest timestamp of its partitions.
-async fn read_ends(
-    client: &Client,
-    described: &Described,
-    facts: &mut ClusterFacts,
-) -> Result<(), ClientError> {
+async fn read_ends(client: &Client, described: &Described, facts: &mut ClusterFacts) -> Result<(), ClientError> {
     for (leader, partitions) in described.by_leader() {
-        let starts = client
-            .offsets(leader, OffsetSpec::LogStart, &partitions)
-            .await;
-        let ends = client
-            .offsets(leader, OffsetSpec::HighWatermark, &partitions)
-            .await;
+        let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions).await;
+        let ends = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
         let (starts, ends) = match (starts, ends) {
             (Ok(starts), Ok(ends)) => (starts, ends),
             (Err(error), _) | (_, Err(error)) => {
-                let text = format!(
-                    "the end offsets of {} partitions are unknown: {}",
-                    partitions.len(),
-                    error.in_one_line()
-                );
+                let text =
+                    format!("the end offsets of {} partitions are unknown: {}", partitions.len(), error.in_one_line());
                 add_finding(facts, format!("broker {leader}"), text);
                 continue;
             }
@@ -188,16 +155,10 @@ async fn read_ends(
         let newest = client.newest(leader, &partitions).await.unwrap_or_default();
         for partition in &partitions {
             let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| {
-                answers
-                    .get(partition)
-                    .and_then(|answer| answer.ok().flatten())
+                answers.get(partition).and_then(|answer| answer.ok().flatten())
             };
             let (Some(start), Some(end)) = (offset(&starts), offset(&ends)) else {
-                add_finding(
-                    facts,
-                    partition.to_string(),
-                    "its start and end offsets are unknown",
-                );
+                add_finding(facts, partition.to_string(), "its start and end offsets are unknown");
                 continue;
             };
             let known = described.partitions.get(partition);
@@ -225,9 +186,7 @@ async fn read_ends(
 }
 
 fn leaderless(known: &PartitionMetadata) -> String {
-    let cause = known
-        .error
-        .map_or_else(String::new, |error| format!(": {error}"));
+    let cause = known.error.map_or_else(String::new, |error| format!(": {error}"));
     format!("its state is unknown because it has no leader{cause}")
 }
 
@@ -251,9 +210,7 @@ async fn broker_settings(client: &Client, key: &str) -> Option<Vec<String>> {
     for broker in client.brokers() {
         let resource = ConfigResource::Broker(broker);
         let asked = std::slice::from_ref(&resource);
-        let found = client
-            .configs(Recipient::Broker(broker), asked, &[key])
-            .await;
+        let found = client.configs(Recipient::Broker(broker), asked, &[key]).await;
         let mut entries = found.ok()?.remove(&resource)?.ok()?;
         values.push(entries.remove(key)?.value?);
     }

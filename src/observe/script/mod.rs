@@ -62,9 +62,7 @@ impl Script {
             if !environment.is_complete {
                 reader.variables.doubt_all();
             }
-            reader
-                .variables
-                .set("PWD", cwd.and_then(Path::to_str).unwrap_or("/"));
+            reader.variables.set("PWD", cwd.and_then(Path::to_str).unwrap_or("/"));
             for words in environment.preparations {
                 reader.prepare(file, words);
             }
@@ -100,14 +98,10 @@ impl Script {
         for branch in 0..=first.branches.len().min(MAX_BRANCHES) {
             let reader = pass(Some(branch), first.late.clone());
             is_unknown |= reader.skips > 0;
-            all.found
-                .extend(reader.script.found.into_iter().filter(may_start));
+            all.found.extend(reader.script.found.into_iter().filter(may_start));
         }
         if is_unknown || all.found.is_empty() {
-            all.found.push(StartCommand {
-                file,
-                ..StartCommand::default()
-            });
+            all.found.push(StartCommand { file, ..StartCommand::default() });
         }
         if let Some(unknown) = all.found.iter().find(|it| it.config.is_none()) {
             all.found = vec![unknown.clone()];
@@ -115,8 +109,7 @@ impl Script {
             all.found.retain(may_start);
         }
         let mut seen = BTreeSet::new();
-        all.found
-            .retain(|it| seen.insert((it.config.clone(), it.overrides.clone())));
+        all.found.retain(|it| seen.insert((it.config.clone(), it.overrides.clone())));
         all
     }
 }
@@ -136,10 +129,7 @@ fn as_script(file: &Path, text: &str) -> String {
     let mut text = text.replace("%h/", &home).replace("\\\n", " ");
     if text.contains("[program:") {
         // An indented line continues a value.
-        text = text
-            .replace("\n ", " ")
-            .replace("\n\t", " ")
-            .replace("%(", "$(");
+        text = text.replace("\n ", " ").replace("\n\t", " ").replace("%(", "$(");
     }
     let mut script = vec!["set -a".to_owned()];
     // Settings apply to their whole section, wherever they are in it.
@@ -193,41 +183,17 @@ mod tests {
     fn variables_quotes_and_nested_commands_are_resolved() {
         const START: &str = "/k/bin/kafka-server-start.sh";
         for (text, config) in [
-            (
-                "exec START -daemon '/a b.properties' > /log 2>&1 &",
-                "/a b.properties",
-            ),
-            (
-                "H=/h; C=\"${H}/c.properties\"\nSTART \\\n $C",
-                "/h/c.properties",
-            ),
-            (
-                "[ -r /k/env ] && . /k/env\nSTART ${FROM_ENV:-/d.properties}",
-                "/e.properties",
-            ),
+            ("exec START -daemon '/a b.properties' > /log 2>&1 &", "/a b.properties"),
+            ("H=/h; C=\"${H}/c.properties\"\nSTART \\\n $C", "/h/c.properties"),
+            ("[ -r /k/env ] && . /k/env\nSTART ${FROM_ENV:-/d.properties}", "/e.properties"),
             (": ${C:=/d.properties}\nSTART $C", "/d.properties"),
-            (
-                "C=/c.properties\nif [ -z \"$C\" ]; then C=/d.properties; fi\nSTART $C",
-                "/c.properties",
-            ),
-            (
-                "D=\"$(cd \"$(dirname \"$0\")\" && pwd)\"\nSTART $D/c.properties",
-                "/k/c.properties",
-            ),
+            ("C=/c.properties\nif [ -z \"$C\" ]; then C=/d.properties; fi\nSTART $C", "/c.properties"),
+            ("D=\"$(cd \"$(dirname \"$0\")\" && pwd)\"\nSTART $D/c.properties", "/k/c.properties"),
             ("cd `dirname $0`\nSTART c.properties", "/k/c.properties"),
-            (
-                "RUN=\"nohup START /c.properties\"\nsu kafka -c \"$RUN > /log &\"",
-                "/c.properties",
-            ),
+            ("RUN=\"nohup START /c.properties\"\nsu kafka -c \"$RUN > /log &\"", "/c.properties"),
             ("command=START\ncommand_args=/c.properties", "/c.properties"),
-            (
-                "[program:kafka]\ncommand=START /c.properties",
-                "/c.properties",
-            ),
-            (
-                "# START /no.properties\necho START /no.properties\nSTART /c.properties",
-                "/c.properties",
-            ),
+            ("[program:kafka]\ncommand=START /c.properties", "/c.properties"),
+            ("# START /no.properties\necho START /no.properties\nSTART /c.properties", "/c.properties"),
             ("START /$(hostname).properties", ""),
         ] {
             assert_eq!(configs(&text.replace("START", START)), [config], "{text}");
@@ -238,49 +204,24 @@ mod tests {
     fn every_branch_gives_a_command_and_an_unknown_argument_gives_none() {
         let both = ["/b.properties", "/a.properties"];
         for (text, found) in [
-            (
-                "if x; then\nC=/a.properties\nelse\nC=/b.properties\nfi\nSTART $C",
-                &both[..],
-            ),
-            (
-                "C=/a.properties\n[ -f $C ] || C=/b.properties\nSTART $C",
-                &both,
-            ),
-            (
-                "case $R in\na) C=/a.properties;;\nb) C=/b.properties;;\nesac\nSTART $C",
-                &both,
-            ),
-            (
-                "C=/a.properties\nx && C=/missing.properties\nSTART $C",
-                &["/a.properties"],
-            ),
-            (
-                "C=/a.properties\nC=/b.properties\nSTART $C > /log.$(date)",
-                &["/b.properties"],
-            ),
+            ("if x; then\nC=/a.properties\nelse\nC=/b.properties\nfi\nSTART $C", &both[..]),
+            ("C=/a.properties\n[ -f $C ] || C=/b.properties\nSTART $C", &both),
+            ("case $R in\na) C=/a.properties;;\nb) C=/b.properties;;\nesac\nSTART $C", &both),
+            ("C=/a.properties\nx && C=/missing.properties\nSTART $C", &["/a.properties"]),
+            ("C=/a.properties\nC=/b.properties\nSTART $C > /log.$(date)", &["/b.properties"]),
             ("START /${0##*/}.properties", &["/start.sh.properties"]),
             ("START /a.properties \"${ARGS[@]}\"", &[""]),
-            (
-                "START /a.properties --override log.dirs=$(ls -d /data*)",
-                &[""],
-            ),
+            ("START /a.properties --override log.dirs=$(ls -d /data*)", &[""]),
             ("START $UNSET", &[""]),
         ] {
-            assert_eq!(
-                configs(&text.replace("START", "/k/kafka-server-start.sh")),
-                found,
-                "{text}"
-            );
+            assert_eq!(configs(&text.replace("START", "/k/kafka-server-start.sh")), found, "{text}");
         }
     }
 
     #[test]
     fn a_script_that_calls_itself_or_doubles_a_variable_ends() {
         assert_eq!(configs(". /k/start.sh\n/k/start.sh"), [""; 0]);
-        assert_eq!(
-            configs(&format!("A=a\n{}", "A=$A$A\n".repeat(200))),
-            [""; 0]
-        );
+        assert_eq!(configs(&format!("A=a\n{}", "A=$A$A\n".repeat(200))), [""; 0]);
         assert_eq!(configs(&"${A:-$(dirname ".repeat(200)), [""; 0]);
     }
 }

@@ -16,15 +16,18 @@ use crate::observe::unit::read_text;
 const MAX_READS: usize = 32;
 const ARGUMENTS: &str = "@ 1 2 3 4 5 6 7 8 9";
 /// The words that may come before a command or an assignment.
-const PREFIXES: &str = "{ ! if then elif else while until do exec builtin command time export local readonly declare typeset";
+const PREFIXES: &str =
+    "{ ! if then elif else while until do exec builtin command time export local readonly declare typeset";
 /// The commands that change no variable and whose arguments are never run.
-const INERT: &str = ": [ [[ test case echo printf grep pgrep pkill ls chmod chown killproc pidofproc status status_of_proc";
+const INERT: &str =
+    ": [ [[ test case echo printf grep pgrep pkill ls chmod chown killproc pidofproc status status_of_proc";
 /// The commands that set the variables which they name.
 const SETTERS: &str = "read unset let getopts mapfile readarray select";
 /// The programs that may change the files which they are given.
 const WRITERS: &str = "cp mv ln tee install rsync curl wget crudini";
 /// The programs that only read a configuration. Any other one that is given the file may rewrite it.
-const READERS: &str = "cat awk sed cut head tail egrep diff cmp stat logger kafka-storage kafka-storage.sh kafka-server-stop.sh";
+const READERS: &str =
+    "cat awk sed cut head tail egrep diff cmp stat logger kafka-storage kafka-storage.sh kafka-server-stop.sh";
 /// Bitnami's `run.sh` computes the names of its variables, so the command that it ends in is read in its place.
 const BITNAMI_SCRIPT: &str = "/opt/bitnami/scripts/kafka/run.sh";
 const BITNAMI_COMMAND: &str = "/opt/bitnami/kafka/bin/kafka-server-start.sh \
@@ -60,11 +63,7 @@ pub(super) struct Reader {
 
 impl Reader {
     pub(super) fn new(root: &Path, left_out: Option<usize>) -> Self {
-        Self {
-            root: root.to_owned(),
-            left_out,
-            ..Self::default()
-        }
+        Self { root: root.to_owned(), left_out, ..Self::default() }
     }
 
     fn absolute(&self, path: &str) -> PathBuf {
@@ -73,9 +72,7 @@ impl Reader {
 
     /// Checks whether `file` names one file, which the script leaves as it is now.
     fn is_stable(&self, file: &Path) -> bool {
-        !file
-            .to_string_lossy()
-            .contains([UNKNOWN, DOUBT, '*', '?', '[', '{'])
+        !file.to_string_lossy().contains([UNKNOWN, DOUBT, '*', '?', '[', '{'])
             && !self.written.iter().any(|it| file.starts_with(it))
     }
 
@@ -112,8 +109,7 @@ impl Reader {
             !is_in_test && is_in("\n ; & && | || ( ) ()", token)
         };
         for command in tokens(&text).split_inclusive(ends_command) {
-            let Some((&after, mut words)) = command.split_last().filter(|_| command != ["\n"])
-            else {
+            let Some((&after, mut words)) = command.split_last().filter(|_| command != ["\n"]) else {
                 continue;
             };
             if let (["function", name, rest @ ..], _) | ([name, rest @ ..], "()") = (words, after) {
@@ -132,9 +128,7 @@ impl Reader {
             if before == "||" || words.contains(&"else") {
                 self.test.insert(0, '!');
             }
-            self.variables
-                .values
-                .insert("BASH_SOURCE".into(), file.display().to_string());
+            self.variables.values.insert("BASH_SOURCE".into(), file.display().to_string());
             self.command(file, words);
             self.is_guess = was_guess;
             if branches == blocks.len() {
@@ -148,21 +142,12 @@ impl Reader {
             }
         }
         self.skips += blocks.len();
-        let late = self
-            .variables
-            .history
-            .iter()
-            .skip(self.deferred.unwrap_or(usize::MAX));
+        let late = self.variables.history.iter().skip(self.deferred.unwrap_or(usize::MAX));
         self.late.extend(late.cloned());
     }
 
     /// Opens or closes a block. Nothing tells if or when the assignments of a function, loop or subshell apply.
-    fn block(
-        &mut self,
-        blocks: &mut Vec<(&str, Option<Variables>)>,
-        word: &str,
-        is_function: bool,
-    ) {
+    fn block(&mut self, blocks: &mut Vec<(&str, Option<Variables>)>, word: &str, is_function: bool) {
         match word {
             _ if blocks.len() > MAX_READS => {}
             "if" => blocks.push(("fi", None)),
@@ -186,14 +171,8 @@ impl Reader {
     /// Makes an assignment, unless it is in a branch that this pass leaves out or it only sets an unused default.
     fn assign(&mut self, name: &str, value: &str) {
         if self.depth > 0 {
-            let test = self
-                .test
-                .replace(['"', '{', '}', '[', ']', ' '], "")
-                .replace(":-", "");
-            let is_default = is_in(
-                &format!("-z${name} test-z${name} x${name}=x x${name}==x"),
-                &test,
-            );
+            let test = self.test.replace(['"', '{', '}', '[', ']', ' '], "").replace(":-", "");
+            let is_default = is_in(&format!("-z${name} test-z${name} x${name}=x x${name}==x"), &test);
             self.branches.push(name.to_owned());
             let left_out = self.left_out.and_then(|it| self.branches.get(it));
             if is_default && self.variables.get(name).is_some_and(|it| !it.is_empty())
@@ -211,16 +190,12 @@ impl Reader {
         let mut written = written.iter();
         while let Some(word) = written.next() {
             let value = expand(word, &mut self.variables);
-            if word
-                .trim_start_matches(['1', '2', '&'])
-                .starts_with(['<', '>'])
-            {
+            if word.trim_start_matches(['1', '2', '&']).starts_with(['<', '>']) {
                 let target = expand(written.next().unwrap_or(&""), &mut self.variables);
                 if word.contains('>') && !best_guess(&target).is_empty() {
                     self.written.push(self.absolute(&best_guess(&target)));
                 }
-            } else if word.contains(['"', '\'', '\\']) && !is_in("\"$@\" \"${@}\"", word)
-                || assignment(word).is_some()
+            } else if word.contains(['"', '\'', '\\']) && !is_in("\"$@\" \"${@}\"", word) || assignment(word).is_some()
             {
                 words.push(value);
             } else {
@@ -231,15 +206,11 @@ impl Reader {
     }
 
     fn command(&mut self, file: &Path, written: &[&str]) {
-        let (prefixes, written) =
-            written.split_at(written.iter().take_while(|it| is_in(PREFIXES, it)).count());
-        let declares = prefixes
-            .iter()
-            .any(|it| is_in("export local readonly declare typeset", it));
+        let (prefixes, written) = written.split_at(written.iter().take_while(|it| is_in(PREFIXES, it)).count());
+        let declares = prefixes.iter().any(|it| is_in("export local readonly declare typeset", it));
         if declares || written.iter().all(|it| assignment(it).is_some()) {
             for word in written.iter().filter(|it| !is_in("-r -a -i -x", it)) {
-                let (name, rest) =
-                    word.split_at(word.find(|c| !is_name_char(c)).unwrap_or(word.len()));
+                let (name, rest) = word.split_at(word.find(|c| !is_name_char(c)).unwrap_or(word.len()));
                 match expand(rest, &mut self.variables).strip_prefix('=') {
                     Some(value) if !name.is_empty() => self.assign(name, value),
                     _ if word.starts_with('-') => self.skips += 1,
@@ -247,20 +218,14 @@ impl Reader {
                     _ if rest.is_empty() && !prefixes.contains(&"local") => {}
                     _ => self.forget(name),
                 }
-                self.variables
-                    .exported
-                    .extend(prefixes.contains(&"export").then(|| name.into()));
+                self.variables.exported.extend(prefixes.contains(&"export").then(|| name.into()));
             }
             return;
         }
         let test = mem::take(&mut self.test);
         let all = self.words(written);
         self.is_guess |= all.iter().any(|it| it.contains(DOUBT));
-        let words: Vec<&str> = all
-            .iter()
-            .map(String::as_str)
-            .skip_while(|it| assignment(it).is_some())
-            .collect();
+        let words: Vec<&str> = all.iter().map(String::as_str).skip_while(|it| assignment(it).is_some()).collect();
         match words.as_slice() {
             [] => self.forget(&all.join(" ")),
             ["[" | "[[" | "test", ..] => self.test = written.join(" "),
@@ -269,9 +234,7 @@ impl Reader {
             }
             ["cd" | "pushd" | "popd", ..] => self.forget("PWD"),
             ["." | "source", other] => {
-                let is_tested = written
-                    .get(1)
-                    .is_some_and(|it| test.contains(it.trim_matches('"')));
+                let is_tested = written.get(1).is_some_and(|it| test.contains(it.trim_matches('"')));
                 self.source(&self.absolute(other), is_tested);
             }
             ["." | "source" | "alias", ..] => self.variables.doubt_all(),
@@ -314,20 +277,13 @@ impl Reader {
     /// Reads a sourced file. If `is_tested`, the innermost condition only asks whether it exists.
     fn source(&mut self, file: &Path, is_tested: bool) {
         // The function libraries of init systems start nothing.
-        let libraries = [
-            "init.d/functions",
-            "init-functions",
-            "init/vars.sh",
-            "rc.status",
-        ];
+        let libraries = ["init.d/functions", "init-functions", "init/vars.sh", "rc.status"];
         if libraries.iter().any(|it| file.ends_with(it)) {
             return;
         }
         // A service writes its files in `/run` as it starts.
-        let is_stable = self.is_stable(file)
-            && !["/run", "/var/run", "/dev", "/proc"]
-                .iter()
-                .any(|it| file.starts_with(it));
+        let is_stable =
+            self.is_stable(file) && !["/run", "/var/run", "/dev", "/proc"].iter().any(|it| file.starts_with(it));
         let is_missing = matches!(open_under(&self.root, file).try_exists(), Ok(false));
         self.depth = self.depth.saturating_sub(is_tested.into());
         match is_stable.then(|| self.text_of(file)) {
@@ -357,18 +313,13 @@ impl Reader {
                 self.variables.set(name, value);
                 self.variables.exported.insert(name.into());
             } else if is_in(WRITERS, name)
-                || name == "sed"
-                    && rest
-                        .iter()
-                        .any(|it| it.starts_with('-') && it.contains('i'))
+                || name == "sed" && rest.iter().any(|it| it.starts_with('-') && it.contains('i'))
             {
                 for target in rest.iter().filter(|it| !it.is_empty()) {
                     self.written.push(self.absolute(target));
                 }
                 break;
-            } else if is_in("su sudo runuser envdir chpst -i -u -l -lc --login", name)
-                || !is_known(word)
-            {
+            } else if is_in("su sudo runuser envdir chpst -i -u -l -lc --login", name) || !is_known(word) {
                 let cwd = self.absolute("");
                 self.variables.doubt_all();
                 self.variables.set("PWD", &cwd.to_string_lossy());
@@ -389,12 +340,7 @@ impl Reader {
 
     /// Notes the files that a command may change, if it has not started the broker.
     fn note_changes(&mut self, words: &[String]) {
-        let only_reads = |it: &String| {
-            is_start(it)
-                || [READERS, INERT]
-                    .iter()
-                    .any(|list| is_in(list, base_name(it)))
-        };
+        let only_reads = |it: &String| is_start(it) || [READERS, INERT].iter().any(|list| is_in(list, base_name(it)));
         if matches!(words, [program, _, ..] if base_name(program) == "mount") {
             self.written.push("/".into());
         } else if !words.iter().any(only_reads) {
@@ -420,12 +366,8 @@ impl Reader {
             && !words.iter().any(|it| is_in("--stop --status -K", it));
         let cwd = self.variables.get("PWD").filter(|it| it != "/");
         let (cwd, values) = (cwd.as_deref().map(Path::new), &self.variables.values);
-        if starts
-            && let Some(mut command) = StartCommand::parse(&self.root, file, words, values, cwd)
-        {
-            command
-                .config
-                .take_if(|it| self.is_guess || !self.is_stable(it) || self.uses_guess(it));
+        if starts && let Some(mut command) = StartCommand::parse(&self.root, file, words, values, cwd) {
+            command.config.take_if(|it| self.is_guess || !self.is_stable(it) || self.uses_guess(it));
             self.naming.get_or_insert_with(|| file.to_owned());
             self.script.found.push(command);
         }
@@ -446,22 +388,13 @@ impl Reader {
         let path = PathBuf::from(best_guess(&named.to_string_lossy()));
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let here = open_under(&self.root, &path);
-        let is_tool = ["kafka-", "zookeeper-", "connect-"]
-            .iter()
-            .any(|it| name.starts_with(it))
-            && ["kafka-run-class.sh", "kafka-run-class"]
-                .iter()
-                .any(|it| here.with_file_name(it).exists());
+        let is_tool = ["kafka-", "zookeeper-", "connect-"].iter().any(|it| name.starts_with(it))
+            && ["kafka-run-class.sh", "kafka-run-class"].iter().any(|it| here.with_file_name(it).exists());
         let is_program = program.contains('/')
-            && here
-                .metadata()
-                .is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
+            && here.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
             || path.extension().is_some_and(|it| it == "sh");
         // `restart) $0 stop; $0 start` adds nothing, because every arm of a `case` is read.
-        let is_own_action = self
-            .variables
-            .get("0")
-            .is_some_and(|it| best_guess(&it) == program)
+        let is_own_action = self.variables.get("0").is_some_and(|it| best_guess(&it) == program)
             && matches!(arguments, [action] if !action.contains(['/', '.', '=']));
         if path == Path::new(BITNAMI_SCRIPT) {
             self.child(&path, BITNAMI_COMMAND, arguments);

@@ -56,29 +56,16 @@ impl SupervisedProgram {
             return None;
         }
         let process = section.value("process_name").unwrap_or(program);
-        let process = process
-            .replace("%(program_name)s", program)
-            .replace("%(process_num)02d", "00");
-        let group = all
-            .iter()
-            .find(|it| it.groups(program))
-            .map_or(program, |it| &it.name);
+        let process = process.replace("%(program_name)s", program).replace("%(process_num)02d", "00");
+        let group = all.iter().find(|it| it.groups(program)).map_or(program, |it| &it.name);
         let script = Script::explore(Path::new("/"), |reader| {
             reader.run(file, &as_script(file, &text));
         });
         let stop_seconds = section.value("stopwaitsecs").and_then(|it| it.parse().ok());
         Some(Self {
             // By itself, `all` means every program.
-            name: if *group == process && process != "all" {
-                process
-            } else {
-                format!("{group}:{process}")
-            },
-            configs: script
-                .found
-                .into_iter()
-                .filter_map(|it| it.config)
-                .collect(),
+            name: if *group == process && process != "all" { process } else { format!("{group}:{process}") },
+            configs: script.found.into_iter().filter_map(|it| it.config).collect(),
             stop_seconds: stop_seconds.unwrap_or(STOP_WAIT_SECONDS),
         })
     }
@@ -89,12 +76,7 @@ fn sections(file: &Path) -> Vec<IniSection<'_>> {
     let parsed = text.split("\n[").skip(1).filter_map(|part| {
         let (heading, body) = part.split_once(']')?;
         let (kind, name) = heading.split_once(':')?;
-        Some(IniSection {
-            file,
-            kind: kind.to_owned(),
-            name: name.trim().to_owned(),
-            body: body.to_owned(),
-        })
+        Some(IniSection { file, kind: kind.to_owned(), name: name.trim().to_owned(), body: body.to_owned() })
     });
     parsed.collect()
 }

@@ -7,8 +7,7 @@ use crate::observe::start_command::{DOUBT, UNKNOWN, is_known};
 
 /// The deepest nesting of `$(...)` and `${...}` that is expanded.
 const MAX_NESTING: usize = 8;
-const OPERATORS: &str =
-    "<<< <<- << <& < &>> &> >> >& >| > 1>> 1>& 1> 2>> 2>& 2> && || () ( ) & | ; \n";
+const OPERATORS: &str = "<<< <<- << <& < &>> &> >> >& >| > 1>> 1>& 1> 2>> 2>& 2> && || () ( ) & | ; \n";
 
 /// Returns the words and operators of `text`. Words keep quotes and `$`. Here-documents are left out.
 pub(super) fn tokens(text: &str) -> Vec<&str> {
@@ -79,11 +78,7 @@ pub(super) fn is_name_char(c: char) -> bool {
 
 /// Removes the quotes of `word` and replaces its variables. Only `${NAME:=DEFAULT}` changes `variables`.
 pub(super) fn expand(word: &str, variables: &mut Variables) -> String {
-    Expansion {
-        variables,
-        depth: 0,
-    }
-    .word(word)
+    Expansion { variables, depth: 0 }.word(word)
 }
 
 struct Expansion<'a> {
@@ -151,16 +146,10 @@ impl Expansion<'_> {
         let (name, operator) = match reference {
             "@" | "*" => ("@", ""),
             "BASH_SOURCE" | "BASH_SOURCE[0]" => ("BASH_SOURCE", ""),
-            _ => reference.split_at(
-                reference
-                    .find(|c| !is_name_char(c))
-                    .unwrap_or(reference.len()),
-            ),
+            _ => reference.split_at(reference.find(|c| !is_name_char(c)).unwrap_or(reference.len())),
         };
         let value = self.variables.get(name);
-        let is_unset = value
-            .as_ref()
-            .is_none_or(|it| it.is_empty() && operator.starts_with(':'));
+        let is_unset = value.as_ref().is_none_or(|it| it.is_empty() && operator.starts_with(':'));
         let value = value.unwrap_or_default();
         let operator = operator.strip_prefix(':').unwrap_or(operator);
         match operator.split_at_checked(1) {

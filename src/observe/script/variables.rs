@@ -25,9 +25,7 @@ impl Variables {
         let mut others = self.unordered.iter();
         match others.find(|it| it.0 == ANY || it.0 == name && Some(&it.1) != value) {
             Some((_, other)) => Some(format!("{}{DOUBT}", value.unwrap_or(other))),
-            None if value.is_none() && is_in("HOME HOSTNAME USER UID", name) => {
-                Some(UNKNOWN.into())
-            }
+            None if value.is_none() && is_in("HOME HOSTNAME USER UID", name) => Some(UNKNOWN.into()),
             None => value.or(self.values.get(ANY)).cloned(),
         }
     }
@@ -42,11 +40,9 @@ impl Variables {
     pub(super) fn set_arguments(&mut self, arguments: Option<&[String]>) {
         let unknown = vec![UNKNOWN.to_string(); 9];
         let arguments = arguments.unwrap_or(&unknown);
-        self.values
-            .retain(|name, _| !matches!(name.parse(), Ok(1_u8..)));
+        self.values.retain(|name, _| !matches!(name.parse(), Ok(1_u8..)));
         self.values.insert("@".into(), arguments.join(" "));
-        self.values
-            .extend((1..10).map(|it| it.to_string()).zip(arguments.to_vec()));
+        self.values.extend((1..10).map(|it| it.to_string()).zip(arguments.to_vec()));
     }
 
     /// Makes a guess of every variable, set or not.

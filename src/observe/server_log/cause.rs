@@ -37,18 +37,13 @@ pub(super) fn needed_frame(line: &str) -> Option<String> {
 
 /// Returns what a later line of a stack trace adds to its first exception.
 pub(super) fn detail(line: &str) -> Option<String> {
-    nested_cause(line)
-        .map(str::to_owned)
-        .or_else(|| needed_frame(line))
+    nested_cause(line).map(str::to_owned).or_else(|| needed_frame(line))
 }
 
 /// Returns a line with which the JVM itself reports the end of the process, outside Kafka's logging.
 pub(super) fn jvm_failure(line: &str) -> Option<&str> {
     // Most lines fail this quick test.
-    if !["\"main\"", "Java Runtime", "due to java"]
-        .iter()
-        .any(|part| line.contains(part))
-    {
+    if !["\"main\"", "Java Runtime", "due to java"].iter().any(|part| line.contains(part)) {
         return None;
     }
     let text = java_line(line).filter(|text| is_jvm_failure(text))?;
@@ -68,8 +63,7 @@ pub(super) fn java_line(line: &str) -> Option<&str> {
         let is_java = text.starts_with(CAUSED_BY)
             || text.starts_with("Suppressed: ")
             || text.starts_with("Exception in thread ")
-            || (text.starts_with("at ")
-                && (at == 0 || before.ends_with('\t') || before.ends_with("  ")))
+            || (text.starts_with("at ") && (at == 0 || before.ends_with('\t') || before.ends_with("  ")))
             || is_jvm_failure(text)
             || exception(text).is_some();
         is_java.then_some(text)
@@ -82,8 +76,7 @@ fn is_jvm_failure(text: &str) -> bool {
 
 fn exception(text: &str) -> Option<&str> {
     let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b".$_".contains(byte);
-    let (class, rest) =
-        text.split_at_checked(text.bytes().take(CLASS_CAP).take_while(is_name).count())?;
+    let (class, rest) = text.split_at_checked(text.bytes().take(CLASS_CAP).take_while(is_name).count())?;
     let is_class = class.contains('.') && (rest.is_empty() || rest.starts_with([':', ' ', '\r']));
     let fails = class.ends_with("Exception") || class.ends_with("Error");
     (is_class && fails).then(|| capped(text.trim_end()))

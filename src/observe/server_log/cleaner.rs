@@ -78,20 +78,9 @@ impl CleanerLog {
     }
 
     /// Works like [`Self::read`] on the last `bytes` of each file.
-    pub(crate) fn read_last(
-        server_log: &Path,
-        began: Option<i64>,
-        bytes: u64,
-        applies: MarkFilter<'_>,
-    ) -> Self {
-        let paths = [
-            server_log.to_owned(),
-            server_log.with_file_name(CLEANER_LOG),
-        ];
-        let files: Vec<OneFile> = paths
-            .iter()
-            .filter_map(|path| OneFile::open(path, began, bytes, applies))
-            .collect();
+    pub(crate) fn read_last(server_log: &Path, began: Option<i64>, bytes: u64, applies: MarkFilter<'_>) -> Self {
+        let paths = [server_log.to_owned(), server_log.with_file_name(CLEANER_LOG)];
+        let files: Vec<OneFile> = paths.iter().filter_map(|path| OneFile::open(path, began, bytes, applies)).collect();
         let starts = files.iter().filter_map(|file| file.started).max();
         let of_process = files.iter().filter_map(|file| file.began).max();
         let since = |start: Option<LineTime>, at: LineTime| start.is_none_or(|start| at >= start);
@@ -102,8 +91,7 @@ impl CleanerLog {
         let given_up = files.iter().flat_map(|file| &file.given_up);
         // If the process start is unknown, use the cleaner's start.
         let given_up = given_up.filter(|(at, of)| {
-            since(of_process.or(starts), *at)
-                && cleaned(&of.partition).is_none_or(|cleaned| cleaned < *at)
+            since(of_process.or(starts), *at) && cleaned(&of.partition).is_none_or(|cleaned| cleaned < *at)
         });
         let mut found = Self::default();
         for (_, of) in given_up {
@@ -112,9 +100,7 @@ impl CleanerLog {
             }
         }
         let died = files.iter().filter_map(|file| file.died.as_ref());
-        let died = died
-            .filter(|(at, _)| since(of_process.max(starts), *at))
-            .max();
+        let died = died.filter(|(at, _)| since(of_process.max(starts), *at)).max();
         found.died = died.map(|(_, cause)| cause.clone());
         found
     }
@@ -125,11 +111,8 @@ impl OneFile {
         let (text, written_at) = end_of(path, bytes)?;
         let mut file = Self::read(&String::from_utf8_lossy(&text));
         let zone = LineTime::zone_of(file.last?, written_at);
-        file.began = file
-            .began
-            .max(began.map(|it| LineTime(it + zone - SLACK_MS)));
-        file.given_up
-            .retain(|(at, of)| applies(&of.partition, at.0 - zone));
+        file.began = file.began.max(began.map(|it| LineTime(it + zone - SLACK_MS)));
+        file.given_up.retain(|(at, of)| applies(&of.partition, at.0 - zone));
         Some(file)
     }
 
@@ -164,15 +147,10 @@ impl OneFile {
             self.started = Some(at);
         } else if let Some(partition) = given_up(message) {
             self.given_up.retain(|(_, of)| of.partition != partition);
-            let given_up = UncleanablePartition {
-                partition,
-                at: time_of(&at.to_string()),
-                cause: None,
-            };
+            let given_up = UncleanablePartition { partition, at: time_of(&at.to_string()), cause: None };
             self.given_up.push((at, given_up));
             self.wants_cause = PendingCause::GivenUp;
-        } else if message.contains("kafka-log-cleaner-thread-") && message.contains("Error due to")
-        {
+        } else if message.contains("kafka-log-cleaner-thread-") && message.contains("Error due to") {
             self.died = Some((at, "an error that the log does not name".to_owned()));
             self.wants_cause = PendingCause::Died;
         }
@@ -281,14 +259,10 @@ Caused by: java.lang.IllegalStateException: This log contains a message larger t
         assert_eq!(found.died, None);
         let twice = read(&GAVE_UP.repeat(2));
         assert_eq!(twice.given_up.len(), 1);
-        let again = format!(
-            "{GAVE_UP}[2026-11-30 15:00:00,000] INFO Starting the log cleaner (kafka.log.LogCleaner)\n"
-        );
+        let again =
+            format!("{GAVE_UP}[2026-11-30 15:00:00,000] INFO Starting the log cleaner (kafka.log.LogCleaner)\n");
         assert_eq!(read(&again), CleanerLog::default());
-        assert_eq!(
-            CleanerLog::read(Path::new("/nowhere/server.log"), None),
-            CleanerLog::default()
-        );
+        assert_eq!(CleanerLog::read(Path::new("/nowhere/server.log"), None), CleanerLog::default());
     }
 
     #[test]
@@ -300,31 +274,21 @@ Caused by: java.lang.IllegalStateException: This log contains a message larger t
              \tLog cleaner thread 0 cleaned log a.b-c-12 (dirty section = [0, 9])\n",
         ];
         for more in later {
-            assert_eq!(
-                read(&format!("{GAVE_UP}{more}")),
-                CleanerLog::default(),
-                "{more}"
-            );
+            assert_eq!(read(&format!("{GAVE_UP}{more}")), CleanerLog::default(), "{more}");
             let dir = tempfile::tempdir().unwrap();
             std::fs::write(dir.path().join(CLEANER_LOG), GAVE_UP).unwrap();
             let server = dir.path().join("server.log");
             std::fs::write(&server, more).unwrap();
-            assert_eq!(
-                CleanerLog::read(&server, None),
-                CleanerLog::default(),
-                "{more}"
-            );
+            assert_eq!(CleanerLog::read(&server, None), CleanerLog::default(), "{more}");
             // In the opposite order the partition stays uncleanable.
-            let before = more
-                .replace("15:00:00", "13:00:00")
-                .replace("14:02:05", "13:02:05");
+            let before = more.replace("15:00:00", "13:00:00").replace("14:02:05", "13:02:05");
             std::fs::write(&server, before).unwrap();
             assert_eq!(CleanerLog::read(&server, None).given_up.len(), 1, "{more}");
         }
         // A settings change restarts the cleaner and keeps the uncleanable partitions.
-        let first = "[2026-11-30 13:00:00,000] INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.X$)\n";
-        let again =
-            "[2026-11-30 15:00:00,000] INFO Starting the log cleaner (kafka.log.LogCleaner)\n";
+        let first =
+            "[2026-11-30 13:00:00,000] INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.X$)\n";
+        let again = "[2026-11-30 15:00:00,000] INFO Starting the log cleaner (kafka.log.LogCleaner)\n";
         let reconfigured = read(&format!("{first}{GAVE_UP}{again}"));
         assert_eq!(reconfigured.given_up.len(), 1);
         let other = later[1].replace("a.b-c-12", "a.b-c-1");
@@ -357,9 +321,6 @@ java.lang.IllegalArgumentException: Malformed line in checkpoint file
 \tat kafka.x(y.scala:1)
 ";
         let died = read(text).died.unwrap();
-        assert!(
-            died.starts_with("java.lang.IllegalArgumentException"),
-            "{died}"
-        );
+        assert!(died.starts_with("java.lang.IllegalArgumentException"), "{died}");
     }
 }

@@ -45,20 +45,14 @@ pub fn dir_failures(boots: &Boots) -> Vec<DirFailure> {
                 None => text,
             })
         });
-        failures.push(DirFailure {
-            dir,
-            at: trouble.time,
-            cause,
-        });
+        failures.push(DirFailure { dir, at: trouble.time, cause });
     }
     failures
 }
 
 /// Reads the dir of "Shutdown broker because the metadata log dir D has failed".
 fn metadata_dir_of(text: &str) -> Option<&str> {
-    text.split_once("because the metadata log dir ")?
-        .1
-        .strip_suffix(" has failed")
+    text.split_once("because the metadata log dir ")?.1.strip_suffix(" has failed")
 }
 
 #[cfg(test)]
@@ -70,10 +64,7 @@ mod tests {
         let (mut reader, mut boots) = (LogReader::new(), Boots::default());
         reader.feed(log.as_bytes(), |event| boots.take(event));
         reader.finish(|event| boots.take(event));
-        dir_failures(&boots)
-            .into_iter()
-            .map(|failure| (failure.dir, failure.cause))
-            .collect()
+        dir_failures(&boots).into_iter().map(|failure| (failure.dir, failure.cause)).collect()
     }
 
     #[test]

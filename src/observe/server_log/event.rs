@@ -249,8 +249,7 @@ impl BootEvent {
 /// Returns whether a line announces the end of the process, in the words of any release or distribution.
 fn is_fatal(line: &LogLine<'_>) -> bool {
     const PARTS: [&str; 3] = ["Fatal error during ", "Exiting Kafka", "Exiting because "];
-    line.level == Level::Fatal
-        || (line.level == Level::Error && PARTS.iter().any(|part| line.message.contains(part)))
+    line.level == Level::Fatal || (line.level == Level::Error && PARTS.iter().any(|part| line.message.contains(part)))
 }
 
 /// Limits a text to `TEXT_CAP` bytes. An error message may contain a whole request.
@@ -265,11 +264,8 @@ pub(super) fn capped(text: &str) -> &str {
 /// Returns whether an error never ends a startup.
 fn is_noise(line: &LogLine<'_>) -> bool {
     // log4j logs the first and continues. The others come from the shutdown of a broker that has not fully started.
-    const PARTS: [&str; 3] = [
-        "Could not determine local host name",
-        "Attempted to remove publisher",
-        "Acceptor.serverChannel()",
-    ];
+    const PARTS: [&str; 3] =
+        ["Could not determine local host name", "Attempted to remove publisher", "Acceptor.serverChannel()"];
     if PARTS.iter().any(|part| line.message.contains(part)) {
         return true;
     }
@@ -277,10 +273,7 @@ fn is_noise(line: &LogLine<'_>) -> bool {
     let name = line.logger.rsplit('.').next().unwrap_or(line.logger);
     matches!(
         name,
-        "ControllerApis"
-            | "ControllerRegistrationManager"
-            | "EventPerformanceMonitor"
-            | "ReplicationControlManager"
+        "ControllerApis" | "ControllerRegistrationManager" | "EventPerformanceMonitor" | "ReplicationControlManager"
     )
 }
 
@@ -296,20 +289,12 @@ fn plain(message: &str) -> Option<BootEvent> {
             .rsplit_once("ms (")
             .and_then(|(front, rest)| front.rsplit_once(" in ").map(|(path, _)| (path, rest)))?;
         let (done, total, dir) = completed_in(rest)?;
-        return Some(BootEvent::LogFailed {
-            path: path.to_owned(),
-            dir,
-            done,
-            total,
-        });
+        return Some(BootEvent::LogFailed { path: path.to_owned(), dir, done, total });
     }
     if let Some(rest) = message.strip_prefix("Loaded ") {
         let (logs, rest) = rest.split_once(" logs in ")?;
         let took = rest.split("ms").next()?;
-        return Some(BootEvent::LogsLoaded {
-            logs: logs.parse().ok()?,
-            took_ms: took.parse().ok()?,
-        });
+        return Some(BootEvent::LogsLoaded { logs: logs.parse().ok()?, took_ms: took.parse().ok()? });
     }
     if message.starts_with("Loading logs from log dirs ") {
         return Some(BootEvent::LoadingLogs);
@@ -325,17 +310,11 @@ fn plain(message: &str) -> Option<BootEvent> {
     if let Some(rest) = message.strip_prefix("Found invalid messages in log segment ") {
         let (file, rest) = rest.rsplit_once(" at byte offset ")?;
         let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
-        return Some(BootEvent::InvalidMessages {
-            file: file.to_owned(),
-            position: Position(digits.parse().ok()?),
-        });
+        return Some(BootEvent::InvalidMessages { file: file.to_owned(), position: Position(digits.parse().ok()?) });
     }
     if let Some(rest) = message.strip_prefix("Log in ") {
         let (from, to) = rest.split_once(" marked stray and renamed to ")?;
-        return Some(BootEvent::Stray {
-            from: from.to_owned(),
-            to: to.to_owned(),
-        });
+        return Some(BootEvent::Stray { from: from.to_owned(), to: to.to_owned() });
     }
     if let Some(version) = message.strip_prefix("Kafka version: ") {
         return Some(BootEvent::Version(version.trim().to_owned()));
@@ -350,9 +329,7 @@ fn plain(message: &str) -> Option<BootEvent> {
         let what = what.to_owned();
         return Some(BootEvent::MetadataNotApplied { what });
     }
-    if message.starts_with("Exiting Kafka due to fatal exception")
-        || message.starts_with("Encountered fatal fault: ")
-    {
+    if message.starts_with("Exiting Kafka due to fatal exception") || message.starts_with("Encountered fatal fault: ") {
         return Some(BootEvent::Fatal(message.to_owned()));
     }
     None
@@ -374,9 +351,7 @@ fn shutdown_event(message: &str) -> Option<BootEvent> {
     let Some(dir) = message.strip_prefix("Stopped serving replicas in dir ") else {
         return older_event(message);
     };
-    Some(BootEvent::DirOffline {
-        dir: dir.to_owned(),
-    })
+    Some(BootEvent::DirOffline { dir: dir.to_owned() })
 }
 
 /// Reads "N logs from DIR" before `why`.
@@ -405,9 +380,7 @@ fn log_loaded(rest: &str) -> Option<BootEvent> {
     let (front, _) = front.rsplit_once(", highWatermark=")?;
     let (front, partition) = front.rsplit_once(", partition=")?;
     let (front, topic) = front.rsplit_once(", topic=")?;
-    let path = front
-        .rsplit_once(", topicId=")
-        .map_or(front, |(path, _)| path);
+    let path = front.rsplit_once(", topicId=").map_or(front, |(path, _)| path);
     Some(BootEvent::LogLoaded {
         log: LoadedLog {
             path: path.to_owned(),
@@ -441,9 +414,7 @@ fn prefixed(message: &str) -> Option<BootEvent> {
         });
     }
     if message.starts_with("[kafka-log-cleaner-thread-") {
-        return message
-            .ends_with("]: Error due to")
-            .then_some(BootEvent::CleanerDead);
+        return message.ends_with("]: Error due to").then_some(BootEvent::CleanerDead);
     }
     let (component, text) = message.split_once("] ")?;
     let component = component.split([' ', '=']).next()?;
@@ -457,10 +428,7 @@ fn prefixed(message: &str) -> Option<BootEvent> {
         "[Broker" => {
             let rest = text.strip_prefix("Expected partition ")?;
             let (log, rest) = rest.split_once(' ')?;
-            rest.contains("Creating...")
-                .then(|| BootEvent::RecreatedEmpty {
-                    log: log.to_owned(),
-                })
+            rest.contains("Creating...").then(|| BootEvent::RecreatedEmpty { log: log.to_owned() })
         }
         "[ReplicaManager" => shutdown_event(text),
         _ => None,
@@ -470,9 +438,7 @@ fn prefixed(message: &str) -> Option<BootEvent> {
 fn lifecycle(text: &str) -> Option<BootEvent> {
     if text.starts_with("Unable to register broker ") {
         let (_, error) = text.split_once("returned error ")?;
-        return Some(BootEvent::RegistrationRefused {
-            error: error.trim().to_owned(),
-        });
+        return Some(BootEvent::RegistrationRefused { error: error.trim().to_owned() });
     }
     if let Some(rest) = text.strip_prefix("Incarnation ") {
         let (incarnation, rest) = rest.split_once(" of broker ")?;
@@ -482,6 +448,5 @@ fn lifecycle(text: &str) -> Option<BootEvent> {
     if text.starts_with("The broker has been unfenced.") {
         return Some(BootEvent::Unfenced);
     }
-    text.starts_with(NOT_REGISTERED)
-        .then(|| BootEvent::Fatal(text.to_owned()))
+    text.starts_with(NOT_REGISTERED).then(|| BootEvent::Fatal(text.to_owned()))
 }

@@ -32,9 +32,7 @@ impl FailedStart {
     }
 
     fn in_entries(entries: &[Value]) -> Option<Self> {
-        let start = entries
-            .iter()
-            .rposition(|it| [STARTING_ID, STARTED_ID].contains(&field(it, "MESSAGE_ID")))?;
+        let start = entries.iter().rposition(|it| [STARTING_ID, STARTED_ID].contains(&field(it, "MESSAGE_ID")))?;
         let (start, since) = entries.get(start..)?.split_first()?;
         let exit = since.iter().find(|it| {
             field(it, "MESSAGE_ID") == EXIT_ID
@@ -43,10 +41,7 @@ impl FailedStart {
                 && !CLEAN_STATUSES.contains(&field(it, "EXIT_STATUS"))
         })?;
         let mut cause = match field(exit, "EXIT_CODE") {
-            "exited" => format!(
-                "the process exited with status {}",
-                field(exit, "EXIT_STATUS")
-            ),
+            "exited" => format!("the process exited with status {}", field(exit, "EXIT_STATUS")),
             _ => "the process aborted".to_owned(),
         };
         if let Some(line) = error_line(since) {
@@ -69,23 +64,13 @@ impl FailedStart {
 
 /// Returns the first line of the process that names an error, with its root cause, or else its last line.
 fn error_line(entries: &[Value]) -> Option<String> {
-    let output = entries
-        .iter()
-        .filter(|it| field(it, "_PID") != "1")
-        .map(|it| field(it, "MESSAGE"));
-    let mut lines = output
-        .clone()
-        .filter(|it| !it.is_empty() && !it.starts_with(char::is_whitespace));
-    let is_error = |line: &&str| {
-        ["Error", "Exception", "Unrecognized"]
-            .iter()
-            .any(|it| line.contains(it))
-    };
+    let output = entries.iter().filter(|it| field(it, "_PID") != "1").map(|it| field(it, "MESSAGE"));
+    let mut lines = output.clone().filter(|it| !it.is_empty() && !it.starts_with(char::is_whitespace));
+    let is_error = |line: &&str| ["Error", "Exception", "Unrecognized"].iter().any(|it| line.contains(it));
     let first = lines.clone().find(is_error).or_else(|| lines.next_back())?;
     let mut error = capped(first).to_owned();
     let later = output.skip_while(|it| *it != first).skip(1);
-    let trace =
-        later.take_while(|it| it.starts_with(char::is_whitespace) || it.starts_with("Caused by"));
+    let trace = later.take_while(|it| it.starts_with(char::is_whitespace) || it.starts_with("Caused by"));
     for more in trace.filter_map(detail) {
         add_detail(&mut error, &more);
     }
@@ -112,9 +97,6 @@ mod tests {
             entry["__REALTIME_TIMESTAMP"] = json!("1796025071146000");
         }
         let end = FailedStart::in_entries(&entries).unwrap().run.end;
-        assert!(
-            matches!(&end, RunEnd::Error(it) if CauseKind::of(it) == CauseKind::AgentPort),
-            "{end:?}"
-        );
+        assert!(matches!(&end, RunEnd::Error(it) if CauseKind::of(it) == CauseKind::AgentPort), "{end:?}");
     }
 }

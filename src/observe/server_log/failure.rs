@@ -66,11 +66,7 @@ impl Failure {
                 let mut dirs = text.split([' ', ',']).filter(|word| word.starts_with('/'));
                 dirs.any(|dir| message.contains(dir))
             };
-            return Some(
-                errors(before)
-                    .find(names_dir)
-                    .map_or(text.clone(), describe),
-            );
+            return Some(errors(before).find(names_dir).map_or(text.clone(), describe));
         }
         let recent = before.get(self.survived..).unwrap_or_default();
         let same = errors(recent).find(|error| has_same_exception(error, fatal));
@@ -91,9 +87,7 @@ impl Failure {
     /// Returns the error after which a log breaks off at `last` without a fatal line.
     pub(super) fn last_error(&self, troubles: &[BootProblem], last: LineTime) -> Option<String> {
         let recent = troubles.get(self.survived..)?;
-        errors(recent)
-            .last()
-            .filter(|error| last.0 - error.time.0 <= SURVIVED_MS)?;
+        errors(recent).last().filter(|error| last.0 - error.time.0 <= SURVIVED_MS)?;
         let first = describe(errors(recent).next()?);
         Some(format!("{first} (the log ends after this error)"))
     }
@@ -159,9 +153,7 @@ fn message_of(exception: &str) -> &str {
 /// Returns an error with its exception, as one line.
 fn describe(trouble: &BootProblem) -> String {
     let text = match &trouble.event {
-        BootEvent::Error(text)
-        | BootEvent::Fatal(text)
-        | BootEvent::MetadataNotApplied { what: text } => text.as_str(),
+        BootEvent::Error(text) | BootEvent::Fatal(text) | BootEvent::MetadataNotApplied { what: text } => text.as_str(),
         _ => "",
     };
     match &trouble.cause {
@@ -182,15 +174,11 @@ mod tests {
         assert!(is_hang(
             "the startup hangs because Kafka cannot load its metadata log: Error loading metadata log record"
         ));
-        let failed =
-            "Exiting Kafka due to fatal exception; earlier error: Error while loading logs";
+        let failed = "Exiting Kafka due to fatal exception; earlier error: Error while loading logs";
         assert!(!is_hang(failed));
         assert_eq!(
             errors_in(failed).collect::<Vec<_>>(),
-            [
-                "Exiting Kafka due to fatal exception",
-                "Error while loading logs"
-            ]
+            ["Exiting Kafka due to fatal exception", "Error while loading logs"]
         );
     }
 }

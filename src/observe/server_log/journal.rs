@@ -25,9 +25,7 @@ pub(crate) fn entries(filters: &[&str]) -> Vec<Value> {
         .output();
     let text = output.map(|it| it.stdout).unwrap_or_default();
     let lines = text.split(|byte| *byte == b'\n');
-    lines
-        .filter_map(|it| serde_json::from_slice(it).ok())
-        .collect()
+    lines.filter_map(|it| serde_json::from_slice(it).ok()).collect()
 }
 
 pub(crate) fn field<'a>(entry: &'a Value, name: &str) -> &'a str {

@@ -50,11 +50,7 @@ pub(crate) struct LastRun {
 impl LastRun {
     /// Checks whether the broker stopped because a disk failed a call.
     pub(crate) fn ended_with_disk_error(&self) -> bool {
-        const ERRORS: [&str; 3] = [
-            "Input/output error",
-            "I/O error",
-            "Structure needs cleaning",
-        ];
+        const ERRORS: [&str; 3] = ["Input/output error", "I/O error", "Structure needs cleaning"];
         matches!(&self.end, RunEnd::Error(text) if ERRORS.iter().any(|it| text.contains(it)))
     }
 
@@ -71,9 +67,7 @@ impl LastRun {
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Option<Self> {
         let (mut reader, mut boots) = (LogReader::new(), Boots::default());
-        reader.written_around(
-            written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0),
-        );
+        reader.written_around(written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0));
         for text in texts {
             reader.feed(text, |event| boots.take(event));
             reader.finish(|event| boots.take(event));
@@ -95,9 +89,7 @@ impl LastRun {
             written_at: written_at.or_else(|| to_utc(last))?,
             failed_startups: failed.count() as u64,
             failed: Attempt::last_of(&boots),
-            log_dirs: named.map_or_else(Vec::new, |boot| {
-                boot.dirs.iter().map(|dir| dir.path.clone()).collect()
-            }),
+            log_dirs: named.map_or_else(Vec::new, |boot| boot.dirs.iter().map(|dir| dir.path.clone()).collect()),
         })
     }
 }

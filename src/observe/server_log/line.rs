@@ -52,9 +52,7 @@ impl Level {
     }
 
     pub(super) fn parse_any_case(word: &str) -> Option<Self> {
-        let found = Self::NAMES
-            .iter()
-            .find(|(name, _)| name.eq_ignore_ascii_case(word));
+        let found = Self::NAMES.iter().find(|(name, _)| name.eq_ignore_ascii_case(word));
         found.map(|(_, level)| *level)
     }
 }
@@ -124,12 +122,8 @@ mod tests {
             format!(
                 "Nov 30 07:51:11 kafka-07 kafka[811]: [2026-11-30 07:51:11,146] INFO {SAID} (kafka.log.LogManager)"
             ),
-            format!(
-                "2026-11-30T07:51:11.146229301Z [2026-11-30 07:51:11,146] INFO {SAID} (kafka.log.LogManager)\r"
-            ),
-            format!(
-                "kafka-1  | 2026-11-30 07:51:11,146 INFO {SAID} (kafka.log.LogManager) [log-recovery-1]"
-            ),
+            format!("2026-11-30T07:51:11.146229301Z [2026-11-30 07:51:11,146] INFO {SAID} (kafka.log.LogManager)\r"),
+            format!("kafka-1  | 2026-11-30 07:51:11,146 INFO {SAID} (kafka.log.LogManager) [log-recovery-1]"),
         ] {
             let parsed = LogLine::parse(&line).unwrap_or_else(|| panic!("{line}"));
             assert_eq!(parsed.message, SAID, "{line}");
@@ -164,10 +158,7 @@ mod tests {
             assert_eq!(LineTime::zone_of(last, written), quarters * QUARTER_MS);
         }
         // Kathmandu.
-        assert_eq!(
-            LineTime::zone_of(last, utc - 23 * QUARTER_MS - 10),
-            23 * QUARTER_MS
-        );
+        assert_eq!(LineTime::zone_of(last, utc - 23 * QUARTER_MS - 10), 23 * QUARTER_MS);
     }
 
     #[test]

@@ -15,12 +15,7 @@ pub(super) fn loader(log: &str, dir: &str, text: &str) -> Option<BootEvent> {
             Some((done, total)) => Some((done.parse().ok()?, total.parse().ok()?)),
             None => None,
         };
-        return Some(BootEvent::SegmentBegun {
-            log,
-            dir,
-            base_offset: Offset(base.parse().ok()?),
-            of,
-        });
+        return Some(BootEvent::SegmentBegun { log, dir, base_offset: Offset(base.parse().ok()?), of });
     }
     if let Some(rest) = text.strip_prefix("Corruption found in segment ") {
         let (base, offset) = rest.split_once(", truncating to offset ")?;
@@ -33,11 +28,7 @@ pub(super) fn loader(log: &str, dir: &str, text: &str) -> Option<BootEvent> {
     }
     if let Some(rest) = text.strip_prefix("Found invalid offset during recovery.") {
         let (_, base) = rest.rsplit_once(" starting offset ")?;
-        return Some(BootEvent::EmptyTried {
-            log,
-            dir,
-            base_offset: Offset(base.trim().parse().ok()?),
-        });
+        return Some(BootEvent::EmptyTried { log, dir, base_offset: Offset(base.trim().parse().ok()?) });
     }
     if let Some(rest) = text.strip_prefix("Deleting segments as part of log recovery: ") {
         let segments = rest.split("LogSegment(").filter_map(removed).collect();

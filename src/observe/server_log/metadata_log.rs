@@ -8,7 +8,8 @@ use super::reader::TimedEvent;
 
 /// The name of the metadata log's directory.
 pub(crate) const METADATA_LOG: &str = "__cluster_metadata-0";
-const FETCHED_AGAIN: &str = "this node is not the only voter, so it fetches the truncated records again from the quorum leader";
+const FETCHED_AGAIN: &str =
+    "this node is not the only voter, so it fetches the truncated records again from the quorum leader";
 /// The most events that are held back. A truncation logs about five.
 const MAX_HELD: usize = 32;
 
@@ -25,10 +26,7 @@ impl TruncationFilter {
         if (continues || timed.event.truncates_metadata_log()) && self.held.len() < MAX_HELD {
             return self.held.push(timed);
         }
-        let is_progress = matches!(
-            timed.event,
-            BootEvent::SegmentBegun { .. } | BootEvent::SnapshotWritten { .. }
-        );
+        let is_progress = matches!(timed.event, BootEvent::SegmentBegun { .. } | BootEvent::SnapshotWritten { .. });
         if !is_progress {
             self.flush(emit);
         }

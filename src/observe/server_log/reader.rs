@@ -14,11 +14,7 @@ use super::symptoms::Symptoms;
 /// a few hundred before the broker logs.
 const MAX_FOREIGN_LINES: u64 = 2000;
 /// Parts of messages that are always an event. Without the event, the line was split wrongly.
-const LANDMARKS: [&str; 3] = [
-    FIRST_MESSAGE,
-    "Loading logs from log dirs",
-    "Kafka Server started",
-];
+const LANDMARKS: [&str; 3] = [FIRST_MESSAGE, "Loading logs from log dirs", "Kafka Server started"];
 /// The characters of a line that an error quotes.
 const QUOTED_CHARS: usize = 160;
 
@@ -92,14 +88,12 @@ impl LogReader {
 
     /// Consumes the next bytes and passes each event in them to the callback.
     pub fn feed(&mut self, bytes: &[u8], mut emit: impl FnMut(TimedEvent)) {
-        self.splitter
-            .feed(bytes, &mut |entry| self.events.entry(entry, &mut emit));
+        self.splitter.feed(bytes, &mut |entry| self.events.entry(entry, &mut emit));
     }
 
     /// Ends the log. A last line without a newline is parsed too.
     pub fn finish(&mut self, mut emit: impl FnMut(TimedEvent)) {
-        self.splitter
-            .finish(&mut |entry| self.events.entry(entry, &mut emit));
+        self.splitter.finish(&mut |entry| self.events.entry(entry, &mut emit));
         self.events.flush_excerpt(&mut emit);
         self.events.truncation.flush(&mut emit);
     }
@@ -142,9 +136,8 @@ impl LogReader {
             Layout::Unknown(line) => Some(format!(
                 "the layout of the log is unknown; krescue needs a time, a level and the message, but found {line:?}"
             )),
-            _ => (self.is_foreign() && self.lines() >= MAX_FOREIGN_LINES).then(|| {
-                format!("none of the first {MAX_FOREIGN_LINES} lines has a timestamp and a log level")
-            }),
+            _ => (self.is_foreign() && self.lines() >= MAX_FOREIGN_LINES)
+                .then(|| format!("none of the first {MAX_FOREIGN_LINES} lines has a timestamp and a log level")),
         })
     }
 

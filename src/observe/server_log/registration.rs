@@ -20,12 +20,7 @@ pub(super) struct Obstacles {
 
 impl Obstacles {
     /// Notes a line and its event. Returns the cause if the broker gives up with this line.
-    pub(super) fn line(
-        &mut self,
-        time: LineTime,
-        line: &LogLine<'_>,
-        event: Option<&BootEvent>,
-    ) -> Option<BootEvent> {
+    pub(super) fn line(&mut self, time: LineTime, line: &LogLine<'_>, event: Option<&BootEvent>) -> Option<BootEvent> {
         let first_sentence = |text: &str| Some((time, capped(text).split(". ").next()?.to_owned()));
         let is_known = |text: &str| CauseKind::of(text) == CauseKind::Registration;
         self.expects_exception = false;

@@ -22,18 +22,11 @@ const CHUNK_BYTES: usize = 256 << 10;
 
 /// Returns the rotated files of the log at `path`, oldest first.
 pub(super) fn rotated_files(path: &Path) -> Vec<PathBuf> {
-    let Some((dir, name)) = path
-        .parent()
-        .zip(path.file_name().and_then(|name| name.to_str()))
-    else {
+    let Some((dir, name)) = path.parent().zip(path.file_name().and_then(|name| name.to_str())) else {
         return Vec::new();
     };
     // A file name alone has an empty parent.
-    let dir = if dir.as_os_str().is_empty() {
-        Path::new(".")
-    } else {
-        dir
-    };
+    let dir = if dir.as_os_str().is_empty() { Path::new(".") } else { dir };
     let mut files: Vec<_> = std::fs::read_dir(dir)
         .into_iter()
         .flatten()
@@ -60,10 +53,7 @@ fn is_rotated_name(name: &str, of: &str) -> bool {
     let rest = rest.strip_suffix(".gz").unwrap_or(rest);
     let is_number = |rest: &str| {
         let digits = rest.bytes().filter(u8::is_ascii_digit).count();
-        digits > 0
-            && rest
-                .bytes()
-                .all(|byte| byte.is_ascii_digit() || byte == b'-')
+        digits > 0 && rest.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-')
     };
     rest.strip_prefix(['.', '-']).is_some_and(is_number)
 }
@@ -78,11 +68,7 @@ pub(super) fn is_compressed(path: &Path) -> bool {
 /// Opens a file, decompressing it if necessary.
 fn open(path: &Path) -> io::Result<Box<dyn Read + Send>> {
     let file = File::open(path)?;
-    Ok(if is_compressed(path) {
-        Box::new(MultiGzDecoder::new(file))
-    } else {
-        Box::new(file)
-    })
+    Ok(if is_compressed(path) { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) })
 }
 
 /// Passes the uncompressed bytes of `files` to `take`, with an empty chunk after each file. If they exceed the limit,
@@ -95,11 +81,7 @@ pub(super) fn read_all(files: &[PathBuf], mut take: impl FnMut(&[u8])) {
     // Estimate from the sizes on disk, assuming tenfold compression.
     while let Some(file) = from.checked_sub(1).and_then(|at| files.get(at)) {
         let len = std::fs::metadata(file).map_or(0, |meta| meta.len());
-        let plain = if is_compressed(file) {
-            len.saturating_mul(10)
-        } else {
-            len
-        };
+        let plain = if is_compressed(file) { len.saturating_mul(10) } else { len };
         if plain > left {
             break;
         }
@@ -163,15 +145,7 @@ mod tests {
         std::fs::create_dir(tmp.path().join("server.log.7")).unwrap();
         let found = rotated_files(&tmp.path().join("server.log"));
         let names: Vec<_> = found.iter().filter_map(|path| path.file_name()).collect();
-        assert_eq!(
-            names,
-            [
-                "server.log.2.gz",
-                "server.log-20261130.gz",
-                "server.log.2026-11-30-07",
-                "server.log.1"
-            ]
-        );
+        assert_eq!(names, ["server.log.2.gz", "server.log-20261130.gz", "server.log.2026-11-30-07", "server.log.1"]);
     }
 
     #[test]
@@ -193,10 +167,7 @@ mod tests {
         });
         // A truncated file gives as much as can be decompressed.
         let whole = pieces.concat();
-        assert!(
-            whole.starts_with("one\n") && whole.ends_with("two\nthr"),
-            "{whole}"
-        );
+        assert!(whole.starts_with("one\n") && whole.ends_with("two\nthr"), "{whole}");
         assert!(whole.len() < "one\none\ntwo\nthr".len());
         assert_eq!(pieces.iter().filter(|piece| piece.is_empty()).count(), 4);
     }

@@ -73,10 +73,7 @@ impl LogSource {
         let from = LogInput::File(Tail::open(path)?, FileWait::of(path));
         let older = rotated::rotated_files(path);
         tracing::debug!(target: "server_log", path = %path.display(), rotated_files = older.len(), "Opened the server log.");
-        Ok(Self {
-            older,
-            ..Self::of(from)
-        })
+        Ok(Self { older, ..Self::of(from) })
     }
 
     /// Reads from standard input.
@@ -115,16 +112,8 @@ impl LogSource {
             LogInput::Input(_) => None,
         };
         let mut reader = LogReader::new();
-        reader
-            .written_around(written_at.unwrap_or_else(|| jiff::Timestamp::now().as_millisecond()));
-        Self {
-            from,
-            reader,
-            older: Vec::new(),
-            older_lines: 0,
-            buffer: Vec::new(),
-            reach: Reach::Begun,
-        }
+        reader.written_around(written_at.unwrap_or_else(|| jiff::Timestamp::now().as_millisecond()));
+        Self { from, reader, older: Vec::new(), older_lines: 0, buffer: Vec::new(), reach: Reach::Begun }
     }
 
     /// Returns whether the current file has given no line yet. Rotated files do not count.
@@ -197,14 +186,10 @@ impl LogSource {
         if self.reach == Reach::Grown || !tail.unread().is_ok_and(|unread| unread == 0) {
             return false;
         }
-        let is_old = |last: LineTime| {
-            !self.reader.is_date_inferred() && (last.0 - now_ms).abs() > MAX_ZONE_OFFSET_MS
-        };
+        let is_old = |last: LineTime| !self.reader.is_date_inferred() && (last.0 - now_ms).abs() > MAX_ZONE_OFFSET_MS;
         self.is_foreign()
             || self.reader.last_time().is_some_and(is_old)
-            || self
-                .quiet_ms(now_ms)
-                .is_some_and(|quiet| quiet > ABANDONED_MS)
+            || self.quiet_ms(now_ms).is_some_and(|quiet| quiet > ABANDONED_MS)
     }
 
     pub(crate) fn symptoms(&mut self) -> &Symptoms {
@@ -338,10 +323,7 @@ mod tests {
         let (mut log, mut file) = read(&path, LINE, written);
         assert!(!log.is_over(written));
         assert!(!log.is_over(written + ABANDONED_MS));
-        assert!(
-            log.is_over(written + ABANDONED_MS + 1),
-            "the file is abandoned"
-        );
+        assert!(log.is_over(written + ABANDONED_MS + 1), "the file is abandoned");
         file.write_all(LINE.as_bytes()).unwrap();
         log.take(&mut Boots::default(), Duration::ZERO).unwrap();
         assert!(!log.is_over(written + ABANDONED_MS + 1));

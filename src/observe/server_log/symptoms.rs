@@ -116,28 +116,17 @@ impl Symptoms {
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Self {
         let (mut splitter, mut found) = (Splitter::default(), Self::default());
-        splitter.written_around(
-            written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0),
-        );
+        splitter.written_around(written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0));
         for text in texts {
             splitter.feed(text, &mut |entry| found.take(entry));
             splitter.finish(&mut |entry| found.take(entry));
         }
         found.close_line();
-        let zone = found
-            .last
-            .and_then(|last| zone_ms(last, written_at))
-            .unwrap_or(0);
+        let zone = found.last.and_then(|last| zone_ms(last, written_at)).unwrap_or(0);
         let fetches = found.failed_fetches.values_mut().map(|it| &mut it.times);
         let writes = found.refused_writes.values_mut().map(|it| &mut it.times);
         let errors = found.errors.iter_mut().map(|it| &mut it.times);
-        for times in found
-            .isr_exits
-            .times_mut()
-            .chain(fetches)
-            .chain(writes)
-            .chain(errors)
-        {
+        for times in found.isr_exits.times_mut().chain(fetches).chain(writes).chain(errors) {
             times.remove_zone(zone);
         }
         found
@@ -157,12 +146,7 @@ impl Symptoms {
         match entry {
             Entry::Line(time, line) => self.line(Some(time), &line),
             Entry::Text(_) if self.is_starting => {}
-            Entry::Text(text) => match self
-                .last
-                .is_none()
-                .then(|| pattern::without_time(text))
-                .flatten()
-            {
+            Entry::Text(text) => match self.last.is_none().then(|| pattern::without_time(text)).flatten() {
                 Some(line) => self.line(None, &line),
                 None => self.stack_line(text),
             },
@@ -173,17 +157,11 @@ impl Symptoms {
         self.close_line();
         let (level, message) = (line.level, line.message);
         if message.contains(FIRST_MESSAGE) {
-            *self = Self {
-                is_starting: true,
-                ..Self::default()
-            };
+            *self = Self { is_starting: true, ..Self::default() };
         } else if message.ends_with("Kafka Server started")
             || message.ends_with("] started") && message.contains("[KafkaServer ")
         {
-            *self = Self {
-                is_serving: true,
-                ..Self::default()
-            };
+            *self = Self { is_serving: true, ..Self::default() };
         }
         self.last = time;
         if self.is_starting {
@@ -198,11 +176,7 @@ impl Symptoms {
         }
         if level >= Level::Warn {
             let (message, exception) = (capped(message).to_owned(), String::new());
-            self.open = Some(OpenLine {
-                level,
-                message,
-                exception,
-            });
+            self.open = Some(OpenLine { level, message, exception });
         }
     }
 
@@ -217,11 +191,7 @@ impl Symptoms {
         }
         if let Some(exception) = cause(text).or_else(|| nested_cause(text)) {
             // A pasted stack trace has no line before it.
-            let bare = || OpenLine {
-                level: Level::Error,
-                message: String::new(),
-                exception: String::new(),
-            };
+            let bare = || OpenLine { level: Level::Error, message: String::new(), exception: String::new() };
             exception.clone_into(&mut self.open.get_or_insert_with(bare).exception);
         }
     }
@@ -233,52 +203,32 @@ impl Symptoms {
             None => (Vec::new(), ids(after(message, "ISR updated to ")?)),
         };
         let at = self.now();
-        self.isr_exits
-            .change(&partition.topic, partition.partition, &before, &now, at);
+        self.isr_exits.change(&partition.topic, partition.partition, &before, &now, at);
         Some(())
     }
 
     /// Files the last warning or error, now that its root cause is known.
     pub(super) fn close_line(&mut self) {
-        let Some(OpenLine {
-            level,
-            message,
-            exception,
-        }) = self.open.take()
-        else {
+        let Some(OpenLine { level, message, exception }) = self.open.take() else {
             return;
         };
-        let separator = if message.is_empty() || exception.is_empty() {
-            ""
-        } else {
-            ": "
-        };
+        let separator = if message.is_empty() || exception.is_empty() { "" } else { ": " };
         let text = format!("{message}{separator}{exception}");
-        if self
-            .refused_write(&text)
-            .or_else(|| self.failed_fetch(&text))
-            .is_some()
+        if self.refused_write(&text).or_else(|| self.failed_fetch(&text)).is_some()
             || level == Level::Warn && exception.is_empty()
         {
             return;
         }
         let kind = CauseKind::of(&text);
         let exception_class = exception.split(':').next().unwrap_or_default().to_owned();
-        let known = self.errors.iter().position(|it| {
-            (it.kind, it.level) == (kind, level) && it.exception_class == exception_class
-        });
-        let mut times = known
-            .map(|at| self.errors.remove(at).times)
-            .unwrap_or_default();
+        let known = self
+            .errors
+            .iter()
+            .position(|it| (it.kind, it.level) == (kind, level) && it.exception_class == exception_class);
+        let mut times = known.map(|at| self.errors.remove(at).times).unwrap_or_default();
         times.add(self.now());
         if self.errors.len() < MAX_KEPT {
-            self.errors.push(LoggedError {
-                kind,
-                level,
-                text,
-                times,
-                exception_class,
-            });
+            self.errors.push(LoggedError { kind, level, text, times, exception_class });
         }
     }
 
@@ -313,11 +263,7 @@ impl Symptoms {
             "SSLHandshakeException",
         ]) {
             Some(ConnectFailure::Authentication)
-        } else if has(&[
-            REFUSED,
-            "Failed to connect within",
-            "was disconnected before",
-        ]) {
+        } else if has(&[REFUSED, "Failed to connect within", "was disconnected before"]) {
             Some(ConnectFailure::Network)
         } else if has(&["IOException: Connection to "]) {
             // This follows each failure, whatever its cause.
@@ -349,33 +295,20 @@ fn after<'a>(text: &'a str, part: &str) -> Option<&'a str> {
 
 /// Parses the broker ids at the start of `text`: `2,1` or `[2, 1]`.
 fn ids(text: &str) -> Vec<i32> {
-    let list = text
-        .split(|it: char| !it.is_ascii_digit() && !"[, ".contains(it))
-        .next();
-    list.unwrap_or_default()
-        .split(['[', ',', ' '])
-        .filter_map(|it| it.parse().ok())
-        .collect()
+    let list = text.split(|it: char| !it.is_ascii_digit() && !"[, ".contains(it)).next();
+    list.unwrap_or_default().split(['[', ',', ' ']).filter_map(|it| it.parse().ok()).collect()
 }
 
 fn partition_after(text: &str, part: &str) -> Option<TopicPartition> {
-    let (topic, number) = after(text, part)?
-        .split([' ', ','])
-        .next()?
-        .rsplit_once('-')?;
-    Some(TopicPartition::new(
-        topic,
-        number.trim_end_matches('.').parse().ok()?,
-    ))
+    let (topic, number) = after(text, part)?.split([' ', ',']).next()?.rsplit_once('-')?;
+    Some(TopicPartition::new(topic, number.trim_end_matches('.').parse().ok()?))
 }
 
 /// Returns the leader's address from `HOST:PORT (id: 1 ...)` or `node 1 (HOST/IP:PORT)`.
 fn address(text: &str) -> Option<String> {
     let word = match text.split_once(" (id: ") {
         Some((before, _)) => before.rsplit(' ').next()?,
-        None => after(after(text, "Connection to node ")?, "(")?
-            .split(')')
-            .next()?,
+        None => after(after(text, "Connection to node ")?, "(")?.split(')').next()?,
     };
     Some(word.trim_start_matches('/').to_owned())
 }
@@ -388,17 +321,13 @@ mod tests {
         (/127.0.0.1:9092) could not be established. Node may not be available. (org.apache.kafka.clients.NetworkClient)";
     const TIMEOUT: &str = "WARN [ReplicaFetcher replicaId=1, leaderId=2, fetcherId=0] Error in response for fetch \
         request (kafka.server.ReplicaFetcherThread)\njava.net.SocketTimeoutException: Failed to connect within 30000 ms";
-    const START: &str =
-        "INFO [ReplicaFetcherThread-0-2]: Starting (kafka.server.ReplicaFetcherThread)";
+    const START: &str = "INFO [ReplicaFetcherThread-0-2]: Starting (kafka.server.ReplicaFetcherThread)";
 
     /// Returns for how many seconds broker 2 has been unreachable. Each line has its second.
     fn outage(lines: &[(u32, &str)]) -> u64 {
-        let line =
-            |(second, text): &(u32, &str)| format!("[2026-12-31 11:33:{second:02},000] {text}\n");
+        let line = |(second, text): &(u32, &str)| format!("[2026-12-31 11:33:{second:02},000] {text}\n");
         let log: String = lines.iter().map(line).collect();
-        Symptoms::parse(&[log.into_bytes()], None).failed_fetches[&2]
-            .times
-            .seconds()
+        Symptoms::parse(&[log.into_bytes()], None).failed_fetches[&2].times.seconds()
     }
 
     #[test]

@@ -26,14 +26,7 @@ pub struct Tail {
 impl Tail {
     /// Opens the file at `path`, at its beginning.
     pub fn open(path: &Path) -> io::Result<Self> {
-        Ok(Self {
-            path: path.to_owned(),
-            file: File::open(path)?,
-            position: 0,
-            skipped: 0,
-            turned: 0,
-            is_gone: false,
-        })
+        Ok(Self { path: path.to_owned(), file: File::open(path)?, position: 0, skipped: 0, turned: 0, is_gone: false })
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -96,11 +89,7 @@ impl Tail {
         };
         let other = (here.dev(), here.ino()) != (there.dev(), there.ino());
         if other || here.len() < self.position {
-            *self = Self {
-                skipped: self.skipped,
-                turned: self.turned + 1,
-                ..Self::open(&self.path)?
-            };
+            *self = Self { skipped: self.skipped, turned: self.turned + 1, ..Self::open(&self.path)? };
             tracing::debug!(target: "server_log", path = %self.path.display(), replaced = other, "The server log was rotated.");
         }
         Ok(())
@@ -129,10 +118,7 @@ mod tests {
                 break;
             }
         }
-        assert_eq!(
-            (read, tail.skipped()),
-            (KEPT_BACKLOG, MAX_BACKLOG + 1 - KEPT_BACKLOG)
-        );
+        assert_eq!((read, tail.skipped()), (KEPT_BACKLOG, MAX_BACKLOG + 1 - KEPT_BACKLOG));
     }
 
     #[test]

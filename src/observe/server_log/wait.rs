@@ -18,10 +18,7 @@ pub(super) struct FileWait {
 impl FileWait {
     /// Creates a waiter for `path`. It watches the parent dir, because rotation replaces the file.
     pub(super) fn of(path: &Path) -> Self {
-        Self {
-            unwatched: Some(path.to_owned()),
-            notifications: None,
-        }
+        Self { unwatched: Some(path.to_owned()), notifications: None }
     }
 
     /// Waits until the file may have been written, at most `timeout`. Network file systems send no notifications.
@@ -37,10 +34,7 @@ impl FileWait {
             self.notifications = watched.ok();
             return;
         }
-        let notifications = self
-            .notifications
-            .as_ref()
-            .map(|(_, notifications)| notifications.recv_timeout(timeout));
+        let notifications = self.notifications.as_ref().map(|(_, notifications)| notifications.recv_timeout(timeout));
         match notifications {
             Some(Ok(()) | Err(RecvTimeoutError::Timeout)) => {}
             Some(Err(RecvTimeoutError::Disconnected)) => {
@@ -86,10 +80,7 @@ mod tests {
         std::fs::write(&path, "a").unwrap();
         let mut wait = FileWait::of(&path);
         wait.wait(Duration::ZERO);
-        assert!(
-            wait.notifications.is_none(),
-            "the watch starts with the first wait"
-        );
+        assert!(wait.notifications.is_none(), "the watch starts with the first wait");
         wait.wait(LONG);
         assert!(wait.notifications.is_some(), "inotify is unavailable");
         std::fs::write(&path, "ab").unwrap();
@@ -98,11 +89,7 @@ mod tests {
         std::fs::write(&path, "c").unwrap();
         wait.wait(LONG);
         // A write to another file does not end the wait, so it times out.
-        while wait
-            .notifications
-            .as_ref()
-            .is_some_and(|(_, notifications)| notifications.try_recv().is_ok())
-        {}
+        while wait.notifications.as_ref().is_some_and(|(_, notifications)| notifications.try_recv().is_ok()) {}
         std::fs::write(tmp.path().join("other"), "a").unwrap();
         wait.wait(Duration::from_millis(1));
     }

@@ -27,25 +27,13 @@ pub(super) fn cgroup_of(root: &Path, text: &str) -> Option<Cgroup> {
         let inside = path.trim_start_matches('/');
         if controllers.split(',').any(|name| name == "memory") {
             let dir = root.join("sys/fs/cgroup/memory").join(inside);
-            return read(
-                &dir,
-                path,
-                [
-                    "memory.limit_in_bytes",
-                    "memory.usage_in_bytes",
-                    "memory.oom_control",
-                ],
-            );
+            return read(&dir, path, ["memory.limit_in_bytes", "memory.usage_in_bytes", "memory.oom_control"]);
         }
         if controllers.is_empty() {
             let unified = ["sys/fs/cgroup", "sys/fs/cgroup/unified"];
             found = unified.into_iter().find_map(|mount| {
                 let dir = root.join(mount).join(inside);
-                read(
-                    &dir,
-                    path,
-                    ["memory.max", "memory.current", "memory.events"],
-                )
+                read(&dir, path, ["memory.max", "memory.current", "memory.events"])
             });
         }
     }
@@ -70,8 +58,7 @@ pub(in crate::observe) fn cpu_quota_of(root: &Path, pid: u32) -> Option<f64> {
 /// Returns the quota of one cgroup in cores; `max` and -1 spell "no limit".
 fn quota(dir: &Path) -> Option<f64> {
     let text = |name: &str| fs::read_to_string(dir.join(name)).ok();
-    let both = text("cpu.max")
-        .or_else(|| Some(text("cpu.cfs_quota_us")? + &text("cpu.cfs_period_us")?))?;
+    let both = text("cpu.max").or_else(|| Some(text("cpu.cfs_quota_us")? + &text("cpu.cfs_period_us")?))?;
     let mut numbers = both.split_whitespace().map(|word| word.parse::<u32>().ok());
     Some(f64::from(numbers.next()??) / f64::from(numbers.next()??))
 }
@@ -110,16 +97,10 @@ mod tests {
         file("kubepods/pod1/memory.events", "low 0\noom 3\noom_kill 2\n");
         let two = cgroup_of(tmp.path(), "0::/kubepods/pod1\n").unwrap();
         assert_eq!((two.memory_max, two.oom_kills), (Some(2 << 30), Some(2)));
-        file(
-            "memory/docker/1/memory.limit_in_bytes",
-            "9223372036854771712\n",
-        );
+        file("memory/docker/1/memory.limit_in_bytes", "9223372036854771712\n");
         file("memory/docker/1/memory.usage_in_bytes", "7\n");
         let one = cgroup_of(tmp.path(), "4:memory:/docker/1\n0::/\n").unwrap();
-        assert_eq!(
-            (one.memory_max, one.memory_now, one.oom_kills),
-            (None, Some(7), None)
-        );
+        assert_eq!((one.memory_max, one.memory_now, one.oom_kills), (None, Some(7), None));
         assert_eq!(cgroup_of(tmp.path(), "0::/elsewhere\n"), None);
     }
 

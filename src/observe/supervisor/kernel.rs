@@ -56,10 +56,7 @@ mod tests {
             3,103,9500000,-;Out of memory: Killed process 813 (java) total-vm:1kB\n";
         std::fs::write(&path, text).unwrap();
         let kills = kernel_kills(&path).unwrap();
-        let found: Vec<_> = kills
-            .iter()
-            .map(|kill| (kill.pid, kill.at_s, kill.by_cgroup))
-            .collect();
+        let found: Vec<_> = kills.iter().map(|kill| (kill.pid, kill.at_s, kill.by_cgroup)).collect();
         assert_eq!(found, [(812, 7, true), (813, 9, false)]);
         assert!(kernel_kills(&tmp.path().join("none")).is_err());
     }

@@ -52,10 +52,7 @@ pub fn supervision_of(root: &Path, pid: u32) -> Supervision {
 
 /// Reads what is available without a process: the limits of `unit` and the kernel's out-of-memory kills.
 pub(super) fn supervision_by(root: &Path, unit: Option<&str>) -> Supervision {
-    let mut seen = Supervision {
-        unit: unit.map(|unit| systemd::unit_limits(root, unit)),
-        ..Supervision::default()
-    };
+    let mut seen = Supervision { unit: unit.map(|unit| systemd::unit_limits(root, unit)), ..Supervision::default() };
     match kernel::kernel_kills(&root.join("dev/kmsg")) {
         Ok(kills) => seen.kills = kills,
         Err(error) => seen.unseen.push(format!("the kernel's messages ({error})")),

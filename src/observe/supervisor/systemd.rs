@@ -9,7 +9,8 @@ use crate::observe::protected_program;
 use crate::observe::time_span::span_ms;
 
 /// The properties requested from `systemctl show`.
-const PROPERTIES: &str = "Type,TimeoutStartUSec,TimeoutStopUSec,RuntimeMaxUSec,NRestarts,StartLimitBurst,StartLimitIntervalUSec";
+const PROPERTIES: &str =
+    "Type,TimeoutStartUSec,TimeoutStopUSec,RuntimeMaxUSec,NRestarts,StartLimitBurst,StartLimitIntervalUSec";
 
 /// The time and restart limits of a unit.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -37,14 +38,8 @@ impl UnitLimits {
     /// Returns the time in ms after which systemd kills a startup, and the setting responsible.
     pub fn deadline(&self) -> Option<(u64, &'static str)> {
         // A `simple` unit counts as started at once, whatever its process does.
-        let waits = matches!(
-            self.kind.as_deref(),
-            Some("notify" | "notify-reload" | "forking" | "dbus")
-        );
-        let start = self
-            .start_ms
-            .filter(|_| waits)
-            .map(|ms| (ms, "TimeoutStartSec"));
+        let waits = matches!(self.kind.as_deref(), Some("notify" | "notify-reload" | "forking" | "dbus"));
+        let start = self.start_ms.filter(|_| waits).map(|ms| (ms, "TimeoutStartSec"));
         let life = self.life_ms.map(|ms| (ms, "RuntimeMaxSec"));
         start.into_iter().chain(life).min()
     }
@@ -68,13 +63,8 @@ impl UnitLimits {
 
 /// Returns the limits of `unit`. `root` is `/`, except in tests, which do not run `systemctl`.
 pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
-    let mut limits = UnitLimits {
-        name: unit.to_owned(),
-        ..UnitLimits::default()
-    };
-    let shown = (root == Path::new("/"))
-        .then(|| ask(PROPERTIES, &[unit.to_owned()]))
-        .flatten();
+    let mut limits = UnitLimits { name: unit.to_owned(), ..UnitLimits::default() };
+    let shown = (root == Path::new("/")).then(|| ask(PROPERTIES, &[unit.to_owned()])).flatten();
     let from_systemctl = shown.is_some();
     if let Some(text) = shown {
         for (key, value) in text.lines().filter_map(|line| line.split_once('=')) {
@@ -120,11 +110,8 @@ mod tests {
             "[Unit]\nStartLimitBurst=3\nStartLimitIntervalSec=1h\n[Service]\nType=notify\nExecStart=/opt/kafka/bin/kafka-server-start.sh x\n",
         )
         .unwrap();
-        std::fs::write(
-            dir.join("kafka.service.d/10.conf"),
-            "[Service]\n# TimeoutStartSec=1\nTimeoutStartSec=15min\n",
-        )
-        .unwrap();
+        std::fs::write(dir.join("kafka.service.d/10.conf"), "[Service]\n# TimeoutStartSec=1\nTimeoutStartSec=15min\n")
+            .unwrap();
         let limits = unit_limits(tmp.path(), "kafka.service");
         assert_eq!(limits.deadline(), Some((900_000, "TimeoutStartSec")));
         assert_eq!((limits.burst, limits.burst_ms), (Some(3), Some(3_600_000)));

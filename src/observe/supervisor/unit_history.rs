@@ -56,10 +56,7 @@ impl UnitHistory {
                 }
                 STARTED_ID => {
                     current = None;
-                    history = Self {
-                        failures: history.failures,
-                        ..Self::default()
-                    };
+                    history = Self { failures: history.failures, ..Self::default() };
                 }
                 STOPPING_ID => current = Some((TimedPhase::Stop, at)),
                 START_FAILED_ID => {

@@ -47,17 +47,11 @@ impl UnitState {
     /// Adds the settings of the unit files. A repair masks the unit, and systemd loads them again only for the start.
     fn unmasked(&self) -> Self {
         let root = Path::new("/");
-        let (all, service) = (
-            assignments(root, self.name()),
-            Service::read(root, self.name()),
-        );
+        let (all, service) = (assignments(root, self.name()), Service::read(root, self.name()));
         let last = |keys: &[&str]| all.iter().rfind(|it| keys.contains(&it.key.as_str()));
         let mut lines = Vec::new();
         for key in ["Requires", "Requisite", "BindsTo", "Wants", "After"] {
-            let names = all
-                .iter()
-                .filter(|it| it.key == key)
-                .flat_map(|it| it.value.split_whitespace());
+            let names = all.iter().filter(|it| it.key == key).flat_map(|it| it.value.split_whitespace());
             let names: Vec<_> = names.filter(|it| !it.contains('%')).collect();
             lines.push(format!("{key}={}", names.join(" ")));
         }
@@ -76,9 +70,7 @@ impl UnitState {
     }
 
     fn values(&self, key: &'static str) -> impl Iterator<Item = &str> {
-        self.0
-            .lines()
-            .filter_map(move |line| line.strip_prefix(key)?.strip_prefix('='))
+        self.0.lines().filter_map(move |line| line.strip_prefix(key)?.strip_prefix('='))
     }
 
     fn value(&self, key: &'static str) -> &str {
@@ -87,9 +79,7 @@ impl UnitState {
 
     /// Returns the units of a dependency. A name with a backslash is printed in quotes.
     fn units(&self, key: &'static str) -> impl Iterator<Item = String> {
-        self.value(key)
-            .split_whitespace()
-            .map(|it| it.trim_matches('"').replace(r"\\", r"\"))
+        self.value(key).split_whitespace().map(|it| it.trim_matches('"').replace(r"\\", r"\"))
     }
 
     fn lists(&self, key: &'static str, other: &Self) -> bool {
@@ -103,9 +93,7 @@ impl UnitState {
             return Vec::new();
         };
         let states = text.split("\n\n").map(|it| Self(it.to_owned()));
-        states
-            .filter(|it| !matches!(it.value("ActiveState"), "active" | "reloading"))
-            .collect()
+        states.filter(|it| !matches!(it.value("ActiveState"), "active" | "reloading")).collect()
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -135,13 +123,8 @@ impl UnitState {
 
     /// Returns each `EnvironmentFile=` that is required and does not exist.
     pub(crate) fn missing_files(&self) -> BTreeSet<PathBuf> {
-        let required = self
-            .values("EnvironmentFiles")
-            .filter_map(|it| it.strip_suffix(REQUIRED));
-        required
-            .map(PathBuf::from)
-            .filter(|it| is_missing(Path::new("/"), it))
-            .collect()
+        let required = self.values("EnvironmentFiles").filter_map(|it| it.strip_suffix(REQUIRED));
+        required.map(PathBuf::from).filter(|it| is_missing(Path::new("/"), it)).collect()
     }
 
     /// Returns a unit that systemd starts first and that may provide a missing file, unless the last start lacked one.
@@ -149,13 +132,10 @@ impl UnitState {
         if self.value("Result") == "resources" {
             return None;
         }
-        let first = self
-            .inactive(&["Requires", "BindsTo", "Wants"])
-            .into_iter()
-            .find(|it| {
-                let can_write = matches!(it.name().rsplit('.').next(), Some("service" | "mount"));
-                can_write && it.value("LoadState") == "loaded" && self.lists("After", it)
-            });
+        let first = self.inactive(&["Requires", "BindsTo", "Wants"]).into_iter().find(|it| {
+            let can_write = matches!(it.name().rsplit('.').next(), Some("service" | "mount"));
+            can_write && it.value("LoadState") == "loaded" && self.lists("After", it)
+        });
         Some(first?.name().to_owned())
     }
 
@@ -189,10 +169,7 @@ impl UnitState {
 
     /// The failed state alone proves little: a JVM exits with 143 at each regular stop, and starts again.
     fn start_fault(&self) -> Option<DependencyFault> {
-        match (
-            self.history().map(|it| it.has_start_failed),
-            self.is_failed(),
-        ) {
+        match (self.history().map(|it| it.has_start_failed), self.is_failed()) {
             (Some(true), true) => Some(DependencyFault::Failed),
             (Some(true), false) => Some(DependencyFault::MayFail),
             (None, true) if self.value("ExecMainStatus") != "143" => Some(DependencyFault::MayFail),
@@ -201,9 +178,7 @@ impl UnitState {
     }
 
     fn fills_start_limit(&self, starts: usize) -> bool {
-        self.value("StartLimitBurst")
-            .parse()
-            .is_ok_and(|burst: usize| (1..=starts).contains(&burst))
+        self.value("StartLimitBurst").parse().is_ok_and(|burst: usize| (1..=starts).contains(&burst))
     }
 
     /// Checks whether a start at this time still counts for the start limit.
@@ -225,14 +200,10 @@ impl UnitState {
 
 /// Checks whether a start of `unit` may need `systemctl reset-failed`: the limit has refused one, or is used up.
 pub(crate) fn is_start_limit_hit(unit: &str) -> bool {
-    UnitState::of(unit)
-        .filter(UnitState::is_failed)
-        .is_some_and(|state| {
-            let history = state.history();
-            let failures = history.iter().flat_map(|it| &it.failures);
-            let recent = failures
-                .filter(|at| state.is_in_limit_interval(**at))
-                .count();
-            state.was_refused(history.as_ref()) || state.fills_start_limit(recent)
-        })
+    UnitState::of(unit).filter(UnitState::is_failed).is_some_and(|state| {
+        let history = state.history();
+        let failures = history.iter().flat_map(|it| &it.failures);
+        let recent = failures.filter(|at| state.is_in_limit_interval(**at)).count();
+        state.was_refused(history.as_ref()) || state.fills_start_limit(recent)
+    })
 }

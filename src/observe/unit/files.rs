@@ -45,10 +45,7 @@ pub(super) fn service_names(root: &Path) -> BTreeSet<String> {
             }
         }
     }
-    names.retain(|name| {
-        name.strip_suffix(SUFFIX)
-            .is_some_and(|it| !it.ends_with('@'))
-    });
+    names.retain(|name| name.strip_suffix(SUFFIX).is_some_and(|it| !it.ends_with('@')));
     names
 }
 
@@ -79,15 +76,9 @@ impl UnitDirs {
     /// Returns the paths with these names that may exist, highest directory first.
     fn paths(&self, names: &[String]) -> impl Iterator<Item = PathBuf> {
         self.0.iter().flat_map(move |(dir, known)| {
-            let may_exist = move |name: &&String| {
-                known
-                    .as_ref()
-                    .is_none_or(|it| it.contains(OsStr::new(name.as_str())))
-            };
-            names
-                .iter()
-                .filter(may_exist)
-                .map(move |name| dir.join(name))
+            let may_exist =
+                move |name: &&String| known.as_ref().is_none_or(|it| it.contains(OsStr::new(name.as_str())));
+            names.iter().filter(may_exist).map(move |name| dir.join(name))
         })
     }
 }
@@ -143,11 +134,7 @@ impl UnitFiles {
 
     /// Checks whether every file is in a directory that belongs to packages.
     pub(super) fn is_packaged(&self, root: &Path) -> bool {
-        let is_packaged = |file: &Path| {
-            ["usr/lib", "lib"]
-                .iter()
-                .any(|it| file.starts_with(root.join(it)))
-        };
+        let is_packaged = |file: &Path| ["usr/lib", "lib"].iter().any(|it| file.starts_with(root.join(it)));
         self.unreadable.is_empty() && self.assignments.iter().all(|it| is_packaged(&it.file))
     }
 }
@@ -165,9 +152,7 @@ fn drop_ins(
     unreadable: &mut Vec<(PathBuf, io::Error)>,
 ) -> Vec<PathBuf> {
     // `confluent-.service.d` applies to every unit whose name starts with `confluent-`.
-    let families = prefix
-        .rmatch_indices('-')
-        .filter_map(|(at, _)| prefix.get(..=at));
+    let families = prefix.rmatch_indices('-').filter_map(|(at, _)| prefix.get(..=at));
     names.extend(families.map(|family| format!("{family}{SUFFIX}")));
     let specific: Vec<String> = names.iter().map(|name| format!("{name}.d")).collect();
     let general = ["service.d".to_owned()];
@@ -242,9 +227,7 @@ pub(crate) fn read_text(path: &Path) -> io::Result<String> {
     }
     if stat.len() > MAX_FILE_LEN {
         let limit = crate::terms::limits::UNIT_FILE;
-        return Err(io::Error::other(format!(
-            "larger than the limit of {limit}"
-        )));
+        return Err(io::Error::other(format!("larger than the limit of {limit}")));
     }
     Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
 }

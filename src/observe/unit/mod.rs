@@ -95,11 +95,7 @@ pub(crate) fn unit_starts(root: &Path) -> Vec<UnitStart> {
 
 /// Returns the usual configuration files that exist under `root`.
 pub fn usual_configs(root: &Path) -> Vec<PathBuf> {
-    USUAL_CONFIGS
-        .iter()
-        .filter(|path| super::open_under(root, Path::new(path)).is_file())
-        .map(PathBuf::from)
-        .collect()
+    USUAL_CONFIGS.iter().filter(|path| super::open_under(root, Path::new(path)).is_file()).map(PathBuf::from).collect()
 }
 
 /// Returns the unit of this name, if its command starts a broker or cannot be read.
@@ -112,17 +108,11 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
     }
     let is_untouched = files.is_packaged(root) && !files::is_enabled(root, &name);
     let values = |keys: &'static [&str]| {
-        let found = files
-            .assignments
-            .iter()
-            .filter(move |it| keys.contains(&it.key.as_str()));
+        let found = files.assignments.iter().filter(move |it| keys.contains(&it.key.as_str()));
         found.map(|it| it.value.as_str())
     };
     let outputs = values(&["StandardOutput", "StandardError"]).filter_map(|it| it.split_once(':'));
-    let output_files = outputs
-        .map(|(_, path)| PathBuf::from(path))
-        .filter(|it| it.is_absolute())
-        .collect();
+    let output_files = outputs.map(|(_, path)| PathBuf::from(path)).filter(|it| it.is_absolute()).collect();
     let mut bind_paths = Vec::new();
     for value in values(&["BindPaths"]) {
         if value.is_empty() {
@@ -134,51 +124,27 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
     let mut commands = Vec::new();
     let mut is_hidden = service.exec_start.is_none() && !service.unreadable.is_empty();
     if let Some(exec_start) = &service.exec_start {
-        let (words, cwd) = (
-            service.words(&exec_start.value),
-            service.working_directory.clone(),
-        );
-        let variables: BTreeMap<String, String> = (service.environment.iter())
-            .map(|(name, it)| (name.clone(), it.value.clone()))
-            .collect();
-        let preparations: Vec<_> = service
-            .preparations
-            .iter()
-            .map(|it| service.words(it))
-            .collect();
+        let (words, cwd) = (service.words(&exec_start.value), service.working_directory.clone());
+        let variables: BTreeMap<String, String> =
+            (service.environment.iter()).map(|(name, it)| (name.clone(), it.value.clone())).collect();
+        let preparations: Vec<_> = service.preparations.iter().map(|it| service.words(it)).collect();
         let environment = Environment {
             preparations: &preparations,
             variables: &variables,
             is_complete: service.unreadable.is_empty(),
         };
-        let script = Script::of_command(
-            root,
-            (&exec_start.file, &words),
-            environment,
-            cwd.as_deref(),
-        );
+        let script = Script::of_command(root, (&exec_start.file, &words), environment, cwd.as_deref());
         commands = script.found;
         if commands.is_empty() {
-            commands.extend(StartCommand::parse(
-                root,
-                &exec_start.file,
-                &words,
-                &variables,
-                cwd.as_deref(),
-            ));
+            commands.extend(StartCommand::parse(root, &exec_start.file, &words, &variables, cwd.as_deref()));
         }
         is_hidden = !script.unreadable.is_empty();
         service.unreadable.extend(script.unreadable);
     }
     // A missing environment file may have named the configuration.
-    if commands
-        .iter()
-        .any(|it| it.config.as_ref().is_none_or(|file| is_missing(root, file)))
-    {
+    if commands.iter().any(|it| it.config.as_ref().is_none_or(|file| is_missing(root, file))) {
         let missing = service.missing.drain(..);
-        service
-            .unreadable
-            .extend(missing.map(|file| (file, io::Error::from(nix::errno::Errno::ENOENT))));
+        service.unreadable.extend(missing.map(|file| (file, io::Error::from(nix::errno::Errno::ENOENT))));
     }
     if service.is_uncertain() {
         for command in &mut commands {
@@ -218,11 +184,7 @@ mod tests {
             "[Service]\nEnvironment=\"HOME_DIR=/opt/kafka\"\nExecStart=${HOME_DIR}/bin/kafka-server-start.sh \\\n  /opt/kafka/config/server.properties --override node.id=4\n",
         );
         write(root, "opt/kafka/libs/kafka_2.13-3.9.1.jar", "");
-        write(
-            root,
-            "etc/systemd/system/sshd.service",
-            "[Service]\nExecStart=/usr/sbin/sshd -D\n",
-        );
+        write(root, "etc/systemd/system/sshd.service", "[Service]\nExecStart=/usr/sbin/sshd -D\n");
         write(
             root,
             "etc/systemd/system/second.service",
@@ -231,19 +193,10 @@ mod tests {
         let units = find_units(root);
         assert_eq!(units.len(), 2);
         assert_eq!(units[0].name, "kafka.service");
-        assert_eq!(
-            units[0].config.as_deref(),
-            Some(Path::new("/opt/kafka/config/server.properties"))
-        );
-        assert_eq!(
-            units[0].version.as_ref().unwrap().version,
-            KafkaVersion::new(3, 9, 1)
-        );
+        assert_eq!(units[0].config.as_deref(), Some(Path::new("/opt/kafka/config/server.properties")));
+        assert_eq!(units[0].version.as_ref().unwrap().version, KafkaVersion::new(3, 9, 1));
         assert_eq!(units[0].overrides, [("node.id".to_owned(), "4".to_owned())]);
-        assert_eq!(
-            units[1].config.as_deref(),
-            Some(Path::new("/srv/k/config/server.properties"))
-        );
+        assert_eq!(units[1].config.as_deref(), Some(Path::new("/srv/k/config/server.properties")));
     }
 
     #[test]
@@ -262,15 +215,9 @@ mod tests {
         );
         write(root, "usr/share/java/kafka/kafka_2.13-7.9.0-ccs.jar", "");
         let units = find_units(root);
-        assert_eq!(
-            units[0].config.as_deref(),
-            Some(Path::new("/srv/kafka/server.properties"))
-        );
+        assert_eq!(units[0].config.as_deref(), Some(Path::new("/srv/kafka/server.properties")));
         assert!(units[0].file.ends_with("override.conf"));
-        assert_eq!(
-            units[0].version.as_ref().unwrap().version,
-            KafkaVersion::new(3, 9, 0)
-        );
+        assert_eq!(units[0].version.as_ref().unwrap().version, KafkaVersion::new(3, 9, 0));
     }
 
     fn configs(root: &Path) -> Vec<String> {
@@ -291,11 +238,7 @@ mod tests {
              Environment=KAFKA=/wrong KAFKA_CONFIG=/wrong \"KAFKA_HOME=/opt/my kafka\"\n",
         );
         write(root, "opt/my kafka/libs/kafka_2.13-3.9.1.jar", "");
-        write(
-            root,
-            "etc/kafka/env.d/1.env",
-            "KAFKA_CONFIG=/old\nLOG_DIR=/var/log/k\n",
-        );
+        write(root, "etc/kafka/env.d/1.env", "KAFKA_CONFIG=/old\nLOG_DIR=/var/log/k\n");
         write(
             root,
             "etc/kafka/env.d/2.env",
@@ -320,22 +263,10 @@ mod tests {
         );
         write(root, "etc/default/kafka", "A=/wrong\n");
         for (file, text) in [
-            (
-                "etc/systemd/system/my-kafka.service.d/10.conf",
-                "EnvironmentFile=\nEnvironment=A=/a B=wrong",
-            ),
-            (
-                "lib/systemd/system/my-kafka.service.d/10.conf",
-                "Environment=C=wrong",
-            ),
-            (
-                "lib/systemd/system/my-kafka.service.d/20.conf",
-                "Environment=B=b",
-            ),
-            (
-                "etc/systemd/system/my-.service.d/30.conf",
-                "Environment=D=d",
-            ),
+            ("etc/systemd/system/my-kafka.service.d/10.conf", "EnvironmentFile=\nEnvironment=A=/a B=wrong"),
+            ("lib/systemd/system/my-kafka.service.d/10.conf", "Environment=C=wrong"),
+            ("lib/systemd/system/my-kafka.service.d/20.conf", "Environment=B=b"),
+            ("etc/systemd/system/my-.service.d/30.conf", "Environment=D=d"),
         ] {
             write(root, file, &format!("[Service]\n{text}\n"));
         }
@@ -354,24 +285,10 @@ mod tests {
             "etc/systemd/system/kafka@.service",
             "[Service]\nEnvironmentFile=-/etc/default/%p-%i\nExecStart=/k/bin/kafka-server-start.sh $CONFIG\n",
         );
-        write(
-            root,
-            "etc/systemd/system/multi-user.target.wants/kafka@1.service",
-            "",
-        );
+        write(root, "etc/systemd/system/multi-user.target.wants/kafka@1.service", "");
         write(root, "etc/default/kafka-1", "CONFIG=/one.properties\n");
-        write(
-            root,
-            "etc/systemd/system/kafka@2.service.d/a.conf",
-            "[Service]\nEnvironment=CONFIG=/%i.properties\n",
-        );
-        assert_eq!(
-            configs(root),
-            [
-                "kafka@1.service /one.properties",
-                "kafka@2.service /2.properties"
-            ]
-        );
+        write(root, "etc/systemd/system/kafka@2.service.d/a.conf", "[Service]\nEnvironment=CONFIG=/%i.properties\n");
+        assert_eq!(configs(root), ["kafka@1.service /one.properties", "kafka@2.service /2.properties"]);
     }
 
     #[test]
@@ -395,9 +312,6 @@ mod tests {
     fn usual_places_are_those_that_exist() {
         let tmp = tempfile::tempdir().unwrap();
         write(tmp.path(), "etc/kafka/server.properties", "");
-        assert_eq!(
-            usual_configs(tmp.path()),
-            [Path::new("/etc/kafka/server.properties")]
-        );
+        assert_eq!(usual_configs(tmp.path()), [Path::new("/etc/kafka/server.properties")]);
     }
 }

@@ -40,10 +40,7 @@ impl Service {
 
     /// Applies the assignments of a unit, and reads its environment files.
     pub(super) fn of(root: &Path, files: UnitFiles) -> Self {
-        let mut service = Self {
-            unreadable: files.unreadable,
-            ..Self::default()
-        };
+        let mut service = Self { unreadable: files.unreadable, ..Self::default() };
         let mut patterns = Vec::new();
         for assignment in files.assignments {
             let value = assignment.value.trim_start_matches('-');
@@ -70,9 +67,7 @@ impl Service {
                 _ => {}
             }
         }
-        let missing = patterns
-            .iter()
-            .filter(|(file, is_required)| *is_required && is_missing(root, file));
+        let missing = patterns.iter().filter(|(file, is_required)| *is_required && is_missing(root, file));
         service.missing = missing.map(|it| it.0.clone()).collect();
         // The files override `Environment=`, wherever their lines are.
         for file in patterns.iter().flat_map(|it| matching_files(root, &it.0)) {
@@ -90,10 +85,7 @@ impl Service {
     }
 
     fn set(&mut self, name: &str, value: &str, file: Option<&Path>) {
-        let variable = Variable {
-            value: value.to_owned(),
-            file: file.map(Path::to_owned),
-        };
+        let variable = Variable { value: value.to_owned(), file: file.map(Path::to_owned) };
         self.environment.insert(name.to_owned(), variable);
     }
 
@@ -108,9 +100,7 @@ impl Service {
         let line = self.exec_start.as_ref().map_or("", |it| it.value.as_str());
         self.split(line, |script| {
             let words = split_words(&self.expand(&script.replace("$$", "$"))).into_iter();
-            words
-                .map(|word| word.trim_end_matches(';').to_owned())
-                .collect()
+            words.map(|word| word.trim_end_matches(';').to_owned()).collect()
         })
     }
 
@@ -121,9 +111,7 @@ impl Service {
             None => part.to_owned(),
         };
         self.split(line, |script| {
-            let parts = script
-                .split("$$")
-                .map(|it| it.split_inclusive('}').map(expand).collect());
+            let parts = script.split("$$").map(|it| it.split_inclusive('}').map(expand).collect());
             vec![parts.collect::<Vec<String>>().join("$")]
         })
     }
@@ -151,9 +139,8 @@ impl Service {
         while let Some((before, after)) = rest.split_once('$') {
             expanded.push_str(before);
             let braced = after.strip_prefix('{').and_then(|it| it.split_once('}'));
-            let (reference, after) = braced.unwrap_or_else(|| {
-                after.split_at(after.find(|c| !is_name_char(c)).unwrap_or(after.len()))
-            });
+            let (reference, after) =
+                braced.unwrap_or_else(|| after.split_at(after.find(|c| !is_name_char(c)).unwrap_or(after.len())));
             let (name, default) = reference.split_once(":-").unwrap_or((reference, ""));
             let value = self.environment.get(name).map(|it| it.value.as_str());
             if name.is_empty() {
@@ -184,9 +171,7 @@ pub(in crate::observe) fn is_missing(root: &Path, pattern: &Path) -> bool {
         return false;
     }
     if !name.contains('*') {
-        return open_under(root, pattern)
-            .try_exists()
-            .is_ok_and(|exists| !exists);
+        return open_under(root, pattern).try_exists().is_ok_and(|exists| !exists);
     }
     match open_under(root, Path::new(dir)).read_dir() {
         Ok(_) => matching_files(root, pattern).is_empty(),
@@ -197,9 +182,7 @@ pub(in crate::observe) fn is_missing(root: &Path, pattern: &Path) -> bool {
 /// Expands one `*` in the file name of an `EnvironmentFile=`.
 fn matching_files(root: &Path, pattern: &Path) -> Vec<PathBuf> {
     let name = pattern.file_name().and_then(|name| name.to_str());
-    let (Some(dir), Some((start, end))) =
-        (pattern.parent(), name.and_then(|it| it.split_once('*')))
-    else {
+    let (Some(dir), Some((start, end))) = (pattern.parent(), name.and_then(|it| it.split_once('*'))) else {
         return vec![pattern.to_owned()];
     };
     let files = list(&open_under(root, dir), end).into_iter();

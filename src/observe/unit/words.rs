@@ -76,14 +76,8 @@ mod tests {
     fn an_environment_file_has_comments_quotes_and_continuations() {
         let text = "# A=no\r\n; B=no\nnot an assignment\n C = one two \nD=\"x \\\"y\\\" \\\n z\"\n\
                     E='a\\b\n$c'\nF=one\\\ntwo\nG=it's\nH=";
-        let expected = [
-            ("C", "one two"),
-            ("D", "x \"y\"  z"),
-            ("E", "a\\b\n$c"),
-            ("F", "onetwo"),
-            ("G", "it's"),
-            ("H", ""),
-        ];
+        let expected =
+            [("C", "one two"), ("D", "x \"y\"  z"), ("E", "a\\b\n$c"), ("F", "onetwo"), ("G", "it's"), ("H", "")];
         let expected = expected.map(|(name, value)| (name.to_owned(), value.to_owned()));
         assert_eq!(environment_file(text), expected);
     }

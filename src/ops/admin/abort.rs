@@ -43,10 +43,7 @@ pub(super) async fn plan(
         sentence(&format!("the transaction hangs: {}", row.reason)),
         format!("Its producer dated its last record {age} ago."),
         "Its records here are discarded even if its producer committed it and only the marker is missing.".to_owned(),
-        format!(
-            "To keep a copy, run on a replica's host: krescue {}",
-            row.export_arguments()
-        ),
+        format!("To keep a copy, run on a replica's host: krescue {}", row.export_arguments()),
     ];
     Ok(plan)
 }
@@ -57,11 +54,9 @@ pub(super) async fn check(client: &Client, abort: &TransactionAbort) -> Result<(
     if (row.producer_id, row.producer_epoch) == (abort.producer_id, abort.producer_epoch) {
         return Ok(());
     }
-    Err(
-        OpError::refused("the transaction's producer has changed since the plan was made")
-            .code(ErrorCode::PlanStale)
-            .hint("Nothing was changed. Create the plan again."),
-    )
+    Err(OpError::refused("the transaction's producer has changed since the plan was made")
+        .code(ErrorCode::PlanStale)
+        .hint("Nothing was changed. Create the plan again."))
 }
 
 /// Returns the cluster id and the transaction at `start_offset`, or a refusal if it is not proved to hang.
@@ -82,36 +77,26 @@ async fn hanging(
     }
     let mut rows = report.rows.into_iter();
     let Some(row) = rows.find(|row| row.start_offset == start_offset) else {
-        let text =
-            format!("{partition} has no open transaction that starts at offset {start_offset}");
-        return Err(OpError::refused(text)
-            .hint("Nothing was changed. List the open transactions with: krescue transactions"));
+        let text = format!("{partition} has no open transaction that starts at offset {start_offset}");
+        return Err(
+            OpError::refused(text).hint("Nothing was changed. List the open transactions with: krescue transactions")
+        );
     };
     let verdict = match row.state {
         TransactionState::Hanging => return Ok((metadata.cluster_id, row)),
         TransactionState::Active => "does not hang",
         TransactionState::Unknown => "is not known to hang",
     };
-    let text = format!(
-        "the transaction at offset {start_offset} of {partition} {verdict}: {}",
-        row.reason
-    );
-    Err(OpError::refused(text).hint(
-        "Nothing was changed. Aborting it could discard records that its producer commits. Check again later.",
-    ))
+    let text = format!("the transaction at offset {start_offset} of {partition} {verdict}: {}", row.reason);
+    Err(OpError::refused(text)
+        .hint("Nothing was changed. Aborting it could discard records that its producer commits. Check again later."))
 }
 
 /// Writes the abort marker, and reads back that the transaction has ended.
-pub(super) async fn send(
-    client: &Client,
-    abort: &TransactionAbort,
-) -> Result<ApplyResult, ClientError> {
+pub(super) async fn send(client: &Client, abort: &TransactionAbort) -> Result<ApplyResult, ClientError> {
     let partition = &abort.partition;
-    let refused = |code| ClientError::Refused {
-        what: format!("reading the transactions of {partition}"),
-        code,
-        message: None,
-    };
+    let refused =
+        |code| ClientError::Refused { what: format!("reading the transactions of {partition}"), code, message: None };
     let topic = std::slice::from_ref(&partition.topic);
     let metadata = client.metadata(Some(topic)).await?;
     let leader = metadata.partitions.get(partition).and_then(|it| it.leader);
@@ -129,14 +114,11 @@ pub(super) async fn send(
         client.abort_transaction(leader, partition, &open).await?;
     }
     Ok(if still_open().await?.is_some() {
-        let left =
-            format!("broker {leader} accepted the marker, but the transaction is still open");
+        let left = format!("broker {leader} accepted the marker, but the transaction is still open");
         ApplyResult::new(Vec::new(), vec![left])
     } else {
-        let done = format!(
-            "the transaction has ended, so consumers of {partition} read past offset {}",
-            abort.start_offset
-        );
+        let done =
+            format!("the transaction has ended, so consumers of {partition} read past offset {}", abort.start_offset);
         ApplyResult::new(vec![done], Vec::new())
     })
 }

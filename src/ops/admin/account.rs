@@ -16,19 +16,12 @@ pub(crate) struct AdminPlan<P = LivePlan> {
 
 impl From<LivePlan> for AdminPlan {
     fn from(plan: LivePlan) -> Self {
-        Self {
-            loss: LossAccount::of_admin_plan(&plan),
-            plan,
-        }
+        Self { loss: LossAccount::of_admin_plan(&plan), plan }
     }
 }
 
 /// Names in each entry the replicas that keep their segments, because their broker is down or their log dir is offline.
-pub(super) async fn name_offline_replicas(
-    client: &Client,
-    metadata: &ClusterMetadata,
-    loss: &mut LossAccount,
-) {
+pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMetadata, loss: &mut LossAccount) {
     if loss.entries.is_empty() {
         return;
     }
@@ -74,13 +67,9 @@ struct BrokerDirs {
 
 impl BrokerDirs {
     fn of(reports: Vec<LogDirReport>) -> Self {
-        let (offline, online): (Vec<_>, Vec<_>) =
-            reports.into_iter().partition(|it| it.error.is_some());
+        let (offline, online): (Vec<_>, Vec<_>) = reports.into_iter().partition(|it| it.error.is_some());
         let offline = offline.iter().map(|it| it.path.display().to_string());
         let served = online.into_iter().flat_map(|it| it.replicas);
-        Self {
-            offline: offline.collect(),
-            served: served.map(|it| it.partition).collect(),
-        }
+        Self { offline: offline.collect(), served: served.map(|it| it.partition).collect() }
     }
 }

@@ -69,12 +69,7 @@ impl ApplyResult {
 
     /// Returns a result with the current time.
     pub(crate) fn new(lines: Vec<String>, left: Vec<String>) -> Self {
-        Self {
-            lines,
-            left,
-            at: clock::now(),
-            before: Vec::new(),
-        }
+        Self { lines, left, at: clock::now(), before: Vec::new() }
     }
 
     pub(crate) fn outcome(&self) -> String {
@@ -97,9 +92,7 @@ impl LiveApply<'_> {
         self.gate().pass(self.confirmed).await?;
         let mut before = match &self.plan.act {
             LiveAction::TopicConfigs { topic, .. } => replica_sizes(self.client, topic).await,
-            LiveAction::DeleteRecords { partition, .. } => {
-                replica_sizes(self.client, &partition.topic).await
-            }
+            LiveAction::DeleteRecords { partition, .. } => replica_sizes(self.client, &partition.topic).await,
             _ => Vec::new(),
         };
         if let LiveAction::DeleteRecords { partition, .. } = &self.plan.act {
@@ -114,10 +107,9 @@ impl LiveApply<'_> {
             audit_admin(state_dir, by, plan, self.confirmed, (self.line, outcome))
         };
         let balancing = match &self.plan.act {
-            LiveAction::Balance(moves) => Some((
-                Balancing::prepare(self.context, self.client, self.plan, moves).await?,
-                moves,
-            )),
+            LiveAction::Balance(moves) => {
+                Some((Balancing::prepare(self.context, self.client, self.plan, moves).await?, moves))
+            }
             _ => None,
         };
         // The audit entry and the old values are written first, because the answer may never come or krescue may be
@@ -132,8 +124,7 @@ impl LiveApply<'_> {
             Ok(done) => done,
             Err(error) => {
                 // A refusal may be the answer to a retry whose first attempt succeeded.
-                let is_unchanged =
-                    error.is_definite() && self.gate().check_unchanged().await.is_ok();
+                let is_unchanged = error.is_definite() && self.gate().check_unchanged().await.is_ok();
                 let outcome = format!("failed: {}", error.in_one_line());
                 // The brokers' error matters more than a failure to audit it.
                 let _ = audit(&outcome, (!is_unchanged).then_some(&loss));
@@ -149,9 +140,7 @@ impl LiveApply<'_> {
         };
         if let Err(error) = audit(&done.outcome(), Some(&loss)).and(noted) {
             let error = OpError::from(error).in_one_line();
-            done.left.push(format!(
-                "the audit log could not record the result: {error}"
-            ));
+            done.left.push(format!("the audit log could not record the result: {error}"));
         }
         Ok(ApplyResult { before, ..done })
     }
@@ -169,10 +158,7 @@ impl LiveApply<'_> {
             return error;
         }
         let restore = format!("{} --apply", admin::restore_arguments(self.plan));
-        error.hint(format!(
-            "The previous value is saved. Restore it with: {}",
-            krescue_command(self.context, &restore)
-        ))
+        error.hint(format!("The previous value is saved. Restore it with: {}", krescue_command(self.context, &restore)))
     }
 
     fn gate(&self) -> Gate<'_> {
@@ -187,40 +173,28 @@ impl LiveApply<'_> {
     async fn send_change(&self, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
         let client = self.client;
         if let Some((resource, changes)) = config_changes_of(&self.plan.act) {
-            client
-                .alter_configs(&resource, &changes, Alter::Commit)
-                .await?;
+            client.alter_configs(&resource, &changes, Alter::Commit).await?;
             let mut lines = read_back(client, &resource, &changes).await;
             if let LiveAction::TopicConfigs { .. } = self.plan.act {
-                lines.push(admin::next_check_text(
-                    retention_check_interval(client).await,
-                ));
+                lines.push(admin::next_check_text(retention_check_interval(client).await));
             }
             return Ok(ApplyResult::all(lines));
         }
         let text = match &self.plan.act {
-            LiveAction::DeleteRecords {
-                partition, before, ..
-            } => match client.delete_records(partition, *before).await? {
-                Deleted::Everywhere(low) => {
-                    format!("{partition} now starts at offset {low} on every live replica")
+            LiveAction::DeleteRecords { partition, before, .. } => {
+                match client.delete_records(partition, *before).await? {
+                    Deleted::Everywhere(low) => {
+                        format!("{partition} now starts at offset {low} on every live replica")
+                    }
+                    Deleted::OnLeader(low) => {
+                        let done = format!("{partition} now starts at offset {low} on its leader");
+                        let left = "some followers have not confirmed yet; they will on their next fetch";
+                        return Ok(ApplyResult::new(vec![done], vec![left.to_owned()]));
+                    }
                 }
-                Deleted::OnLeader(low) => {
-                    let done = format!("{partition} now starts at offset {low} on its leader");
-                    let left =
-                        "some followers have not confirmed yet; they will on their next fetch";
-                    return Ok(ApplyResult::new(vec![done], vec![left.to_owned()]));
-                }
-            },
-            LiveAction::MoveReplica {
-                partition,
-                broker,
-                from,
-                to,
-            } => {
-                client
-                    .move_replica(*broker, partition, std::path::Path::new(to))
-                    .await?;
+            }
+            LiveAction::MoveReplica { partition, broker, from, to } => {
+                client.move_replica(*broker, partition, std::path::Path::new(to)).await?;
                 match end {
                     _ if from == to => "the move was canceled".to_owned(),
                     MoveEnd::Follow(on_progress) => {
@@ -237,28 +211,15 @@ impl LiveApply<'_> {
                     ),
                 }
             }
-            LiveAction::ProducerQuota {
-                client_id,
-                bytes_per_s,
-                ..
-            } => {
-                client
-                    .set_producer_quota(client_id.as_deref(), *bytes_per_s)
-                    .await?;
-                bytes_per_s
-                    .map_or(
-                        "the quota is removed",
-                        |_| "the brokers now enforce the quota",
-                    )
-                    .to_owned()
+            LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+                client.set_producer_quota(client_id.as_deref(), *bytes_per_s).await?;
+                bytes_per_s.map_or("the quota is removed", |_| "the brokers now enforce the quota").to_owned()
             }
             LiveAction::GroupPositions(positions) => {
                 return Ok(super::groups::set_each(client, &positions.changes).await.0);
             }
             LiveAction::AbortTransaction(abort) => return super::abort::send(client, abort).await,
-            LiveAction::TopicConfigs { .. }
-            | LiveAction::Cordon { .. }
-            | LiveAction::Balance(_) => String::new(),
+            LiveAction::TopicConfigs { .. } | LiveAction::Cordon { .. } | LiveAction::Balance(_) => String::new(),
         };
         Ok(ApplyResult::all(vec![text]))
     }
@@ -268,18 +229,13 @@ impl LiveApply<'_> {
 pub(crate) fn config_changes_of(act: &LiveAction) -> Option<(ConfigResource, Vec<ConfigChange>)> {
     match act {
         LiveAction::TopicConfigs { topic, changes } => {
-            let change = |change: &crate::plan::KeyChange| ConfigChange {
-                key: change.key.clone(),
-                value: change.value.clone(),
-            };
+            let change =
+                |change: &crate::plan::KeyChange| ConfigChange { key: change.key.clone(), value: change.value.clone() };
             let changes = changes.iter().map(change).collect();
             Some((ConfigResource::Topic(topic.clone()), changes))
         }
         LiveAction::Cordon { broker, value, .. } => {
-            let change = ConfigChange {
-                key: CORDONED_LOG_DIRS.to_owned(),
-                value: value.clone(),
-            };
+            let change = ConfigChange { key: CORDONED_LOG_DIRS.to_owned(), value: value.clone() };
             Some((ConfigResource::Broker(*broker), vec![change]))
         }
         _ => None,
@@ -287,11 +243,7 @@ pub(crate) fn config_changes_of(act: &LiveAction) -> Option<(ConfigResource, Vec
 }
 
 /// Polls the brokers until each reports the new values or the timeout passes, and describes which of them do.
-async fn read_back(
-    client: &Client,
-    resource: &ConfigResource,
-    changes: &[ConfigChange],
-) -> Vec<String> {
+async fn read_back(client: &Client, resource: &ConfigResource, changes: &[ConfigChange]) -> Vec<String> {
     let mut waiting = match resource {
         ConfigResource::Broker(id) => vec![*id],
         _ => client.brokers(),
@@ -304,14 +256,11 @@ async fn read_back(
         for broker in waiting {
             let one = std::slice::from_ref(resource);
             let found = client.configs(Recipient::Broker(broker), one, &keys).await;
-            let entries = found
-                .ok()
-                .and_then(|mut found| found.remove(resource)?.ok());
+            let entries = found.ok().and_then(|mut found| found.remove(resource)?.ok());
             let is_there = entries.is_some_and(|entries| {
-                changes.iter().all(|change| {
-                    own_value(&entries, &change.key).filter(|value| !value.is_empty())
-                        == change.value
-                })
+                changes
+                    .iter()
+                    .all(|change| own_value(&entries, &change.key).filter(|value| !value.is_empty()) == change.value)
             });
             if is_there {
                 has.push(broker);

@@ -33,33 +33,17 @@ pub(crate) async fn plan_live_balance(
         )));
     }
     // Brokers before 4.3 have no such setting.
-    let cordoned = cordoned(client, broker)
-        .await
-        .ok()
-        .flatten()
-        .unwrap_or_default();
+    let cordoned = cordoned(client, broker).await.ok().flatten().unwrap_or_default();
     let (mut loads, mut left_out) = (Vec::new(), Vec::new());
     for dir in &dirs {
         let mut names = cordoned.split(',').map(str::trim);
         if dir.error.is_some() || names.any(|name| name == "*" || Path::new(name) == dir.path) {
-            let state = if dir.error.is_some() {
-                "offline"
-            } else {
-                "cordoned"
-            };
-            left_out.push(format!(
-                "{} is left out: it is {state}.",
-                dir.path.display()
-            ));
+            let state = if dir.error.is_some() { "offline" } else { "cordoned" };
+            left_out.push(format!("{} is left out: it is {state}.", dir.path.display()));
             continue;
         }
-        let sizes = dir
-            .replicas
-            .iter()
-            .map(|it| (it.partition.clone(), it.bytes));
-        let mut movable: Vec<_> = sizes
-            .filter(|it| metadata.partitions.contains_key(&it.0))
-            .collect();
+        let sizes = dir.replicas.iter().map(|it| (it.partition.clone(), it.bytes));
+        let mut movable: Vec<_> = sizes.filter(|it| metadata.partitions.contains_key(&it.0)).collect();
         movable.sort();
         loads.push(DirLoad {
             dir: dir.path.clone(),
@@ -83,32 +67,15 @@ pub(crate) async fn plan_live_balance(
     });
     let moves: Vec<_> = moves.collect();
     let plan = (!moves.is_empty()).then(|| {
-        let act = LiveAction::Balance(ReplicaMoves {
-            broker,
-            moves,
-            at_once: pace.at_once,
-            throttle: pace.throttle,
-        });
+        let act = LiveAction::Balance(ReplicaMoves { broker, moves, at_once: pace.at_once, throttle: pace.throttle });
         lossless_plan(metadata.cluster_id, act, None)
     });
     let lacks_dir = dirs.iter().any(|dir| dir.error.is_some());
-    Ok((
-        BalanceReport {
-            balance,
-            left_out,
-            lacks_dir,
-        },
-        plan,
-    ))
+    Ok((BalanceReport { balance, left_out, lacks_dir }, plan))
 }
 
 /// Returns the plan with the report as its note, or a refusal if there is nothing to move.
-pub(crate) async fn plan(
-    client: &Client,
-    broker: i32,
-    tolerance: u8,
-    pace: Pace,
-) -> Result<LivePlan, OpError> {
+pub(crate) async fn plan(client: &Client, broker: i32, tolerance: u8, pace: Pace) -> Result<LivePlan, OpError> {
     let (report, plan) = plan_live_balance(client, broker, tolerance, pace).await?;
     let mut plan = plan.ok_or_else(|| OpError::refused(report.explanation()))?;
     plan.notes.push(report.explanation());
@@ -155,9 +122,7 @@ pub(super) async fn check(client: &Client, planned: &ReplicaMoves) -> Result<(),
         *arriving.entry(to).or_default() += replica.bytes;
     }
     for (to, bytes) in arriving {
-        let dir = dirs
-            .iter()
-            .find(|dir| dir.path == to && dir.error.is_none());
+        let dir = dirs.iter().find(|dir| dir.path == to && dir.error.is_none());
         if dir.is_none_or(|dir| dir.usable.is_some_and(|free| free < bytes)) {
             let text = format!("{} is offline or has too little free space", to.display());
             return stale(text, ErrorCode::NotEnoughSpace);

@@ -5,8 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::client::{
-    Client, ClientError, ConfigEntry, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec,
-    Recipient,
+    Client, ClientError, ConfigEntry, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient,
 };
 use crate::observe::cluster::MoveMeter;
 use crate::ops::{ErrorCode, OpError, clock};
@@ -20,31 +19,17 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) const MAX_MISSING_POLLS: u32 = 5;
 
 /// Returns the settings of a topic by key.
-pub(crate) async fn topic_values(
-    client: &Client,
-    topic: &str,
-) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
+pub(crate) async fn topic_values(client: &Client, topic: &str) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
     let resource = ConfigResource::Topic(topic.to_owned());
-    let mut found = client
-        .configs(Recipient::Any, std::slice::from_ref(&resource), &[])
-        .await?;
-    let refused = |code: KafkaError| ClientError::Refused {
-        what: format!("the settings of topic {topic}"),
-        code,
-        message: None,
-    };
+    let mut found = client.configs(Recipient::Any, std::slice::from_ref(&resource), &[]).await?;
+    let refused =
+        |code: KafkaError| ClientError::Refused { what: format!("the settings of topic {topic}"), code, message: None };
     let missing = || Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION);
-    found
-        .remove(&resource)
-        .unwrap_or_else(missing)
-        .map_err(refused)
+    found.remove(&resource).unwrap_or_else(missing).map_err(refused)
 }
 
 /// Returns the configs in effect that decide how much a topic retains.
-pub(crate) async fn retention_configs(
-    client: &Client,
-    topic: &str,
-) -> Result<Vec<TopicConfigValue>, ClientError> {
+pub(crate) async fn retention_configs(client: &Client, topic: &str) -> Result<Vec<TopicConfigValue>, ClientError> {
     const KEYS: [&str; 7] = [
         "retention.ms",
         "retention.bytes",
@@ -86,39 +71,27 @@ fn origin_name(origin: ConfigOrigin) -> &'static str {
 
 /// Returns the value that is set on the topic itself, not an inherited one.
 pub(crate) fn own_value(values: &BTreeMap<String, ConfigEntry>, key: &str) -> Option<String> {
-    let entry = values
-        .get(key)
-        .filter(|entry| entry.origin == ConfigOrigin::Topic)?;
+    let entry = values.get(key).filter(|entry| entry.origin == ConfigOrigin::Topic)?;
     entry.value.clone()
 }
 
 /// Returns the change of `key` to `value`, with the current value and its source.
-pub(crate) fn key_change(
-    values: &BTreeMap<String, ConfigEntry>,
-    key: &str,
-    value: Option<String>,
-) -> KeyChange {
+pub(crate) fn key_change(values: &BTreeMap<String, ConfigEntry>, key: &str, value: Option<String>) -> KeyChange {
     let entry = values.get(key);
     KeyChange {
         key: key.to_owned(),
         value,
         before: own_value(values, key),
-        in_force: entry
-            .and_then(|entry| Some((entry.value.clone()?, origin_name(entry.origin).to_owned()))),
+        in_force: entry.and_then(|entry| Some((entry.value.clone()?, origin_name(entry.origin).to_owned()))),
     }
 }
 
 /// Returns the size in bytes of each replica on a broker.
-pub(crate) async fn sizes(
-    client: &Client,
-    broker: i32,
-) -> Result<BTreeMap<TopicPartition, u64>, ClientError> {
+pub(crate) async fn sizes(client: &Client, broker: i32) -> Result<BTreeMap<TopicPartition, u64>, ClientError> {
     let dirs = client.log_dirs(broker).await?;
     let replicas = dirs.into_iter().flat_map(|dir| dir.replicas);
     let current = replicas.filter(|replica| !replica.is_future);
-    Ok(current
-        .map(|replica| (replica.partition, replica.bytes))
-        .collect())
+    Ok(current.map(|replica| (replica.partition, replica.bytes)).collect())
 }
 
 /// Returns the size of each replica of a topic. A broker that does not answer is left out.
@@ -129,9 +102,7 @@ pub(crate) async fn replica_sizes(client: &Client, topic: &str) -> Vec<ReplicaSi
         let of_topic = sizes.into_iter().filter(|(key, _)| key.topic == topic);
         let of_topic: BTreeMap<_, _> = of_topic.collect();
         let keys: Vec<_> = of_topic.keys().cloned().collect();
-        let starts = client
-            .offsets(broker, OffsetSpec::LocalLogStart, &keys)
-            .await;
+        let starts = client.offsets(broker, OffsetSpec::LocalLogStart, &keys).await;
         let starts = starts.unwrap_or_default();
         found.extend(of_topic.into_iter().map(|(key, bytes)| ReplicaSize {
             broker,
@@ -145,9 +116,9 @@ pub(crate) async fn replica_sizes(client: &Client, topic: &str) -> Vec<ReplicaSi
 
 /// Returns an error for a partition that the cluster does not know.
 pub(crate) fn unknown_partition(partition: &TopicPartition) -> OpError {
-    OpError::failed(format!("the cluster has no partition {partition}")).code(ErrorCode::PartitionNotFound).hint(
-        "Check the topic name and the partition number. To list them, run krescue replicas --all",
-    )
+    OpError::failed(format!("the cluster has no partition {partition}"))
+        .code(ErrorCode::PartitionNotFound)
+        .hint("Check the topic name and the partition number. To list them, run krescue replicas --all")
 }
 
 /// Returns the time in milliseconds within which every broker runs a retention check, or `None` if one does not report
@@ -159,13 +130,7 @@ pub(crate) async fn retention_check_interval(client: &Client) -> Option<u64> {
     let mut longest = Some(30_000);
     for broker in client.brokers() {
         let resource = ConfigResource::Broker(broker);
-        let found = client
-            .configs(
-                Recipient::Broker(broker),
-                std::slice::from_ref(&resource),
-                &[KEY],
-            )
-            .await;
+        let found = client.configs(Recipient::Broker(broker), std::slice::from_ref(&resource), &[KEY]).await;
         let entries = found.ok()?.remove(&resource)?.ok()?;
         longest = longest.max(entries.get(KEY)?.value.as_ref()?.parse().ok());
     }
@@ -197,8 +162,7 @@ pub(crate) async fn follow_move(
             let mut dirs = dirs.iter().filter(|dir| dir.path == Path::new(to));
             dirs.find_map(|dir| {
                 let mut replicas = dir.replicas.iter();
-                replicas
-                    .find(|replica| replica.partition == *partition && replica.is_future == future)
+                replicas.find(|replica| replica.partition == *partition && replica.is_future == future)
             })
         };
         if here(false).is_some() {

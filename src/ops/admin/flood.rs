@@ -29,14 +29,8 @@ pub(crate) async fn slow_producers(
     }
     let request = inflow.quota();
     trial(context, client, &request).await?;
-    let action = format!(
-        "slow every producer to {}/s, so that freed space lasts",
-        bytes(inflow.quota_rate())
-    );
-    Some((
-        step(context, &action, &request.arguments(), Some(SLOW_PRODUCERS)),
-        request,
-    ))
+    let action = format!("slow every producer to {}/s, so that freed space lasts", bytes(inflow.quota_rate()));
+    Some((step(context, &action, &request.arguments(), Some(SLOW_PRODUCERS)), request))
 }
 
 /// Returns the step that limits the size of the flooding topic, unless it has such a limit or Kafka would ignore one.
@@ -51,11 +45,9 @@ pub(crate) async fn limit_topic(
     let number = |key: &str| value(key)?.parse::<u64>().ok();
     let limit = inflow.retention_bytes(number("segment.bytes")?)?;
     // The margin keeps the growth of the other topics from asking for a new limit at once.
-    let is_limited =
-        number(RETENTION_BYTES).is_some_and(|it| it <= limit.saturating_add(limit / 8));
+    let is_limited = number(RETENTION_BYTES).is_some_and(|it| it <= limit.saturating_add(limit / 8));
     // The limit of a tiered topic would delete its remote segments too.
-    let is_plain =
-        value("cleanup.policy") == Some("delete") && value("remote.storage.enable") != Some("true");
+    let is_plain = value("cleanup.policy") == Some("delete") && value("remote.storage.enable") != Some("true");
     if is_limited || !is_plain {
         return None;
     }
@@ -65,12 +57,7 @@ pub(crate) async fn limit_topic(
         reset: Vec::new(),
     };
     trial(context, client, &request).await?;
-    let action = format!(
-        "limit each partition of {topic} to {}, beyond which Kafka deletes its oldest records",
-        bytes(limit)
-    );
-    Some((
-        step(context, &action, &request.arguments(), Some(LIMIT_TOPIC)),
-        request,
-    ))
+    let action =
+        format!("limit each partition of {topic} to {}, beyond which Kafka deletes its oldest records", bytes(limit));
+    Some((step(context, &action, &request.arguments(), Some(LIMIT_TOPIC)), request))
 }

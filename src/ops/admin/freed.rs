@@ -10,12 +10,10 @@ use crate::ops::broker::Inspection;
 use crate::ops::cluster::{HostBroker, running_logs};
 use crate::ops::retention::read_logs_with_answers;
 use crate::ops::{Context, OpError, clock};
-use crate::plan::retention::{
-    LogRetention, RetainedLog, RetentionReason, RetentionVerdict, WhatIf, WhatIfScope,
-};
+use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, RetentionVerdict, WhatIf, WhatIfScope};
 use crate::plan::{
-    BrokerResult, DeletionTimes, FALLBACK_TIMEOUT_MS, FreeingProgress, LivePlan, NothingFreed,
-    ReplicaSize, freed_by_broker,
+    BrokerResult, DeletionTimes, FALLBACK_TIMEOUT_MS, FreeingProgress, LivePlan, NothingFreed, ReplicaSize,
+    freed_by_broker,
 };
 use crate::present::retention;
 use crate::present::text::{bytes, offset, plural};
@@ -32,11 +30,7 @@ pub(crate) struct AppliedChange {
 
 impl AppliedChange {
     pub(crate) fn of(plan: &LivePlan, done: &ApplyResult) -> Self {
-        Self {
-            plan: plan.clone(),
-            at: done.at,
-            before: done.before.clone(),
-        }
+        Self { plan: plan.clone(), at: done.at, before: done.before.clone() }
     }
 
     /// Returns the topic and the partition whose segments are deleted, or `None` if no freed space can be measured.
@@ -54,9 +48,8 @@ pub(crate) struct FreedSample {
 impl FreedSample {
     /// Checks whether the deletion has finished and its files are gone. A topic under load always has some that wait.
     pub(crate) fn is_over(&self) -> bool {
-        let waits = |it: &BrokerResult| {
-            it.freed == Some(0) && it.pending.is_some_and(|pending| pending.until.is_some())
-        };
+        let waits =
+            |it: &BrokerResult| it.freed == Some(0) && it.pending.is_some_and(|pending| pending.until.is_some());
         self.so_far.is_over() && !self.brokers.iter().any(waits)
     }
 }
@@ -79,10 +72,7 @@ impl FreedWatch {
     /// # Errors
     ///
     /// No broker answers.
-    pub(crate) async fn begin(
-        client: &Client,
-        change: &AppliedChange,
-    ) -> Result<Option<Self>, OpError> {
+    pub(crate) async fn begin(client: &Client, change: &AppliedChange) -> Result<Option<Self>, OpError> {
         const DELAY: &str = "file.delete.delay.ms";
         let Some((topic, partition)) = change.measurable() else {
             return Ok(None);
@@ -102,10 +92,7 @@ impl FreedWatch {
     }
 
     /// Starts measuring the newest of `changes` that deletes segments. `changes` is ordered oldest first.
-    pub(crate) async fn of_newest(
-        client: &Client,
-        changes: &[ActiveChange],
-    ) -> Result<Option<Self>, OpError> {
+    pub(crate) async fn of_newest(client: &Client, changes: &[ActiveChange]) -> Result<Option<Self>, OpError> {
         let mut changes = changes.iter().rev().map(|change| AppliedChange {
             plan: change.plan.clone(),
             at: Timestamp(change.since),
@@ -140,8 +127,7 @@ impl FreedWatch {
             return BTreeMap::new();
         };
         let up: BTreeSet<i32> = metadata.brokers.iter().map(|it| it.id).collect();
-        let is_affected =
-            |key: &TopicPartition| self.partition.is_none_or(|it| it == key.partition);
+        let is_affected = |key: &TopicPartition| self.partition.is_none_or(|it| it == key.partition);
         let mut found = BTreeMap::new();
         for (_, partition) in metadata.partitions.iter().filter(|it| is_affected(it.0)) {
             for broker in &partition.replicas {
@@ -179,9 +165,7 @@ impl FreedWatch {
         let mut lines: Vec<String> = self.unknown_timing_warning().into_iter().collect();
         let elsewhere = || {
             let topic = &self.topic;
-            format!(
-                "To see why segments remain, run this on a broker's host: krescue segments {topic}-{partition}"
-            )
+            format!("To see why segments remain, run this on a broker's host: krescue segments {topic}-{partition}")
         };
         let Some(inspection) = inspection else {
             lines.push(elsewhere());
@@ -189,8 +173,7 @@ impl FreedWatch {
         };
         // If the brokers do not answer, the values in the files are used.
         let reported = running_logs::ask(client, broker, inspection).await.ok();
-        let mut host =
-            read_logs_with_answers(context, inspection, (None, reported.as_ref()), &|| true)?.host;
+        let mut host = read_logs_with_answers(context, inspection, (None, reported.as_ref()), &|| true)?.host;
         // The command may have waited for minutes, so its start time is too old.
         if !context.now_given {
             host.now = clock::now();
@@ -261,11 +244,7 @@ fn remaining_segments(log: &RetainedLog, judged: &LogRetention, now: Timestamp) 
     }
     let line = |run: RemainingRun| {
         let segments = plural(run.segments, "segment", "segments");
-        format!(
-            "{partition}: {segments} ({}) {}",
-            bytes(run.bytes),
-            run.text
-        )
+        format!("{partition}: {segments} ({}) {}", bytes(run.bytes), run.text)
     };
     lines.into_iter().map(line).collect()
 }

@@ -107,11 +107,8 @@ impl Change for LivePlan {
                     .hint("Nothing was changed."));
             }
             if is_recreated(gate.plan, id.as_ref()) {
-                let text =
-                    format!("topic {topic} was deleted and recreated since the plan was made");
-                return Err(OpError::refused(text)
-                    .code(ErrorCode::PlanStale)
-                    .hint(gate.replan_hint()));
+                let text = format!("topic {topic} was deleted and recreated since the plan was made");
+                return Err(OpError::refused(text).code(ErrorCode::PlanStale).hint(gate.replan_hint()));
             }
         }
         match &gate.plan.act {
@@ -123,9 +120,7 @@ impl Change for LivePlan {
                     }
                 }
             }
-            LiveAction::ProducerQuota {
-                client_id, before, ..
-            } => {
+            LiveAction::ProducerQuota { client_id, before, .. } => {
                 let now = client.producer_quota(client_id.as_deref()).await?;
                 if now != *before {
                     return changed("the quota");
@@ -137,9 +132,7 @@ impl Change for LivePlan {
                 }
             }
             LiveAction::GroupPositions(positions) => {
-                if let Some(what) =
-                    super::groups::first_difference(client, &positions.changes).await?
-                {
+                if let Some(what) = super::groups::first_difference(client, &positions.changes).await? {
                     return changed(&what);
                 }
             }

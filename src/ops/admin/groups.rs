@@ -29,10 +29,7 @@ pub(crate) async fn first_difference(
 }
 
 /// Returns the groups that have members, on the coordinators of `positions`. No other broker needs to answer.
-async fn active_groups(
-    client: &Client,
-    positions: &[GroupPosition],
-) -> Result<BTreeSet<String>, ClientError> {
+async fn active_groups(client: &Client, positions: &[GroupPosition]) -> Result<BTreeSet<String>, ClientError> {
     client.metadata(Some(&[])).await?;
     let (mut coordinators, mut active) = (BTreeSet::new(), BTreeSet::new());
     for group in by_group(positions).into_keys() {
@@ -68,20 +65,12 @@ pub(crate) async fn set_each<'a>(
             Err(error) => left.push(format!("group {group}: {}", error.in_one_line())),
         }
     }
-    let text = format!(
-        "set and verified {} for {}",
-        counted(set.len(), "offset"),
-        counted(groups, "group")
-    );
+    let text = format!("set and verified {} for {}", counted(set.len(), "offset"), counted(groups, "group"));
     (ApplyResult::new(vec![text], left), set)
 }
 
 /// Sets a group's offsets. Returns a description of the mismatch if another offset is read back.
-async fn set_group(
-    client: &Client,
-    group: &str,
-    changes: &[&GroupPosition],
-) -> Result<Option<String>, ClientError> {
+async fn set_group(client: &Client, group: &str, changes: &[&GroupPosition]) -> Result<Option<String>, ClientError> {
     let coordinator = client.coordinator(group).await?;
     let commit = |change: &&GroupPosition| Committed {
         partition: change.partition.clone(),
@@ -96,10 +85,7 @@ async fn set_group(
         let read = there.get(&change.partition);
         if read != Some(&change.to) {
             let offset = read.map_or_else(|| "nothing".to_owned(), |it| it.offset.to_string());
-            return Ok(Some(format!(
-                "{} reads back as {offset}, not {}",
-                change.partition, change.to.offset
-            )));
+            return Ok(Some(format!("{} reads back as {offset}, not {}", change.partition, change.to.offset)));
         }
     }
     Ok(None)
@@ -112,18 +98,12 @@ async fn commits(
 ) -> Result<BTreeMap<TopicPartition, SavedCommit>, ClientError> {
     let partitions: Vec<_> = changes.iter().map(|it| it.partition.clone()).collect();
     let coordinator = client.coordinator(group).await?;
-    let there = client
-        .commits(coordinator, group, Some(&partitions))
-        .await?;
+    let there = client.commits(coordinator, group, Some(&partitions)).await?;
     Ok(there.into_iter().map(kept).collect())
 }
 
 fn kept(commit: Committed) -> (TopicPartition, SavedCommit) {
-    let kept = SavedCommit {
-        offset: commit.offset,
-        leader_epoch: commit.leader_epoch,
-        metadata: commit.metadata,
-    };
+    let kept = SavedCommit { offset: commit.offset, leader_epoch: commit.leader_epoch, metadata: commit.metadata };
     (commit.partition, kept)
 }
 

@@ -27,14 +27,10 @@ pub(crate) struct GroupsBelow {
 /// # Errors
 ///
 /// No broker answers.
-pub(crate) async fn groups_below(
-    client: &Client,
-    cuts: Option<&DeletedRanges>,
-) -> Result<GroupsBelow, ClientError> {
+pub(crate) async fn groups_below(client: &Client, cuts: Option<&DeletedRanges>) -> Result<GroupsBelow, ClientError> {
     let mut found = GroupsBelow::default();
     let Some(cuts) = cuts else {
-        let text =
-            "it is unknown which records will be deleted, and so which groups have not read them";
+        let text = "it is unknown which records will be deleted, and so which groups have not read them";
         found.unchecked.push(text.to_owned());
         return Ok(found);
     };
@@ -47,13 +43,11 @@ pub(crate) async fn groups_below(
     for (partition, groups) in commits.committed {
         let cut = cuts.get(&partition).map(|(_, cut)| *cut);
         let below = groups.into_iter().filter(|(_, at)| Some(*at) < cut);
-        found
-            .below
-            .extend(below.map(|(group, committed)| GroupBelow {
-                group,
-                partition: partition.clone(),
-                committed,
-            }));
+        found.below.extend(below.map(|(group, committed)| GroupBelow {
+            group,
+            partition: partition.clone(),
+            committed,
+        }));
     }
     found.below.sort();
     found.unchecked = commits.unread;
@@ -65,10 +59,7 @@ pub(crate) async fn groups_below(
 /// # Errors
 ///
 /// No broker answers.
-pub(crate) async fn group_commits(
-    client: &Client,
-    partitions: &[TopicPartition],
-) -> Result<GroupCommits, ClientError> {
+pub(crate) async fn group_commits(client: &Client, partitions: &[TopicPartition]) -> Result<GroupCommits, ClientError> {
     let mut listed = all_commits(client, Some(partitions), &[]).await?;
     listed.unread.append(&mut listed.share_groups);
     let mut found = GroupCommits::default();
@@ -110,10 +101,7 @@ pub(crate) async fn all_commits(
     };
     let leaderless = metadata.partitions.iter();
     let leaderless = leaderless.filter(|(_, known)| known.leader.is_none());
-    found.unread.extend(
-        leaderless
-            .map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")),
-    );
+    found.unread.extend(leaderless.map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")));
     found.unread.extend(client.groups_may_be_hidden().await);
     // A request for all commits of a group silently leaves out the topics that the client may not describe.
     if partitions.is_none() && client.topics_may_be_hidden().await? {

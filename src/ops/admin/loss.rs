@@ -102,10 +102,7 @@ impl Settings<'_> {
         for key in self.changes.iter().map(|change| change.key.as_str()) {
             match key {
                 "retention.ms" | "retention.bytes" | POLICY => {}
-                "segment.ms"
-                | "segment.bytes"
-                | "segment.index.bytes"
-                | "internal.segment.bytes" => {
+                "segment.ms" | "segment.bytes" | "segment.index.bytes" | "internal.segment.bytes" => {
                     let values = number(self.before(key)).zip(number(self.after(key)));
                     rolls_sooner |= values.is_none_or(|(old, new)| new < old);
                 }
@@ -123,10 +120,7 @@ impl Settings<'_> {
         }
         // A roll releases the records that are past an unchanged limit, and that only the active segment has kept.
         let counts_unchanged = rolls_sooner || !has(before, "delete");
-        for (key, limit) in [
-            ("retention.ms", &mut limits.time),
-            ("retention.bytes", &mut limits.size),
-        ] {
+        for (key, limit) in [("retention.ms", &mut limits.time), ("retention.bytes", &mut limits.size)] {
             if counts_unchanged || self.changes.iter().any(|change| change.key == key) {
                 // -1 means unlimited.
                 let old = number(self.before(key)).filter(|old| *old >= 0 && !counts_unchanged);
@@ -165,9 +159,7 @@ impl Settings<'_> {
             );
         }
         if !self.is_tiered() && is_changed("local.retention.") {
-            notes.push(
-                "remote.storage.enable is not set, so local.retention.* has no effect".to_owned(),
-            );
+            notes.push("remote.storage.enable is not set, so local.retention.* has no effect".to_owned());
         }
         notes
     }
@@ -187,25 +179,14 @@ pub(crate) async fn loss_of(
 ) -> Result<Loss, ClientError> {
     let settings = Settings { values, changes };
     // A partition without a leader loses an unknown amount once it has a leader again.
-    let mut deletions: BTreeMap<_, Option<Deletion>> =
-        metadata.partitions.keys().map(|it| (it, None)).collect();
-    let Limits {
-        time,
-        size,
-        is_partial,
-    } = settings.limits();
-    let mut found = Loss {
-        notes: settings.notes(),
-        is_estimated: size.is_some(),
-        is_partial,
-        ..Loss::default()
-    };
+    let mut deletions: BTreeMap<_, Option<Deletion>> = metadata.partitions.keys().map(|it| (it, None)).collect();
+    let Limits { time, size, is_partial } = settings.limits();
+    let mut found = Loss { notes: settings.notes(), is_estimated: size.is_some(), is_partial, ..Loss::default() };
     if time.is_some() || size.is_some() {
         // A negative timestamp has another meaning in a request.
         let since = time.map(|ms| now.0.saturating_sub(ms).max(0));
         for (leader, partitions) in metadata.by_leader() {
-            let answers =
-                LeaderOffsets::ask(client, leader, &partitions, since, settings.is_tiered());
+            let answers = LeaderOffsets::ask(client, leader, &partitions, since, settings.is_tiered());
             let answers = answers.await?;
             for partition in &partitions {
                 if let Some(deletion) = deletions.get_mut(partition) {
@@ -220,9 +201,7 @@ pub(crate) async fn loss_of(
     let is_predicted = !is_partial || deletions.values().flatten().any(|it| it.records > 0);
     let heads = deletions.iter().map(|(partition, deletion)| DeletedHead {
         partition: (*partition).clone(),
-        range: deletion
-            .map(Deletion::range_with_part)
-            .filter(|(first, end)| !is_partial || first < end),
+        range: deletion.map(Deletion::range_with_part).filter(|(first, end)| !is_partial || first < end),
         bytes: deletion.and_then(|it| it.bytes),
     });
     found.heads = heads.collect();
@@ -235,9 +214,7 @@ pub(crate) async fn loss_of(
             bytes: each().map(|it| it.bytes).try_fold(0, add),
             records: each().map(|it| Some(it.records)).try_fold(0, add),
         };
-        let ranges = all
-            .iter()
-            .map(|(of, it)| ((*of).clone(), it.range(it.records)));
+        let ranges = all.iter().map(|(of, it)| ((*of).clone(), it.range(it.records)));
         found.ranges = Some(ranges.collect());
     }
     Ok(found)
@@ -282,23 +259,13 @@ impl LeaderOffsets {
         since: Option<i64>,
         is_tiered: bool,
     ) -> Result<Self, ClientError> {
-        let start = if is_tiered {
-            OffsetSpec::LogStart
-        } else {
-            OffsetSpec::LocalLogStart
-        };
+        let start = if is_tiered { OffsetSpec::LogStart } else { OffsetSpec::LocalLogStart };
         let firsts = match since {
-            Some(since) => {
-                client
-                    .offsets(leader, OffsetSpec::Since(since), partitions)
-                    .await?
-            }
+            Some(since) => client.offsets(leader, OffsetSpec::Since(since), partitions).await?,
             None => BTreeMap::new(),
         };
         Ok(Self {
-            ends: client
-                .offsets(leader, OffsetSpec::LogEnd, partitions)
-                .await?,
+            ends: client.offsets(leader, OffsetSpec::LogEnd, partitions).await?,
             starts: client.offsets(leader, start, partitions).await?,
             firsts,
             sizes: sizes(client, leader).await?,
@@ -308,12 +275,7 @@ impl LeaderOffsets {
 
     /// Returns what is deleted if only records from the timestamp `since` and at most `max_bytes` are kept, or `None`
     /// if the leader did not report enough.
-    fn deletion(
-        &self,
-        partition: &TopicPartition,
-        since: Option<i64>,
-        max_bytes: Option<i64>,
-    ) -> Option<Deletion> {
+    fn deletion(&self, partition: &TopicPartition, since: Option<i64>, max_bytes: Option<i64>) -> Option<Deletion> {
         let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| {
             let answer = answers.get(partition)?;
             answer.ok().flatten()
@@ -329,9 +291,7 @@ impl LeaderOffsets {
             }
             None => 0,
         };
-        let over = max_bytes.map_or(0, |max| {
-            bytes.saturating_sub(u64::try_from(max).unwrap_or(0))
-        });
+        let over = max_bytes.map_or(0, |max| bytes.saturating_sub(u64::try_from(max).unwrap_or(0)));
         let part = |of: u64, share: u64, whole: u64| {
             let scaled = u128::from(of) * u128::from(share) / u128::from(whole.max(1));
             u64::try_from(scaled).unwrap_or(u64::MAX)
@@ -365,37 +325,19 @@ mod tests {
     }
 
     fn limits(values: &BTreeMap<String, ConfigEntry>, changes: &[(&str, Option<&str>)]) -> Limits {
-        let change =
-            |(key, value): &(&str, Option<&str>)| key_change(values, key, value.map(str::to_owned));
+        let change = |(key, value): &(&str, Option<&str>)| key_change(values, key, value.map(str::to_owned));
         let changes: Vec<_> = changes.iter().map(change).collect();
-        let settings = Settings {
-            values,
-            changes: &changes,
-        };
+        let settings = Settings { values, changes: &changes };
         settings.limits()
     }
 
-    const SAME: Limits = Limits {
-        time: None,
-        size: None,
-        is_partial: false,
-    };
-    const UNKNOWN: Limits = Limits {
-        is_partial: true,
-        ..SAME
-    };
-    const TIME: Limits = Limits {
-        time: Some(5),
-        ..SAME
-    };
+    const SAME: Limits = Limits { time: None, size: None, is_partial: false };
+    const UNKNOWN: Limits = Limits { is_partial: true, ..SAME };
+    const TIME: Limits = Limits { time: Some(5), ..SAME };
 
     #[test]
     fn a_longer_retention_deletes_nothing() {
-        let topic = values(&[
-            ("cleanup.policy", "delete"),
-            ("retention.ms", "9"),
-            ("retention.bytes", "-1"),
-        ]);
+        let topic = values(&[("cleanup.policy", "delete"), ("retention.ms", "9"), ("retention.bytes", "-1")]);
         assert_eq!(limits(&topic, &[("retention.ms", Some("5"))]), TIME);
         for same in ["9", "10", "-1"] {
             assert_eq!(limits(&topic, &[("retention.ms", Some(same))]), SAME);
@@ -422,11 +364,7 @@ mod tests {
 
     #[test]
     fn a_topic_that_is_compacted_only_loses_nothing_by_retention() {
-        let topic = values(&[
-            ("cleanup.policy", "compact"),
-            ("retention.ms", "5"),
-            ("retention.bytes", "-1"),
-        ]);
+        let topic = values(&[("cleanup.policy", "compact"), ("retention.ms", "5"), ("retention.bytes", "-1")]);
         let both = [("retention.ms", Some("1")), ("retention.bytes", Some("0"))];
         assert_eq!(limits(&topic, &both), SAME);
         // Adding delete to the policy activates the existing time limit.
@@ -434,41 +372,25 @@ mod tests {
             let found = limits(&topic, &[("cleanup.policy", Some(policy))]);
             assert_eq!(found, TIME, "{policy}");
         }
-        let kept = limits(
-            &topic,
-            &[
-                ("cleanup.policy", Some("delete")),
-                ("retention.ms", Some("-1")),
-            ],
-        );
+        let kept = limits(&topic, &[("cleanup.policy", Some("delete")), ("retention.ms", Some("-1"))]);
         assert_eq!(kept, SAME);
     }
 
     #[test]
     fn the_effect_of_enabling_compaction_is_unknown() {
         let topic = values(&[("cleanup.policy", "delete"), ("retention.ms", "9")]);
-        for (policy, want) in [
-            ("compact", UNKNOWN),
-            ("compact,delete", UNKNOWN),
-            ("delete", SAME),
-        ] {
+        for (policy, want) in [("compact", UNKNOWN), ("compact,delete", UNKNOWN), ("delete", SAME)] {
             assert_eq!(limits(&topic, &[("cleanup.policy", Some(policy))]), want);
         }
     }
 
     #[test]
     fn local_limits_of_tiered_topics_lose_nothing() {
-        let topic = values(&[
-            ("cleanup.policy", "delete"),
-            ("remote.storage.enable", "true"),
-        ]);
+        let topic = values(&[("cleanup.policy", "delete"), ("remote.storage.enable", "true")]);
         let local = [("local.retention.ms", Some("1"))];
         assert_eq!(limits(&topic, &local), SAME);
         let changes = [key_change(&topic, "retention.ms", Some("1".to_owned()))];
-        let settings = Settings {
-            values: &topic,
-            changes: &changes,
-        };
+        let settings = Settings { values: &topic, changes: &changes };
         assert!(settings.notes()[0].starts_with("tiered"));
     }
 }

@@ -2,9 +2,7 @@
 
 use super::loss::DeletedRanges;
 use crate::client::{Client, ClientError};
-use crate::mirror::{
-    ClusterFacts, CopiedTo, copied_to, hidden_mirrors, may_be_mirrored, unread_syncs,
-};
+use crate::mirror::{ClusterFacts, CopiedTo, copied_to, hidden_mirrors, may_be_mirrored, unread_syncs};
 use crate::observe::mirror::read_copied;
 use crate::ops::clock;
 use crate::plan::{LiveMirrors, MirrorBelow};
@@ -26,10 +24,8 @@ pub(crate) async fn mirrors_below(
         return Ok(LiveMirrors::default());
     }
     let facts = read_copied(client, clock::now()).await?;
-    let mirrors: Vec<CopiedTo> = copied_to(&facts)
-        .into_iter()
-        .filter(|mirror| mirror.partitions.contains_key(topic))
-        .collect();
+    let mirrors: Vec<CopiedTo> =
+        copied_to(&facts).into_iter().filter(|mirror| mirror.partitions.contains_key(topic)).collect();
     let mut unread = unread(&facts, topic);
     if may_be_mirrored(topic) && client.topics_may_be_hidden().await? {
         let text = "ACLs may hide MirrorMaker 2's topics: this client may not describe every topic";
@@ -43,10 +39,7 @@ pub(crate) async fn mirrors_below(
                  whether they were copied"
             )
         }));
-        return Ok(LiveMirrors {
-            below: Vec::new(),
-            unread,
-        });
+        return Ok(LiveMirrors { below: Vec::new(), unread });
     };
     let mut below = Vec::new();
     for mirror in &mirrors {
@@ -79,11 +72,8 @@ fn unread(facts: &ClusterFacts, topic: &str) -> Vec<String> {
     let findings = facts.findings.iter();
     let findings = findings.map(|it| format!("{}: {}", it.place, it.text));
     let hidden = hidden_mirrors(facts).into_iter();
-    let hidden = hidden.filter(|it| it.may_copy(topic)).map(|it| {
-        format!(
-            "unknown whether {} has all of these records: {it}",
-            it.mirror
-        )
-    });
+    let hidden = hidden
+        .filter(|it| it.may_copy(topic))
+        .map(|it| format!("unknown whether {} has all of these records: {it}", it.mirror));
     findings.chain(missing).chain(hidden).collect()
 }

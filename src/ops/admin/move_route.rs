@@ -19,36 +19,27 @@ pub(crate) fn inspect_local_broker(context: &Context) -> Result<Option<Inspectio
 /// Returns the refusal for a partition in a log dir that the running broker has taken offline.
 pub(crate) fn offline_refusal(broker: &Inspection, partition: &TopicPartition) -> Option<OpError> {
     let mut dirs = broker.offline_dirs();
-    let dir = dirs
-        .find(|dir| dir.join(partition.to_string()).is_dir())?
-        .display();
-    let message = format!(
-        "cannot move {partition}: it is in {dir}, which the running broker has taken offline"
-    );
+    let dir = dirs.find(|dir| dir.join(partition.to_string()).is_dir())?.display();
+    let message = format!("cannot move {partition}: it is in {dir}, which the running broker has taken offline");
     let refusal = OpError::refused(message).code(ErrorCode::BrokerRunning);
-    Some(
-        refusal.hint(
-            "Stop the broker, and run this command again. krescue then moves the files itself.",
-        ),
-    )
+    Some(refusal.hint("Stop the broker, and run this command again. krescue then moves the files itself."))
 }
 
 /// Returns the refusal for a broker that may be running but has no known listener, or `None` if the broker is down.
-pub(crate) fn no_listener_refusal(
-    presence: &Presence,
-    partition: &TopicPartition,
-    to: &str,
-) -> Option<OpError> {
+pub(crate) fn no_listener_refusal(presence: &Presence, partition: &TopicPartition, to: &str) -> Option<OpError> {
     let state = match presence {
         Presence::Running { how, .. } => format!("the broker is running ({how})"),
         Presence::Unknown { why } => format!("the broker may be running ({why})"),
         Presence::Down => return None,
     };
     let message = format!("cannot move {partition}: {state}, and krescue cannot connect to it");
-    let refusal = OpError::refused(message).code(ErrorCode::BrokerRunning)
+    let refusal = OpError::refused(message)
+        .code(ErrorCode::BrokerRunning)
         .hint(format!(
             "Let the broker move the replica: krescue --bootstrap HOST:PORT move {partition} --to {}",
-            shell::quote(to), partition = shell::quote_display(&partition)))
+            shell::quote(to),
+            partition = shell::quote_display(&partition)
+        ))
         .hint("Or stop the broker, disable its automatic restart, and run this command again.");
     Some(refusal)
 }

@@ -11,12 +11,7 @@ use crate::plan::{AdminRequest, LiveAction, LivePlan};
 use crate::present::next_step::{NextStep, StepKind};
 
 /// Returns the step that runs the subcommand `arguments`. The caller has asked the gate about its plan.
-pub(crate) fn step(
-    context: &Context,
-    action: &str,
-    arguments: &[String],
-    code: Option<&str>,
-) -> NextStep {
+pub(crate) fn step(context: &Context, action: &str, arguments: &[String], code: Option<&str>) -> NextStep {
     NextStep {
         kind: StepKind::Plan {
             action: action.to_owned(),
@@ -27,19 +22,10 @@ pub(crate) fn step(
 }
 
 /// Returns the plan of `request` if it changes something and passes the gate. Nothing is stored.
-pub(crate) async fn trial(
-    context: &Context,
-    client: &Client,
-    request: &AdminRequest,
-) -> Option<AdminPlan> {
+pub(crate) async fn trial(context: &Context, client: &Client, request: &AdminRequest) -> Option<AdminPlan> {
     writable_state_dir(context)?;
     let made = plan_request(context, client, request).await.ok()?;
-    let gate = Gate {
-        context,
-        client,
-        plan: &made.plan,
-        words: Some(request.command_text()),
-    };
+    let gate = Gate { context, client, plan: &made.plan, words: Some(request.command_text()) };
     gate.check(Confirmed::ByHash).await.ok()?;
     (!changes_nothing(&made.plan)).then_some(made)
 }
@@ -49,14 +35,8 @@ pub(crate) fn changes_nothing(plan: &LivePlan) -> bool {
     match &plan.act {
         _ if plan.restores.is_some() => false,
         LiveAction::TopicConfigs { changes, .. } => changes.iter().all(|it| it.value == it.before),
-        LiveAction::DeleteRecords {
-            before, log_start, ..
-        } => before <= log_start,
-        LiveAction::ProducerQuota {
-            bytes_per_s,
-            before,
-            ..
-        } => bytes_per_s == before,
+        LiveAction::DeleteRecords { before, log_start, .. } => before <= log_start,
+        LiveAction::ProducerQuota { bytes_per_s, before, .. } => bytes_per_s == before,
         _ => false,
     }
 }

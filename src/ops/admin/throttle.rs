@@ -13,9 +13,7 @@ use std::time::{Duration, Instant};
 use super::apply::{ApplyResult, MoveEnd};
 use super::turns;
 use super::workflow::krescue_command;
-use crate::client::{
-    Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, KafkaError, Recipient,
-};
+use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, KafkaError, Recipient};
 use crate::engine::{BalanceLock, Confirmed, SavedThrottle, audit_admin, saved_throttles};
 use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::{Context, ErrorCode, OpError, clock};
@@ -44,10 +42,7 @@ impl Balancing {
         let broker = planned.broker;
         let lock = lock(context, plan.cluster_id.as_deref(), broker)?;
         let Some(bytes_per_s) = planned.throttle else {
-            return Ok(Self {
-                lock,
-                throttle: None,
-            });
+            return Ok(Self { lock, throttle: None });
         };
         let before = match (own_throttle(client, broker).await?, lock.saved()?) {
             // That is the throttle of a balance that was killed, not the operator's.
@@ -55,17 +50,9 @@ impl Balancing {
             (value, _) => value,
         };
         let guard = start_guard(context, client, broker)?;
-        let saved = SavedThrottle {
-            plan: plan.clone(),
-            broker,
-            bytes_per_s,
-            before,
-        };
+        let saved = SavedThrottle { plan: plan.clone(), broker, bytes_per_s, before };
         lock.save(&saved)?;
-        Ok(Self {
-            lock,
-            throttle: Some((saved, guard)),
-        })
+        Ok(Self { lock, throttle: Some((saved, guard)) })
     }
 
     /// Makes the moves under the throttle.
@@ -102,11 +89,7 @@ impl Balancing {
 }
 
 /// Removes the throttle that an interrupted balance left on `broker`. Returns what was done, or `None` if none is saved.
-pub(crate) async fn remove_saved(
-    context: &Context,
-    client: &Client,
-    broker: i32,
-) -> Result<Option<String>, OpError> {
+pub(crate) async fn remove_saved(context: &Context, client: &Client, broker: i32) -> Result<Option<String>, OpError> {
     if let Some(why) = context.forbidden() {
         return Err(OpError::refused(why).code(ErrorCode::ReadOnly));
     }
@@ -122,10 +105,7 @@ pub(crate) async fn remove_saved(
         (&context.who(), clock::now()),
         (&saved.plan.hash(), &saved.plan, None),
         Confirmed::ByHash,
-        (
-            &removal_command(context, broker),
-            &format!("interrupted; {text}"),
-        ),
+        (&removal_command(context, broker), &format!("interrupted; {text}")),
     )?;
     Ok(Some(text))
 }
@@ -150,10 +130,7 @@ pub(crate) fn reminders(context: &Context) -> Vec<String> {
 }
 
 fn removal_command(context: &Context, broker: i32) -> String {
-    krescue_command(
-        context,
-        &format!("balance --broker {broker} --remove-throttle"),
-    )
+    krescue_command(context, &format!("balance --broker {broker} --remove-throttle"))
 }
 
 fn lock(context: &Context, cluster_id: Option<&str>, broker: i32) -> Result<BalanceLock, OpError> {
@@ -182,13 +159,9 @@ fn start_guard(context: &Context, client: &Client, broker: i32) -> Result<Child,
     }
     command.args(["balance", "--remove-throttle", "--as-guard"]);
     command.arg(format!("--broker={broker}"));
-    command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null());
+    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
     command.process_group(0).spawn().map_err(|error| {
-        OpError::failed("cannot start the process that removes the throttle after a kill")
-            .because(&error)
+        OpError::failed("cannot start the process that removes the throttle after a kill").because(&error)
     })
 }
 
@@ -196,36 +169,22 @@ fn start_guard(context: &Context, client: &Client, broker: i32) -> Result<Child,
 async fn own_throttle(client: &Client, broker: i32) -> Result<Option<String>, ClientError> {
     let resource = ConfigResource::Broker(broker);
     let one = std::slice::from_ref(&resource);
-    let mut found = client
-        .configs(Recipient::Broker(broker), one, &[MOVE_THROTTLE])
-        .await?;
-    let entries = found
-        .remove(&resource)
-        .unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
+    let mut found = client.configs(Recipient::Broker(broker), one, &[MOVE_THROTTLE]).await?;
+    let entries = found.remove(&resource).unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
     let mut entries = entries.map_err(|code| ClientError::Refused {
         what: format!("the settings of {resource}"),
         code,
         message: None,
     })?;
-    let own = entries
-        .remove(MOVE_THROTTLE)
-        .filter(|it| it.origin == ConfigOrigin::Broker);
+    let own = entries.remove(MOVE_THROTTLE).filter(|it| it.origin == ConfigOrigin::Broker);
     Ok(own.and_then(|entry| entry.value))
 }
 
 /// Changes the throttle, and waits until the broker reports it. The controller has stored it even if that times out.
 async fn alter(client: &Client, broker: i32, value: Option<String>) -> Result<(), ClientError> {
-    let change = ConfigChange {
-        key: MOVE_THROTTLE.to_owned(),
-        value,
-    };
-    let (resource, changes) = (
-        ConfigResource::Broker(broker),
-        std::slice::from_ref(&change),
-    );
-    client
-        .alter_configs(&resource, changes, Alter::Commit)
-        .await?;
+    let change = ConfigChange { key: MOVE_THROTTLE.to_owned(), value };
+    let (resource, changes) = (ConfigResource::Broker(broker), std::slice::from_ref(&change));
+    client.alter_configs(&resource, changes, Alter::Commit).await?;
     let begin = Instant::now();
     while own_throttle(client, broker).await? != change.value && begin.elapsed() < APPLY_TIMEOUT {
         tokio::time::sleep(APPLY_POLL).await;
@@ -238,20 +197,12 @@ async fn set(client: &Client, saved: &SavedThrottle) -> Result<(), ClientError> 
 }
 
 /// Sets the earlier value again, unless someone has set a third one, and forgets the throttle.
-async fn remove(
-    client: &Client,
-    lock: &BalanceLock,
-    saved: &SavedThrottle,
-) -> Result<String, OpError> {
+async fn remove(client: &Client, lock: &BalanceLock, saved: &SavedThrottle) -> Result<String, OpError> {
     let broker = saved.broker;
     let now = own_throttle(client, broker).await?;
-    let is_foreign = |value: &String| {
-        *value != saved.bytes_per_s.to_string() && Some(value) != saved.before.as_ref()
-    };
+    let is_foreign = |value: &String| *value != saved.bytes_per_s.to_string() && Some(value) != saved.before.as_ref();
     let text = if let Some(value) = now.filter(is_foreign) {
-        format!(
-            "the throttle of broker {broker} stays at {value} B/s, because someone else has set that"
-        )
+        format!("the throttle of broker {broker} stays at {value} B/s, because someone else has set that")
     } else {
         // The broker may not report a change that was sent just before a kill, so the old value is always sent.
         alter(client, broker, saved.before.clone()).await?;

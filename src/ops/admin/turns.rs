@@ -32,13 +32,8 @@ pub(super) async fn run(
     planned: &ReplicaMoves,
     mut end: MoveEnd<'_>,
 ) -> Result<ApplyResult, ClientError> {
-    let mut turns = Turns {
-        planned,
-        waiting: planned.moves.iter().collect(),
-        copying: Vec::new(),
-        moved: 0,
-        left: Vec::new(),
-    };
+    let mut turns =
+        Turns { planned, waiting: planned.moves.iter().collect(), copying: Vec::new(), moved: 0, left: Vec::new() };
     let (mut meter, mut pause) = (MoveMeter::default(), FIRST_PAUSE);
     let mut reported: Option<Instant> = None;
     loop {
@@ -97,12 +92,7 @@ impl<'a> Turns<'a> {
     }
 
     /// Starts a move if it still fits. Only the failure of the very first one is an error.
-    async fn start(
-        &mut self,
-        client: &Client,
-        dirs: &[LogDirReport],
-        it: &'a ReplicaMove,
-    ) -> Result<(), ClientError> {
+    async fn start(&mut self, client: &Client, dirs: &[LogDirReport], it: &'a ReplicaMove) -> Result<(), ClientError> {
         let (places, to) = (places(dirs), Path::new(&it.to));
         // An earlier apply of this plan has started or finished the move.
         if places.contains_key(&(to, &it.partition)) {
@@ -117,18 +107,12 @@ impl<'a> Turns<'a> {
         let arriving = arriving.filter(|other| other.to == it.to);
         let needed = arriving.map(|it| size(it, &it.from).saturating_sub(size(it, &it.to)));
         let needed: u64 = needed.sum();
-        let free = dirs
-            .iter()
-            .find(|dir| dir.path == to)
-            .and_then(|dir| dir.usable);
+        let free = dirs.iter().find(|dir| dir.path == to).and_then(|dir| dir.usable);
         if free.is_some_and(|free| free < needed) {
             self.give_up(it, "it no longer fits");
             return Ok(());
         }
-        match client
-            .move_replica(self.planned.broker, &it.partition, to)
-            .await
-        {
+        match client.move_replica(self.planned.broker, &it.partition, to).await {
             Ok(()) => self.copying.push((it, Instant::now())),
             Err(error) if self.moved == 0 && self.copying.is_empty() => return Err(error),
             Err(error) => self.left.push(error.in_one_line()),

@@ -24,10 +24,7 @@ pub(crate) fn store_live_plan(context: &Context, made: &AdminPlan) -> Result<Str
 }
 
 /// Returns the stored plan whose hash starts with `prefix`, and its full hash.
-pub(crate) fn find_live_plan(
-    context: &Context,
-    prefix: &str,
-) -> Result<(String, LivePlan), OpError> {
+pub(crate) fn find_live_plan(context: &Context, prefix: &str) -> Result<(String, LivePlan), OpError> {
     Ok(LiveStore::new(&context.state_dir()?.value).find(prefix)?)
 }
 
@@ -43,28 +40,15 @@ pub(crate) fn find_matching_plan(
         let loss = LiveStore::new(&context.state_dir()?.value).loss_of(&hash, &plan);
         return Ok((hash, AdminPlan { plan, loss }));
     }
-    Err(other_command(
-        context,
-        (&hash, &plan.description()),
-        arguments,
-    ))
+    Err(other_command(context, (&hash, &plan.description()), arguments))
 }
 
 /// Returns the error for a stored plan that does `what`, which is not what the command `arguments` does.
-pub(crate) fn other_command(
-    context: &Context,
-    (hash, what): (&str, &str),
-    arguments: &str,
-) -> OpError {
+pub(crate) fn other_command(context: &Context, (hash, what): (&str, &str), arguments: &str) -> OpError {
     let hash = short_hash(hash);
-    OpError::usage(format!(
-        "plan {hash} belongs to a different command ({what})"
-    ))
-    .code(ErrorCode::PlanMismatch)
-    .hint(format!(
-        "Nothing was changed. Show this command's own plan and hash: {}",
-        krescue_command(context, arguments)
-    ))
+    OpError::usage(format!("plan {hash} belongs to a different command ({what})")).code(ErrorCode::PlanMismatch).hint(
+        format!("Nothing was changed. Show this command's own plan and hash: {}", krescue_command(context, arguments)),
+    )
 }
 
 /// Returns the command of Kafka's own tools that makes the same change as `plan`.
@@ -79,20 +63,12 @@ pub(crate) fn client_options(context: &Context, client: &Client) -> String {
 
 /// Returns the options with which Kafka's own tools connect to the brokers in `bootstrap`.
 pub fn kafka_options(context: &Context, bootstrap: &str) -> String {
-    format!(
-        "--bootstrap-server {bootstrap}{}",
-        command_config_option(context),
-        bootstrap = shell::quote(bootstrap)
-    )
+    format!("--bootstrap-server {bootstrap}{}", command_config_option(context), bootstrap = shell::quote(bootstrap))
 }
 
 /// Returns a krescue command with the options that select the same broker, cluster and state dir as this run.
 pub(crate) fn krescue_command(context: &Context, arguments: &str) -> String {
     let bootstrap = context.bootstrap.as_deref().map(shell::quote);
     let bootstrap = bootstrap.map_or_else(String::new, |list| format!(" --bootstrap {list}"));
-    format!(
-        "krescue{}{bootstrap}{} {arguments}",
-        repeated_options(context),
-        command_config_option(context)
-    )
+    format!("krescue{}{bootstrap}{} {arguments}", repeated_options(context), command_config_option(context))
 }

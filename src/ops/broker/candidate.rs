@@ -26,14 +26,7 @@ pub struct Candidate {
 impl Candidate {
     /// Returns a candidate with only a configuration.
     pub fn new(found_by: impl Into<String>, broker: BrokerConfig) -> Self {
-        Self {
-            found_by: found_by.into(),
-            broker,
-            replaced_log_dirs: Vec::new(),
-            pid: None,
-            unit: None,
-            jar: None,
-        }
+        Self { found_by: found_by.into(), broker, replaced_log_dirs: Vec::new(), pid: None, unit: None, jar: None }
     }
 
     /// Checks whether the log dirs are the configured ones, not replaced by `--log-dirs`.
@@ -60,10 +53,11 @@ impl Candidate {
 
     /// Returns a label for a list of brokers: the node id and the configuration, or else the log dirs.
     pub fn label(&self) -> String {
-        let node = self.broker.node_id.as_ref().map_or_else(
-            || "unknown broker".to_owned(),
-            |id| format!("broker {}", id.value),
-        );
+        let node = self
+            .broker
+            .node_id
+            .as_ref()
+            .map_or_else(|| "unknown broker".to_owned(), |id| format!("broker {}", id.value));
         match &self.broker.path {
             Some(path) => format!("{node}, {}", path.display()),
             None => self.log_dirs_text(),
@@ -86,8 +80,7 @@ impl Candidate {
     pub(crate) fn was_used(&self) -> bool {
         let dirs = &self.broker.log_dirs.value;
         let metadata_dir = self.broker.metadata_log_dir.iter().map(|it| &it.value);
-        (dirs.iter().chain(metadata_dir))
-            .any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
+        (dirs.iter().chain(metadata_dir)).any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
     }
 }
 

@@ -47,26 +47,15 @@ pub(crate) struct ConfigEdit {
 /// Returns the log dirs that the running broker uses although its configuration no longer names them.
 pub(crate) fn dropped_log_dirs(candidate: &Candidate, presence: &Presence) -> Vec<PathBuf> {
     let (proc, broker) = (Path::new("/proc"), &candidate.broker);
-    let Some(pid) = presence
-        .pid()
-        .filter(|pid| candidate.has_configured_log_dirs() && is_broker(proc, *pid))
-    else {
+    let Some(pid) = presence.pid().filter(|pid| candidate.has_configured_log_dirs() && is_broker(proc, *pid)) else {
         return Vec::new();
     };
-    let configured = || {
-        broker
-            .log_dirs
-            .value
-            .iter()
-            .chain(broker.metadata_log_dir.iter().map(|it| &it.value))
-    };
+    let configured = || broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|it| &it.value));
     let identity = |dir: &Path| dir.metadata().ok().map(|it| (it.dev(), it.ino()));
     let mut used = log_dirs_in_use(proc, pid);
     used.retain(|dir| {
         // In a container, the log dir has another path.
-        let theirs = proc
-            .join(format!("{pid}/root"))
-            .join(dir.strip_prefix("/").unwrap_or(dir));
+        let theirs = proc.join(format!("{pid}/root")).join(dir.strip_prefix("/").unwrap_or(dir));
         configured().all(|it| it != dir)
             && theirs.join(META_PROPERTIES).exists()
             && configured().all(|it| identity(it) != identity(&theirs))
@@ -77,10 +66,7 @@ pub(crate) fn dropped_log_dirs(candidate: &Candidate, presence: &Presence) -> Ve
 /// Asks the broker only if its file has changed.
 pub(super) fn find(context: &Context, inspection: &Inspection) -> Option<ConfigEdits> {
     let path = inspection.candidate.broker.path.as_ref()?;
-    let pid = inspection
-        .presence
-        .pid()
-        .filter(|pid| is_broker(Path::new("/proc"), *pid))?;
+    let pid = inspection.presence.pid().filter(|pid| is_broker(Path::new("/proc"), *pid))?;
     let stat = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
     let began = jvm_began_ms(pid)?;
     let is_later = |seconds: i64| seconds.saturating_mul(1000) >= began + SLACK_MS;
@@ -88,19 +74,13 @@ pub(super) fn find(context: &Context, inspection: &Inspection) -> Option<ConfigE
         return None;
     }
     // A new owner or mode changes only the ctime, but so does a copy that keeps its time.
-    compare(context, inspection, path)
-        .or_else(|| is_later(stat.mtime()).then_some(ConfigEdits::Unknown))
+    compare(context, inspection, path).or_else(|| is_later(stat.mtime()).then_some(ConfigEdits::Unknown))
 }
 
 fn compare(context: &Context, inspection: &Inspection, path: &Path) -> Option<ConfigEdits> {
     let file = Properties::parse(read_text(path).ok()?.as_bytes()).ok()?;
-    let file = file
-        .entries
-        .into_iter()
-        .map(|it| (it.key, it.value.trim().to_owned()));
-    let mut in_effect: BTreeMap<_, _> = file
-        .chain(inspection.launch.overrides.iter().cloned())
-        .collect();
+    let file = file.entries.into_iter().map(|it| (it.key, it.value.trim().to_owned()));
+    let mut in_effect: BTreeMap<_, _> = file.chain(inspection.launch.overrides.iter().cloned()).collect();
     let live = live_client(context, Ok(inspection.candidate.clone())).ok()?;
     let id = inspection.identity.node_id.or(live.node_id)?;
     // The caller may be inside a runtime.
@@ -109,8 +89,7 @@ fn compare(context: &Context, inspection: &Inspection, path: &Path) -> Option<Co
     let mut edits = Vec::new();
     for (&key, definition) in Release::nearest(inspection.version.version).keys() {
         // A dynamic config hides the static value.
-        let is_static =
-            |it: &&ConfigEntry| matches!(it.origin, ConfigOrigin::File | ConfigOrigin::Default);
+        let is_static = |it: &&ConfigEntry| matches!(it.origin, ConfigOrigin::File | ConfigOrigin::Default);
         let Some(entry) = reported.get(key).filter(is_static) else {
             continue;
         };
@@ -119,57 +98,33 @@ fn compare(context: &Context, inspection: &Inspection, path: &Path) -> Option<Co
             continue;
         }
         let running = entry.value.clone();
-        match running
-            .clone()
-            .filter(|_| entry.origin == ConfigOrigin::File)
-        {
+        match running.clone().filter(|_| entry.origin == ConfigOrigin::File) {
             Some(value) => in_effect.insert(key.to_owned(), value),
             None => in_effect.remove(key),
         };
         // Only a config provider knows what such a value stands for.
         if !in_file.as_ref().is_some_and(|it| it.contains("${")) {
-            edits.push(ConfigEdit {
-                key,
-                kind: definition.kind,
-                in_file,
-                running,
-            });
+            edits.push(ConfigEdit { key, kind: definition.kind, in_file, running });
         }
     }
     Some(ConfigEdits::Compared { edits, in_effect })
 }
 
 /// Asks broker `id` for all its settings.
-pub(crate) async fn broker_settings(
-    client: &Client,
-    id: i32,
-) -> Option<BTreeMap<String, ConfigEntry>> {
+pub(crate) async fn broker_settings(client: &Client, id: i32) -> Option<BTreeMap<String, ConfigEntry>> {
     client.metadata(Some(&[])).await.ok()?;
     let resources = [ConfigResource::Broker(id)];
-    let mut answers = client
-        .configs(Recipient::Broker(id), &resources, &[])
-        .await
-        .ok()?;
-    answers
-        .pop_first()?
-        .1
-        .ok()
-        .filter(|_| client.unconfirmed().is_none())
+    let mut answers = client.configs(Recipient::Broker(id), &resources, &[]).await.ok()?;
+    answers.pop_first()?.1.ok().filter(|_| client.unconfirmed().is_none())
 }
 
 fn differs(key: &str, definition: &Key, in_file: Option<&str>, entry: &ConfigEntry) -> bool {
     let canonical = |text: &str| -> BTreeSet<String> {
         let items = text.split(',').map(str::trim).filter(|it| !it.is_empty());
-        items
-            .map(|it| {
-                it.parse::<f64>()
-                    .map_or_else(|_| it.to_lowercase(), |number| number.to_string())
-            })
-            .collect()
+        items.map(|it| it.parse::<f64>().map_or_else(|_| it.to_lowercase(), |number| number.to_string())).collect()
     };
     let is_other = |value: Option<&str>| {
-        canonical(value.unwrap_or_default())
-            != canonical(entry.value.as_deref().unwrap_or_default())
+        canonical(value.unwrap_or_default()) != canonical(entry.value.as_deref().unwrap_or_default())
     };
     match in_file {
         _ if definition.kind == Type::Password => false,

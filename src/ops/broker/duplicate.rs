@@ -8,19 +8,13 @@ use super::hung_dirs::check_answering;
 impl Inspection {
     /// Returns a copy that shares the snapshot. It has no answer of the cluster.
     pub(crate) fn sharing(&self) -> Self {
-        Self {
-            shared: Arc::clone(&self.shared),
-            ..self.unshared()
-        }
+        Self { shared: Arc::clone(&self.shared), ..self.unshared() }
     }
 
     /// Returns a copy that has neither a snapshot nor an answer of the cluster.
     pub(crate) fn unshared(&self) -> Self {
         // An error cannot be cloned.
-        let checked = self
-            .broken
-            .first()
-            .and_then(|_| check_answering(&self.candidate.broker.log_dirs).ok());
+        let checked = self.broken.first().and_then(|_| check_answering(&self.candidate.broker.log_dirs).ok());
         Self {
             candidate: self.candidate.clone(),
             identity: self.identity.clone(),

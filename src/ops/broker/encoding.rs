@@ -22,20 +22,14 @@ pub(crate) fn hidden_settings(path: &Path) -> Option<Finding> {
     let (name, quoted) = (path.display(), shell::quote(path));
     let (text, next) = if start.starts_with(b"\xff\xfe") || start.starts_with(b"\xfe\xff") {
         (
-            format!(
-                "The file {name} is encoded as UTF-16, so Kafka and krescue ignore all its settings"
-            ),
+            format!("The file {name} is encoded as UTF-16, so Kafka and krescue ignore all its settings"),
             format!("Convert it: iconv -f UTF-16 -t UTF-8 {quoted}"),
         )
     } else {
         let first_line = start.split(|byte| matches!(byte, b'\n' | b'\r')).next()?;
         let first = Properties::parse(first_line).ok()?.entries.pop()?;
         let key = first.key.strip_prefix(MARK_IN_LATIN_1)?;
-        let key = if key.is_empty() {
-            first.value.split(['=', ':', ' ']).next()?
-        } else {
-            key
-        };
+        let key = if key.is_empty() { first.value.split(['=', ':', ' ']).next()? } else { key };
         if key.is_empty() || key.starts_with(['#', '!']) {
             return None;
         }
@@ -48,10 +42,6 @@ pub(crate) fn hidden_settings(path: &Path) -> Option<Finding> {
         )
     };
     // JSON and YAML are not read by Java's `Properties`.
-    let is_properties = matches!(
-        ConnectFile::parse(&decode(&start, 2 * START_LEN).ok()?),
-        Ok(None)
-    );
-    is_properties
-        .then(|| Finding::new(FindingCode::ConfigInvalid, Severity::Warning, text).next(next))
+    let is_properties = matches!(ConnectFile::parse(&decode(&start, 2 * START_LEN).ok()?), Ok(None));
+    is_properties.then(|| Finding::new(FindingCode::ConfigInvalid, Severity::Warning, text).next(next))
 }

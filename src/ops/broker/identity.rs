@@ -39,10 +39,7 @@ pub(crate) fn read_meta(log_dir: &Path) -> Option<MetaProperties> {
 fn read_small(path: &Path) -> Result<Vec<u8>, DiskError> {
     let error = |source| DiskError::new(DiskAction::Read, path, source);
     let file = RealStorage.open(path)?;
-    let len = file
-        .file_len()
-        .map_err(error)?
-        .min(limits::SMALL_FILE.bytes());
+    let len = file.file_len().map_err(error)?.min(limits::SMALL_FILE.bytes());
     let mut bytes = vec![0; usize::try_from(len).unwrap_or(0)];
     let read = file.read_at(&mut bytes, 0).map_err(error)?;
     bytes.truncate(read);
@@ -69,9 +66,6 @@ mod tests {
         assert_eq!(Identity::read(&dirs[..2]).node_id, Some(1));
         let all = Identity::read(&dirs);
         assert_eq!((all.node_id, all.cluster_id.as_deref()), (None, Some("X")));
-        assert_eq!(
-            Identity::read(&[tmp.path().to_owned()]),
-            Identity::default()
-        );
+        assert_eq!(Identity::read(&[tmp.path().to_owned()]), Identity::default());
     }
 }

@@ -8,13 +8,11 @@ use super::launch::{Launch, Launches};
 use super::old_listeners::derive_listeners;
 use super::shared::SharedFacts;
 use super::{
-    Candidate, Identity, Presence, TopicSettings, VersionBasis, VersionChoice, choose_version,
-    find_candidates, only_candidate, presence_of, topic_settings,
+    Candidate, Identity, Presence, TopicSettings, VersionBasis, VersionChoice, choose_version, find_candidates,
+    only_candidate, presence_of, topic_settings,
 };
 use crate::disk::Storage;
-use crate::engine::{
-    AcknowledgedCut, JobSummary, PlanSpec, Reading, Replicas, interrupted_clock, list_jobs,
-};
+use crate::engine::{AcknowledgedCut, JobSummary, PlanSpec, Reading, Replicas, interrupted_clock, list_jobs};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::connection::client_properties_beside;
 use crate::ops::cluster::running::{ClusterEvidence, LocalBroker};
@@ -83,11 +81,7 @@ impl Inspection {
     /// # Errors
     ///
     /// No log dir can be used, or the `--topic-config` file is invalid.
-    pub fn of(
-        context: &Context,
-        candidate: Candidate,
-        beside: ReadWhileRunning,
-    ) -> Result<Self, OpError> {
+    pub fn of(context: &Context, candidate: Candidate, beside: ReadWhileRunning) -> Result<Self, OpError> {
         let mut inspection = Self::of_any_state(context, candidate, beside)?;
         if inspection.log_dirs.is_empty() && !inspection.broken.is_empty() {
             return Err(inspection.broken.swap_remove(0).into());
@@ -199,20 +193,14 @@ impl Inspection {
             is_down: self.presence.is_down() || self.offline_dirs().next().is_some(),
             image: self.topics.image.as_deref(),
             from_controllers: &|| crate::ops::metadata::image_if_lost(context, self),
-            image_source: if self.topics.is_zookeeper {
-                "ZooKeeper"
-            } else {
-                "this host's metadata log"
-            },
+            image_source: if self.topics.is_zookeeper { "ZooKeeper" } else { "this host's metadata log" },
         };
         ClusterEvidence::query(context, &asked)
     }
 
     /// Returns the log dirs that a running broker does not serve.
     pub(crate) fn offline_dirs(&self) -> impl Iterator<Item = &PathBuf> {
-        self.log_dirs
-            .iter()
-            .filter(|dir| self.presence.is_offline(dir))
+        self.log_dirs.iter().filter(|dir| self.presence.is_offline(dir))
     }
 
     /// Returns the findings that the inspection itself made, each with its log dir if it has one.
@@ -238,12 +226,7 @@ impl Inspection {
                 .next("recover --apply is refused for this version.");
             (None, finding)
         });
-        let topics = self
-            .topics
-            .findings
-            .iter()
-            .cloned()
-            .map(|finding| (None, finding));
+        let topics = self.topics.findings.iter().cloned().map(|finding| (None, finding));
         let silence = self.cluster_error.clone().map(|finding| (None, finding));
         broken.chain(release).chain(topics).chain(silence).collect()
     }
@@ -281,11 +264,7 @@ impl Inspection {
         let state_dir = context.settings.state_dir.as_ref();
         spec.damage_state_dir = state_dir.map(|dir| dir.value.clone());
         spec.records_damage = context.forbidden().is_none();
-        spec.threads = context
-            .settings
-            .threads
-            .as_ref()
-            .map(|threads| threads.value);
+        spec.threads = context.settings.threads.as_ref().map(|threads| threads.value);
         spec.beside = self.presence.beside(context);
         spec
     }
@@ -297,8 +276,7 @@ impl Inspection {
             return broker.producer_id_expiration_ms.value;
         }
         let set = broker.properties.get("transactional.id.expiration.ms");
-        set.and_then(|ms| ms.trim().parse().ok())
-            .unwrap_or(7 * DAY_MS)
+        set.and_then(|ms| ms.trim().parse().ok()).unwrap_or(7 * DAY_MS)
     }
 
     /// Returns the spec of a plan that reads names, sizes and checkpoints, but no batch.
@@ -312,8 +290,7 @@ impl Inspection {
     pub(crate) fn last_job(&self, context: &Context) -> Option<JobSummary> {
         let jobs = list_jobs(&context.settings.state_dir.as_ref()?.value).ok()?;
         let is_ours = |dir: &PathBuf| self.log_dirs.contains(dir);
-        jobs.into_iter()
-            .rfind(|job| job.spec.also_locked.iter().any(is_ours))
+        jobs.into_iter().rfind(|job| job.spec.also_locked.iter().any(is_ours))
     }
 
     /// Returns the node id from the configuration, or else from the log dirs.
@@ -351,11 +328,7 @@ impl Inspection {
                 brokers.dedup();
                 Some(brokers)
             };
-            Holders {
-                others: others(),
-                proof: cluster.as_ref().and_then(|it| it.proof(partition)),
-                evidence,
-            }
+            Holders { others: others(), proof: cluster.as_ref().and_then(|it| it.proof(partition)), evidence }
         }
     }
 
@@ -365,11 +338,7 @@ impl Inspection {
         let cluster = self.cluster.clone();
         let image = self.topics.image.clone();
         let broker = self.node_id();
-        let source = if self.topics.is_zookeeper {
-            EvidenceSource::ZooKeeper
-        } else {
-            EvidenceSource::Disk
-        };
+        let source = if self.topics.is_zookeeper { EvidenceSource::ZooKeeper } else { EvidenceSource::Disk };
         Arc::new(move |partition| {
             let asked = cluster.as_ref();
             if let Some(found) = asked.and_then(|cluster| cluster.replicas(broker, partition)) {
@@ -413,9 +382,7 @@ pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, String) {
 
 /// Checks whether any finding is more than a harmless note.
 pub(crate) fn has_problems<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> bool {
-    findings
-        .into_iter()
-        .any(|finding| finding.severity > Severity::Routine)
+    findings.into_iter().any(|finding| finding.severity > Severity::Routine)
 }
 
 /// Checks that each selected partition is in a log dir.
@@ -423,14 +390,8 @@ pub(crate) fn has_problems<'a>(findings: impl IntoIterator<Item = &'a Finding>) 
 /// # Errors
 ///
 /// A usage error that names the missing partitions.
-pub(crate) fn check_selection(
-    wanted: &[TopicPartition],
-    plan: &crate::plan::RecoveryPlan,
-) -> Result<(), OpError> {
-    let is_there = |tp: &TopicPartition| {
-        plan.partitions()
-            .any(|log| log.topic_partition.as_ref() == Some(tp))
-    };
+pub(crate) fn check_selection(wanted: &[TopicPartition], plan: &crate::plan::RecoveryPlan) -> Result<(), OpError> {
+    let is_there = |tp: &TopicPartition| plan.partitions().any(|log| log.topic_partition.as_ref() == Some(tp));
     check_named(wanted, is_there)
         .map_err(|error| error.hint("Check the name. This lists the partitions: krescue segments"))
 }
@@ -444,18 +405,11 @@ pub(crate) fn check_named(
     wanted: &[TopicPartition],
     is_there: impl Fn(&TopicPartition) -> bool,
 ) -> Result<(), OpError> {
-    let missing: Vec<String> = wanted
-        .iter()
-        .filter(|tp| !is_there(tp))
-        .map(ToString::to_string)
-        .collect();
+    let missing: Vec<String> = wanted.iter().filter(|tp| !is_there(tp)).map(ToString::to_string).collect();
     if missing.is_empty() {
         return Ok(());
     }
-    Err(
-        OpError::usage(format!("no log dir contains {}", missing.join(", ")))
-            .code(ErrorCode::PartitionNotFound),
-    )
+    Err(OpError::usage(format!("no log dir contains {}", missing.join(", "))).code(ErrorCode::PartitionNotFound))
 }
 
 /// Returns the state dir if it is writable. The engine spills file contents there that do not fit in memory.

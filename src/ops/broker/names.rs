@@ -30,10 +30,7 @@ pub(crate) fn select_on_host(
 ) -> Result<(), OpError> {
     let candidate = only_candidate(find_candidates(context)?)?;
     let dirs = check_answering(&candidate.broker.log_dirs)?.usable;
-    let exists = |it: &TopicPartition| {
-        dirs.iter()
-            .any(|dir| RealStorage.stat(&dir.join(it.to_string())).is_ok())
-    };
+    let exists = |it: &TopicPartition| dirs.iter().any(|dir| RealStorage.stat(&dir.join(it.to_string())).is_ok());
     let on_host = std::cell::LazyCell::new(|| partitions_in(&dirs));
     let argument = |it: &TopicPartition| format!("{}:{}", it.topic, it.partition);
     let mut arguments: Vec<_> = selected.iter().map(argument).collect();
@@ -59,11 +56,9 @@ pub(crate) fn select_on_host(
                 selected.extend(of_topic().cloned());
             }
             _ => {
-                return Err(OpError::usage(format!(
-                    "no log dir contains a topic or partition named {topic}"
-                ))
-                .code(ErrorCode::PartitionNotFound)
-                .hint("List the topics of this broker with krescue segments."));
+                return Err(OpError::usage(format!("no log dir contains a topic or partition named {topic}"))
+                    .code(ErrorCode::PartitionNotFound)
+                    .hint("List the topics of this broker with krescue segments."));
             }
         }
     }
@@ -77,11 +72,8 @@ pub(crate) fn select_on_host(
 
 /// Leaves out a log dir that cannot be listed, which the command reports.
 fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
-    let listings = log_dirs
-        .iter()
-        .filter_map(|dir| RealStorage.list_sparing(dir, |_| true).ok());
-    let names =
-        listings.flat_map(|(entries, dirs)| entries.into_iter().map(|it| it.name).chain(dirs));
+    let listings = log_dirs.iter().filter_map(|dir| RealStorage.list_sparing(dir, |_| true).ok());
+    let names = listings.flat_map(|(entries, dirs)| entries.into_iter().map(|it| it.name).chain(dirs));
     names
         .filter_map(|name| match DirName::parse(&name) {
             DirName::Normal(partition) => Some(partition),
@@ -93,8 +85,6 @@ fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
 /// Returns the broker's log dirs whose paths end in `name`, such as `data1` or `disk1/kafka`.
 pub(crate) fn log_dirs_named(context: &Context, name: &Path) -> Vec<PathBuf> {
     let candidate = find_candidates(context).and_then(only_candidate);
-    let dirs = candidate
-        .into_iter()
-        .flat_map(|it| it.broker.log_dirs.value);
+    let dirs = candidate.into_iter().flat_map(|it| it.broker.log_dirs.value);
     dirs.filter(|dir| dir.ends_with(name)).collect()
 }

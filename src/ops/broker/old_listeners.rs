@@ -15,10 +15,7 @@ pub(crate) fn derive_listeners(properties: &mut BTreeMap<String, String>, versio
             continue;
         }
         let value = |name: &str| own(name).or(properties.get(name)).map(|it| it.trim());
-        let (host, port) = (
-            value("host.name").unwrap_or_default(),
-            value("port").unwrap_or("9092"),
-        );
+        let (host, port) = (value("host.name").unwrap_or_default(), value("port").unwrap_or("9092"));
         let listener = format!("PLAINTEXT://{host}:{port}");
         properties.insert(key.to_owned(), listener);
     }

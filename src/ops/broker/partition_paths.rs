@@ -22,9 +22,7 @@ pub(crate) fn check_partition_paths(context: &Context, paths: &[PathBuf]) -> Res
         let Some(parent) = path.parent().filter(|it| !it.as_os_str().is_empty()) else {
             continue;
         };
-        let error = |cause: &str| {
-            OpError::usage(format!("{} {cause}", path.display())).code(ErrorCode::LogDirInvalid)
-        };
+        let error = |cause: &str| OpError::usage(format!("{} {cause}", path.display())).code(ErrorCode::LogDirInvalid);
         if !log_dirs.contains(&real(parent)) {
             let parent = shell::quote(parent);
             return Err(error("is not in a log dir of this broker")

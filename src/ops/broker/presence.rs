@@ -74,9 +74,9 @@ impl Presence {
     pub(crate) fn beside(&self, context: &Context) -> BrokerActivity {
         match self {
             Self::Down => BrokerActivity::Nobody,
-            Self::Running { .. } | Self::Unknown { .. } => BrokerActivity::LiveBroker {
-                bytes_per_second: Some(context.settings.live_read_rate.value),
-            },
+            Self::Running { .. } | Self::Unknown { .. } => {
+                BrokerActivity::LiveBroker { bytes_per_second: Some(context.settings.live_read_rate.value) }
+            }
         }
     }
 
@@ -123,32 +123,15 @@ pub fn presence_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Presence {
             None => "an unknown process (a krescue job, or a process in a container)".to_owned(),
         };
         let how = format!("{} is locked by {who}", dir.display());
-        return Presence::Running {
-            pid: holder,
-            how,
-            locked,
-        };
+        return Presence::Running { pid: holder, how, locked };
     }
     if let Some(pid) = process_of(candidate, log_dirs) {
         let how = format!("process {pid} is the broker for these log dirs");
-        return Presence::Running {
-            pid: Some(pid),
-            how,
-            locked,
-        };
+        return Presence::Running { pid: Some(pid), how, locked };
     }
     if let Some(writer) = writers_in(log_dirs).into_iter().next() {
-        let how = format!(
-            "process {} ({}) has {} open for writing",
-            writer.pid,
-            writer.command,
-            writer.file.display()
-        );
-        return Presence::Running {
-            pid: Some(writer.pid),
-            how,
-            locked,
-        };
+        let how = format!("process {} ({}) has {} open for writing", writer.pid, writer.command, writer.file.display());
+        return Presence::Running { pid: Some(writer.pid), how, locked };
     }
     unknown.map_or(Presence::Down, |why| Presence::Unknown { why })
 }
@@ -163,8 +146,8 @@ fn process_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<u32> {
         .filter_map(|launch| launch.candidate(BrokerConfig::read_leniently_in).ok())
         .find(|theirs| {
             // After an edit of `log.dirs`, the running broker has none of the dirs that its configuration names.
-            let has_same_config = candidate.has_configured_log_dirs()
-                && theirs.broker.log_dirs.value == candidate.broker.log_dirs.value;
+            let has_same_config =
+                candidate.has_configured_log_dirs() && theirs.broker.log_dirs.value == candidate.broker.log_dirs.value;
             has_same_config || !theirs.real_log_dirs().is_disjoint(&ours)
         })?
         .pid

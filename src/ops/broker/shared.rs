@@ -9,8 +9,8 @@ use crate::disk::Snapshot;
 use crate::engine::Reading;
 use crate::engine::SavedFolders;
 use crate::engine::{
-    CommitReach, EngineError, FactsRequest, GroupsLookup, PlanHandle, PlanSources, PlanSpec,
-    PlanUse, ScanCache, ScanStore, StoredScan, read_commits, start_plan_from,
+    CommitReach, EngineError, FactsRequest, GroupsLookup, PlanHandle, PlanSources, PlanSpec, PlanUse, ScanCache,
+    ScanStore, StoredScan, read_commits, start_plan_from,
 };
 use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::ops::context::story;
@@ -89,30 +89,22 @@ impl Inspection {
             stored: None,
             usage,
             bytes_per_second: None,
-            recreated: (self.topics.image.iter())
-                .flat_map(|it| it.recreated_topics())
-                .collect(),
+            recreated: (self.topics.image.iter()).flat_map(|it| it.recreated_topics()).collect(),
         }
     }
 
     /// Returns the stored scans for one plan, unless this session may not write to the state dir.
     pub(crate) fn scan_store(&self, context: &Context, spec: &PlanSpec) -> Option<ScanStore> {
         let dir = context.settings.state_dir.as_ref()?;
-        let is_usable =
-            context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok();
-        let mut store = is_usable
-            .then(|| ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it)))?;
+        let is_usable = context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok();
+        let mut store = is_usable.then(|| ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it)))?;
         let is_in_doubt = || {
-            let mut saved = self
-                .log_dirs
-                .iter()
-                .map(|it| SavedFolders::find(&dir.value, it));
+            let mut saved = self.log_dirs.iter().map(|it| SavedFolders::find(&dir.value, it));
             saved.any(|it| !it.is_empty()) && stopped_with_disk_error(self)
         };
         let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
         if self.shared.ignores_saved_scans.load(Ordering::Relaxed)
-            || spec.reading == Reading::AsBoot
-                && *decoded.doubts_saved_scans.get_or_init(is_in_doubt)
+            || spec.reading == Reading::AsBoot && *decoded.doubts_saved_scans.get_or_init(is_in_doubt)
         {
             store.ignore_saved();
         }
@@ -122,9 +114,7 @@ impl Inspection {
     /// Makes every later scan read the bytes that only `prescan` has read.
     #[cfg(feature = "tui")]
     pub(crate) fn ignore_saved_scans(&self) {
-        self.shared
-            .ignores_saved_scans
-            .store(true, Ordering::Relaxed);
+        self.shared.ignores_saved_scans.store(true, Ordering::Relaxed);
     }
 
     /// Returns the bytes that the plans of this inspection did not read, because `prescan` had.
@@ -133,17 +123,11 @@ impl Inspection {
     }
 
     pub(crate) fn on_planned_with(&self, store: &ScanStore) {
-        self.shared
-            .skipped_by_plans
-            .fetch_max(store.stored().skipped_bytes, Ordering::Relaxed);
+        self.shared.skipped_by_plans.fetch_max(store.stored().skipped_bytes, Ordering::Relaxed);
     }
 
     /// Starts the scan of a check, which continues the stored scans, or of a verification, which renews them.
-    pub(crate) fn start_check(
-        &self,
-        context: &Context,
-        spec: PlanSpec,
-    ) -> Result<PlanHandle, EngineError> {
+    pub(crate) fn start_check(&self, context: &Context, spec: PlanSpec) -> Result<PlanHandle, EngineError> {
         let mut sources = self.plan_sources(PlanUse::Report);
         sources.stored = self.scan_store(context, &spec).map(Arc::new);
         sources.bytes_per_second = story::take_scan_rate();
@@ -153,10 +137,7 @@ impl Inspection {
 
     /// Returns the part of the latest check's scan that a recovery need not repeat.
     pub(crate) fn stored_scan(&self) -> StoredScan {
-        lock(&self.shared.checked_with)
-            .as_deref()
-            .map(ScanStore::stored)
-            .unwrap_or_default()
+        lock(&self.shared.checked_with).as_deref().map(ScanStore::stored).unwrap_or_default()
     }
 
     /// Starts a plan that is only reported, and never stored. It uses no stored scan.
@@ -184,14 +165,8 @@ impl Inspection {
     /// Returns a copy with the topic settings of the controllers or of a backup, if the metadata log has lost them.
     pub(crate) fn with_substitute_settings(&self, context: &Context) -> Option<Self> {
         let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
-        let topics = decoded
-            .substitute
-            .get_or_init(|| substitute_settings(context, self));
-        Some(Self {
-            topics: topics.clone()?,
-            cluster: self.cluster.clone(),
-            ..self.sharing()
-        })
+        let topics = decoded.substitute.get_or_init(|| substitute_settings(context, self));
+        Some(Self { topics: topics.clone()?, cluster: self.cluster.clone(), ..self.sharing() })
     }
 
     /// Compares `server.properties` with the running broker, once for a snapshot.
@@ -202,21 +177,14 @@ impl Inspection {
     }
 
     /// Returns the state of the volumes, which `read` finds once for a snapshot.
-    pub(crate) fn remembered_pressures(
-        &self,
-        read: impl FnOnce() -> Vec<Pressure>,
-    ) -> Vec<Pressure> {
+    pub(crate) fn remembered_pressures(&self, read: impl FnOnce() -> Vec<Pressure>) -> Vec<Pressure> {
         let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
         decoded.pressures.get_or_init(read).clone()
     }
 
     /// Returns a function that reads the commits of the consumer groups on its first call. Without `reach`, no batch may
     /// be read.
-    pub(crate) fn commit_reader(
-        &self,
-        context: &Context,
-        reach: Option<CommitReach>,
-    ) -> GroupsLookup {
+    pub(crate) fn commit_reader(&self, context: &Context, reach: Option<CommitReach>) -> GroupsLookup {
         let reach = reach.filter(|_| !self.skips_batches());
         let image = self.topics.image.as_ref();
         let topic = image.and_then(|image| image.topic(GROUPS_TOPIC));
@@ -244,9 +212,7 @@ impl Inspection {
                 (Some(_), None) => &decoded.recent_commits,
                 _ => &decoded.all_commits,
             };
-            known
-                .get_or_init(|| read_commits(&disk, request, partitions, tail))
-                .clone()
+            known.get_or_init(|| read_commits(&disk, request, partitions, tail)).clone()
         })
     }
 }

@@ -27,11 +27,7 @@ pub(crate) fn topic_config_problems(context: &Context) -> Vec<Finding> {
     };
     let candidate = find_candidates(context).and_then(only_candidate);
     let log_dirs = candidate.map(|candidate| candidate.broker.log_dirs.value);
-    [
-        absent_topics(&file, &log_dirs.unwrap_or_default()),
-        check_lines(&file),
-    ]
-    .concat()
+    [absent_topics(&file, &log_dirs.unwrap_or_default()), check_lines(&file)].concat()
 }
 
 /// Returns a finding for every line of `file` that has no effect on any host.
@@ -39,9 +35,10 @@ pub(super) fn check_lines(file: &TopicConfigFile) -> Vec<Finding> {
     let path = file.path.display();
     if file.topics.is_empty() {
         let text = format!("--topic-config {path} contains no topic settings");
-        return vec![unused(Severity::Warning, text).next(
-            "Save them with: kafka-configs.sh --bootstrap-server HOST:PORT --describe --entity-type topics",
-        )];
+        return vec![
+            unused(Severity::Warning, text)
+                .next("Save them with: kafka-configs.sh --bootstrap-server HOST:PORT --describe --entity-type topics"),
+        ];
     }
     let mut findings = Vec::new();
     for (topic, entry) in &file.topics {
@@ -63,9 +60,7 @@ pub(super) fn check_lines(file: &TopicConfigFile) -> Vec<Finding> {
     }
     if let Some(first) = file.other_lines.first() {
         let count = plural(file.other_lines.len() as u64, "line", "lines");
-        let text = format!(
-            "--topic-config {path}: skipped {count} without topic settings (the first is line {first})"
-        );
+        let text = format!("--topic-config {path}: skipped {count} without topic settings (the first is line {first})");
         findings.push(unused(Severity::Routine, text));
     }
     findings
@@ -140,11 +135,7 @@ pub(super) fn absent_topics(file: &TopicConfigFile, log_dirs: &[PathBuf]) -> Vec
     }
     if !on_other_brokers.is_empty() {
         // Kafka's tools list the whole cluster, so this is normal unless no topic matches at all.
-        let severity = if on_other_brokers.len() == file.topics.len() {
-            Severity::Warning
-        } else {
-            Severity::Routine
-        };
+        let severity = if on_other_brokers.len() == file.topics.len() { Severity::Warning } else { Severity::Routine };
         let text = format!(
             "--topic-config {}: the settings of {} are not used, because no log dir holds them",
             file.path.display(),

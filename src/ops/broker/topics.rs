@@ -11,9 +11,7 @@ use super::zookeeper::ZooKeeperReading;
 use super::{Candidate, Identity};
 use crate::cluster::{FoldFinding, FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
 use crate::disk::Snapshot;
-use crate::engine::{
-    InspectedDir, TieredTopics, TopicConfigs, inspect_metadata_dir, read_node_files,
-};
+use crate::engine::{InspectedDir, TieredTopics, TopicConfigs, inspect_metadata_dir, read_node_files};
 use crate::format::file_name::PartitionFile;
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::format::quantity::counted;
@@ -103,9 +101,7 @@ impl TopicSettings {
         Arc::new(move |topic| {
             let image = image.as_ref().filter(|it| it.topic(topic).is_some());
             let mut recorded = image.iter().flat_map(|it| it.topic_configs(topic));
-            let recorded = recorded
-                .find(|(key, _)| *key == KEY)
-                .map(|(_, value)| value);
+            let recorded = recorded.find(|(key, _)| *key == KEY).map(|(_, value)| value);
             let given = named.get(topic).and_then(|it| it.get(KEY));
             let is_known = is_complete && image.is_some();
             match given.map(String::as_str).or(recorded) {
@@ -116,23 +112,11 @@ impl TopicSettings {
     }
 
     /// Returns these settings with the `image` from another `source`. The `--topic-config` file keeps its precedence.
-    pub(crate) fn replaced_by(
-        &self,
-        image: MetadataImage,
-        source: String,
-        damage: Option<MetadataDamage>,
-    ) -> Self {
-        let mut replaced = Self {
-            damage,
-            is_substitute: true,
-            source,
-            ..self.clone()
-        };
+    pub(crate) fn replaced_by(&self, image: MetadataImage, source: String, damage: Option<MetadataDamage>) -> Self {
+        let mut replaced = Self { damage, is_substitute: true, source, ..self.clone() };
         // These notes are about the metadata log that is no longer used.
         if self.file.is_none() {
-            replaced
-                .findings
-                .retain(|it| it.code != FindingCode::TopicConfigUnknown);
+            replaced.findings.retain(|it| it.code != FindingCode::TopicConfigUnknown);
         }
         replaced.add_image(Arc::new(image));
         for (topic, overrides) in &self.named {
@@ -144,10 +128,7 @@ impl TopicSettings {
     /// Uses `image` as the cluster metadata, and adds the overrides of its topics.
     fn add_image(&mut self, image: Arc<MetadataImage>) {
         for (topic, _) in image.topics() {
-            let overrides = image
-                .topic_configs(topic)
-                .map(|(key, value)| (key.to_owned(), value.to_owned()))
-                .collect();
+            let overrides = image.topic_configs(topic).map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
             self.add(topic, &overrides);
         }
         self.image = Some(image);
@@ -165,8 +146,7 @@ impl TopicSettings {
                 let text = format!(
                     "krescue cannot use {count} of ZooKeeper, such as {path}: {cause}. Some settings are unknown."
                 );
-                let finding =
-                    Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text);
+                let finding = Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text);
                 self.findings.push(finding.next(OTHER_SOURCES));
             }
         }
@@ -174,9 +154,7 @@ impl TopicSettings {
     }
 
     fn add(&mut self, topic: &str, overrides: &Overrides) {
-        let pairs = overrides
-            .iter()
-            .map(|(key, value)| (key.as_str(), value.as_str()));
+        let pairs = overrides.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         match apply_overrides(self.default, pairs) {
             Ok(config) => {
                 self.by_topic.insert(topic.to_owned(), config);
@@ -185,9 +163,7 @@ impl TopicSettings {
                 Finding::new(
                     FindingCode::TopicConfigUnknown,
                     Severity::Routine,
-                    format!(
-                        "topic {topic}: {key}: {cause}. The broker's default was used instead."
-                    ),
+                    format!("topic {topic}: {key}: {cause}. The broker's default was used instead."),
                 )
                 .next("Pass the topic's settings with --topic-config FILE."),
             ),
@@ -206,11 +182,7 @@ pub fn topic_settings(
     log_dirs: &[PathBuf],
     may_read: bool,
 ) -> Result<TopicSettings, OpError> {
-    let reach = if may_read {
-        Reach::MetadataLog
-    } else {
-        Reach::Configuration
-    };
+    let reach = if may_read { Reach::MetadataLog } else { Reach::Configuration };
     collect(settings, candidate, log_dirs, reach)
 }
 
@@ -238,22 +210,14 @@ fn collect(
     reach: Reach,
 ) -> Result<TopicSettings, OpError> {
     let may_read = reach >= Reach::MetadataLog;
-    let mut topics = TopicSettings {
-        default: candidate.broker.log_config,
-        ..TopicSettings::default()
-    };
+    let mut topics = TopicSettings { default: candidate.broker.log_config, ..TopicSettings::default() };
     let dir = metadata_dir(candidate, log_dirs);
     topics.is_zookeeper = dir.is_none() && is_zookeeper(candidate, log_dirs);
     // The first snapshot is also the bootstrap metadata.
     let disk = Snapshot::default();
     disk.begin();
-    let folded = dir
-        .as_ref()
-        .filter(|_| may_read)
-        .and_then(|dir| read_image(&disk, dir, &mut topics));
-    topics.node = dir
-        .as_ref()
-        .map(|dir| node_metadata(&disk, candidate, dir, log_dirs, folded.as_ref()));
+    let folded = dir.as_ref().filter(|_| may_read).and_then(|dir| read_image(&disk, dir, &mut topics));
+    topics.node = dir.as_ref().map(|dir| node_metadata(&disk, candidate, dir, log_dirs, folded.as_ref()));
     let image = folded.map(|folded| folded.image).zip(dir);
     if let Some((image, dir)) = image {
         topics.metadata_version = image.feature("metadata.version");
@@ -272,9 +236,7 @@ fn collect(
         }
     }
     let config = candidate.broker.path.as_deref();
-    topics
-        .findings
-        .extend(config.and_then(super::encoding::hidden_settings));
+    topics.findings.extend(config.and_then(super::encoding::hidden_settings));
     if let Some(file) = &settings.topic_config {
         topics.source = file.value.display().to_string();
         let file = TopicConfigFile::read(&file.value)?;
@@ -318,9 +280,7 @@ fn zookeeper_mode(reading: Option<&ZooKeeperReading>) -> Finding {
 fn is_zookeeper(candidate: &Candidate, log_dirs: &[PathBuf]) -> bool {
     let named = candidate.broker.properties.get("zookeeper.connect");
     let has_role = candidate.broker.properties.contains_key("process.roles");
-    let is_of_zookeeper = |dir: &PathBuf| {
-        read_meta(dir).is_some_and(|meta| meta.version == MetaPropertiesVersion::V0)
-    };
+    let is_of_zookeeper = |dir: &PathBuf| read_meta(dir).is_some_and(|meta| meta.version == MetaPropertiesVersion::V0);
     !has_role && (named.is_some() || log_dirs.iter().any(is_of_zookeeper))
 }
 
@@ -343,13 +303,8 @@ fn node_metadata(
         .filter(|state| !state.current_voters.is_empty())
         .map(|state| (state.current_voters.clone(), VotersSource::QuorumState));
     let by_config = || {
-        let text = candidate
-            .broker
-            .properties
-            .get("controller.quorum.voters")?;
-        let ids = text
-            .split(',')
-            .map(|voter| voter.trim().split_once('@')?.0.parse().ok());
+        let text = candidate.broker.properties.get("controller.quorum.voters")?;
+        let ids = text.split(',').map(|voter| voter.trim().split_once('@')?.0.parse().ok());
         Some((ids.collect::<Option<Vec<i32>>>()?, VotersSource::Config))
     };
     NodeMetadata {
@@ -364,13 +319,8 @@ fn node_metadata(
 /// Returns the metadata log in the metadata log dir, else in any log dir.
 fn metadata_dir(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<PathBuf> {
     let metadata_log_dir = candidate.broker.metadata_log_dir.as_ref();
-    let own = metadata_log_dir
-        .filter(|_| candidate.has_configured_log_dirs())
-        .map(|dir| &dir.value);
-    own.into_iter()
-        .chain(log_dirs)
-        .map(|dir| dir.join(METADATA_DIR))
-        .find(|dir| crate::disk::is_answering_dir(dir))
+    let own = metadata_log_dir.filter(|_| candidate.has_configured_log_dirs()).map(|dir| &dir.value);
+    own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_DIR)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 
 /// Replays the metadata log, and adds its problems to `topics`.
@@ -393,8 +343,7 @@ fn read_image(disk: &Snapshot, dir: &Path, topics: &mut TopicSettings) -> Option
             for of in folded.findings.iter().take(MAX_FINDINGS) {
                 findings.push(finding(format!("{}: {of}", dir.display())));
             }
-            let more = folded.findings.len().saturating_sub(MAX_FINDINGS) as u64
-                + folded.findings_left_out;
+            let more = folded.findings.len().saturating_sub(MAX_FINDINGS) as u64 + folded.findings_left_out;
             if more > 0 {
                 let text = format!("{}: {more} more records could not be used", dir.display());
                 findings.push(finding(text));

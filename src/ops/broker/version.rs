@@ -36,17 +36,9 @@ const NEWEST_OF_3: KafkaVersion = KafkaVersion::new(3, 9, 0);
 
 /// Chooses the Kafka version. The sources are, in this order: `--kafka-version`, the jars of the process or the unit,
 /// `metadata.version`, and the newest version that krescue knows.
-pub fn choose_version(
-    settings: &Settings,
-    candidate: &Candidate,
-    metadata_version: Option<i16>,
-) -> VersionChoice {
+pub fn choose_version(settings: &Settings, candidate: &Candidate, metadata_version: Option<i16>) -> VersionChoice {
     if let Some(given) = &settings.kafka_version {
-        return VersionChoice {
-            version: given.value,
-            source: given.source.to_string(),
-            basis: VersionBasis::Given,
-        };
+        return VersionChoice { version: given.value, source: given.source.to_string(), basis: VersionBasis::Given };
     }
     if let Some((jar, place)) = &candidate.jar {
         let vendor = jar.vendor.as_ref().map(|vendor| format!(", {vendor}"));
@@ -88,16 +80,10 @@ fn uses_zookeeper(candidate: &Candidate) -> bool {
 
 /// Returns the newest version that reads `level`. It is a guess, because several versions do.
 fn by_level(level: i16) -> VersionChoice {
-    let version = if level < OLDEST_OF_4 {
-        NEWEST_OF_3
-    } else {
-        KafkaVersion::NEWEST_KNOWN
-    };
+    let version = if level < OLDEST_OF_4 { NEWEST_OF_3 } else { KafkaVersion::NEWEST_KNOWN };
     VersionChoice {
         version,
-        source: guessed(&format!(
-            "newest known that reads metadata.version level {level}"
-        )),
+        source: guessed(&format!("newest known that reads metadata.version level {level}")),
         basis: VersionBasis::Assumed,
     }
 }

@@ -56,9 +56,7 @@ impl ZooKeeperReading {
             Ok(Ok(cluster)) => match (cluster.id.clone(), cluster_id) {
                 (None, _) => ZooKeeperOutcome::Empty,
                 (Some(theirs), None) => ZooKeeperOutcome::Unconfirmed(theirs),
-                (Some(theirs), Some(ours)) if theirs != ours => {
-                    ZooKeeperOutcome::OtherCluster(theirs)
-                }
+                (Some(theirs), Some(ours)) if theirs != ours => ZooKeeperOutcome::OtherCluster(theirs),
                 (Some(_), Some(_)) => if_complete(cluster),
             },
         };

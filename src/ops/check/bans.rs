@@ -63,10 +63,7 @@ impl Bans {
         }
         let bans = problems.values().filter_map(|it| Ban::of(host, it, report));
         let partitions: Vec<_> = bans.take(MAX_BANS).collect();
-        let bans = (!partitions.is_empty()).then(|| Self {
-            job: last_job(host),
-            partitions,
-        });
+        let bans = (!partitions.is_empty()).then(|| Self { job: last_job(host), partitions });
         if let Some(file) = file(host).filter(|_| host.context.forbidden().is_none()) {
             // Without the file, only the preflight rules judge a startup.
             let _ = files::remove_file(&file);
@@ -81,9 +78,7 @@ impl Bans {
     pub(super) fn load(host: &HostFacts<'_>) -> Option<Self> {
         let file = files::open(&file(host)?).ok()?;
         let mut bytes = Vec::new();
-        file.take(limits::SMALL_FILE.bytes())
-            .read_to_end(&mut bytes)
-            .ok()?;
+        file.take(limits::SMALL_FILE.bytes()).read_to_end(&mut bytes).ok()?;
         serde_json::from_slice(&bytes).ok()
     }
 
@@ -91,8 +86,7 @@ impl Bans {
     fn unchanged(&self, host: &HostFacts<'_>) -> Vec<&Ban> {
         let is_current = self.job == last_job(host);
         let bans = self.partitions.iter();
-        bans.filter(|it| is_current && it.stamp.is_some() && it.stamp == it.read_stamp(host))
-            .collect()
+        bans.filter(|it| is_current && it.stamp.is_some() && it.stamp == it.read_stamp(host)).collect()
     }
 
     /// Puts the cuts that are still ahead into the report of a starting broker. Its files do not show which segments
@@ -104,22 +98,15 @@ impl Bans {
             };
             let is_cut_off = |it: &Problem| {
                 it.partition.as_ref() == Some(&ban.name)
-                    && it
-                        .finding
-                        .damage
-                        .is_some_and(|at| Some(at.first_offset) >= lost.first_offset)
+                    && it.finding.damage.is_some_and(|at| Some(at.first_offset) >= lost.first_offset)
             };
-            let Some(mut problem) = report.problems.iter().find(|it| is_cut_off(it)).cloned()
-            else {
+            let Some(mut problem) = report.problems.iter().find(|it| is_cut_off(it)).cloned() else {
                 continue;
             };
             problem.finding.clone_from(cut);
             report.problems.retain(|it| !is_cut_off(it));
             report.problems.insert(0, problem);
-            report
-                .loss
-                .entries
-                .retain(|it| it.partition != ban.name || it.first_offset < lost.first_offset);
+            report.loss.entries.retain(|it| it.partition != ban.name || it.first_offset < lost.first_offset);
             report.loss.merge([lost.clone()]);
         }
         report.assessment = Assessment::of(&report.problems).with_account(&report.loss);
@@ -129,29 +116,18 @@ impl Bans {
     pub(super) fn remaining(&self, host: &HostFacts<'_>) -> Option<Hazard> {
         let unchanged = self.unchanged(host);
         unchanged.first()?;
-        let ban = unchanged
-            .iter()
-            .find(|it| it.copy_until.is_none())
-            .or_else(|| {
-                // The cluster sees a broker that is still loading as down.
-                let mut inspection = host.inspection.sharing();
-                inspection.presence = Presence::Down;
-                let cluster = inspection
-                    .query_cluster(host.context, inspection.disk())
-                    .ok()
-                    .flatten();
-                let has_copy = |ban: &Ban| {
-                    let proof = cluster
-                        .as_ref()?
-                        .proof(DirName::parse(&ban.name).partition()?)?;
-                    Some(proof.covers(ban.copy_until?))
-                };
-                unchanged.iter().find(|it| has_copy(it) != Some(true))
-            })?;
-        Some(Hazard {
-            reason: format!("The last check found that {}.", ban.reason),
-            needs_recovery: false,
-        })
+        let ban = unchanged.iter().find(|it| it.copy_until.is_none()).or_else(|| {
+            // The cluster sees a broker that is still loading as down.
+            let mut inspection = host.inspection.sharing();
+            inspection.presence = Presence::Down;
+            let cluster = inspection.query_cluster(host.context, inspection.disk()).ok().flatten();
+            let has_copy = |ban: &Ban| {
+                let proof = cluster.as_ref()?.proof(DirName::parse(&ban.name).partition()?)?;
+                Some(proof.covers(ban.copy_until?))
+            };
+            unchanged.iter().find(|it| has_copy(it) != Some(true))
+        })?;
+        Some(Hazard { reason: format!("The last check found that {}.", ban.reason), needs_recovery: false })
     }
 }
 
@@ -161,25 +137,16 @@ impl Ban {
         let first = problems.first()?;
         let name = first.partition.clone()?;
         let mut dirs = host.inspection.log_dirs.iter();
-        let dir = first
-            .dir
-            .as_ref()
-            .or_else(|| dirs.find(|it| it.join(&name).exists()))?;
+        let dir = first.dir.as_ref().or_else(|| dirs.find(|it| it.join(&name).exists()))?;
         let lost = || report.loss.entries.iter().filter(|it| it.partition == name);
         let may_have_copy = lost().all(|it| it.other_copies != Copies::None)
             && problems.iter().all(|it| Impact::of(it) == Impact::DataLoss);
-        let ends =
-            lost().filter_map(|it| it.last_offset.map(|last| last.plus(1)).or(it.first_offset));
+        let ends = lost().filter_map(|it| it.last_offset.map(|last| last.plus(1)).or(it.first_offset));
         let mut findings = problems.iter().map(|it| &it.finding);
         let cut = findings.find(|it| it.is_cut() && it.damage.is_some());
-        let tail =
-            lost().find(|it| it.cause == Cause::StartupRecovery && it.first_offset.is_some());
+        let tail = lost().find(|it| it.cause == Cause::StartupRecovery && it.first_offset.is_some());
         // The groups of a large cluster would not fit in the file.
-        let tail = tail.map(|it| LossEntry {
-            groups: Vec::new(),
-            groups_complete: false,
-            ..it.clone()
-        });
+        let tail = tail.map(|it| LossEntry { groups: Vec::new(), groups_complete: false, ..it.clone() });
         let mut ban = Self {
             cut: cut.cloned().zip(tail),
             copy_until: ends.max().filter(|_| may_have_copy),
@@ -199,20 +166,13 @@ impl Ban {
         let partition = self.dir.join(&self.name);
         let entries = host.inspection.disk().list(&partition).unwrap_or_default();
         let names = entries.iter().map(|it| &it.name);
-        let names =
-            names.filter(|it| PartitionFile::parse(it).is_log() || self.file.as_ref() == Some(*it));
+        let names = names.filter(|it| PartitionFile::parse(it).is_log() || self.file.as_ref() == Some(*it));
         let mut paths: Vec<_> = names.map(|it| partition.join(it)).collect();
         unless_hung(&self.dir, move |dir: &Path| {
             paths.push(dir.join(HIGH_WATERMARK_CHECKPOINT));
             let stats = paths.iter().filter_map(|it| it.metadata().ok());
             stats.fold(0_u32, |sum, it| {
-                let stat = format!(
-                    "{} {} {} {}",
-                    it.ino(),
-                    it.len(),
-                    it.ctime(),
-                    it.ctime_nsec()
-                );
+                let stat = format!("{} {} {} {}", it.ino(), it.len(), it.ctime(), it.ctime_nsec());
                 sum.wrapping_add(crc32c(stat.as_bytes()))
             })
         })

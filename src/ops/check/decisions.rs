@@ -35,11 +35,7 @@ pub(crate) struct OpenDecisions {
 
 impl OpenDecisions {
     /// Returns `None` if no stored plan covers these log dirs. `now` has the current names and sizes.
-    pub(super) fn of(
-        context: &Context,
-        inspection: &Inspection,
-        now: &RecoveryPlan,
-    ) -> Option<Self> {
+    pub(super) fn of(context: &Context, inspection: &Inspection, now: &RecoveryPlan) -> Option<Self> {
         let dir = context.settings.state_dir.as_ref()?;
         let mut left: BTreeMap<(PathBuf, String), &PartitionPlan> = BTreeMap::new();
         for dir in &now.log_dirs {
@@ -81,9 +77,7 @@ impl OpenDecisions {
         };
         match &log.verdict {
             // Leaving a log changes no segment, so equal files do not show whether that was applied.
-            Verdict::Ask(ask)
-                if ask.accepted && ask.decided != OnLoss::Leave && is_same(&log, now) =>
-            {
+            Verdict::Ask(ask) if ask.accepted && ask.decided != OnLoss::Leave && is_same(&log, now) => {
                 self.unapplied.push((log.dir_name, ask.clone()));
             }
             Verdict::Ask(ask) if ask.accepted => {}
@@ -108,15 +102,9 @@ impl OpenDecisions {
     pub(super) fn count_in(&self, loss: &mut LossAccount) {
         let mut listed = std::mem::replace(&mut loss.entries, self.loss.clone());
         // A listing gives a cut no end, so a merge would keep it next to the counted one.
-        let counted: BTreeSet<_> = self
-            .loss
-            .iter()
-            .map(|it| (&it.partition, it.cause, it.first_offset))
-            .collect();
-        listed.retain(|it| {
-            it.count != Count::Unknown
-                || !counted.contains(&(&it.partition, it.cause, it.first_offset))
-        });
+        let counted: BTreeSet<_> = self.loss.iter().map(|it| (&it.partition, it.cause, it.first_offset)).collect();
+        listed
+            .retain(|it| it.count != Count::Unknown || !counted.contains(&(&it.partition, it.cause, it.first_offset)));
         for cut in &mut listed {
             if let Some(trim) = self.trims.get(&cut.partition)
                 && (cut.cause, cut.count) == (Cause::StartupRecovery, Count::Unknown)
@@ -130,17 +118,14 @@ impl OpenDecisions {
 
     /// Adds a problem for each partition whose loss is not among `problems`.
     pub(super) fn add_to(&self, problems: &mut Vec<Problem>) {
-        let losses = problems
-            .iter()
-            .filter(|it| Impact::of(it) == Impact::DataLoss);
+        let losses = problems.iter().filter(|it| Impact::of(it) == Impact::DataLoss);
         let known: BTreeSet<_> = losses.filter_map(|it| it.partition.clone()).collect();
         let all = self.open.iter().chain(&self.unapplied);
         for (name, ask) in all.filter(|(name, _)| !known.contains(name)) {
             let text = "An earlier plan found that startup deletes records of this partition. Its segments have not changed since.";
-            let mut problem =
-                Problem::new(FindingCode::SegmentDropped, StartupEffect::Nothing, text)
-                    .severity(Severity::Loss)
-                    .partition(name);
+            let mut problem = Problem::new(FindingCode::SegmentDropped, StartupEffect::Nothing, text)
+                .severity(Severity::Loss)
+                .partition(name);
             // After a decision, the numbers are those of the decision and not Kafka's.
             problem.finding.lost_records = ask.lost_records.filter(|_| !ask.accepted);
             problems.push(problem);
@@ -163,37 +148,23 @@ pub(super) fn accept_confirmed_cuts(
     problems: &mut [Problem],
     loss: &mut LossAccount,
 ) -> Option<()> {
-    let is_open =
-        |it: &Problem| has_lost_tail(&it.finding) && it.finding.severity == Severity::Loss;
+    let is_open = |it: &Problem| has_lost_tail(&it.finding) && it.finding.severity == Severity::Loss;
     problems.iter().find(|it| is_open(it))?;
-    let job = facts
-        .inspection
-        .last_job(facts.context)
-        .filter(|it| it.spec.undoes.is_none())?;
+    let job = facts.inspection.last_job(facts.context).filter(|it| it.spec.undoes.is_none())?;
     let store = PlanStore::new(&facts.context.settings.state_dir.as_ref()?.value);
     let applied = store.find(&job.spec.plan).ok()?.plan;
     let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);
-    let decided = applied
-        .partitions()
-        .filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted));
+    let decided = applied.partitions().filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted));
     let decided: BTreeSet<_> = decided.map(ends).collect();
     let holders = facts.inspection.holders();
     let cut = scan.partitions().filter(|log| {
         matches!(log.verdict, Verdict::Nothing | Verdict::Recover)
             && decided.contains(&ends(log))
-            && log
-                .topic_partition
-                .as_ref()
-                .is_some_and(|it| holders(it).is_sole_replica())
+            && log.topic_partition.as_ref().is_some_and(|it| holders(it).is_sole_replica())
     });
     let cut: BTreeMap<_, _> = cut.map(|log| (&log.dir_name, log.log_end_offset)).collect();
     for problem in problems {
-        if is_open(problem)
-            && problem
-                .partition
-                .as_ref()
-                .is_some_and(|it| cut.contains_key(it))
-        {
+        if is_open(problem) && problem.partition.as_ref().is_some_and(|it| cut.contains_key(it)) {
             problem.finding.accept();
         }
     }
@@ -206,12 +177,8 @@ pub(super) fn accept_confirmed_cuts(
 /// Checks whether the `.log` files are unchanged since the plan `then`.
 fn is_same(then: &PartitionPlan, now: &PartitionPlan) -> bool {
     let logs = |plan: &PartitionPlan| {
-        let mut logs: Vec<FileStamp> = plan
-            .stamps
-            .iter()
-            .filter(|stamp| PartitionFile::parse(&stamp.name).is_log())
-            .cloned()
-            .collect();
+        let mut logs: Vec<FileStamp> =
+            plan.stamps.iter().filter(|stamp| PartitionFile::parse(&stamp.name).is_log()).cloned().collect();
         logs.order_by(|a, b| a.name.cmp(&b.name));
         logs
     };

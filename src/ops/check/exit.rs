@@ -34,9 +34,5 @@ impl FailPolicy {
 
 /// Returns [`Exit::Findings`] if any problem is more than a harmless note.
 pub(crate) fn exit_of(problems: &[Problem]) -> Exit {
-    if has_problems(problems.iter().map(|problem| &problem.finding)) {
-        Exit::Findings
-    } else {
-        Exit::Ok
-    }
+    if has_problems(problems.iter().map(|problem| &problem.finding)) { Exit::Findings } else { Exit::Ok }
 }

@@ -22,24 +22,14 @@ use crate::present::text::age;
 use crate::terms::Timestamp;
 
 /// Adds the diagnoses and the verdict to `report`.
-pub(super) fn judge(
-    host: &HostFacts<'_>,
-    report: &mut HostReport,
-    probe: &StartupProbe,
-    check: Option<&StartupCheck>,
-) {
+pub(super) fn judge(host: &HostFacts<'_>, report: &mut HostReport, probe: &StartupProbe, check: Option<&StartupCheck>) {
     let (inspection, presence) = (host.inspection, &host.inspection.presence);
     let state_dir = host.context.settings.state_dir.iter();
     let cluster_id = inspection.identity.cluster_id.as_deref();
     let settings = state_dir
         .flat_map(|dir| LiveStore::new(&dir.value).temporary_changes())
         .filter(|it| it.plan.restore_request().is_none() || !it.plan.is_for_another(cluster_id))
-        .map(|it| {
-            (
-                age(Timestamp(it.since), clock::now()),
-                readable_description(&it.plan),
-            )
-        });
+        .map(|it| (age(Timestamp(it.since), clock::now()), readable_description(&it.plan)));
     let no_history = History::default();
     let mut facts = HealthFacts {
         check,
@@ -62,9 +52,7 @@ pub(super) fn judge(
         });
         facts.startup_problems = &startup.troubles;
         facts.startup_losses = startup.troubles.iter().filter(|it| it.is_loss()).count() as u64;
-    } else if matches!(probe, StartupProbe::Unknown)
-        && check.is_some_and(|it| !it.hazards.is_empty())
-    {
+    } else if matches!(probe, StartupProbe::Unknown) && check.is_some_and(|it| !it.hazards.is_empty()) {
         facts.activity = Activity::Launching;
     } else if probe.is_starting() == Some(false) && report.full_dir().is_none() {
         // A node that is only a controller never registers.
@@ -88,20 +76,8 @@ fn dir(dir: &LogDirFacts, report: &HostReport) -> DirHealth {
     let is_full = report.full_dir() == Some(dir.path.as_path());
     DirHealth {
         name: dir.path.display().to_string(),
-        state: if is_offline {
-            DirState::Offline
-        } else {
-            DirState::Online
-        },
-        full_at: dir
-            .volume
-            .as_ref()
-            .filter(|_| is_full)
-            .map(|it| it.available),
-        pressure: report
-            .pressure
-            .iter()
-            .find(|it| it.holds(&dir.path))
-            .cloned(),
+        state: if is_offline { DirState::Offline } else { DirState::Online },
+        full_at: dir.volume.as_ref().filter(|_| is_full).map(|it| it.available),
+        pressure: report.pressure.iter().find(|it| it.holds(&dir.path)).cloned(),
     }
 }

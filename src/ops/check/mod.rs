@@ -64,11 +64,7 @@ pub(crate) enum Depth {
 impl Depth {
     /// Returns what a check of this depth reads of the broker.
     pub(crate) fn reading(self, inspection: &Inspection) -> Reading {
-        if self == Self::Batches && inspection.presence.is_down() {
-            Reading::AsBoot
-        } else {
-            Reading::Structure
-        }
+        if self == Self::Batches && inspection.presence.is_down() { Reading::AsBoot } else { Reading::Structure }
     }
 }
 
@@ -83,19 +79,11 @@ pub(crate) struct HostFacts<'a> {
 impl<'a> HostFacts<'a> {
     pub(crate) fn read(context: &'a Context, inspection: &'a Inspection, ports: Ports) -> Self {
         let startup = startup_facts(context, inspection, ports.if_stopped(&inspection.presence));
-        Self {
-            context,
-            inspection,
-            startup,
-        }
+        Self { context, inspection, startup }
     }
 
     fn situation<'r>(&'r self, report: &'r HostReport) -> Situation<'r> {
-        Situation {
-            facts: &self.startup,
-            problems: &report.problems,
-            loss: &report.loss,
-        }
+        Situation { facts: &self.startup, problems: &report.problems, loss: &report.loss }
     }
 }
 
@@ -155,8 +143,7 @@ pub(crate) struct Checked {
 
 /// Runs only the preflight rules.
 pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
-    let (mut problems, mut last_stop) =
-        problems_and_last_stop(facts.context, facts.inspection, &facts.startup);
+    let (mut problems, mut last_stop) = problems_and_last_stop(facts.context, facts.inspection, &facts.startup);
     if let Some(stop) = &mut last_stop {
         restarts::judge(facts.inspection, stop, &mut problems);
     }
@@ -191,11 +178,7 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
 /// # Errors
 ///
 /// The scan failed or was cancelled, or `observer` returned an error.
-pub(crate) fn check(
-    facts: &HostFacts<'_>,
-    depth: Depth,
-    observer: &mut dyn CheckObserver,
-) -> Result<Checked, OpError> {
+pub(crate) fn check(facts: &HostFacts<'_>, depth: Depth, observer: &mut dyn CheckObserver) -> Result<Checked, OpError> {
     let (context, inspection) = (facts.context, facts.inspection);
     let reading = depth.reading(inspection);
     let is_scan = reading != Reading::Structure;
@@ -223,9 +206,7 @@ pub(crate) fn check(
     if is_scan && observer.wants_step() {
         let mut advisor = Advisor::new(context, inspection, None, observer);
         let stop = stop_first(inspection, &checked.report).map(Proposal::from);
-        if let Some(proposal) =
-            stop.or_else(|| advisor.before_scan(facts.situation(&checked.report)))
-        {
+        if let Some(proposal) = stop.or_else(|| advisor.before_scan(facts.situation(&checked.report))) {
             checked.set_step(proposal);
             observer.on_partial(&checked)?;
         }
@@ -236,11 +217,7 @@ pub(crate) fn check(
     checked.report.skipped_bytes = inspection.stored_scan().skipped_bytes;
     let starting = starting_process(inspection).ok();
     let startup = starting.map(|_| startup::check_startup(facts, &checked.by_rules, None));
-    checked.probe = probe_startup(
-        inspection,
-        &plan,
-        startup.iter().any(|it| !it.hazards.is_empty()),
-    );
+    checked.probe = probe_startup(inspection, &plan, startup.iter().any(|it| !it.hazards.is_empty()));
     if checked.probe.is_starting() == Some(true) {
         checked.report.broker = BrokerState::Starting;
     } else {
@@ -251,11 +228,7 @@ pub(crate) fn check(
     }
     let plan = Arc::new(plan);
     checked.plan = Some(Arc::clone(&plan));
-    let books = Books {
-        context,
-        inspection,
-        inventory: Inventory::of(inspection, &facts.startup),
-    };
+    let books = Books { context, inspection, inventory: Inventory::of(inspection, &facts.startup) };
     checked.judge(facts, &books, &plan, reading);
     if startup.iter().any(|it| !it.hazards.is_empty())
         && let Some(bans) = Bans::load(facts)
@@ -293,17 +266,10 @@ impl Checked {
         observer: &mut dyn CheckObserver,
     ) {
         let (context, inspection) = (facts.context, facts.inspection);
-        let code = self
-            .report
-            .health
-            .as_ref()
-            .and_then(|it| it.step.stop_code());
+        let code = self.report.health.as_ref().and_then(|it| it.step.stop_code());
         if let Some(stop) = stop_first(inspection, &self.report) {
             self.set_step(stop.into());
-        } else if code.is_none()
-            && self.report.broker != BrokerState::Starting
-            && observer.wants_step()
-        {
+        } else if code.is_none() && self.report.broker != BrokerState::Starting && observer.wants_step() {
             let is_scan = scan.is_some();
             let mut advisor = Advisor::new(context, inspection, scan, observer);
             let proposal = advisor.for_broker(facts.situation(&self.report));
@@ -314,16 +280,12 @@ impl Checked {
         // Freeing a tight volume goes before any diagnosis but that of a loss.
         let is_tight = self.report.pressure.iter().any(Pressure::is_tight);
         if let Some(found) = self.report.health.as_ref().and_then(Health::diagnosis)
-            && (found.harm == Harm::Loss
-                || !is_tight
-                || self.report.next_step().arguments().is_none())
+            && (found.harm == Harm::Loss || !is_tight || self.report.next_step().arguments().is_none())
         {
             self.set_step(found.step.clone().into());
         } else if *self.report.next_step() == NextStep::NOTHING
             && let Some(health) = &self.report.health
-            && let Some(text) = health
-                .step
-                .text(&format!("krescue{}", repeated_options(context)))
+            && let Some(text) = health.step.text(&format!("krescue{}", repeated_options(context)))
         {
             self.set_step(NextStep::outside(code, text).into());
         }
@@ -337,16 +299,11 @@ impl Checked {
 
     /// Asks the cluster for commits beyond the log ends, once. Returns the new problems, if there are any.
     fn add_commits(&mut self, facts: &HostFacts<'_>, plan: &RecoveryPlan) -> Option<Vec<Problem>> {
-        let find =
-            || MissingRecords::by_commits(facts.context, facts.inspection, &facts.startup, plan);
-        let found = std::mem::take(&mut self.awaits_commits)
-            .then(find)
-            .filter(|it| !it.problems.is_empty())?;
+        let find = || MissingRecords::by_commits(facts.context, facts.inspection, &facts.startup, plan);
+        let found = std::mem::take(&mut self.awaits_commits).then(find).filter(|it| !it.problems.is_empty())?;
         let report = &mut self.report;
         let at = report.problems.len().saturating_sub(self.skipped);
-        report
-            .problems
-            .splice(at..at, found.problems.iter().cloned());
+        report.problems.splice(at..at, found.problems.iter().cloned());
         report.loss.merge(found.losses);
         report.assessment = Assessment::of(&report.problems).with_account(&report.loss);
         Some(found.problems)
@@ -369,29 +326,16 @@ impl Checked {
     }
 
     /// Completes the problems and the loss account with what `plan` has read, and gives the verdict.
-    fn judge(
-        &mut self,
-        facts: &HostFacts<'_>,
-        books: &Books<'_>,
-        plan: &RecoveryPlan,
-        reading: Reading,
-    ) {
+    fn judge(&mut self, facts: &HostFacts<'_>, books: &Books<'_>, plan: &RecoveryPlan, reading: Reading) {
         let (context, inspection) = (facts.context, facts.inspection);
         let problems = &mut self.report.problems;
         add_scanned(facts, plan, problems);
         let (leadership, effort) = match reading {
             Reading::Structure => (Leadership::default(), Effort::Given),
-            _ => (
-                Leadership::assess(context, (inspection, &facts.startup), Some(plan)),
-                Effort::Full,
-            ),
+            _ => (Leadership::assess(context, (inspection, &facts.startup), Some(plan)), Effort::Full),
         };
         let mut loss = books.account(Some(plan), Outlook::StartNow, effort);
-        if let Some(decisions) = self
-            .decisions
-            .as_ref()
-            .filter(|_| !inspection.presence.is_running())
-        {
+        if let Some(decisions) = self.decisions.as_ref().filter(|_| !inspection.presence.is_running()) {
             decisions.add_to(problems);
             decisions.count_in(&mut loss);
         }
@@ -400,11 +344,7 @@ impl Checked {
         problems.extend(last_copies(context, Some(plan), &loss));
         leadership.settle(problems);
         problems.extend(leadership.problems);
-        problems.extend(refill_problems(
-            inspection,
-            &facts.startup,
-            &self.report.pressure,
-        ));
+        problems.extend(refill_problems(inspection, &facts.startup, &self.report.pressure));
         let missing = MissingRecords::for_verdict(
             context,
             inspection,
@@ -421,11 +361,8 @@ impl Checked {
         loss.merge(leadership.losses);
         let was_asked = reading == Reading::Structure
             && unscanned::ask_about_losses(facts, plan, &loss, &self.by_rules, problems).is_some();
-        self.report.assessment = if was_asked {
-            unscanned::assess(problems, &loss)
-        } else {
-            Assessment::of(problems).with_account(&loss)
-        };
+        self.report.assessment =
+            if was_asked { unscanned::assess(problems, &loss) } else { Assessment::of(problems).with_account(&loss) };
         self.report.loss = loss;
         self.report.start_risk = None;
         self.report.stage = Stage::Scanned;
@@ -433,13 +370,9 @@ impl Checked {
 }
 
 /// Inspects the broker of `earlier` again, and checks its names and sizes.
-pub(crate) fn check_structure(
-    context: &Context,
-    earlier: &Inspection,
-) -> Result<HostReport, OpError> {
+pub(crate) fn check_structure(context: &Context, earlier: &Inspection) -> Result<HostReport, OpError> {
     let candidate = earlier.candidate.clone();
-    let mut inspection =
-        Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
+    let mut inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
     inspection.take_snapshot();
     inspection.read_zookeeper(context);
     let facts = HostFacts::read(context, &inspection, Ports::Try);

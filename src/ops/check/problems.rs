@@ -18,8 +18,7 @@ use crate::plan::loss::LossAccount;
 use crate::plan::preflight::verdict::is_refetched;
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::start_verdict::{
-    BATCHES_UNREAD, CONFIG_UNCHECKED, Impact, LOG_RULE, PartitionFindings, host_problem,
-    partition_problems,
+    BATCHES_UNREAD, CONFIG_UNCHECKED, Impact, LOG_RULE, PartitionFindings, host_problem, partition_problems,
 };
 
 /// Adds what a scan found in the partitions. Only the rules judge the host and the log dirs.
@@ -32,25 +31,17 @@ pub(super) fn add_scanned(facts: &HostFacts<'_>, plan: &RecoveryPlan, problems: 
         })
     });
     let mut found = partition_problems(partitions, problems);
-    drop_covered_advice(
-        &facts.inspection.presence,
-        found.iter_mut().map(|it| &mut it.finding),
-    );
+    drop_covered_advice(&facts.inspection.presence, found.iter_mut().map(|it| &mut it.finding));
     problems.extend(found);
     let of_topics = facts.inspection.topics.findings.iter();
     // The rules check each key of the configuration, with its line number.
     let config = facts.inspection.candidate.broker.path.as_deref();
     let encoding = config.and_then(hidden_settings);
-    let of_topics =
-        of_topics.filter(|it| it.severity > Severity::Routine && encoding.as_ref() != Some(*it));
+    let of_topics = of_topics.filter(|it| it.severity > Severity::Routine && encoding.as_ref() != Some(*it));
     problems.extend(of_topics.map(|it| host_problem(None, it)));
     // A failing disk can answer the rules and not the scan.
-    let mut unscanned: HashSet<_> = facts
-        .startup
-        .dirs
-        .iter()
-        .filter_map(|dir| dir.logs().next().and(Some(&dir.path)))
-        .collect();
+    let mut unscanned: HashSet<_> =
+        facts.startup.dirs.iter().filter_map(|dir| dir.logs().next().and(Some(&dir.path))).collect();
     for dir in plan.log_dirs.iter().filter(|it| !it.partitions.is_empty()) {
         unscanned.remove(&dir.path);
     }
@@ -64,10 +55,8 @@ pub(super) fn add_scanned(facts: &HostFacts<'_>, plan: &RecoveryPlan, problems: 
 /// Names the command that can rebuild each unusable leader epoch checkpoint, for a check that reads no batch.
 pub(super) fn defer_epoch_repairs(context: &Context, problems: &mut [Problem]) {
     for finding in problems.iter_mut().map(|it| &mut it.finding) {
-        if matches!(
-            finding.code,
-            FindingCode::CheckpointMalformed | FindingCode::Unreadable
-        ) && finding.file.as_deref() == Some(LEADER_EPOCH_CHECKPOINT)
+        if matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable)
+            && finding.file.as_deref() == Some(LEADER_EPOCH_CHECKPOINT)
         {
             finding.next = format!(
                 "Run krescue{} preflight --fix to rebuild the file from the batches.",
@@ -84,10 +73,7 @@ pub(super) fn settle_refetched(plan: &RecoveryPlan, loss: &LossAccount, problems
     for problem in problems {
         if problem.rule == LOG_RULE
             && Impact::of(problem) == Impact::DataLoss
-            && problem
-                .partition
-                .as_deref()
-                .is_some_and(|it| refetched.contains(it))
+            && problem.partition.as_deref().is_some_and(|it| refetched.contains(it))
         {
             problem.finding.severity = Severity::Warning;
         }
@@ -95,11 +81,7 @@ pub(super) fn settle_refetched(plan: &RecoveryPlan, loss: &LossAccount, problems
 }
 
 /// Returns one entry for each check that this run skips, unless `reported` has one already.
-pub(super) fn skipped_checks(
-    inspection: &Inspection,
-    reading: Reading,
-    reported: &[Problem],
-) -> Vec<Problem> {
+pub(super) fn skipped_checks(inspection: &Inspection, reading: Reading, reported: &[Problem]) -> Vec<Problem> {
     let mut checks = Vec::new();
     if reading == Reading::Structure {
         let unread = skipped(
@@ -109,17 +91,11 @@ pub(super) fn skipped_checks(
                 _ => "Run krescue preflight while the broker is stopped.",
             },
         );
-        checks.push(Problem {
-            rule: BATCHES_UNREAD,
-            ..unread
-        });
+        checks.push(Problem { rule: BATCHES_UNREAD, ..unread });
     }
     let is_reported = reported.iter().any(|it| it.rule == CONFIG_UNCHECKED);
     if inspection.candidate.broker.path.is_none() && !is_reported {
-        checks.push(skipped(
-            "The broker's configuration was not checked.",
-            "Name server.properties with --config.",
-        ));
+        checks.push(skipped("The broker's configuration was not checked.", "Name server.properties with --config."));
     }
     if let Some(service) = &inspection.launch.unclear_service {
         checks.push(skipped(

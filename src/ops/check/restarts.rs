@@ -27,12 +27,7 @@ const RESTART_PAUSE_MS: std::ops::RangeInclusive<i64> = 300..=60_000;
 /// Adds what the series of failed startups shows to `stop` and to its problem.
 pub(super) fn judge(inspection: &Inspection, stop: &mut LastStop, problems: &mut [Problem]) {
     let unit = inspection.candidate.unit.as_deref();
-    let by_rhythm = || {
-        is_next_due(
-            &stop.series.failed,
-            clock::now().0 - stop.series.written_at?.0,
-        )
-    };
+    let by_rhythm = || is_next_due(&stop.series.failed, clock::now().0 - stop.series.written_at?.0);
     stop.series.is_restarting = unit.and_then(is_restart_pending).or_else(by_rhythm) == Some(true);
     let problem = problems.iter_mut().find(|it| it.rule == LAST_STOP);
     let Some(problem) = problem.filter(|_| stop.series.failed.len() > 1) else {
@@ -64,27 +59,20 @@ fn is_restart_pending(unit: &str) -> Option<bool> {
     let text = String::from_utf8_lossy(&output.stdout);
     // A stopped unit with a job waits for another one, such as krescue-recover.service.
     let is_waiting = text.lines().any(|it| matches!(it, "dead" | "failed"))
-        && text
-            .lines()
-            .any(|it| it.parse::<std::num::NonZeroU32>().is_ok());
-    output
-        .status
-        .success()
-        .then(|| is_waiting || text.lines().any(|it| it.starts_with("auto-restart")))
+        && text.lines().any(|it| it.parse::<std::num::NonZeroU32>().is_ok());
+    output.status.success().then(|| is_waiting || text.lines().any(|it| it.starts_with("auto-restart")))
 }
 
 /// Checks whether the last three startups came at regular pauses, and the next is not overdue after `quiet_ms`.
 fn is_next_due(failed: &[Attempt], quiet_ms: i64) -> Option<bool> {
     let [first, second, last] = failed.last_chunk()?;
     let pause = |from: &Attempt, to: &Attempt| {
-        Some(to.began?.0 - from.began?.0 - from.lasted_ms?)
-            .filter(|it| RESTART_PAUSE_MS.contains(it))
+        Some(to.began?.0 - from.began?.0 - from.lasted_ms?).filter(|it| RESTART_PAUSE_MS.contains(it))
     };
     let (earlier, later) = (pause(first, second)?, pause(second, last)?);
     let has_signal = |it: &Attempt| matches!(it.end, BootEnd::Stopped { .. });
     // A signal out of turn is the operator's.
-    let was_stopped =
-        has_signal(last) && (!has_signal(second) || last.lasted_ms? * 4 < second.lasted_ms? * 3);
+    let was_stopped = has_signal(last) && (!has_signal(second) || last.lasted_ms? * 4 < second.lasted_ms? * 3);
     // Supervisors that back off double the pause.
     Some(!was_stopped && earlier.max(later) <= 3 * earlier.min(later) && quiet_ms < 2 * later)
 }
@@ -94,31 +82,17 @@ pub(crate) fn stop_first(inspection: &Inspection, report: &HostReport) -> Option
     let series = &report.last_stop.as_ref()?.series;
     let is_futile = series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
     (series.is_restarting && is_futile).then(|| {
-        let stop = stop_now(
-            command_line(inspection, ServiceAction::Stop).as_deref(),
-            None,
-        );
-        NextStep::outside(
-            Some(STOP_BROKER),
-            format!("A restart is coming. {}", capitalized(&stop)),
-        )
+        let stop = stop_now(command_line(inspection, ServiceAction::Stop).as_deref(), None);
+        NextStep::outside(Some(STOP_BROKER), format!("A restart is coming. {}", capitalized(&stop)))
     })
 }
 
 /// Returns the offline recovery, if nothing but a limit on Kafka's own recovery keeps the broker down.
-pub(super) fn way_out(
-    advisor: &mut Advisor<'_>,
-    report: &HostReport,
-    chosen: &Proposal,
-) -> Option<Proposal> {
+pub(super) fn way_out(advisor: &mut Advisor<'_>, report: &HostReport, chosen: &Proposal) -> Option<Proposal> {
     let is_killed = report.last_stop.as_ref()?.series.is_recovery_killed;
     if !is_killed || chosen.step.is_some() || report.verdict() == Some(StartVerdict::DoNotStart) {
         return None;
     }
     let action = "recover the broker offline, so that its startup skips the recovery";
-    advisor.propose(
-        Request::Recover(Recovery::handing_over_clean()),
-        action,
-        chosen.shown.code.clone(),
-    )
+    advisor.propose(Request::Recover(Recovery::handing_over_clean()), action, chosen.shown.code.clone())
 }

@@ -18,10 +18,7 @@ const LONG_SCAN_BYTES: u64 = 64 << 20;
 /// Returns the risk, unless the scan is short or the rules have already found a reason to wait.
 pub(super) fn start_risk(facts: &HostFacts<'_>, report: &HostReport) -> Option<StartRisk> {
     let reads = dir_reads(&facts.startup, |dir| !dir.is_clean());
-    let unflushed = reads
-        .iter()
-        .flat_map(|it| &it.logs)
-        .map(|(_, bytes)| *bytes);
+    let unflushed = reads.iter().flat_map(|it| &it.logs).map(|(_, bytes)| *bytes);
     if unflushed.fold(0, u64::saturating_add) < LONG_SCAN_BYTES || report.verdict().is_some() {
         return None;
     }
@@ -32,9 +29,7 @@ pub(super) fn start_risk(facts: &HostFacts<'_>, report: &HostReport) -> Option<S
     if ends.keys().all(|it| proof(it).is_some()) {
         let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs);
         for (partition, end) in &mut ends {
-            *end = logs
-                .get(*partition)
-                .map_or(Offset(i64::MAX), |it| it.log.log_end.max(*end));
+            *end = logs.get(*partition).map_or(Offset(i64::MAX), |it| it.log.log_end.max(*end));
         }
     }
     ends.retain(|partition, end| !proof(partition).is_some_and(|it| it.covers(*end)));
@@ -43,13 +38,9 @@ pub(super) fn start_risk(facts: &HostFacts<'_>, report: &HostReport) -> Option<S
     }
     // A follower fetches only after its log end offset, so its leader makes up for no other loss.
     let last_stop = report.last_stop.as_ref();
-    let missing =
-        MissingRecords::for_verdict(facts.context, inspection, &facts.startup, None, last_stop);
-    let is_doubt = |it: &Problem| {
-        Impact::of(it) <= Impact::Damage || is_unreadable(it) || it.rule == UNFINISHED_JOB
-    };
-    (missing.problems.is_empty() && !report.problems.iter().any(is_doubt))
-        .then_some(StartRisk::Nothing)
+    let missing = MissingRecords::for_verdict(facts.context, inspection, &facts.startup, None, last_stop);
+    let is_doubt = |it: &Problem| Impact::of(it) <= Impact::Damage || is_unreadable(it) || it.rule == UNFINISHED_JOB;
+    (missing.problems.is_empty() && !report.problems.iter().any(is_doubt)).then_some(StartRisk::Nothing)
 }
 
 /// Returns the offset that each partition has reached according to its checkpoints.
@@ -68,9 +59,6 @@ fn checkpointed_ends<'a>(facts: &'a HostFacts<'_>) -> HashMap<&'a TopicPartition
 }
 
 fn high_watermarks(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
-    let checkpoint = dir
-        .checkpoints
-        .iter()
-        .find(|it| it.name == HIGH_WATERMARK_CHECKPOINT)?;
+    let checkpoint = dir.checkpoints.iter().find(|it| it.name == HIGH_WATERMARK_CHECKPOINT)?;
     OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()
 }

@@ -22,15 +22,9 @@ const MIN_PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_PER_CHECK: u32 = 30;
 
 /// Judges a startup by what the preflight rules find now, and by what only a check of the stopped broker could find.
-pub(super) fn check_startup(
-    host: &HostFacts<'_>,
-    by_rules: &[Problem],
-    bans: Option<&Bans>,
-) -> StartupCheck {
+pub(super) fn check_startup(host: &HostFacts<'_>, by_rules: &[Problem], bans: Option<&Bans>) -> StartupCheck {
     // Kafka deletes and renames files while they are read.
-    let fatal = by_rules
-        .iter()
-        .filter(|it| Impact::of(it) == Impact::Fatal && !is_unreadable(it));
+    let fatal = by_rules.iter().filter(|it| Impact::of(it) == Impact::Fatal && !is_unreadable(it));
     let mut hazards: Vec<_> = fatal.map(|it| hazard(host, it)).collect();
     hazards.dedup_by_key(|it| it.needs_recovery);
     if hazards.iter().all(|it| it.needs_recovery) {
@@ -39,12 +33,7 @@ pub(super) fn check_startup(
     }
     StartupCheck {
         hazards,
-        is_clean: host
-            .startup
-            .dirs
-            .iter()
-            .filter(|it| it.has_logs)
-            .all(LogDirFacts::is_clean),
+        is_clean: host.startup.dirs.iter().filter(|it| it.has_logs).all(LogDirFacts::is_clean),
         stop_command: command_line(host.inspection, ServiceAction::Stop),
         pid: host.inspection.presence.pid(),
     }
@@ -53,20 +42,12 @@ pub(super) fn check_startup(
 fn hazard(host: &HostFacts<'_>, problem: &Problem) -> Hazard {
     let harm = sentence(&Assessment::of(std::slice::from_ref(problem)).reason);
     let cause = finding_sentence(first_sentence(&problem.finding.text));
-    let dir = host
-        .startup
-        .dirs
-        .iter()
-        .find(|it| problem.dir.as_ref() == Some(&it.path));
-    let volume = dir
-        .filter(|it| !it.is_clean())
-        .and_then(|it| it.volume.as_ref());
+    let dir = host.startup.dirs.iter().find(|it| problem.dir.as_ref() == Some(&it.path));
+    let volume = dir.filter(|it| !it.is_clean()).and_then(|it| it.volume.as_ref());
     Hazard {
         reason: format!("{harm} {cause}"),
-        needs_recovery: matches!(
-            problem.finding.code,
-            FindingCode::NoSpace | FindingCode::NoInodes
-        ) && volume.is_some_and(|it| it.available > 0 && it.free_inodes != Some(0)),
+        needs_recovery: matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
+            && volume.is_some_and(|it| it.available > 0 && it.free_inodes != Some(0)),
     }
 }
 
@@ -104,11 +85,7 @@ impl StartupChecker {
     }
 }
 
-fn check_once(
-    context: &Context,
-    candidate: Candidate,
-    bans: Option<&Bans>,
-) -> Option<StartupCheck> {
+fn check_once(context: &Context, candidate: Candidate, bans: Option<&Bans>) -> Option<StartupCheck> {
     let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly);
     let mut inspection = inspection.ok().filter(|it| it.presence.is_running())?;
     inspection.take_snapshot();

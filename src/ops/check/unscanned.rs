@@ -23,9 +23,7 @@ pub(super) fn ask_about_losses(
     if worst != Impact::DataLoss || !inspection.presence.is_down() {
         return None;
     }
-    let cluster = inspection
-        .query_cluster(facts.context, inspection.disk())
-        .ok()??;
+    let cluster = inspection.query_cluster(facts.context, inspection.disk()).ok()??;
     let mut startup = facts.startup.clone();
     if let Some(image) = &mut startup.image {
         cluster.update_leaders(image, inspection.node_id()?);
@@ -37,9 +35,7 @@ pub(super) fn ask_about_losses(
     for problem in current.iter().filter(|it| is_loss(it)) {
         outdated.remove(&key(problem));
     }
-    let followed = listing
-        .partitions()
-        .filter(|log| has_copy(log, loss, &cluster) == Some(true));
+    let followed = listing.partitions().filter(|log| has_copy(log, loss, &cluster) == Some(true));
     let followed: HashSet<_> = followed.map(|log| &log.dir_name).collect();
     for problem in problems.iter_mut().filter(|it| is_loss(it)) {
         let is_followed = problem.partition.iter().any(|it| followed.contains(it));
@@ -52,15 +48,11 @@ pub(super) fn ask_about_losses(
 
 /// Returns the verdict after [`ask_about_losses`]. As after a scan, its count leaves out the cuts that are only warnings.
 pub(super) fn assess(problems: &[Problem], loss: &LossAccount) -> Assessment {
-    let losses = problems
-        .iter()
-        .filter(|it| Impact::of(it) == Impact::DataLoss);
+    let losses = problems.iter().filter(|it| Impact::of(it) == Impact::DataLoss);
     let names: HashSet<_> = losses.filter_map(|it| it.partition.as_ref()).collect();
     let mut counted = loss.clone();
     if !names.is_empty() {
-        counted
-            .entries
-            .retain(|it| it.cause != Cause::StartupRecovery || names.contains(&it.partition));
+        counted.entries.retain(|it| it.cause != Cause::StartupRecovery || names.contains(&it.partition));
     }
     Assessment::of(problems).with_account(&counted)
 }

@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
 
 use super::CleanupInspection;
 use crate::engine::read_segment_time;
-use crate::plan::cleanup::{
-    Alternative, MAX_SUGGESTIONS, Selection, Way, can_shorten, retention_alternatives,
-};
+use crate::plan::cleanup::{Alternative, MAX_SUGGESTIONS, Selection, Way, can_shorten, retention_alternatives};
 use crate::plan::retention::{RetainedLog, plan_retention};
 use crate::terms::{Order, Timestamp};
 
@@ -15,34 +13,16 @@ impl CleanupInspection {
     /// Returns for each candidate log its index in `logs` followed by `unlisted`.
     fn sources(&self) -> Vec<Option<usize>> {
         let all = self.logs.iter().chain(&self.unlisted).enumerate();
-        let all: HashMap<_, _> = all
-            .map(|(at, it)| ((&it.facts.log_dir, &it.facts.dir_name), at))
-            .collect();
+        let all: HashMap<_, _> = all.map(|(at, it)| ((&it.facts.log_dir, &it.facts.dir_name), at)).collect();
         let candidates = self.files.logs.iter();
-        candidates
-            .map(|it| all.get(&(&it.log_dir, &it.dir_name)).copied())
-            .collect()
+        candidates.map(|it| all.get(&(&it.log_dir, &it.dir_name)).copied()).collect()
     }
 
     /// Reads the timestamp of one segment of a candidate log. Returns `None` after its last segment.
-    fn read_age(
-        &mut self,
-        sources: &[Option<usize>],
-        log: usize,
-        index: usize,
-    ) -> Option<Timestamp> {
+    fn read_age(&mut self, sources: &[Option<usize>], log: usize, index: usize) -> Option<Timestamp> {
         let segment = self.files.logs.get_mut(log)?.segments.get_mut(index)?;
-        let source = self
-            .logs
-            .iter_mut()
-            .chain(&mut self.unlisted)
-            .nth((*sources.get(log)?)?)?;
-        let read = read_segment_time(
-            &self.disk,
-            self.live_pace.as_ref(),
-            &mut source.facts,
-            index,
-        );
+        let source = self.logs.iter_mut().chain(&mut self.unlisted).nth((*sources.get(log)?)?)?;
+        let read = read_segment_time(&self.disk, self.live_pace.as_ref(), &mut source.facts, index);
         if let Some(read) = read {
             (segment.largest_timestamp, segment.bytes) = (read.largest_timestamp, read.bytes);
         }
@@ -53,9 +33,7 @@ impl CleanupInspection {
     pub(super) fn read_ages(&mut self, count: impl Fn(usize) -> usize) {
         let sources = self.sources();
         for log in 0..sources.len() {
-            (0..count(log))
-                .map_while(|index| self.read_age(&sources, log, index))
-                .for_each(drop);
+            (0..count(log)).map_while(|index| self.read_age(&sources, log, index)).for_each(drop);
         }
     }
 
@@ -66,22 +44,14 @@ impl CleanupInspection {
         let whole: BTreeSet<_> = whole.map(|(_, partition)| partition).collect();
         let mut rank = |log: usize, index: usize, before: Timestamp| {
             let newest = before.max(self.read_age(&sources, log, index)?);
-            let of_log = self
-                .files
-                .logs
-                .get(log)
-                .filter(|it| !whole.contains(&it.topic_partition))?;
+            let of_log = self.files.logs.get(log).filter(|it| !whole.contains(&it.topic_partition))?;
             let segment = of_log.segments.get(index)?;
-            let risk = self
-                .list()
-                .risk(&of_log.topic_partition, segment.next_offset);
+            let risk = self.list().risk(&of_log.topic_partition, segment.next_offset);
             Some(Reverse((risk, newest, log, index, segment.freed)))
         };
         let mut missing = lossless.plan.missing;
         let logs = (0..sources.len()).filter(|_| missing > 0);
-        let mut next: BinaryHeap<_> = logs
-            .filter_map(|log| rank(log, 0, Timestamp(i64::MIN)))
-            .collect();
+        let mut next: BinaryHeap<_> = logs.filter_map(|log| rank(log, 0, Timestamp(i64::MIN))).collect();
         while missing > 0
             && let Some(Reverse((_, newest, log, index, freed))) = next.pop()
         {
@@ -97,10 +67,7 @@ impl CleanupInspection {
         let (on, now) = (&self.spec.on, self.spec.now);
         let mut by_topic: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
         for log in self.logs.iter().filter(|it| can_shorten(it, on)) {
-            by_topic
-                .entry(&log.facts.topic_partition.topic)
-                .or_default()
-                .push(log);
+            by_topic.entry(&log.facts.topic_partition.topic).or_default().push(log);
         }
         let kept_bytes = |log: &&RetainedLog| {
             let expired = plan_retention(&log.facts, &log.limits, now).deleted();
@@ -108,19 +75,12 @@ impl CleanupInspection {
             closed.map(|it| it.freed).sum::<u64>()
         };
         let at_most = |logs: &[&RetainedLog]| target.min(logs.iter().map(kept_bytes).sum());
-        let mut topics: Vec<_> = by_topic
-            .iter()
-            .map(|(topic, logs)| ((Reverse(at_most(logs)), *topic), logs))
-            .collect();
+        let mut topics: Vec<_> =
+            by_topic.iter().map(|(topic, logs)| ((Reverse(at_most(logs)), *topic), logs)).collect();
         topics.order_by_key(|(rank, _)| *rank);
         let mut best: BTreeMap<(Reverse<u64>, &str), Alternative> = BTreeMap::new();
         for (rank @ (Reverse(bytes), topic), logs) in topics {
-            if bytes == 0
-                || best
-                    .keys()
-                    .nth(MAX_SUGGESTIONS - 1)
-                    .is_some_and(|last| *last < rank)
-            {
+            if bytes == 0 || best.keys().nth(MAX_SUGGESTIONS - 1).is_some_and(|last| *last < rank) {
                 break;
             }
             let mut logs: Vec<RetainedLog> = logs.iter().copied().cloned().collect();

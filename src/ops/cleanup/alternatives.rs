@@ -18,11 +18,7 @@ const MIN_HELD_BYTES: u64 = 1 << 20;
 
 /// Returns the ways to gain space on the volume of `dir` without deleting Kafka's data. Each has a command for the
 /// operator to run.
-pub(super) fn without_data_loss(
-    context: &Context,
-    inspection: &Inspection,
-    dir: &Path,
-) -> Vec<Finding> {
+pub(super) fn without_data_loss(context: &Context, inspection: &Inspection, dir: &Path) -> Vec<Finding> {
     let report = VolumeReport::of(usage::with_failures(inspection, &[]), &[], context.now, 100);
     let is_dir = |row: &&VolumeRow| dir.canonicalize().ok() == row.facts.dir.canonicalize().ok();
     let rows = report.rows.iter().filter(is_dir);
@@ -34,14 +30,9 @@ const OWN_RESERVE_DIVISOR: u64 = 40;
 const MAX_OWN_RESERVE: u64 = 16 << 20;
 
 fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
-    let advice = |text: String, next: String| {
-        Finding::new(FindingCode::Volume, Severity::Routine, text).next(next)
-    };
+    let advice = |text: String, next: String| Finding::new(FindingCode::Volume, Severity::Routine, text).next(next);
     let facts = &row.facts;
-    let (source, fs) = (
-        facts.source.clone().unwrap_or_default(),
-        facts.fs_type.as_deref().unwrap_or_default(),
-    );
+    let (source, fs) = (facts.source.clone().unwrap_or_default(), facts.fs_type.as_deref().unwrap_or_default());
     let mount = facts.mount_point.clone().unwrap_or_default();
     let mut found = Vec::new();
     if let Some(space) = facts.space
@@ -49,14 +40,8 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
         && space.reserved() > (space.total / OWN_RESERVE_DIVISOR).min(MAX_OWN_RESERVE)
     {
         found.push(advice(
-            format!(
-                "{} is reserved for root and can be released without deleting anything",
-                bytes(space.reserved())
-            ),
-            format!(
-                "tune2fs -m 0 {source}",
-                source = shell::quote_display(&source)
-            ),
+            format!("{} is reserved for root and can be released without deleting anything", bytes(space.reserved())),
+            format!("tune2fs -m 0 {source}", source = shell::quote_display(&source)),
         ));
     }
     if let Some(growable) = growable(row) {
@@ -65,13 +50,7 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
             "btrfs" => format!("btrfs filesystem resize max {}", shell::quote(&mount)),
             _ => format!("resize2fs {source}", source = shell::quote_display(&source)),
         };
-        found.push(advice(
-            format!(
-                "the device is {} larger than its file system",
-                bytes(growable)
-            ),
-            command,
-        ));
+        found.push(advice(format!("the device is {} larger than its file system", bytes(growable)), command));
     }
     if fs == "tmpfs" {
         found.push(advice(
@@ -79,11 +58,7 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
             format!("mount -o remount,size=SIZE {}", shell::quote(&mount)),
         ));
     }
-    for held in facts
-        .held
-        .iter()
-        .filter(|held| held.allocated >= MIN_HELD_BYTES)
-    {
+    for held in facts.held.iter().filter(|held| held.allocated >= MIN_HELD_BYTES) {
         let open = DeletedSegment::open_in(held.pid, std::slice::from_ref(&facts.dir));
         let next = if held.has_segment() || open.iter().any(DeletedSegment::is_served) {
             OpenDeletedFiles::SAVE_FIRST
@@ -129,9 +104,7 @@ mod tests {
             });
             let report = VolumeReport::of(vec![facts], &[], Timestamp(0), 100);
             let found = file_system_advice(&report.rows[0]).into_iter();
-            found
-                .map(|of| format!("{}: {}", of.text, of.next))
-                .collect()
+            found.map(|of| format!("{}: {}", of.text, of.next)).collect()
         };
         let larger = "the device is 50.0 GiB larger than its file system";
         assert_eq!(
@@ -143,10 +116,7 @@ mod tests {
                 format!("{larger}: resize2fs /dev/sdb")
             ]
         );
-        assert_eq!(
-            advice("xfs", 5120, 150),
-            [format!("{larger}: xfs_growfs {}", home.path().display())]
-        );
+        assert_eq!(advice("xfs", 5120, 150), [format!("{larger}: xfs_growfs {}", home.path().display())]);
         // The file system's own metadata explains a small difference.
         assert!(advice("ext4", 0, 102).is_empty());
         // These 16 MiB stay reserved after `mkfs.ext4 -m0`.

@@ -11,9 +11,7 @@ use crate::ops::broker::Inspection;
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::{CleanupGoal, FreeableLog, freeable, past_retention, uploaded_segments};
-use crate::plan::retention::{
-    LogRole, PolicyEvidence, RetainedLog, RetentionLimits, WhatIf, plan_retention,
-};
+use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog, RetentionLimits, WhatIf, plan_retention};
 use crate::present::cleanup::request::CleanupAsk;
 use crate::present::text::{bytes, duration, topic_list};
 use crate::terms::{Timestamp, TopicPartition};
@@ -65,11 +63,7 @@ pub(super) fn deletable_logs(
             uploaded.extend(uploaded_segments(&log.facts, &limits, wanted));
             continue;
         }
-        logs.extend(if by_retention {
-            selection.past_retention(log, what_if)
-        } else {
-            selection.oldest(log)
-        });
+        logs.extend(if by_retention { selection.past_retention(log, what_if) } else { selection.oldest(log) });
     }
     let mut findings = read.findings.iter().map(|(_, finding)| finding);
     let remedy = findings.find(|finding| finding.code == FindingCode::RetentionUnknown);
@@ -83,10 +77,7 @@ pub(super) fn deletable_logs(
     let mut notes = selection.notes(remedy, by_retention);
     notes.extend(of_mirrors);
     Ok(Deletable {
-        uploaded: uploaded
-            .iter()
-            .map(|log| log.topic_partition.clone())
-            .collect(),
+        uploaded: uploaded.iter().map(|log| log.topic_partition.clone()).collect(),
         // Consumers and mirrors can still read uploaded records, so their progress does not matter.
         logs: logs.into_iter().chain(uploaded).collect(),
         notes,
@@ -96,17 +87,13 @@ pub(super) fn deletable_logs(
 }
 
 /// Returns the logs of the named topics and partitions, or all logs if `names` is empty.
-fn named_logs<'a>(
-    logs: &'a [RetainedLog],
-    names: &[String],
-) -> Result<Vec<&'a RetainedLog>, OpError> {
+fn named_logs<'a>(logs: &'a [RetainedLog], names: &[String]) -> Result<Vec<&'a RetainedLog>, OpError> {
     let partitions = || logs.iter().map(|log| &log.facts.topic_partition);
     let topics: BTreeSet<&str> = partitions().map(|of| of.topic.as_str()).collect();
     // A topic's name may look like a partition's, and counts first. `TOPIC:` and `TOPIC:N` are unambiguous.
     let matches = |name: &String, partition: &TopicPartition| {
         if let Some((topic, number)) = name.split_once(':') {
-            partition.topic == topic
-                && (number.is_empty() || number.parse() == Ok(partition.partition))
+            partition.topic == topic && (number.is_empty() || number.parse() == Ok(partition.partition))
         } else if topics.contains(name.as_str()) {
             partition.topic == *name
         } else {
@@ -115,11 +102,9 @@ fn named_logs<'a>(
     };
     let is_missing = |name: &&String| !partitions().any(|partition| matches(name, partition));
     if let Some(missing) = names.iter().find(is_missing) {
-        return Err(OpError::usage(format!(
-            "no log dir contains the topic or partition {missing}"
-        ))
-        .code(ErrorCode::PartitionNotFound)
-        .hint("Run krescue segments to list the topics."));
+        return Err(OpError::usage(format!("no log dir contains the topic or partition {missing}"))
+            .code(ErrorCode::PartitionNotFound)
+            .hint("Run krescue segments to list the topics."));
     }
     let is_named = |log: &&RetainedLog| {
         let partition = &log.facts.topic_partition;
@@ -145,11 +130,7 @@ impl Clock {
             Some(at) => at.min(now),
             None => Timestamp(0),
         };
-        Self {
-            now,
-            certain,
-            last_write,
-        }
+        Self { now, certain, last_write }
     }
 }
 
@@ -182,11 +163,7 @@ impl<'a> Selection<'a> {
     }
 
     /// Selects what the next retention pass deletes. Under `what_if` limits all of it is data loss.
-    fn past_retention(
-        &mut self,
-        log: &'a RetainedLog,
-        what_if: Option<WhatIf>,
-    ) -> Option<FreeableLog> {
+    fn past_retention(&mut self, log: &'a RetainedLog, what_if: Option<WhatIf>) -> Option<FreeableLog> {
         if self.is_tiered(log) {
             return None;
         }
@@ -258,15 +235,11 @@ impl<'a> Selection<'a> {
 
     fn left_out_text(&self) -> String {
         let names = topic_list(self.left_out.iter().copied());
-        format!(
-            "The retention settings of {names} are not known, so krescue left their segments out."
-        )
+        format!("The retention settings of {names} are not known, so krescue left their segments out.")
     }
 
     fn notes(&self, remedy: &str, by_retention: bool) -> Vec<String> {
-        let names = |topics: &BTreeSet<&str>| {
-            (!topics.is_empty()).then(|| topic_list(topics.iter().copied()))
-        };
+        let names = |topics: &BTreeSet<&str>| (!topics.is_empty()).then(|| topic_list(topics.iter().copied()));
         let left_out = names(&self.left_out).map(|_| format!("{} {remedy}", self.left_out_text()));
         let as_loss = names(&self.as_loss).map(|names| {
             format!("The retention settings of {names} are not known, so deleting their segments counts as data loss. {remedy}")
@@ -283,13 +256,7 @@ impl<'a> Selection<'a> {
                  Confirm it with --config FILE or --topic-config FILE."
             )
         });
-        let notes = [
-            left_out,
-            as_loss,
-            tiered,
-            inferred,
-            self.clock_note(by_retention),
-        ];
+        let notes = [left_out, as_loss, tiered, inferred, self.clock_note(by_retention)];
         notes.into_iter().flatten().collect()
     }
 

@@ -20,8 +20,7 @@ use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::Unsure;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::{
-    Also, Candidates, Choices, CleanupGoal, GroupCommits, Marks, OtherWays, RowName, Selection,
-    StaleProof, Way,
+    Also, Candidates, Choices, CleanupGoal, GroupCommits, Marks, OtherWays, RowName, Selection, StaleProof, Way,
 };
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::RetainedLog;
@@ -29,20 +28,14 @@ use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeC
 use crate::terms::TopicPartition;
 
 /// Returns the log dirs that are on the same volume as the log dir `on`, or all log dirs if `on` is `None`.
-pub(crate) fn dirs_of_volume(
-    inspection: &Inspection,
-    on: Option<&Path>,
-) -> Result<Vec<PathBuf>, OpError> {
+pub(crate) fn dirs_of_volume(inspection: &Inspection, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
     let Some(on) = on else {
         return Ok(inspection.log_dirs.clone());
     };
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
     let named = inspection.log_dirs.iter().find(|dir| real(dir) == real(on));
     let Some(named) = named else {
-        let dirs = inspection
-            .log_dirs
-            .iter()
-            .map(|dir| dir.display().to_string());
+        let dirs = inspection.log_dirs.iter().map(|dir| dir.display().to_string());
         let dirs = dirs.collect::<Vec<_>>().join(", ");
         let message = format!("{} is not a log dir of this broker", on.display());
         return Err(OpError::usage(message)
@@ -112,18 +105,11 @@ impl CleanupInspection {
     ) -> Result<(Self, DiskReading), OpError> {
         let (mut from_files, mut unlisted) = (None, Vec::new());
         let mut spec = cleanup_spec(context, inspection, request, beside_broker)?;
-        let may_read =
-            (inspection.presence.is_down() || beside_broker) && !inspection.skips_batches();
-        let (mut deletable, mut findings, mut logs) =
-            (Deletable::default(), Vec::new(), Vec::new());
+        let may_read = (inspection.presence.is_down() || beside_broker) && !inspection.skips_batches();
+        let (mut deletable, mut findings, mut logs) = (Deletable::default(), Vec::new(), Vec::new());
         let is_served = beside_broker && super::spares_broker(inspection, request, &choices.rows);
         if let (CleanupGoal::Free(_) | CleanupGoal::PastRetention, false) = (spec.wish, is_served) {
-            let query = SegmentQuery {
-                ask: &request.ask,
-                topic: choices.topic.as_deref(),
-                on: &spec.on,
-                may_read,
-            };
+            let query = SegmentQuery { ask: &request.ask, topic: choices.topic.as_deref(), on: &spec.on, may_read };
             let read;
             (read, deletable) = query.answer(context, inspection)?;
             from_files = read.sources.asked.is_none().then(|| read.clone());
@@ -135,21 +121,15 @@ impl CleanupInspection {
             });
         }
         let facts = startup_facts(context, inspection, Ports::Leave);
-        let (followers, needs) = (
-            followers(inspection, &facts),
-            space_needs(inspection, &facts),
-        );
+        let (followers, needs) = (followers(inspection, &facts), space_needs(inspection, &facts));
         let mut own_needs = needs.clone();
         own_needs.retain(|it| !is_served && it.dirs.iter().any(|dir| spec.on.contains(dir)));
         (deletable.notes).extend(unknown_catch_up(inspection, &facts, &own_needs));
         let inventory = Inventory::replacing(inspection, facts);
         spec.logs = deletable.logs;
         let is_listed = matches!(spec.wish, CleanupGoal::Free(_));
-        let deleted_by_leader = if is_listed {
-            add_deleted_by_leader(&mut spec, &logs, &followers)
-        } else {
-            BTreeSet::new()
-        };
+        let deleted_by_leader =
+            if is_listed { add_deleted_by_leader(&mut spec, &logs, &followers) } else { BTreeSet::new() };
         let mut files = CleanupFiles::read(inspection.disk(), &spec)?;
         deletable.notes.extend(files.held.warnings());
         files.held.discount_facts(&mut logs);
@@ -158,14 +138,8 @@ impl CleanupInspection {
             files.leftovers.clear();
             others.ways = super::live::outside_ways(context, inspection, dir, &mut deletable.notes);
         } else if is_listed {
-            let finder = WayFinder {
-                context,
-                inspection,
-                spec: &spec,
-                files: &files,
-                followers: &followers,
-                needs: &needs,
-            };
+            let finder =
+                WayFinder { context, inspection, spec: &spec, files: &files, followers: &followers, needs: &needs };
             others = finder.find(deleted_by_leader, &mut deletable.notes);
         }
         let pace = || ReadRateLimiter::limited(Some(context.settings.live_read_rate.value));
@@ -206,10 +180,7 @@ impl CleanupInspection {
         }
         if self.selection.deletes_records() {
             self.read_groups(context, inspection, CommitReach::All);
-            let lossless = Choices {
-                is_lossless: true,
-                ..choices.clone()
-            };
+            let lossless = Choices { is_lossless: true, ..choices.clone() };
             self.read_ages_beyond(&self.select(request, &lossless)?);
             self.selection = self.select(request, choices)?;
         } else if moves_a_log_start(&self.selection.plan)
@@ -313,11 +284,7 @@ pub(super) fn cleanup_spec(
     let judge = StaleDirCheck::of(inspection);
     let quarantine = context.quarantine(&inspection.log_dirs)?;
     Ok(CleanupSpec {
-        log_dirs: if beside_broker {
-            on.clone()
-        } else {
-            inspection.log_dirs.clone()
-        },
+        log_dirs: if beside_broker { on.clone() } else { inspection.log_dirs.clone() },
         on,
         wish: request.ask.goal(),
         only: None,
@@ -335,11 +302,9 @@ pub(super) fn cleanup_spec(
 
 #[expect(clippy::needless_pass_by_value, reason = "it converts an error")]
 fn unknown_row(row: RowName) -> OpError {
-    OpError::usage(format!(
-        "{row} is not in the list of what can be freed on this volume"
-    ))
-    .hint("The list leaves out files that are open, have another hard link, or are in a snapshot.")
-    .hint("To see the whole list, replace --select with --free SIZE --verbose.")
+    OpError::usage(format!("{row} is not in the list of what can be freed on this volume"))
+        .hint("The list leaves out files that are open, have another hard link, or are in a snapshot.")
+        .hint("To see the whole list, replace --select with --free SIZE --verbose.")
 }
 
 /// Marks the stale files and the segments that were selected in the dashboard.

@@ -29,41 +29,25 @@ pub(crate) fn is_served(inspection: &Inspection, dir: &Path) -> bool {
     let Presence::Running { locked, .. } = &inspection.presence else {
         return false;
     };
-    dirs_of_volume(inspection, Some(dir))
-        .is_ok_and(|dirs| dirs.iter().any(|it| locked.contains(it)))
+    dirs_of_volume(inspection, Some(dir)).is_ok_and(|dirs| dirs.iter().any(|it| locked.contains(it)))
         && locking_krescue(&inspection.presence).is_none()
 }
 
 /// Checks whether a cleanup is on a served volume and selects no file of Kafka, so that the broker can keep running.
-pub(crate) fn spares_broker(
-    inspection: &Inspection,
-    request: &CleanupRequest,
-    rows: &[RowName],
-) -> bool {
-    let is_outside =
-        |it: &RowName| matches!(it, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
+pub(crate) fn spares_broker(inspection: &Inspection, request: &CleanupRequest, rows: &[RowName]) -> bool {
+    let is_outside = |it: &RowName| matches!(it, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
     let marks_nothing = matches!(&request.ask, CleanupAsk::Marked(marked) if marked.is_empty());
     (marks_nothing || matches!(request.ask, CleanupAsk::Free(_)))
         && !rows.is_empty()
         && rows.iter().all(is_outside)
-        && request
-            .on
-            .as_ref()
-            .is_some_and(|dir| is_served(inspection, dir))
+        && request.on.as_ref().is_some_and(|dir| is_served(inspection, dir))
 }
 
 /// Returns the cleanup that deletes `files` from the volume of `dir` while the broker runs.
 pub(crate) fn files_request(dir: &Path, files: &Way) -> Request {
     Request::Cleanup {
-        request: CleanupRequest {
-            ask: CleanupAsk::Marked(Vec::new()),
-            on: Some(dir.to_owned()),
-            copies: Copies::Kept,
-        },
-        choices: Choices {
-            rows: vec![files.name()],
-            ..Choices::default()
-        },
+        request: CleanupRequest { ask: CleanupAsk::Marked(Vec::new()), on: Some(dir.to_owned()), copies: Copies::Kept },
+        choices: Choices { rows: vec![files.name()], ..Choices::default() },
         beside_broker: true,
     }
 }
@@ -79,18 +63,9 @@ pub(crate) fn way_arguments(context: &Context, dir: &Path, way: &LiveWay) -> Vec
 }
 
 /// Returns the ways for a cleanup that asks for an amount on a served volume, within the loss that its flags allow.
-pub(crate) fn ways_for(
-    context: &Context,
-    inspection: &Inspection,
-    request: &Request,
-) -> Option<LiveWays> {
+pub(crate) fn ways_for(context: &Context, inspection: &Inspection, request: &Request) -> Option<LiveWays> {
     let Request::Cleanup {
-        request:
-            asked @ CleanupRequest {
-                ask: CleanupAsk::Free(target @ 1..),
-                on,
-                ..
-            },
+        request: asked @ CleanupRequest { ask: CleanupAsk::Free(target @ 1..), on, .. },
         choices,
         beside_broker,
     } = request
@@ -103,11 +78,7 @@ pub(crate) fn ways_for(
     let dir = on.as_ref().filter(|dir| is_served(inspection, dir))?;
     let mut ways = read_ways(context, inspection, dir, Some(*target), choices).ok()?;
     let by_hand = super::alternatives::without_data_loss(context, inspection, dir);
-    ways.warnings.extend(
-        by_hand
-            .iter()
-            .map(|it| format!("{}: {}", capitalized(&it.text), it.next)),
-    );
+    ways.warnings.extend(by_hand.iter().map(|it| format!("{}: {}", capitalized(&it.text), it.next)));
     Some(ways)
 }
 
@@ -131,36 +102,23 @@ fn read_ways(
     let on = dirs_of_volume(inspection, Some(dir))?;
     let volumes = pressures(context, inspection);
     let pressure = volumes.iter().find(|it| on.iter().any(|dir| it.holds(dir)));
-    let pressure = pressure.ok_or_else(|| {
-        OpError::failed(format!("cannot read the free space of {}", dir.display()))
-    })?;
-    let mut read = ask_and_read(
-        context,
-        inspection,
-        None,
-        Extent::Cleanup(&[], WhatIf::default()),
-    )?;
+    let pressure =
+        pressure.ok_or_else(|| OpError::failed(format!("cannot read the free space of {}", dir.display())))?;
+    let mut read = ask_and_read(context, inspection, None, Extent::Cleanup(&[], WhatIf::default()))?;
     let image = inspection.cluster_topics(context)?.image;
     let holders = |topic: &str, only: Option<&TopicPartition>| {
         let Some(image) = image.as_deref() else {
             return Vec::new();
         };
-        let count = image
-            .topic(topic)
-            .map_or(0, |it| it.partitions.numbered().len());
-        let all = (0..)
-            .take(count)
-            .map(|number| TopicPartition::new(topic, number));
-        let known = all
-            .filter(|it| only.is_none_or(|only| only == it))
-            .filter_map(|it| image.partition(&it));
+        let count = image.topic(topic).map_or(0, |it| it.partitions.numbered().len());
+        let all = (0..).take(count).map(|number| TopicPartition::new(topic, number));
+        let known = all.filter(|it| only.is_none_or(|only| only == it)).filter_map(|it| image.partition(&it));
         let ids: BTreeSet<i32> = known.flat_map(|it| it.replicas.to_vec()).collect();
         ids.into_iter().collect()
     };
     let closed = cordoned(inspection, image.as_deref());
     let is_open = |dir: &&PathBuf| {
-        !inspection.presence.is_offline(dir)
-            && closed.iter().all(|it| it != "*" && Path::new(it) != *dir)
+        !inspection.presence.is_offline(dir) && closed.iter().all(|it| it != "*" && Path::new(it) != *dir)
     };
     let held = HeldSpace::of_served(inspection.disk(), &on, &mut read.host.logs);
     let mut warnings: Vec<String> = held.warnings().collect();
@@ -168,20 +126,12 @@ fn read_ways(
         held: &|log, count| held.of_oldest(&log.facts, count),
         pressure,
         volumes: &volumes,
-        open_dirs: inspection
-            .log_dirs
-            .iter()
-            .filter(is_open)
-            .cloned()
-            .collect(),
+        open_dirs: inspection.log_dirs.iter().filter(is_open).cloned().collect(),
         host: &read.host,
         broker: inspection.node_id(),
         holders: &holders,
         files: outside_ways(context, inspection, dir, &mut warnings),
-        deleted_dirs: on
-            .iter()
-            .flat_map(|it| deleted_dirs(inspection, it))
-            .collect(),
+        deleted_dirs: on.iter().flat_map(|it| deleted_dirs(inspection, it)).collect(),
     };
     let mut ways = volume.ways(dir, target, choices);
     ways.warnings = warnings;
@@ -192,13 +142,9 @@ fn read_ways(
 fn deleted_dirs(inspection: &Inspection, log_dir: &Path) -> Vec<(u64, Timestamp)> {
     let list = |dir: &Path| inspection.disk().list(dir).unwrap_or_default();
     let dirs = list(log_dir).into_iter();
-    let dirs =
-        dirs.filter(|it| UsageKind::of_dir(&DirName::parse(&it.name)) == UsageKind::DeleteDirs);
+    let dirs = dirs.filter(|it| UsageKind::of_dir(&DirName::parse(&it.name)) == UsageKind::DeleteDirs);
     dirs.map(|dir| {
-        let bytes = list(&log_dir.join(&dir.name))
-            .iter()
-            .map(|it| it.stat.allocated)
-            .sum();
+        let bytes = list(&log_dir.join(&dir.name)).iter().map(|it| it.stat.allocated).sum();
         (bytes, Timestamp(dir.stat.changed_ns / 1_000_000))
     })
     .collect()
@@ -211,9 +157,5 @@ pub(super) fn outside_ways(
     dir: &Path,
     warnings: &mut Vec<String>,
 ) -> Vec<Way> {
-    [
-        files(context, inspection, dir, warnings),
-        backups(context, dir),
-    ]
-    .concat()
+    [files(context, inspection, dir, warnings), backups(context, dir)].concat()
 }

@@ -29,43 +29,23 @@ pub(super) struct SegmentQuery<'a> {
 
 impl SegmentQuery<'_> {
     /// Reads the partitions with the best settings that can be found, and selects their deletable segments.
-    pub(super) fn answer(
-        &self,
-        context: &Context,
-        own: &Inspection,
-    ) -> Result<(HostLogs, Deletable), OpError> {
+    pub(super) fn answer(&self, context: &Context, own: &Inspection) -> Result<(HostLogs, Deletable), OpError> {
         let substitute = own.with_substitute_settings(context);
         let inspection = substitute.as_ref().unwrap_or(own);
         let (shortened, limits) = match self.ask {
             CleanupAsk::Shorten(it) => (it.names.as_slice(), it.limits),
             _ => (&[][..], WhatIf::default()),
         };
-        let mut read = ask_and_read(
-            context,
-            inspection,
-            None,
-            Extent::Cleanup(shortened, limits),
-        )?;
-        let is_here = |topic: &str| {
-            read.host
-                .logs
-                .iter()
-                .any(|it| it.facts.topic_partition.topic == topic)
-        };
+        let mut read = ask_and_read(context, inspection, None, Extent::Cleanup(shortened, limits))?;
+        let is_here = |topic: &str| read.host.logs.iter().any(|it| it.facts.topic_partition.topic == topic);
         if let Some(topic) = self.topic.filter(|it| !is_here(it)) {
-            return Err(
-                OpError::usage(format!("this broker has no partition of topic {topic}"))
-                    .hint("krescue segments lists its topics."),
-            );
+            return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
+                .hint("krescue segments lists its topics."));
         }
         let mut unnamed = self.unknown_topics(context, inspection, &read.host.logs);
         let shortened = shortened.iter().filter(|_| !limits.is_empty());
-        let requested = shortened
-            .map(|it| it.trim_end_matches(':'))
-            .chain(self.topic);
-        let named: BTreeSet<&str> = requested
-            .filter(|it| unnamed.remove(*it).is_some())
-            .collect();
+        let requested = shortened.map(|it| it.trim_end_matches(':')).chain(self.topic);
+        let named: BTreeSet<&str> = requested.filter(|it| unnamed.remove(*it).is_some()).collect();
         let mut notes = BTreeSet::new();
         for RetainedLog { facts, limits, .. } in &mut read.host.logs {
             let topic = facts.topic_partition.topic.as_str();
@@ -76,11 +56,8 @@ impl SegmentQuery<'_> {
                 ));
             }
         }
-        let mut deletable =
-            deletable_logs(context, inspection, self.ask, self.on, &read, self.may_read)?;
-        let image = substitute
-            .as_ref()
-            .and_then(|it| it.topics.image.as_deref());
+        let mut deletable = deletable_logs(context, inspection, self.ask, self.on, &read, self.may_read)?;
+        let image = substitute.as_ref().and_then(|it| it.topics.image.as_deref());
         let image = image.filter(|_| !matches!(self.ask, CleanupAsk::PastRetention(_)));
         for log in &mut deletable.logs {
             let topic = log.topic_partition.topic.as_str();
@@ -90,13 +67,12 @@ impl SegmentQuery<'_> {
             }
         }
         notes.extend(substitute.iter().map(|it| {
-            format!(
-                "This host's metadata log is incomplete, so the topic settings are from {}.",
-                it.topics.source
-            )
+            format!("This host's metadata log is incomplete, so the topic settings are from {}.", it.topics.source)
         }));
         if !unnamed.is_empty() && named.is_empty() && matches!(self.ask, CleanupAsk::Free(_)) {
-            notes.insert("To delete records of a topic that no metadata describes, name it with --from-topic TOPIC.".to_owned());
+            notes.insert(
+                "To delete records of a topic that no metadata describes, name it with --from-topic TOPIC.".to_owned(),
+            );
         }
         deletable.notes.extend(notes);
         deletable.unnamed = unnamed;
@@ -117,23 +93,15 @@ impl SegmentQuery<'_> {
             let has_no_policy = limits.evidence.policy == PolicyEvidence::Unknown;
             // A name overrules neither a sign of compaction nor a mistake in the settings.
             let has_settings = || {
-                topics.named.contains_key(topic)
-                    || topics
-                        .image
-                        .as_ref()
-                        .is_some_and(|it| it.topic(topic).is_some())
+                topics.named.contains_key(topic) || topics.image.as_ref().is_some_and(|it| it.topic(topic).is_some())
             };
-            if has_no_policy
-                && (facts.cleaner_offset.is_some() || topics.damage.is_none() || has_settings())
-            {
+            if has_no_policy && (facts.cleaner_offset.is_some() || topics.damage.is_none() || has_settings()) {
                 protected.insert(topic);
             } else if self.on.contains(&facts.log_dir)
                 && (has_no_policy || replicas(&facts.topic_partition).is_none())
-                && let Some(log) =
-                    freeable(facts, limits, &plan_retention(facts, limits, context.now))
+                && let Some(log) = freeable(facts, limits, &plan_retention(facts, limits, context.now))
             {
-                *found.entry(topic.clone()).or_default() +=
-                    log.segments.iter().map(|it| it.freed).sum::<u64>();
+                *found.entry(topic.clone()).or_default() += log.segments.iter().map(|it| it.freed).sum::<u64>();
             }
         }
         found.retain(|topic, _| !protected.contains(topic));

@@ -6,8 +6,8 @@ use std::sync::atomic::AtomicU64;
 use crate::disk::Storage as _;
 use crate::engine::{FactsRequest, read_copied_facts};
 use crate::mirror::{
-    ClusterFacts, CopiedTo, HiddenMirror, Thinning, copied_to, hidden_mirrors, may_be_mirrored,
-    shows_a_mirror, unread_syncs,
+    ClusterFacts, CopiedTo, HiddenMirror, Thinning, copied_to, hidden_mirrors, may_be_mirrored, shows_a_mirror,
+    unread_syncs,
 };
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
@@ -48,18 +48,10 @@ pub(super) fn with_mirrors(
         thinning: Thinning::default(),
         counter: &counter,
     };
-    match read_copied_facts(
-        inspection.disk(),
-        request,
-        inspection.topics.image.as_deref(),
-    ) {
+    match read_copied_facts(inspection.disk(), request, inspection.topics.image.as_deref()) {
         Ok(facts) => {
-            let (logs, mut warnings) = assign_mirrors(
-                logs,
-                &copied_to(&facts),
-                &hidden_mirrors(&facts),
-                &unread(&facts),
-            );
+            let (logs, mut warnings) =
+                assign_mirrors(logs, &copied_to(&facts), &hidden_mirrors(&facts), &unread(&facts));
             let findings = facts.findings.iter();
             let findings = findings.filter(|it| it.place.contains("mm2-offset-syncs"));
             warnings.extend(findings.map(|it| format!("{}: {}", it.place, it.text)));
@@ -121,9 +113,7 @@ fn unread(facts: &ClusterFacts) -> Vec<String> {
 /// Returns a partition dir that indicates a mirror, preferably one with offset syncs.
 fn first_mirror_dir(inspection: &Inspection) -> Option<String> {
     let dirs = inspection.log_dirs.iter();
-    let listed = dirs
-        .filter_map(|dir| inspection.disk().list(dir).ok())
-        .flatten();
+    let listed = dirs.filter_map(|dir| inspection.disk().list(dir).ok()).flatten();
     let here = listed.map(|entry| entry.name).filter(|name| {
         let topic = name.rsplit_once('-').map(|(topic, _)| topic);
         topic.is_some_and(shows_a_mirror)

@@ -41,10 +41,7 @@ impl CleanupInspection {
         };
         let mut notes = self.warnings.clone();
         if !made.leftovers.is_empty() {
-            notes.extend(
-                deleted_topics(context, inspection, inspection.topics.image.as_deref())
-                    .map(|it| it.text()),
-            );
+            notes.extend(deleted_topics(context, inspection, inspection.topics.image.as_deref()).map(|it| it.text()));
         }
         notes.extend(made.groups.gaps());
         let (inflow, gain) = (&self.others.inflow, self.selection.gain);
@@ -72,12 +69,7 @@ impl CleanupInspection {
     }
 
     /// Adds the ways to free the requested amount that are not in the list. This can be slow: it inspects all processes.
-    pub(crate) fn add_alternatives(
-        &self,
-        context: &Context,
-        inspection: &Inspection,
-        offer: &mut FreeOffer,
-    ) {
+    pub(crate) fn add_alternatives(&self, context: &Context, inspection: &Inspection, offer: &mut FreeOffer) {
         if let CleanupGoal::Free(1..) = self.spec.wish {
             offer.costless = without_data_loss(context, inspection, &offer.dir);
         }
@@ -89,34 +81,20 @@ impl CleanupInspection {
             let evidence = (self.spec.replicas)(partition)?;
             Some(evidence.others_text().map_or(Class::C, |_| Class::B))
         };
-        let mut ways = if target > 0 {
-            self.shorter_retention(target)
-        } else {
-            Vec::new()
-        };
-        ways.extend(move_alternatives(
-            &made.partitions,
-            &self.others.rooms,
-            target,
-            class,
-        ));
+        let mut ways = if target > 0 { self.shorter_retention(target) } else { Vec::new() };
+        ways.extend(move_alternatives(&made.partitions, &self.others.rooms, target, class));
         ways
     }
 
     /// Returns the need of each volume, with the bytes that it still lacks once `made` is applied.
-    pub(crate) fn missing_after<'a>(
-        &'a self,
-        made: &'a CleanupDraft,
-    ) -> impl Iterator<Item = (&'a SpaceNeed, u64)> {
+    pub(crate) fn missing_after<'a>(&'a self, made: &'a CleanupDraft) -> impl Iterator<Item = (&'a SpaceNeed, u64)> {
         self.needs.iter().map(|need| {
             let dirs = made.made.plan.log_dirs.iter();
             let dirs = dirs.filter(|it| need.dirs.contains(&it.path));
-            let freed = dirs
-                .flat_map(|it| &it.partitions)
-                .map(|log| match &log.verdict {
-                    Verdict::Delete(deletion) => deletion.freed,
-                    _ => 0,
-                });
+            let freed = dirs.flat_map(|it| &it.partitions).map(|log| match &log.verdict {
+                Verdict::Delete(deletion) => deletion.freed,
+                _ => 0,
+            });
             // Only a request for one volume can select a move or a replica.
             let gain = match self.needs.len() {
                 1 => self.selection.gain,
@@ -128,12 +106,7 @@ impl CleanupInspection {
 
     /// Returns everything that can be deleted, so that the dashboard can select another amount without reading again.
     #[cfg(feature = "tui")]
-    pub(crate) fn candidates(
-        &self,
-        inspection: &Inspection,
-        made: &CleanupDraft,
-        dir: &Path,
-    ) -> CleanupCandidates {
+    pub(crate) fn candidates(&self, inspection: &Inspection, made: &CleanupDraft, dir: &Path) -> CleanupCandidates {
         let holders = inspection.holders();
         let elsewhere = made.logs.iter().map(|log| {
             let text = cleanup_copies_text(holders(&log.topic_partition).is_sole_replica());
@@ -193,16 +166,11 @@ fn kept(made: &CleanupDraft, goal: CleanupGoal) -> Vec<KeptLeftover> {
         let why = match (&leftover.proof, leftover.kind) {
             (StaleProof::Missing(why), _) => why.clone(),
             (StaleProof::Proved, UsageKind::StrayDirs) if goal != CleanupGoal::Strays => {
-                "Confirmed stray partitions need a separate plan: krescue cleanup --strays"
-                    .to_owned()
+                "Confirmed stray partitions need a separate plan: krescue cleanup --strays".to_owned()
             }
             _ => return None,
         };
-        Some(KeptLeftover {
-            dir_name: leftover.dir_name.clone(),
-            allocated: leftover.allocated,
-            why,
-        })
+        Some(KeptLeftover { dir_name: leftover.dir_name.clone(), allocated: leftover.allocated, why })
     });
     kept.collect()
 }

@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::inspection::device_of;
-use crate::disk::{
-    HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, other_files, users_in,
-};
+use crate::disk::{HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, other_files, users_in};
 use crate::engine::{JobOutcome, list_backups};
 use crate::format::other_file::OtherFileKind;
 use crate::ops::Context;
@@ -20,9 +18,7 @@ use crate::terms::Order;
 const MAX_ROWS: usize = 20;
 const MAX_WARNINGS: usize = 2;
 /// On a volume that is mounted here, a file of an unknown kind probably belongs to another program.
-const SHARED_MOUNTS: [&str; 9] = [
-    "/", "/dev/shm", "/home", "/opt", "/srv", "/tmp", "/usr", "/var", "/var/lib",
-];
+const SHARED_MOUNTS: [&str; 9] = ["/", "/dev/shm", "/home", "/opt", "/srv", "/tmp", "/usr", "/var", "/var/lib"];
 /// Kafka's own files are among those with these endings.
 const KAFKA_ENDINGS: [&str; 5] = [".log", "index", ".snapshot", "checkpoint", ".jar"];
 
@@ -31,10 +27,8 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
     let state_dir = context.settings.state_dir.as_ref();
     let all = state_dir.and_then(|it| list_backups(&it.value, context.now).ok());
     let here = all.into_iter().flatten().filter(|it| {
-        matches!(
-            it.ended,
-            Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. })
-        ) && device_of(&it.dir) == device_of(dir)
+        matches!(it.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
+            && device_of(&it.dir) == device_of(dir)
     });
     let ways = here.map(|it| {
         let freed = it.freed_bytes();
@@ -49,32 +43,18 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
 /// Returns the files on the volume of `dir` that are not Kafka's and that no process has open, largest first.
 ///
 /// `warnings` gets a sentence for the largest files whose deletion would free nothing.
-pub(super) fn files(
-    context: &Context,
-    inspection: &Inspection,
-    dir: &Path,
-    warnings: &mut Vec<String>,
-) -> Vec<Way> {
+pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path, warnings: &mut Vec<String>) -> Vec<Way> {
     let Ok(Volume { mount_point, .. }) = Volume::of(dir) else {
         return Vec::new();
     };
     let real = |path: &PathBuf| path.canonicalize().ok();
     let log_dirs: Vec<_> = inspection.guarded.iter().filter_map(real).collect();
-    let state_dir = context
-        .settings
-        .state_dir
-        .as_ref()
-        .map(|it| it.value.clone());
+    let state_dir = context.settings.state_dir.as_ref().map(|it| it.value.clone());
     let quarantine = context.quarantine(&inspection.log_dirs).ok().flatten();
-    let own: Vec<_> = state_dir
-        .iter()
-        .chain(&quarantine)
-        .filter_map(real)
-        .collect();
+    let own: Vec<_> = state_dir.iter().chain(&quarantine).filter_map(real).collect();
     let is_shared = SHARED_MOUNTS.iter().any(|it| mount_point == Path::new(it));
-    let (logs, mut single): (Vec<_>, Vec<_>) = other_files(&mount_point, &log_dirs, &own)
-        .into_iter()
-        .partition(|it| it.kind == OtherFileKind::OldLogs);
+    let (logs, mut single): (Vec<_>, Vec<_>) =
+        other_files(&mount_point, &log_dirs, &own).into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
     single.retain(|it| {
         let may_be_needed = is_shared || KAFKA_ENDINGS.iter().any(|end| it.name.ends_with(end));
         it.kind != OtherFileKind::Unknown || !may_be_needed
@@ -86,9 +66,7 @@ pub(super) fn files(
     // The garbage collector's current log can have the name of a rotated one.
     single.extend(logs);
     warnings.extend(discount_held(&mount_point, &mut single));
-    let (logs, mut single): (Vec<_>, Vec<_>) = single
-        .into_iter()
-        .partition(|it| it.kind == OtherFileKind::OldLogs);
+    let (logs, mut single): (Vec<_>, Vec<_>) = single.into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
     drop_open_files(&mut single);
     let mut by_dir: BTreeMap<PathBuf, Vec<OtherFile>> = BTreeMap::new();
     for log in logs {
@@ -96,9 +74,7 @@ pub(super) fn files(
     }
     let groups = single.into_iter().map(|it| vec![it]);
     let ways = groups.chain(by_dir.into_values()).filter_map(way_of);
-    let mut ways: Vec<Way> = ways
-        .filter(|it| it.freed >= MIN_RECLAIMABLE_BYTES)
-        .collect();
+    let mut ways: Vec<Way> = ways.filter(|it| it.freed >= MIN_RECLAIMABLE_BYTES).collect();
     ways.order_by_key(|it| Reverse(it.freed));
     ways.truncate(MAX_ROWS);
     ways
@@ -124,17 +100,11 @@ fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
                 SpaceHolder::HardLink | SpaceHolder::SymbolicLink => {
                     format!("all its {} hard links are deleted", it.links)
                 }
-                SpaceHolder::SharedExtents => {
-                    "its snapshot or reflink copy is deleted too".to_owned()
-                }
+                SpaceHolder::SharedExtents => "its snapshot or reflink copy is deleted too".to_owned(),
                 SpaceHolder::Process(pid) => format!("process {pid} closes it"),
             };
             let path = it.dir.join(&it.name);
-            warnings.push(format!(
-                "Deleting {} frees its {} only once {cause}.",
-                path.display(),
-                bytes(size)
-            ));
+            warnings.push(format!("Deleting {} frees its {} only once {cause}.", path.display(), bytes(size)));
         }
         held.is_none() || it.allocated > 0
     });
@@ -163,11 +133,6 @@ fn way_of(files: Vec<OtherFile>) -> Option<Way> {
     let modified = files.iter().map(|it| it.modified).max()?;
     let mut names: Vec<String> = files.into_iter().map(|it| it.name).collect();
     names.sort();
-    let action = WayAction::Files {
-        dir,
-        names,
-        kind,
-        modified,
-    };
+    let action = WayAction::Files { dir, names, kind, modified };
     Some(Way::new(action, freed))
 }

@@ -49,9 +49,7 @@ impl From<CleanupError> for OpError {
             )
             .hint("To apply the moves first, add --lossless and select no file.")
             .hint("To do both without a backup, add --quarantine none. That cannot be undone."),
-            CleanupError::NotMovable(name, cause) => {
-                Self::refused(format!("cannot move {name}: {cause}"))
-            }
+            CleanupError::NotMovable(name, cause) => Self::refused(format!("cannot move {name}: {cause}")),
             CleanupError::QuarantineOnSameVolume(dir) => Self::refused(format!(
                 "this cleanup frees nothing, because its backup would go to {} on the same volume",
                 dir.display()
@@ -79,19 +77,13 @@ impl CleanupInspection {
     ///
     /// A backup on the volume to be freed is refused, with one exception. What loses nothing is deleted without a backup if
     /// the operator did not choose the quarantine. A plan with a move never has a backup.
-    pub(crate) fn plan(
-        &mut self,
-        context: &Context,
-        inspection: &Inspection,
-    ) -> Result<CleanupDraft, CleanupError> {
+    pub(crate) fn plan(&mut self, context: &Context, inspection: &Inspection) -> Result<CleanupDraft, CleanupError> {
         let mut made = self.preview()?;
         let keeps_data = made.made.plan.deletes_kept_data();
         let moves = plan_moves(context, inspection, self.selection.marked())?;
         match (self.quarantine_on_same_volume(), &moves) {
             (None, None) => return Ok(made),
-            (Some(dir), None)
-                if context.settings.quarantine.is_some() || self.needs_backup(&made) =>
-            {
+            (Some(dir), None) if context.settings.quarantine.is_some() || self.needs_backup(&made) => {
                 return Err(CleanupError::QuarantineOnSameVolume(dir.to_owned()));
             }
             (_, Some(_)) if keeps_data && self.spec.quarantine.is_some() => {
@@ -160,9 +152,7 @@ pub(crate) fn check_real_clock(context: &Context) -> Result<(), OpError> {
 
 /// Checks whether a plan deletes records by the time given with `--now`. Such a plan is a preview and must not be stored.
 pub(crate) fn depends_on_given_time(context: &Context, made: &CleanupDraft) -> bool {
-    context.now_given
-        && context.whose == DataOrigin::Broker
-        && made.made.plan.class() > Some(Class::A)
+    context.now_given && context.whose == DataOrigin::Broker && made.made.plan.class() > Some(Class::A)
 }
 
 /// Returns for each log dir the bytes that `cleanup --leftovers` would free. A dir that cannot be checked is left out.
@@ -181,25 +171,17 @@ pub(crate) fn reclaimable(
         if facts.usage.by_kind().sum(is_stale).files == 0 {
             return Some(0);
         }
-        let request = CleanupRequest {
-            ask: CleanupAsk::Leftovers,
-            on: None,
-            copies: Copies::Kept,
-        };
+        let request = CleanupRequest { ask: CleanupAsk::Leftovers, on: None, copies: Copies::Kept };
         let mut spec = cleanup_spec(context, inspection, &request, false).ok()?;
         spec.on = vec![facts.dir.clone()];
         spec.log_dirs = vec![facts.dir.clone()];
         let made = make_cleanup(inspection.disk(), &spec).ok()?;
         let elsewhere = facts.usage.logs.iter().filter(|log| log.elsewhere);
         let elsewhere: BTreeSet<&String> = elsewhere.map(|log| &log.name).collect();
-        let chosen = made
-            .chosen
-            .choices
-            .iter()
-            .filter_map(|choice| match choice {
-                CleanupChoice::Leftover(index) => made.leftovers.get(*index),
-                CleanupChoice::Segments { .. } => None,
-            });
+        let chosen = made.chosen.choices.iter().filter_map(|choice| match choice {
+            CleanupChoice::Leftover(index) => made.leftovers.get(*index),
+            CleanupChoice::Segments { .. } => None,
+        });
         let here = chosen.filter(|it| !elsewhere.contains(&it.dir_name));
         Some(here.map(|it| it.allocated).sum())
     };

@@ -25,21 +25,13 @@ const ALMOST_FULL: u64 = 99;
 const RECENT_MS: i64 = 86_400_000;
 
 /// Returns what will be written to the volume of `dir` after a start.
-pub(crate) fn inflow_on(
-    context: &Context,
-    inspection: &Inspection,
-    needs: &[SpaceNeed],
-    dir: &Path,
-) -> Inflow {
-    pressure_on(context, inspection, dir).map_or_else(Inflow::default, |it| {
-        after_start(&it, needs).among(&pressures(context, inspection))
-    })
+pub(crate) fn inflow_on(context: &Context, inspection: &Inspection, needs: &[SpaceNeed], dir: &Path) -> Inflow {
+    pressure_on(context, inspection, dir)
+        .map_or_else(Inflow::default, |it| after_start(&it, needs).among(&pressures(context, inspection)))
 }
 
 fn after_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Inflow {
-    let need = needs
-        .iter()
-        .find(|it| it.dirs.iter().any(|dir| pressure.holds(dir)));
+    let need = needs.iter().find(|it| it.dirs.iter().any(|dir| pressure.holds(dir)));
     Inflow {
         startup: need.map_or(0, SpaceNeed::needed),
         free: need.map_or(pressure.space.free, |it| it.free),
@@ -48,16 +40,11 @@ fn after_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Inflow {
 }
 
 /// Returns a warning for each such volume of a stopped broker.
-pub(crate) fn refill_problems(
-    inspection: &Inspection,
-    facts: &StartupFacts,
-    volumes: &[Pressure],
-) -> Vec<Problem> {
+pub(crate) fn refill_problems(inspection: &Inspection, facts: &StartupFacts, volumes: &[Pressure]) -> Vec<Problem> {
     let is_almost_full = |it: &Pressure| it.space.used_percent() >= ALMOST_FULL;
     // Retention keeps up with the writes to the other volumes.
-    let filling = volumes.iter().filter(|it| {
-        inspection.presence.is_down() && (it.fastest().is_some() || is_almost_full(it))
-    });
+    let filling =
+        volumes.iter().filter(|it| inspection.presence.is_down() && (it.fastest().is_some() || is_almost_full(it)));
     let problem = |pressure: &Pressure| {
         let needs = space_needs(inspection, facts);
         // A volume that is too full for the start has a problem of its own.
@@ -66,15 +53,13 @@ pub(crate) fn refill_problems(
             return None;
         }
         let inflow = after_start(pressure, &needs);
-        let limit =
-            "Once the broker runs and they write again, krescue status proposes a lasting fix.";
+        let limit = "Once the broker runs and they write again, krescue status proposes a lasting fix.";
         let (who, lasts) = (producers(&inflow), lasts_sentence(&inflow, 0));
         let (text, next) = match lasts {
             Some(text) if inflow.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
-            Some(text) if inflow.growing_topic().is_some() && inflow.fills_within_goal() => (
-                text,
-                format!("Nothing keeps {who} from filling it. {limit}"),
-            ),
+            Some(text) if inflow.growing_topic().is_some() && inflow.fills_within_goal() => {
+                (text, format!("Nothing keeps {who} from filling it. {limit}"))
+            }
             _ if is_almost_full(pressure) => (
                 format!("Only {} is free.", bytes(pressure.space.free)),
                 "Enlarge the volume, or free space with krescue cleanup.".to_owned(),
@@ -85,10 +70,7 @@ pub(crate) fn refill_problems(
             .dir(pressure.dirs.first()?)
             .severity(Severity::Warning)
             .next(next);
-        Some(Problem {
-            rule: REFILLS,
-            ..problem
-        })
+        Some(Problem { rule: REFILLS, ..problem })
     };
     filling.filter_map(problem).collect()
 }
@@ -102,26 +84,18 @@ pub(crate) fn was_cleaned_up(context: &Context, inspection: &Inspection, topic: 
     let is_cleanup = |hash: &str| {
         PlanStore::new(state_dir).find(hash).is_ok_and(|it| {
             let mut dirs = it.plan.log_dirs.iter();
-            it.plan.act == PlanKind::CleanUp
-                && dirs.any(|dir| inspection.log_dirs.contains(&dir.path))
+            it.plan.act == PlanKind::CleanUp && dirs.any(|dir| inspection.log_dirs.contains(&dir.path))
         })
     };
-    let is_of_topic = |name: &str| {
-        DirName::parse(name)
-            .partition()
-            .is_some_and(|it| it.topic == topic)
-    };
+    let is_of_topic = |name: &str| DirName::parse(name).partition().is_some_and(|it| it.topic == topic);
     let cluster = inspection.identity.cluster_id.as_deref();
     let records = read_standing_records(state_dir, cluster).unwrap_or_default();
     let mut recent = records.iter().filter(|it| it.entry.at >= since);
     recent.any(|record| {
         let mut lost = record.loss_account.iter().flat_map(|it| &it.entries);
-        let taken = lost.find(|it| {
-            it.cause == Cause::Plan && it.state == RecordState::Valid && is_of_topic(&it.partition)
-        });
+        let taken =
+            lost.find(|it| it.cause == Cause::Plan && it.state == RecordState::Valid && is_of_topic(&it.partition));
         // On a running cluster, a cleanup is a lower retention or a deletion of records.
-        taken.is_some_and(|it| {
-            it.on_all_replicas || record.entry.plan.as_deref().is_some_and(is_cleanup)
-        })
+        taken.is_some_and(|it| it.on_all_replicas || record.entry.plan.as_deref().is_some_and(is_cleanup))
     })
 }

@@ -8,9 +8,7 @@ use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::plan::cleanup::LeaderCopy;
-use crate::plan::preflight::{
-    BLOCKS, LogDirFacts, Problem, SpaceNeed, StartupEffect, StartupFacts,
-};
+use crate::plan::preflight::{BLOCKS, LogDirFacts, Problem, SpaceNeed, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, plural};
 use crate::terms::{TopicPartition, shell};
 
@@ -51,9 +49,7 @@ pub(super) fn followers(inspection: &Inspection, facts: &StartupFacts) -> Follow
             catch_up: leader.catch_up(&segments, log.recovery_point),
             bytes: segments.iter().map(|it| it.bytes).sum(),
         };
-        theirs
-            .is_none_or(|id| Some(*id) == ours)
-            .then(|| (partition.clone(), follower))
+        theirs.is_none_or(|id| Some(*id) == ours).then(|| (partition.clone(), follower))
     });
     followers.collect()
 }
@@ -77,11 +73,7 @@ pub(crate) fn space_needs(inspection: &Inspection, facts: &StartupFacts) -> Vec<
 }
 
 /// Makes the problems about free blocks include what the followers will fetch.
-pub(crate) fn add_catch_up(
-    inspection: &Inspection,
-    facts: &StartupFacts,
-    problems: &mut Vec<Problem>,
-) {
+pub(crate) fn add_catch_up(inspection: &Inspection, facts: &StartupFacts, problems: &mut Vec<Problem>) {
     if !inspection.has_cluster_answer() {
         return;
     }
@@ -100,21 +92,13 @@ pub(crate) fn add_catch_up(
 }
 
 /// Returns a warning if a volume lacks space and its need leaves out what some followers will fetch.
-pub(super) fn unknown_catch_up(
-    inspection: &Inspection,
-    facts: &StartupFacts,
-    needs: &[SpaceNeed],
-) -> Option<String> {
+pub(super) fn unknown_catch_up(inspection: &Inspection, facts: &StartupFacts, needs: &[SpaceNeed]) -> Option<String> {
     let is_short = |dir: &&LogDirFacts| {
         let mut short = needs.iter().filter(|it| it.missing() > 0);
         short.any(|it| it.dirs.contains(&dir.path))
     };
     let (holders, known) = (inspection.holders(), followers(inspection, facts));
-    let logs = facts
-        .dirs
-        .iter()
-        .filter(is_short)
-        .flat_map(LogDirFacts::logs);
+    let logs = facts.dirs.iter().filter(is_short).flat_map(LogDirFacts::logs);
     let unknown = logs.filter(|log| match &log.parsed {
         DirName::Normal(it) => !known.contains_key(it) && !holders(it).is_sole_replica(),
         _ => false,
@@ -132,18 +116,9 @@ pub(crate) fn headroom(dir: &Path) -> u64 {
 }
 
 /// Returns a warning if a volume is `missing` bytes short. Its command has the global `options`, each after a space.
-pub(crate) fn still_missing(
-    lead: &str,
-    (need, missing): (&SpaceNeed, u64),
-    options: &str,
-) -> Option<Finding> {
+pub(crate) fn still_missing(lead: &str, (need, missing): (&SpaceNeed, u64), options: &str) -> Option<Finding> {
     let dir = need.dirs.first().filter(|_| missing > 0)?;
-    let text = format!(
-        "{lead} the volume of {} is still {} short. {}.",
-        dir.display(),
-        bytes(missing),
-        need.text()
-    );
+    let text = format!("{lead} the volume of {} is still {} short. {}.", dir.display(), bytes(missing), need.text());
     let next = format!(
         "Enlarge the volume, or free more: krescue{options} cleanup --free {missing} --on {} --also backups,moves,replicas",
         shell::quote(dir)
@@ -163,10 +138,7 @@ pub(crate) fn offline_problems(inspection: &Inspection, facts: &StartupFacts) ->
             .dir(&dir.path)
             .severity(Severity::Warning)
             .next("Remove the cause, then restart the broker.");
-        Some(Problem {
-            rule: OFFLINE_RULE,
-            ..problem
-        })
+        Some(Problem { rule: OFFLINE_RULE, ..problem })
     };
     let is_offline = |dir: &&LogDirFacts| inspection.offline_dirs().any(|it| *it == dir.path);
     let dirs = facts.dirs.iter().filter(is_offline);

@@ -34,53 +34,30 @@ pub(crate) struct StaleDirCheck {
 impl StaleDirCheck {
     pub(crate) fn of(inspection: &Inspection) -> Self {
         let image = inspection.topics.image.clone();
-        let configured = inspection
-            .candidate
-            .broker
-            .node_id
-            .as_ref()
-            .map(|id| id.value);
-        let knows = |partition: &TopicPartition| {
-            image
-                .as_ref()
-                .is_some_and(|image| image.partition(partition).is_some())
-        };
+        let configured = inspection.candidate.broker.node_id.as_ref().map(|id| id.value);
+        let knows =
+            |partition: &TopicPartition| image.as_ref().is_some_and(|image| image.partition(partition).is_some());
         let listings = inspection.log_dirs.iter();
-        let knows_any = listings
-            .filter_map(|dir| LogDirListing::read(inspection.disk(), dir).ok())
-            .any(|listing| {
-                listing.sub_dirs().any(|sub_dir| match &sub_dir.parsed {
-                    DirName::Normal(partition) => knows(partition),
-                    _ => false,
-                })
-            });
+        let knows_any = listings.filter_map(|dir| LogDirListing::read(inspection.disk(), dir).ok()).any(|listing| {
+            listing.sub_dirs().any(|sub_dir| match &sub_dir.parsed {
+                DirName::Normal(partition) => knows(partition),
+                _ => false,
+            })
+        });
         Self {
             broker: configured.or(inspection.identity.node_id),
-            ids: inspection
-                .log_dirs
-                .iter()
-                .filter_map(|dir| Some((dir.clone(), directory_id(dir)?)))
-                .collect(),
+            ids: inspection.log_dirs.iter().filter_map(|dir| Some((dir.clone(), directory_id(dir)?))).collect(),
             log_dirs: inspection.log_dirs.clone(),
             knows_any,
             is_zookeeper: inspection.topics.is_zookeeper,
-            metadata_log: inspection
-                .topics
-                .inspected
-                .as_ref()
-                .map(|it| it.path.clone()),
+            metadata_log: inspection.topics.inspected.as_ref().map(|it| it.path.clone()),
             deleted_topics: OnceLock::new(),
             image,
         }
     }
 
     /// Checks whether the dir `name` in `log_dir` is obsolete. `topic_id` comes from its `partition.metadata`.
-    pub(crate) fn proof(
-        &self,
-        log_dir: &Path,
-        name: &DirName,
-        topic_id: Option<Uuid>,
-    ) -> StaleProof {
+    pub(crate) fn proof(&self, log_dir: &Path, name: &DirName, topic_id: Option<Uuid>) -> StaleProof {
         let missing = |why: &str| StaleProof::Missing(why.to_owned());
         let (Some(image), Some(broker)) = (&self.image, self.broker) else {
             return missing("this host has no metadata that shows which broker it is assigned to");
@@ -96,9 +73,9 @@ impl StaleDirCheck {
                 let Some(id) = topic_id else {
                     return missing("its partition.metadata has no topic id");
                 };
-                let placed = image.topic_name(id).and_then(|topic| {
-                    image.partition(&TopicPartition::new(topic, partition.partition))
-                });
+                let placed = image
+                    .topic_name(id)
+                    .and_then(|topic| image.partition(&TopicPartition::new(topic, partition.partition)));
                 match placed {
                     Some(of) if of.replicas.contains(&broker) => {
                         missing("the metadata assigns this replica to this broker")
@@ -119,22 +96,12 @@ impl StaleDirCheck {
         let read = || {
             let records = read_valid_records(&RealStorage, self.metadata_log.as_ref()?).ok()?;
             let names = obsolete_strays(&RealStorage, &records, &self.log_dirs, broker);
-            let dirs = self
-                .log_dirs
-                .iter()
-                .flat_map(|dir| names.iter().map(move |it| dir.join(it)));
-            let expired = dirs
-                .filter_map(|it| topic_id(&RealStorage, &it))
-                .filter(|it| records.image.topic_name(*it).is_none());
-            Some(
-                expired
-                    .chain(records.deleted_topics.iter().copied())
-                    .collect::<BTreeSet<_>>(),
-            )
+            let dirs = self.log_dirs.iter().flat_map(|dir| names.iter().map(move |it| dir.join(it)));
+            let expired =
+                dirs.filter_map(|it| topic_id(&RealStorage, &it)).filter(|it| records.image.topic_name(*it).is_none());
+            Some(expired.chain(records.deleted_topics.iter().copied()).collect::<BTreeSet<_>>())
         };
-        self.deleted_topics
-            .get_or_init(|| read().unwrap_or_default())
-            .contains(&id)
+        self.deleted_topics.get_or_init(|| read().unwrap_or_default()).contains(&id)
     }
 
     fn future_proof(
@@ -145,11 +112,8 @@ impl StaleDirCheck {
         partition: &TopicPartition,
     ) -> StaleProof {
         let missing = |why: &str| StaleProof::Missing(why.to_owned());
-        let has_current = self
-            .log_dirs
-            .iter()
-            .filter(|dir| *dir != log_dir)
-            .any(|dir| dir.join(partition.to_string()).is_dir());
+        let has_current =
+            self.log_dirs.iter().filter(|dir| *dir != log_dir).any(|dir| dir.join(partition.to_string()).is_dir());
         if !has_current {
             return missing("no other log dir has a current replica, so it may be the only copy");
         }

@@ -9,8 +9,7 @@ use super::other_files::{backups, files};
 use super::space::Followers;
 use crate::disk::VolumeSpace;
 use crate::engine::{
-    CleanupFiles, CleanupSpec, EngineError, PartitionOnDisk, RelocationSpec, make_relocations,
-    read_follower_logs,
+    CleanupFiles, CleanupSpec, EngineError, PartitionOnDisk, RelocationSpec, make_relocations, read_follower_logs,
 };
 use crate::format::file_name::META_PROPERTIES;
 use crate::ops::Context;
@@ -32,9 +31,7 @@ pub(super) fn add_deleted_by_leader(
     followers: &Followers,
 ) -> BTreeSet<TopicPartition> {
     let known = spec.logs.iter().enumerate();
-    let known: BTreeMap<_, _> = known
-        .map(|(at, it)| ((it.log_dir.clone(), it.dir_name.clone()), at))
-        .collect();
+    let known: BTreeMap<_, _> = known.map(|(at, it)| ((it.log_dir.clone(), it.dir_name.clone()), at)).collect();
     let mut partitions = BTreeSet::new();
     for RetainedLog { facts, limits, .. } in logs {
         let follower = followers.get(&facts.topic_partition);
@@ -67,20 +64,14 @@ pub(super) fn plan_moves<'a>(
             continue;
         };
         specs.push(match specs.first() {
-            Some(first) => RelocationSpec {
-                partition: partition.clone(),
-                to: to.clone(),
-                ..first.clone()
-            },
+            Some(first) => RelocationSpec { partition: partition.clone(), to: to.clone(), ..first.clone() },
             None => relocation_spec(context, inspection, partition, to.clone()),
         });
     }
     let Some((first, others)) = specs.split_first() else {
         return Ok(None);
     };
-    Ok(Some(
-        make_relocations(inspection.disk(), first, others)?.plan,
-    ))
+    Ok(Some(make_relocations(inspection.disk(), first, others)?.plan))
 }
 
 /// The facts from which the ways of one volume are found.
@@ -95,14 +86,8 @@ pub(super) struct WayFinder<'a> {
 }
 
 impl WayFinder<'_> {
-    pub(super) fn find(
-        &self,
-        deleted_by_leader: BTreeSet<TopicPartition>,
-        warnings: &mut Vec<String>,
-    ) -> OtherWays {
-        let inflow = |dir: &std::path::PathBuf| {
-            super::inflow_on(self.context, self.inspection, self.needs, dir)
-        };
+    pub(super) fn find(&self, deleted_by_leader: BTreeSet<TopicPartition>, warnings: &mut Vec<String>) -> OtherWays {
+        let inflow = |dir: &std::path::PathBuf| super::inflow_on(self.context, self.inspection, self.needs, dir);
         let (context, spec) = (self.context, self.spec);
         let rooms = self.rooms();
         let mut ways = Vec::new();
@@ -118,9 +103,7 @@ impl WayFinder<'_> {
             ways.extend(of_kind);
         }
         let partitions = self.files.logs.iter().map(|it| &it.topic_partition);
-        let is_sole = |it: &&TopicPartition| {
-            (spec.replicas)(it).is_none_or(|known| known.others().next().is_none())
-        };
+        let is_sole = |it: &&TopicPartition| (spec.replicas)(it).is_none_or(|known| known.others().next().is_none());
         OtherWays {
             ways,
             rooms,
@@ -142,10 +125,8 @@ impl WayFinder<'_> {
             let reserve = VolumeSpace::of(dir).ok()?.total / RESERVE_DIVISOR;
             let is_other = need.dirs.iter().all(|it| !self.spec.on.contains(it));
             let is_offline = self.inspection.offline_dirs().any(|it| it == dir);
-            (is_other && !is_offline).then(|| MoveDestination {
-                dir: dir.clone(),
-                bytes: need.free.saturating_sub(need.needed() + reserve),
-            })
+            (is_other && !is_offline)
+                .then(|| MoveDestination { dir: dir.clone(), bytes: need.free.saturating_sub(need.needed() + reserve) })
         };
         self.needs.iter().filter_map(room).collect()
     }
@@ -170,9 +151,7 @@ impl WayFinder<'_> {
         let plan = plan.ok().flatten();
         let logs = plan.iter().flat_map(RecoveryPlan::partitions);
         let movable = logs.filter(|log| matches!(log.verdict, Verdict::Move(_)));
-        let movable: BTreeSet<_> = movable
-            .filter_map(|it| it.topic_partition.as_ref())
-            .collect();
+        let movable: BTreeSet<_> = movable.filter_map(|it| it.topic_partition.as_ref()).collect();
         ways.retain(|it| it.partition().is_some_and(|(_, it)| movable.contains(it)));
         ways
     }
@@ -180,11 +159,7 @@ impl WayFinder<'_> {
     /// Returns the drop of a replica if the leader is proved to have all its records, and the leader's copy is smaller.
     ///
     /// Kafka fetches the replica into the same log dir again, so a copy of the same size would gain nothing.
-    fn replica(
-        &self,
-        it: PartitionOnDisk<'_>,
-        log_end: impl Fn(&TopicPartition) -> Option<Offset>,
-    ) -> Option<Way> {
+    fn replica(&self, it: PartitionOnDisk<'_>, log_end: impl Fn(&TopicPartition) -> Option<Offset>) -> Option<Way> {
         let follower = self.followers.get(it.partition)?;
         let proof = self.inspection.cluster()?.proof(it.partition)?;
         let freed = it.removable?;

@@ -59,11 +59,7 @@ pub(super) async fn compare_with_leaders(
     let mut asked = JoinSet::new();
     for (leader, led) in by_leader {
         let client = Arc::clone(client);
-        asked.spawn(async move {
-            timeout(TIMEOUT, ask(&client, broker, leader, led))
-                .await
-                .ok()?
-        });
+        asked.spawn(async move { timeout(TIMEOUT, ask(&client, broker, leader, led)).await.ok()? });
     }
     let answers = asked.join_all().await.into_iter();
     answers.flatten().flatten().collect()
@@ -84,21 +80,15 @@ async fn ask(
             leader,
             isr: &it.isr,
             topic_id: it.topic_id,
-            log: LeaderLog {
-                log_start: starts.get(&partition)?.ok()??,
-                log_end: it.leader_end,
-            },
+            log: LeaderLog { log_start: starts.get(&partition)?.ok()??, log_end: it.leader_end },
         };
         Some((partition, LeaderComparison::new(broker, it.local, facts)))
     });
     let mut all: Comparisons = all.collect();
     loop {
-        let questions = all.iter().filter_map(|(partition, it)| {
-            Some(EpochRequest {
-                epoch: it.question()?,
-                partition: partition.clone(),
-            })
-        });
+        let questions = all
+            .iter()
+            .filter_map(|(partition, it)| Some(EpochRequest { epoch: it.question()?, partition: partition.clone() }));
         let questions: Vec<_> = questions.collect();
         if questions.is_empty() {
             return Some(all);

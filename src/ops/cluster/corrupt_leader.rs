@@ -48,10 +48,8 @@ impl LeaderChecks {
                 self.results.insert(key.clone(), (Instant::now(), found));
             }
             if let Some(&(_, Some(offset))) = self.results.get(&key) {
-                row.causes
-                    .retain(|it| !matches!(it, Cause::StandsStill { .. }));
-                row.causes
-                    .insert(0, Cause::LeaderCorrupt { leader, offset });
+                row.causes.retain(|it| !matches!(it, Cause::StandsStill { .. }));
+                row.causes.insert(0, Cause::LeaderCorrupt { leader, offset });
                 row.in_sync_in = InSyncIn::Never;
             }
         }
@@ -62,17 +60,12 @@ impl LeaderChecks {
 fn is_stalled(row: &ReplicaRow) -> bool {
     let has = |is_it: fn(&Cause) -> bool| row.causes.iter().any(is_it);
     // A throttled follower pauses between its fetches.
-    let is_idle = row.records_per_s.is_some_and(|rate| rate <= 0.0)
-        && !has(|it| matches!(it, Cause::Throttled { .. }));
+    let is_idle = row.records_per_s.is_some_and(|rate| rate <= 0.0) && !has(|it| matches!(it, Cause::Throttled { .. }));
     row.catches_up() && (is_idle || has(|it| matches!(it, Cause::StandsStill { .. })))
 }
 
 /// Returns about the offset of the first batch in a response that a follower would reject.
-fn first_corrupt(
-    mut records: &[u8],
-    from: Offset,
-    leader_epoch: Option<LeaderEpoch>,
-) -> Option<Offset> {
+fn first_corrupt(mut records: &[u8], from: Offset, leader_epoch: Option<LeaderEpoch>) -> Option<Offset> {
     let mut previous: Option<BatchHeader> = None;
     while !records.is_empty() {
         let expected = previous.map_or(from, |it| it.next_offset());
@@ -90,8 +83,7 @@ fn first_corrupt(
         };
         // No checksum covers the base offset and the leader epoch.
         let goes_back = previous.is_some_and(|it| {
-            header.base_offset < expected
-                || header.partition_leader_epoch < it.partition_leader_epoch
+            header.base_offset < expected || header.partition_leader_epoch < it.partition_leader_epoch
         });
         if goes_back || leader_epoch.is_some_and(|it| header.partition_leader_epoch > it) {
             return Some(expected);
@@ -150,11 +142,7 @@ mod tests {
         // The base offset, the length, the leader epoch, the magic, the checksum and a record.
         for (at, value) in [(7, 105), (11, 3), (15, 64), (16, 0), (17, 1), (70, 0)] {
             let mut records = response();
-            records[BATCH + at] = if records[BATCH + at] == value {
-                !value
-            } else {
-                value
-            };
+            records[BATCH + at] = if records[BATCH + at] == value { !value } else { value };
             let found = check(&records).unwrap_or_else(|| panic!("byte {at}"));
             assert!((100..=110).contains(&found), "byte {at}: {found}");
         }

@@ -40,11 +40,7 @@ pub(super) async fn forecast_from(
     sample: &ClusterSample,
     host: &HostBroker,
 ) -> BTreeMap<TopicPartition, ReplicaForecast> {
-    let serves = sample
-        .metadata
-        .brokers
-        .iter()
-        .any(|broker| broker.id == host.node_id);
+    let serves = sample.metadata.brokers.iter().any(|broker| broker.id == host.node_id);
     if serves || host.cluster_id.is_none() || host.cluster_id != sample.metadata.cluster_id {
         return BTreeMap::new();
     }
@@ -59,12 +55,8 @@ pub(super) async fn forecast_from(
             continue;
         };
         let replica = sample.replicas.get(&(partition.clone(), leader));
-        let log = replica.and_then(|replica| {
-            Some(LeaderLog {
-                log_start: replica.log_start?,
-                log_end: replica.log_end?.0,
-            })
-        });
+        let log =
+            replica.and_then(|replica| Some(LeaderLog { log_start: replica.log_start?, log_end: replica.log_end?.0 }));
         let Some(log) = log else { continue };
         recovered.extend(local.is_recovered.then(|| partition.clone()));
         let search = TruncationSearch::new(local.log, log);
@@ -72,10 +64,7 @@ pub(super) async fn forecast_from(
     }
     let forecasts = finish_searches(client, open).await.into_iter();
     let forecasts = forecasts.map(|(partition, forecast)| {
-        let forecast = ReplicaForecast {
-            forecast,
-            is_recovered: recovered.contains(&partition),
-        };
+        let forecast = ReplicaForecast { forecast, is_recovered: recovered.contains(&partition) };
         (partition, forecast)
     });
     forecasts.collect()
@@ -91,8 +80,7 @@ pub(crate) fn is_stray(
 ) -> bool {
     let ids = local.topic_id.zip(metadata.topic_ids.get(&partition.topic));
     let known = metadata.partitions.get(partition);
-    ids.is_some_and(|(ours, theirs)| ours != *theirs)
-        || known.is_some_and(|it| !it.replicas.contains(&node_id))
+    ids.is_some_and(|(ours, theirs)| ours != *theirs) || known.is_some_and(|it| !it.replicas.contains(&node_id))
 }
 
 /// Runs the searches to their end, with one request for each leader and round. One without an answer is left out.
@@ -102,9 +90,8 @@ async fn finish_searches(
 ) -> BTreeMap<TopicPartition, TruncationForecast> {
     let mut forecasts = BTreeMap::new();
     for _ in 0..MAX_ROUNDS {
-        let (asking, done): (BTreeMap<_, _>, BTreeMap<_, _>) = std::mem::take(&mut open)
-            .into_iter()
-            .partition(|(_, search)| search.search.question().is_some());
+        let (asking, done): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            std::mem::take(&mut open).into_iter().partition(|(_, search)| search.search.question().is_some());
         let done = done.into_iter();
         forecasts.extend(done.map(|(partition, it)| (partition, it.search.forecast())));
         if asking.is_empty() {
@@ -123,13 +110,7 @@ async fn ask(
     let mut questions: BTreeMap<i32, Vec<EpochRequest>> = BTreeMap::new();
     for (partition, search) in &asking {
         if let Some(epoch) = search.search.question() {
-            questions
-                .entry(search.leader)
-                .or_default()
-                .push(EpochRequest {
-                    partition: partition.clone(),
-                    epoch,
-                });
+            questions.entry(search.leader).or_default().push(EpochRequest { partition: partition.clone(), epoch });
         }
     }
     let mut answered = BTreeMap::new();
@@ -140,10 +121,7 @@ async fn ask(
                 continue;
             };
             if let Ok(answer) = answer {
-                search.search.answer(LeaderAnswer {
-                    epoch: answer.epoch,
-                    end: answer.end,
-                });
+                search.search.answer(LeaderAnswer { epoch: answer.epoch, end: answer.end });
                 answered.insert(partition, search);
             }
         }

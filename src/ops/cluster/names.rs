@@ -11,21 +11,12 @@ use crate::terms::TopicPartition;
 
 /// Returns the scope of `names`. `a-1` is a partition only if the cluster has it, and has no such topic.
 pub(crate) async fn scope_of(client: &Client, names: &[String]) -> ReplicaScope {
-    let mut asked: Vec<_> = names
-        .iter()
-        .filter_map(|it| Some(parse_partition(it).ok()?.topic))
-        .collect();
+    let mut asked: Vec<_> = names.iter().filter_map(|it| Some(parse_partition(it).ok()?.topic)).collect();
     let mut known = Vec::new();
     if !asked.is_empty() {
         asked.extend_from_slice(names);
         // The command asks again, and reports a failure.
-        known.extend(
-            client
-                .metadata(Some(&asked))
-                .await
-                .into_iter()
-                .flat_map(|it| it.partitions.into_keys()),
-        );
+        known.extend(client.metadata(Some(&asked)).await.into_iter().flat_map(|it| it.partitions.into_keys()));
     }
     let mut scope = ReplicaScope::default();
     for name in names {
@@ -36,9 +27,7 @@ pub(crate) async fn scope_of(client: &Client, names: &[String]) -> ReplicaScope 
         if !scope.topics.contains(topic) {
             scope.topics.push(topic.clone());
         }
-        scope
-            .partitions
-            .extend(partition.filter(|it| !names.contains(&it.topic)));
+        scope.partitions.extend(partition.filter(|it| !names.contains(&it.topic)));
     }
     scope
 }
@@ -61,10 +50,8 @@ pub(crate) fn select_for_election(
         match parse_partition(name) {
             Ok(it) if known.contains_key(&it) || of_topic.is_empty() => selected.push(it),
             _ if of_topic.is_empty() => {
-                return Err(OpError::usage(format!(
-                    "the cluster has no topic or partition named {topic}"
-                ))
-                .code(ErrorCode::PartitionNotFound));
+                return Err(OpError::usage(format!("the cluster has no topic or partition named {topic}"))
+                    .code(ErrorCode::PartitionNotFound));
             }
             _ if of_topic.iter().all(|(_, it)| it.leader.is_some()) => {
                 selected.extend(of_topic.into_iter().map(|(it, _)| it.clone()));
@@ -83,21 +70,12 @@ fn electable(
 ) -> Result<Vec<TopicPartition>, OpError> {
     let request = ClusterRequest::elect(Vec::new(), broker);
     let mut partitions = Vec::new();
-    if let ClusterAction::Elect { elections, .. } =
-        live.run(live.route(context).plan(&request))?.plan.action
-    {
-        partitions.extend(
-            elections
-                .into_iter()
-                .map(|it| it.partition)
-                .filter(|it| it.topic == topic),
-        );
+    if let ClusterAction::Elect { elections, .. } = live.run(live.route(context).plan(&request))?.plan.action {
+        partitions.extend(elections.into_iter().map(|it| it.partition).filter(|it| it.topic == topic));
     }
     if partitions.is_empty() {
-        return Err(
-            OpError::refused(format!("no partition of {topic} can be elected now"))
-                .hint(format!("See why: {}", krescue_command(context, "elect"))),
-        );
+        return Err(OpError::refused(format!("no partition of {topic} can be elected now"))
+            .hint(format!("See why: {}", krescue_command(context, "elect"))));
     }
     Ok(partitions)
 }

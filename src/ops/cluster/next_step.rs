@@ -29,11 +29,7 @@ const MAX_USED_PERCENT: u64 = 80;
 const QUIET_MS: i64 = 300_000;
 
 /// Returns the step for the worst problem in `report`. Without one, it is about a temporary change that is in effect.
-pub(crate) async fn after_sample(
-    route: Route<'_>,
-    report: &ReplicaReport,
-    scope: &ReplicaScope,
-) -> NextStep {
+pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope: &ReplicaScope) -> NextStep {
     let context = route.context;
     let is_whole = scope.broker.is_none() && scope.topics.is_empty();
     if let Some(text) = report.new_id_text().filter(|_| is_whole) {
@@ -69,9 +65,7 @@ fn for_problems(context: &Context, report: &ReplicaReport) -> NextStep {
         } else {
             format!("the host of broker {leader}")
         };
-        let text = format!(
-            "On {host}, verify the leader with `{verify}`, then plan its repair with `{salvage}`."
-        );
+        let text = format!("On {host}, verify the leader with `{verify}`, then plan its repair with `{salvage}`.");
         Some(outside("leader_corrupt", text))
     };
     let explained = || rows.iter().find_map(|row| for_cause(context, report, row));
@@ -86,17 +80,13 @@ fn for_problems(context: &Context, report: &ReplicaReport) -> NextStep {
         let mut brokers = report.sample.brokers.iter();
         let (id, _) = brokers.find(|(_, it)| it.failure.is_some())?;
         let text = if report.node_id == Some(*id) {
-            format!(
-                "Check this host's broker: {}",
-                krescue_command(context, "status")
-            )
+            format!("Check this host's broker: {}", krescue_command(context, "status"))
         } else {
             format!("Run krescue status on the host of broker {id}.")
         };
         Some(outside("no_answer", text))
     };
-    let hidden =
-        || (!report.hidden.is_empty()).then(|| outside(HIDDEN_TOPICS, HIDDEN_TOPICS_REMEDY.into()));
+    let hidden = || (!report.hidden.is_empty()).then(|| outside(HIDDEN_TOPICS, HIDDEN_TOPICS_REMEDY.into()));
     let catching_up = || {
         let row = rows.iter().find(|it| !it.is_in_sync())?;
         let arguments = format!("replicas --broker {} --wait-in-sync 30m", row.broker);
@@ -127,19 +117,15 @@ fn for_cause(context: &Context, report: &ReplicaReport, row: &ReplicaRow) -> Opt
         .or_else(|| (row.leader.is_none()).then_some((&Cause::NoLeader, "no_leader")))?;
     let (partition, broker) = (&row.partition, row.broker);
     let text = match cause {
-        Cause::BrokerGone if report.node_id == Some(broker) => format!(
-            "Check this host's broker before you start it: {}",
-            krescue_command(context, "preflight")
-        ),
+        Cause::BrokerGone if report.node_id == Some(broker) => {
+            format!("Check this host's broker before you start it: {}", krescue_command(context, "preflight"))
+        }
         Cause::BrokerGone if !is_sole => format!(
             "{partition} on broker {broker}: {} If that broker is gone for good, or has a new id, move its replicas \
              with kafka-reassign-partitions.sh.",
             report.remedy(row, cause)
         ),
-        _ => format!(
-            "{partition} on broker {broker}: {}",
-            report.remedy(row, cause)
-        ),
+        _ => format!("{partition} on broker {broker}: {}", report.remedy(row, cause)),
     };
     Some(NextStep::outside(Some(code), text))
 }
@@ -168,10 +154,7 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
     let (context, client) = (route.context, route.client);
     let mut ours = LiveStore::new(&context.settings.state_dir.as_ref()?.value).temporary_changes();
     ours.retain(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
-    let change = ours
-        .iter()
-        .rfind(|it| it.plan.keep_request().is_some())?
-        .clone();
+    let change = ours.iter().rfind(|it| it.plan.keep_request().is_some())?.clone();
     let (request, keep) = (change.plan.restore_request()?, change.plan.keep_request()?);
     ours.retain(|it| it.plan.keep_request().as_ref() == Some(&keep));
     if ours.iter().all(|it| it.plan.limits_size())
@@ -189,9 +172,7 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
         "Restore it once the producers cannot fill a volume again"
     } else if !has_finished(client, change).await {
         "Restore it once Kafka has deleted the segments"
-    } else if (trial(context, client, &request).await)
-        .is_some_and(|it| it.loss.is_empty() && !it.plan.made_anew)
-    {
+    } else if (trial(context, client, &request).await).is_some_and(|it| it.loss.is_empty() && !it.plan.made_anew) {
         let action = format!("restore the value from before this temporary change: {what}");
         let code = Some(TEMPORARY_CHANGE);
         return Some(step(context, &action, &request.arguments(), code));
@@ -199,9 +180,7 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
         "Its restore may delete records or be refused, so read that plan first"
     };
     let command = krescue_command(context, &request.command_text());
-    let text = format!(
-        "A temporary change is in effect: {what}. With --keep it stays for good. {reason}: {command}"
-    );
+    let text = format!("A temporary change is in effect: {what}. With --keep it stays for good. {reason}: {command}");
     Some(NextStep::outside(Some(TEMPORARY_CHANGE), text))
 }
 
@@ -221,16 +200,10 @@ async fn is_written_to(client: &Client, report: &ReplicaReport, restore: &AdminR
     };
     let since = report.sample.at.0.saturating_sub(QUIET_MS);
     for id in report.sample.brokers.keys() {
-        let led = report
-            .rows
-            .iter()
-            .filter(|it| it.broker == *id && it.leader == Some(*id));
+        let led = report.rows.iter().filter(|it| it.broker == *id && it.leader == Some(*id));
         let led: Vec<_> = led.filter(|it| is_affected(&it.partition.topic)).collect();
         let partitions: Vec<_> = led.iter().map(|it| it.partition.clone()).collect();
-        let found = client
-            .offsets(*id, OffsetSpec::Since(since), &partitions)
-            .await
-            .unwrap_or_default();
+        let found = client.offsets(*id, OffsetSpec::Since(since), &partitions).await.unwrap_or_default();
         let is_quiet = |row: &&ReplicaRow| matches!(found.get(&row.partition), Some(Ok(first)) if first.is_none() || *first >= row.log_end);
         if !led.iter().all(is_quiet) {
             return true;
@@ -244,8 +217,7 @@ fn has_free_space(report: &ReplicaReport) -> bool {
     report.sample.brokers.iter().all(|(id, broker)| {
         let dirs = broker.log_dirs.as_deref().unwrap_or_default();
         let volumes = BrokerVolume::worst_first(std::iter::once((*id, dirs)));
-        let has_space =
-            |it: &BrokerVolume| it.used_percent.is_some_and(|it| it <= MAX_USED_PERCENT);
+        let has_space = |it: &BrokerVolume| it.used_percent.is_some_and(|it| it <= MAX_USED_PERCENT);
         !volumes.is_empty() && volumes.iter().all(has_space)
     })
 }

@@ -76,16 +76,10 @@ fn is_temporary(error: &ClientError) -> bool {
 }
 
 /// Fails for an unknown topic or broker, because an empty list of replicas must not count as in sync.
-fn check_scope_exists(
-    context: &Context,
-    report: &ReplicaReport,
-    scope: &ReplicaScope,
-) -> Result<(), OpError> {
+fn check_scope_exists(context: &Context, report: &ReplicaReport, scope: &ReplicaScope) -> Result<(), OpError> {
     let failed = |message: String| {
         let list = krescue_command(context, "replicas --all");
-        Err(OpError::failed(message)
-            .code(ErrorCode::PartitionNotFound)
-            .hint(format!("List all replicas: {list}")))
+        Err(OpError::failed(message).code(ErrorCode::PartitionNotFound).hint(format!("List all replicas: {list}")))
     };
     let mut refused = report.sample.metadata.refused.iter();
     if let Some((topic, error)) = refused.find(|(topic, _)| scope.topics.contains(topic)) {
@@ -101,7 +95,5 @@ fn check_scope_exists(
     if report.sample.brokers.contains_key(&broker) || !report.hidden.topics.is_empty() {
         return Ok(());
     }
-    failed(format!(
-        "broker {broker} has no replicas and is not one of the cluster's running brokers"
-    ))
+    failed(format!("broker {broker} has no replicas and is not one of the cluster's running brokers"))
 }

@@ -62,21 +62,14 @@ pub(crate) struct LocalBroker<'a> {
 impl LocalBroker<'_> {
     /// Returns the addresses of the other brokers, and where they are from.
     fn way_in(&self, context: &Context, id: i32) -> (Vec<Address>, &'static str) {
-        let of = |image: Option<&MetadataImage>| {
-            image.map_or_else(Vec::new, |it| peers(context, it, id))
-        };
+        let of = |image: Option<&MetadataImage>| image.map_or_else(Vec::new, |it| peers(context, it, id));
         let listed = context.command_config.as_ref().and_then(|path| {
             let properties = read_client_properties(path).ok()?;
             Address::parse_list(properties.get("bootstrap.servers")?).ok()
         });
         match (listed, of(self.image)) {
-            (Some(listed), known) => (
-                [listed, known].concat(),
-                "bootstrap.servers and the metadata",
-            ),
-            (None, known) if known.is_empty() => {
-                (of((self.from_controllers)().as_ref()), "the controllers")
-            }
+            (Some(listed), known) => ([listed, known].concat(), "bootstrap.servers and the metadata"),
+            (None, known) if known.is_empty() => (of((self.from_controllers)().as_ref()), "the controllers"),
             (None, known) => (known, self.image_source),
         }
     }
@@ -88,10 +81,7 @@ impl ClusterEvidence {
     ///
     /// Returns `None` if there is no broker to query. A failure is a finding, because the command continues without the
     /// answer.
-    pub(crate) fn query(
-        context: &Context,
-        by: &LocalBroker<'_>,
-    ) -> Result<Option<Self>, Box<Finding>> {
+    pub(crate) fn query(context: &Context, by: &LocalBroker<'_>) -> Result<Option<Self>, Box<Finding>> {
         let is_named = context.bootstrap.is_some();
         let (peers, source) = match by.node_id {
             _ if is_named => (Vec::new(), ""),
@@ -119,16 +109,13 @@ impl ClusterEvidence {
             let properties = properties.map(|path| read_client_properties(path));
             let properties = properties.transpose()?;
             let client = |peer: &Address| {
-                client_of(vec![peer.clone()], properties.as_ref()).map(|client| {
-                    match &by.identity.cluster_id {
-                        Some(ours) => client.restricted_to(ours.clone()),
-                        None => client,
-                    }
+                client_of(vec![peer.clone()], properties.as_ref()).map(|client| match &by.identity.cluster_id {
+                    Some(ours) => client.restricted_to(ours.clone()),
+                    None => client,
                 })
             };
             let clients = peers.iter().map(client).collect::<Result<_, _>>()?;
-            let timed_out =
-                |_| OpError::failed(format!("no answer in {} s", PEER_TIMEOUT.as_secs()));
+            let timed_out = |_| OpError::failed(format!("no answer in {} s", PEER_TIMEOUT.as_secs()));
             runtime()?.block_on(async {
                 let first = tokio::time::timeout(PEER_TIMEOUT, first_to_answer(clients)).await;
                 let (client, metadata) = first.map_err(timed_out)??;
@@ -154,15 +141,12 @@ impl ClusterEvidence {
         })?;
         match (&by.identity.cluster_id, &cluster.metadata.cluster_id) {
             (Some(ours), Some(theirs)) if ours != theirs => {
-                let text = format!(
-                    "--bootstrap points to cluster {theirs}, but these log dirs belong to {ours}"
-                );
+                let text = format!("--bootstrap points to cluster {theirs}, but these log dirs belong to {ours}");
                 Err(finding(Severity::Warning, text))
             }
             (None, Some(theirs)) => {
-                let text = format!(
-                    "the answer of cluster {theirs} is not used: the cluster id of these log dirs is unknown"
-                );
+                let text =
+                    format!("the answer of cluster {theirs} is not used: the cluster id of these log dirs is unknown");
                 Err(finding(Severity::Warning, text))
             }
             _ => Ok(Some(cluster)),
@@ -216,11 +200,7 @@ impl ClusterEvidence {
 
     /// Returns the replicas of a partition as evidence for `broker`, or `None` if the cluster does not have the
     /// partition.
-    pub(crate) fn replicas(
-        &self,
-        broker: Option<i32>,
-        partition: &TopicPartition,
-    ) -> Option<ReplicaEvidence> {
+    pub(crate) fn replicas(&self, broker: Option<i32>, partition: &TopicPartition) -> Option<ReplicaEvidence> {
         let found = self.metadata.partitions.get(partition)?;
         Some(ReplicaEvidence {
             broker,
@@ -228,9 +208,7 @@ impl ClusterEvidence {
             leader: found.leader,
             as_of: self.at,
             source: EvidenceSource::Cluster,
-            ends: (self.ends.get(partition).into_iter().flatten())
-                .map(|(broker, end)| (*broker, *end))
-                .collect(),
+            ends: (self.ends.get(partition).into_iter().flatten()).map(|(broker, end)| (*broker, *end)).collect(),
         })
     }
 }
@@ -249,10 +227,7 @@ pub(crate) fn peers(context: &Context, image: &MetadataImage, node_id: i32) -> V
     let others = image.brokers().filter(|(id, _)| *id != node_id);
     let endpoints = others.flat_map(|(_, broker)| broker.endpoints.iter());
     let matching = endpoints.filter(|endpoint| endpoint.protocol() == Some(&wanted));
-    let addresses = matching.map(|endpoint| Address {
-        host: endpoint.host.clone(),
-        port: endpoint.port,
-    });
+    let addresses = matching.map(|endpoint| Address { host: endpoint.host.clone(), port: endpoint.port });
     let mut addresses: Vec<Address> = addresses.collect();
     addresses.sort();
     addresses.dedup();
@@ -284,11 +259,7 @@ async fn first_to_answer(clients: Vec<Client>) -> Result<(Client, ClusterMetadat
 }
 
 /// Queries all other brokers at once for their log end offsets of the partitions that this host's broker has.
-async fn query_log_ends(
-    client: &Arc<Client>,
-    metadata: ClusterMetadata,
-    by: &LocalBroker<'_>,
-) -> ClusterEvidence {
+async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, by: &LocalBroker<'_>) -> ClusterEvidence {
     let (at, node_id) = (clock::now(), by.node_id);
     let mut by_broker: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for (partition, known) in &metadata.partitions {
@@ -296,10 +267,7 @@ async fn query_log_ends(
             continue;
         }
         for broker in known.replicas.iter().filter(|id| Some(**id) != node_id) {
-            by_broker
-                .entry(*broker)
-                .or_default()
-                .push(partition.clone());
+            by_broker.entry(*broker).or_default().push(partition.clone());
         }
     }
     let mut ends: BTreeMap<TopicPartition, BTreeMap<i32, Offset>> = BTreeMap::new();
@@ -308,9 +276,7 @@ async fn query_log_ends(
     for (broker, partitions) in by_broker.into_iter().filter(|(id, _)| running.contains(id)) {
         let client = Arc::clone(client);
         asked.spawn(async move {
-            let offsets = client
-                .offsets(broker, OffsetSpec::LogEnd, &partitions)
-                .await;
+            let offsets = client.offsets(broker, OffsetSpec::LogEnd, &partitions).await;
             (broker, offsets)
         });
     }

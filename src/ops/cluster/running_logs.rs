@@ -4,9 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::connection::runtime;
 use super::{HostBroker, LiveClient, live_client};
-use crate::client::{
-    Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient,
-};
+use crate::client::{Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient};
 use crate::cluster::{ConfigKey, ConfigSource, ReportedConfig};
 use crate::ops::broker::topic_file::topics_on_disk;
 use crate::ops::broker::{Inspection, Presence};
@@ -123,14 +121,12 @@ pub(crate) async fn ask(
     if let (Some(ours), Some(theirs)) = (&host.cluster_id, &metadata.cluster_id)
         && ours != theirs
     {
-        let text =
-            format!("the brokers belong to cluster {theirs}, but these log dirs belong to {ours}");
+        let text = format!("the brokers belong to cluster {theirs}, but these log dirs belong to {ours}");
         return Err(OpError::failed(text).code(ErrorCode::ClusterMismatch));
     }
     if let Some(reason) = client.unconfirmed() {
         return Err(
-            OpError::failed(format!("the cluster cannot be confirmed: {reason}"))
-                .code(ErrorCode::ClusterMismatch),
+            OpError::failed(format!("the cluster cannot be confirmed: {reason}")).code(ErrorCode::ClusterMismatch)
         );
     }
     let id = host.node_id;
@@ -149,15 +145,15 @@ pub(crate) async fn ask(
         if host.cluster_id.is_none() || metadata.cluster_id.is_none() {
             return Err(OpError::failed(
                 "the cluster id of these log dirs or of the cluster is unknown, so the cluster may be a different one",
-            ).code(ErrorCode::ClusterMismatch));
+            )
+            .code(ErrorCode::ClusterMismatch));
         }
         let topics: Vec<String> = topics_on_disk(&inspection.log_dirs).into_iter().collect();
         let others = brokers().filter(|broker| *broker != id);
         let (other, answer) = settings_from_any(client, others, &topics).await?;
         (logs.settings, logs.refused) = answer;
         // The metadata log and deleted topics have directories but no settings.
-        logs.refused
-            .retain(|_, code| *code != KafkaError::UNKNOWN_TOPIC_OR_PARTITION);
+        logs.refused.retain(|_, code| *code != KafkaError::UNKNOWN_TOPIC_OR_PARTITION);
         logs.answered_by = Some(other);
         ask_uploads(client, inspection, &mut logs).await;
         return Ok(logs);
@@ -202,9 +198,8 @@ async fn settings_from_any(
     brokers: impl Iterator<Item = i32>,
     topics: &[String],
 ) -> Result<(i32, Settings), OpError> {
-    let mut failure =
-        OpError::failed("this host's broker is down, and the cluster has no other broker")
-            .code(ErrorCode::ClusterUnreachable);
+    let mut failure = OpError::failed("this host's broker is down, and the cluster has no other broker")
+        .code(ErrorCode::ClusterUnreachable);
     for id in brokers {
         match settings(client, id, topics).await {
             Ok(answer) => return Ok((id, answer)),
@@ -222,9 +217,7 @@ async fn settings(client: &Client, id: i32, topics: &[String]) -> Result<Setting
     for some in topics.chunks(TOPICS_PER_REQUEST) {
         let resources = some.iter().cloned().map(ConfigResource::Topic);
         let resources: Vec<_> = resources.collect();
-        let found = client
-            .configs(Recipient::Broker(id), &resources, &keys)
-            .await?;
+        let found = client.configs(Recipient::Broker(id), &resources, &keys).await?;
         for (resource, entries) in found {
             let ConfigResource::Topic(topic) = resource else {
                 continue;

@@ -8,9 +8,7 @@ use super::HostBroker;
 use super::corrupt_leader::LeaderChecks;
 use crate::client::{Client, ClientError};
 use crate::disk::Snapshot;
-use crate::observe::cluster::{
-    ClusterSample, Configs, HiddenTopics, ReplicaMeter, read_configs, sample_cluster,
-};
+use crate::observe::cluster::{ClusterSample, Configs, HiddenTopics, ReplicaMeter, read_configs, sample_cluster};
 use crate::ops::clock;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::report::ReplicaReport;
@@ -38,8 +36,7 @@ pub(crate) struct ReplicaScope {
 impl ReplicaScope {
     /// Checks whether a partition of the selected topics is selected too.
     pub(crate) fn includes(&self, partition: &TopicPartition) -> bool {
-        self.partitions.contains(partition)
-            || self.partitions.iter().all(|it| it.topic != partition.topic)
+        self.partitions.contains(partition) || self.partitions.iter().all(|it| it.topic != partition.topic)
     }
 }
 
@@ -116,9 +113,7 @@ impl ClusterSampler {
             }
         };
         let mut rows = self.meter.take(&sample);
-        rows.retain(|row| {
-            broker.is_none_or(|broker| row.broker == broker) && self.scope.includes(&row.partition)
-        });
+        rows.retain(|row| broker.is_none_or(|broker| row.broker == broker) && self.scope.includes(&row.partition));
         self.leader_checks.explain(client, &mut rows).await;
         Ok(ReplicaReport {
             sample,
@@ -132,11 +127,7 @@ impl ClusterSampler {
         })
     }
 
-    async fn refresh_configs(
-        &mut self,
-        client: &Arc<Client>,
-        sample: &mut ClusterSample,
-    ) -> Result<(), ClientError> {
+    async fn refresh_configs(&mut self, client: &Arc<Client>, sample: &mut ClusterSample) -> Result<(), ClientError> {
         let mut partitions = sample.metadata.partitions.values();
         let interval = if partitions.all(|it| it.isr.len() >= it.replicas.len()) {
             CONFIGS_INTERVAL
@@ -162,10 +153,7 @@ impl ClusterSampler {
 }
 
 /// Returns the finalized features from a broker that answered `sample`. Its connection is open, so no request is sent.
-pub(crate) async fn finalized_features(
-    client: &Client,
-    sample: &ClusterSample,
-) -> BTreeMap<String, i16> {
+pub(crate) async fn finalized_features(client: &Client, sample: &ClusterSample) -> BTreeMap<String, i16> {
     let mut brokers = sample.brokers.iter();
     if let Some((id, _)) = brokers.find(|(_, broker)| broker.failure.is_none())
         && let Ok(versions) = client.versions(*id).await
@@ -185,13 +173,7 @@ struct Forecasts {
 }
 
 impl Forecasts {
-    async fn update(
-        &mut self,
-        disk: &Snapshot,
-        client: &Client,
-        host: &HostBroker,
-        sample: &ClusterSample,
-    ) {
+    async fn update(&mut self, disk: &Snapshot, client: &Client, host: &HostBroker, sample: &ClusterSample) {
         let answering = sample.brokers.iter().filter(|(_, it)| it.failure.is_none());
         let brokers: Vec<i32> = answering.map(|(id, _)| *id).collect();
         let is_fresh = self.read.is_some_and(|at| at.elapsed() < FORECAST_INTERVAL);

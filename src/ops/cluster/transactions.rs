@@ -5,16 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::client::{
-    Client, ClusterMetadata, CoordinatedProducer, KafkaError, ProducerTransaction,
-};
+use crate::client::{Client, ClusterMetadata, CoordinatedProducer, KafkaError, ProducerTransaction};
 use crate::format::group_record::partition_of_group;
 use crate::ops::{ErrorCode, OpError, clock};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState};
 use crate::terms::{LeaderEpoch, Order, ProducerId, TopicPartition};
 
-const HIDDEN_IDS: &str =
-    "ACLs may hide it. The check needs Describe on the cluster and on all transactional ids";
+const HIDDEN_IDS: &str = "ACLs may hide it. The check needs Describe on the cluster and on all transactional ids";
 pub(crate) const STATE_TOPIC: &str = "__transaction_state";
 /// The number of partitions in one request. A busy partition can have thousands of producers.
 pub(crate) const PARTITIONS_PER_REQUEST: usize = 500;
@@ -22,25 +19,16 @@ pub(crate) const PARTITIONS_PER_REQUEST: usize = 500;
 const START_DELAY_MS: i64 = 1000;
 
 /// Returns the open transactions of the named topics and partitions, or of all if the list is empty.
-pub(crate) async fn inspect_transactions(
-    client: &Client,
-    selection: &[String],
-) -> Result<TransactionReport, OpError> {
+pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) -> Result<TransactionReport, OpError> {
     let scope = super::names::scope_of(client, selection).await;
     let named = Some(scope.topics.as_slice()).filter(|topics| !topics.is_empty());
     let metadata = client.metadata(named).await?;
     if let Some((topic, error)) = metadata.refused.first().filter(|_| named.is_some()) {
         return Err(
-            OpError::failed(format!("cannot describe topic {topic}: {error}"))
-                .code(ErrorCode::PartitionNotFound),
+            OpError::failed(format!("cannot describe topic {topic}: {error}")).code(ErrorCode::PartitionNotFound)
         );
     }
-    let all: Vec<TopicPartition> = metadata
-        .partitions
-        .keys()
-        .filter(|it| scope.includes(it))
-        .cloned()
-        .collect();
+    let all: Vec<TopicPartition> = metadata.partitions.keys().filter(|it| scope.includes(it)).cloned().collect();
     Ok(transactions_of(client, &metadata, &all).await)
 }
 
@@ -56,13 +44,7 @@ pub(crate) async fn transactions_of(
     if !first.is_empty() {
         let producers: BTreeSet<_> = first.iter().map(|it| it.open.producer_id).collect();
         let coordinators = Coordinators::ask(client, &producers).await;
-        let key = |it: &OnLeader| {
-            (
-                it.partition.clone(),
-                it.open.producer_id,
-                it.open.start_offset,
-            )
-        };
+        let key = |it: &OnLeader| (it.partition.clone(), it.open.producer_id, it.open.start_offset);
         let seen: BTreeSet<_> = first.iter().map(key).collect();
         let mut again: Vec<_> = first.into_iter().map(|it| it.partition).collect();
         again.dedup();
@@ -107,11 +89,7 @@ async fn ask_leaders(
             for partition in some {
                 let why = match answers.as_ref().map(|answers| answers.get(partition)) {
                     Ok(Some(Ok(all))) => {
-                        found.extend(all.iter().map(|&open| OnLeader {
-                            partition: partition.clone(),
-                            leader,
-                            open,
-                        }));
+                        found.extend(all.iter().map(|&open| OnLeader { partition: partition.clone(), leader, open }));
                         continue;
                     }
                     Ok(Some(Err(error))) => format!("broker {leader} answers with {error}"),
@@ -154,11 +132,7 @@ impl Coordinators {
     }
 
     fn row(&self, found: OnLeader) -> TransactionRow {
-        let OnLeader {
-            partition,
-            leader,
-            open,
-        } = found;
+        let OnLeader { partition, leader, open } = found;
         let (state, mut reason) = self.state(&partition, open.producer_id);
         let known = self.producers.get(&open.producer_id);
         let seems_committed = known.is_some_and(|it| matches_last_commit(&open, it));
@@ -180,24 +154,14 @@ impl Coordinators {
     }
 
     /// A record's timestamp proves nothing here, because its producer chooses it.
-    fn state(
-        &self,
-        partition: &TopicPartition,
-        producer: ProducerId,
-    ) -> (TransactionState, String) {
+    fn state(&self, partition: &TopicPartition, producer: ProducerId) -> (TransactionState, String) {
         use TransactionState::{Active, Hanging, Unknown};
         match (self.producers.get(&producer), &self.doubt) {
             (Some(known), _) if known.partitions.contains(partition) => {
                 (Active, "its coordinator will commit or abort it".to_owned())
             }
-            (Some(_), _) => (
-                Hanging,
-                "its coordinator has no transaction with this partition".to_owned(),
-            ),
-            (None, Some(doubt)) => (
-                Unknown,
-                format!("no coordinator lists its producer, but {doubt}"),
-            ),
+            (Some(_), _) => (Hanging, "its coordinator has no transaction with this partition".to_owned()),
+            (None, Some(doubt)) => (Unknown, format!("no coordinator lists its producer, but {doubt}")),
             (None, None) => (Hanging, "no coordinator knows its producer".to_owned()),
         }
     }
@@ -206,11 +170,9 @@ impl Coordinators {
 /// A coordinator that restarts can complete a commit without its markers. This is no proof, because it does not keep the
 /// partitions of a completed transaction. With transaction version 2, each commit raises the epoch by one.
 fn matches_last_commit(open: &ProducerTransaction, producer: &CoordinatedProducer) -> bool {
-    producer.last_commit.is_some_and(|(epoch, start)| {
-        match epoch.0.checked_sub(open.producer_epoch.0) {
-            Some(0) => open.last_timestamp.0 >= start.0.saturating_sub(START_DELAY_MS),
-            raised => raised == Some(1),
-        }
+    producer.last_commit.is_some_and(|(epoch, start)| match epoch.0.checked_sub(open.producer_epoch.0) {
+        Some(0) => open.last_timestamp.0 >= start.0.saturating_sub(START_DELAY_MS),
+        raised => raised == Some(1),
     })
 }
 
@@ -230,15 +192,10 @@ async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, Strin
     // A new leader lists no transactions, and reports no error, until it begins to load them.
     let mut probes = probe_ids(epochs.len().try_into().unwrap_or(0));
     for (leader, led) in metadata.by_leader() {
-        let ids: Vec<_> = led
-            .iter()
-            .filter_map(|it| probes.remove(&it.partition))
-            .collect();
+        let ids: Vec<_> = led.iter().filter_map(|it| probes.remove(&it.partition)).collect();
         let answer = client.coordinator_error(leader, &ids).await;
         if let Some(error) = answer.map_err(|error| error.in_one_line())? {
-            return Err(format!(
-                "the coordinator on broker {leader} is not ready: {error}"
-            ));
+            return Err(format!("the coordinator on broker {leader} is not ready: {error}"));
         }
     }
     Ok(epochs)
@@ -248,9 +205,7 @@ async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, Strin
 fn probe_ids(partitions: i32) -> BTreeMap<i32, String> {
     let probe = |number: i32| {
         // Digits in base 31 give consecutive hashes in Java, so no two ids share a partition.
-        let digit = |place: u32| {
-            char::from_u32(u32::from('A') + number.unsigned_abs() / 31_u32.pow(place) % 31)
-        };
+        let digit = |place: u32| char::from_u32(u32::from('A') + number.unsigned_abs() / 31_u32.pow(place) % 31);
         let digits: String = (0..4).rev().filter_map(digit).collect();
         let id = format!("krescue.coordinator-probe.{digits}");
         Some((partition_of_group(&id, partitions)?, id))

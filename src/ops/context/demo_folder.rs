@@ -35,9 +35,7 @@ pub(crate) fn disable_network_inside(paths: impl IntoIterator<Item: AsRef<Path>>
 /// Switches this process to the clock and the recorded cluster of a demo, if all `broker_paths` are inside its folder.
 ///
 /// One path outside is enough to keep the wall clock: a real broker is never judged by the time or the cluster of a demo.
-pub(super) fn enter<'a>(
-    broker_paths: impl IntoIterator<Item = &'a PathBuf>,
-) -> Result<Option<Marker>, OpError> {
+pub(super) fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<Option<Marker>, OpError> {
     let mut folders = broker_paths.into_iter().map(|path| folder_of(path));
     let Some(Some(folder)) = folders.next() else {
         return Ok(None);

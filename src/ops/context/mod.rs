@@ -55,14 +55,8 @@ impl Context {
             self.host = host;
         }
         if let Some(version) = marker.kafka_version {
-            let source = Source::File {
-                path: MARKER.into(),
-                key: VERSION_KEY.to_owned(),
-                line: 2,
-            };
-            self.settings
-                .kafka_version
-                .get_or_insert(Sourced::new(version, source));
+            let source = Source::File { path: MARKER.into(), key: VERSION_KEY.to_owned(), line: 2 };
+            self.settings.kafka_version.get_or_insert(Sourced::new(version, source));
         }
         if !self.now_given {
             self.now = clock::now();

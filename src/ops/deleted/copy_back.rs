@@ -22,73 +22,38 @@ pub(crate) fn advise_copy_back(
     loss: &LossAccount,
     problems: &mut Vec<Problem>,
 ) {
-    let mut missing = loss
-        .entries
-        .iter()
-        .filter(|it| it.state == RecordState::Missing && !it.accepted)
-        .peekable();
+    let mut missing = loss.entries.iter().filter(|it| it.state == RecordState::Missing && !it.accepted).peekable();
     if !inspection.presence.is_down() || missing.peek().is_none() {
         return;
     }
     let state_dir = context.settings.state_dir.iter();
     let saves: Vec<_> = state_dir.flat_map(|it| Save::list(&it.value)).collect();
     let is_replicated = |name: &str| {
-        let state = inspection
-            .topics
-            .image
-            .as_ref()?
-            .partition(DirName::parse(name).partition()?)?;
+        let state = inspection.topics.image.as_ref()?.partition(DirName::parse(name).partition()?)?;
         Some(state.isr.iter().any(|id| Some(*id) != inspection.node_id()))
     };
     let mut commands = BTreeMap::new();
     for entry in missing.filter(|it| is_replicated(&it.partition) != Some(true)) {
-        let is_missed = |base: Offset| {
-            entry.first_offset <= Some(base) && entry.last_offset.is_none_or(|last| base <= last)
-        };
-        for dir in inspection
-            .log_dirs
-            .iter()
-            .map(|it| it.join(&entry.partition))
-        {
-            if let Some((_, copy)) = saves
-                .iter()
-                .filter_map(|it| it.copy_for(&dir, is_missed))
-                .max()
-            {
+        let is_missed =
+            |base: Offset| entry.first_offset <= Some(base) && entry.last_offset.is_none_or(|last| base <= last);
+        for dir in inspection.log_dirs.iter().map(|it| it.join(&entry.partition)) {
+            if let Some((_, copy)) = saves.iter().filter_map(|it| it.copy_for(&dir, is_missed)).max() {
                 let (from, to) = (shell::quote_path(copy), shell::quote_path(dir));
-                commands.insert(
-                    entry.partition.as_str(),
-                    format!("cp -rnT --preserve=timestamps {from} {to}"),
-                );
+                commands.insert(entry.partition.as_str(), format!("cp -rnT --preserve=timestamps {from} {to}"));
             }
         }
     }
     if commands.is_empty() {
         return;
     }
-    for problem in problems
-        .iter_mut()
-        .filter(|it| it.finding.code == FindingCode::SegmentMissing)
-    {
-        if problem
-            .partition
-            .as_deref()
-            .is_some_and(|it| commands.contains_key(it))
-        {
+    for problem in problems.iter_mut().filter(|it| it.finding.code == FindingCode::SegmentMissing) {
+        if problem.partition.as_deref().is_some_and(|it| commands.contains_key(it)) {
             problem.finding.next.clear();
         }
     }
-    let text = format!(
-        "The quarantine has removed segments of {}.",
-        topic_list(commands.keys().copied())
-    );
+    let text = format!("The quarantine has removed segments of {}.", topic_list(commands.keys().copied()));
     let commands = commands.into_values().collect::<Vec<_>>().join(" && ");
-    let next = format!(
-        "Copy the saved segments back, give them to the broker's user, and check again: {commands}"
-    );
+    let next = format!("Copy the saved segments back, give them to the broker's user, and check again: {commands}");
     let problem = Problem::new(FindingCode::ManualStep, StartupEffect::Nothing, text);
-    problems.push(Problem {
-        rule: COPY_BACK,
-        ..problem.severity(Severity::Warning).next(next)
-    });
+    problems.push(Problem { rule: COPY_BACK, ..problem.severity(Severity::Warning).next(next) });
 }

@@ -18,11 +18,7 @@ use crate::present::health::diagnosis::Diagnosis;
 const RECENT_MS: i64 = 3_600_000;
 
 /// It takes a lower limit in the metadata log, and an unsaved `.deleted` segment that was written before it.
-pub(super) fn diagnose(
-    context: &Context,
-    inspection: &Inspection,
-    image: &MetadataImage,
-) -> Option<Diagnosis> {
+pub(super) fn diagnose(context: &Context, inspection: &Inspection, image: &MetadataImage) -> Option<Diagnosis> {
     let read;
     let topics = if inspection.topics.inspected.is_some() || inspection.topics.is_zookeeper {
         &inspection.topics
@@ -30,71 +26,39 @@ pub(super) fn diagnose(
         read = inspection.cluster_topics(context).ok()?;
         &read
     };
-    let now = if context.now_given {
-        context.now
-    } else {
-        clock::now()
-    };
+    let now = if context.now_given { context.now } else { clock::now() };
     let logs = topics.inspected.iter().flat_map(|it| &it.result);
     let limits = logs.flat_map(|it| &it.replayed.new_limits);
     let mut found = BTreeMap::new();
     for (at, limit) in limits.filter(|(at, _)| now.0.saturating_sub(at.0) < RECENT_MS) {
         let is_time = limit.key == "retention.ms";
         let before = limit.before.unwrap_or_else(|| {
-            let config = EffectiveConfig::new(
-                &inspection.candidate,
-                topics,
-                inspection.node_id(),
-                inspection.version.version,
-            );
+            let config =
+                EffectiveConfig::new(&inspection.candidate, topics, inspection.node_id(), inspection.version.version);
             let defaults = config.without(inspection.config_edits(context)).of("").0;
-            if is_time {
-                defaults.retention_ms.value
-            } else {
-                defaults.retention_bytes.value
-            }
+            if is_time { defaults.retention_ms.value } else { defaults.retention_bytes.value }
         });
         let before = u64::try_from(before).unwrap_or(u64::MAX);
         if before <= limit.value {
             continue;
         }
         let mut segments = Vec::new();
-        let numbers = image
-            .topic(&limit.topic)
-            .into_iter()
-            .flat_map(|it| it.partitions.numbered());
+        let numbers = image.topic(&limit.topic).into_iter().flat_map(|it| it.partitions.numbered());
         let names = numbers.map(|(number, _)| format!("{}-{number}", limit.topic));
         for dir in names.flat_map(|name| inspection.log_dirs.iter().map(move |it| it.join(&name))) {
             let entries = inspection.disk().list(&dir).unwrap_or_default();
-            let size: u64 = entries
-                .iter()
-                .filter(|it| it.name.contains(".log"))
-                .map(|it| it.stat.len)
-                .sum();
-            segments.extend(
-                DeletedSegment::of_dir(&dir, &entries, &[])
-                    .into_iter()
-                    .filter(|it| {
-                        let written = it.stat.mtime_ns / 1_000_000;
-                        let measure = if is_time {
-                            now.0.abs_diff(written)
-                        } else {
-                            size.saturating_sub(it.stat.len)
-                        };
-                        it.stat.len > 0
-                            && written <= at.0
-                            && (limit.value..before).contains(&measure)
-                    }),
-            );
+            let size: u64 = entries.iter().filter(|it| it.name.contains(".log")).map(|it| it.stat.len).sum();
+            segments.extend(DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|it| {
+                let written = it.stat.mtime_ns / 1_000_000;
+                let measure = if is_time { now.0.abs_diff(written) } else { size.saturating_sub(it.stat.len) };
+                it.stat.len > 0 && written <= at.0 && (limit.value..before).contains(&measure)
+            }));
         }
         if !segments.is_empty()
             && !matches!(copies(context, &segments), Copies::Current(_))
             && !is_own_change(context, &limit.topic)
         {
-            found.insert(
-                limit.topic.clone(),
-                format!("{} ({}={})", limit.topic, limit.key, limit.value),
-            );
+            found.insert(limit.topic.clone(), format!("{} ({}={})", limit.topic, limit.key, limit.value));
         }
     }
     let command = command_for(context, &found.keys().cloned().collect());
@@ -111,15 +75,6 @@ fn is_own_change(context: &Context, topic: &str) -> bool {
     store
         .active_changes()
         .iter()
-        .filter(|it| {
-            clock::now().0.saturating_sub(it.since) < RECENT_MS || !store.is_lasting(&it.hash)
-        })
-        .any(|it| {
-            !it.plan.only_keeps_more()
-                && it
-                    .plan
-                    .description()
-                    .split([' ', ',', ':'])
-                    .any(|word| word == topic)
-        })
+        .filter(|it| clock::now().0.saturating_sub(it.since) < RECENT_MS || !store.is_lasting(&it.hash))
+        .any(|it| !it.plan.only_keeps_more() && it.plan.description().split([' ', ',', ':']).any(|word| word == topic))
 }

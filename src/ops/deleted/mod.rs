@@ -24,43 +24,18 @@ use crate::terms::{Uuid, shell};
 
 fn save_command(context: &Context, topic: Option<&str>) -> String {
     let topic = topic.map(|it| format!(" {}", shell::quote(shell::name_argument(it))));
-    format!(
-        "krescue{} quarantine save{}",
-        location_options(context),
-        topic.unwrap_or_default()
-    )
+    format!("krescue{} quarantine save{}", location_options(context), topic.unwrap_or_default())
 }
 
 /// Returns the command that saves `topics`, and nothing else if there is only one.
 fn command_for(context: &Context, topics: &BTreeSet<String>) -> String {
-    save_command(
-        context,
-        topics
-            .first()
-            .filter(|_| topics.len() == 1)
-            .map(String::as_str),
-    )
+    save_command(context, topics.first().filter(|_| topics.len() == 1).map(String::as_str))
 }
 
 fn copies(context: &Context, segments: &[DeletedSegment]) -> Copies {
-    let saves: Vec<_> = context
-        .settings
-        .state_dir
-        .iter()
-        .flat_map(|it| Save::list(&it.value))
-        .collect();
-    let state = |save: &Save| {
-        segments
-            .iter()
-            .map(|it| save.is_current(it))
-            .min()
-            .flatten()
-    };
-    match saves
-        .iter()
-        .filter_map(|it| Some((state(it)?, &it.dir)))
-        .max()
-    {
+    let saves: Vec<_> = context.settings.state_dir.iter().flat_map(|it| Save::list(&it.value)).collect();
+    let state = |save: &Save| segments.iter().map(|it| save.is_current(it)).min().flatten();
+    match saves.iter().filter_map(|it| Some((state(it)?, &it.dir))).max() {
         None => Copies::None,
         Some((false, dir)) => Copies::Outdated(dir.clone()),
         Some((true, dir)) => Copies::Current(dir.clone()),
@@ -83,18 +58,10 @@ pub(crate) fn diagnose_deleted(
 
 /// Returns the problem of a stop that would destroy removed segments.
 pub(crate) fn removed_before_stop(context: &Context, inspection: &Inspection) -> Option<Problem> {
-    let found =
-        removed_segments(context, inspection, inspection.topics.image.as_deref())?.diagnosis();
-    let problem = Problem::new(
-        FindingCode::SegmentMissing,
-        StartupEffect::Nothing,
-        &found.reason,
-    )
-    .next(found.step_text());
-    (found.harm == Harm::Loss).then(|| Problem {
-        rule: "stop",
-        ..problem.severity(Severity::Loss)
-    })
+    let found = removed_segments(context, inspection, inspection.topics.image.as_deref())?.diagnosis();
+    let problem =
+        Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, &found.reason).next(found.step_text());
+    (found.harm == Harm::Loss).then(|| Problem { rule: "stop", ..problem.severity(Severity::Loss) })
 }
 
 /// Finds the segments that the running broker serves although they have no name.
@@ -104,35 +71,20 @@ fn removed_segments(
     image: Option<&MetadataImage>,
 ) -> Option<RemovedSegments> {
     let mut dirs = inspection.log_dirs.clone();
-    dirs.extend(dropped_log_dirs(
-        &inspection.candidate,
-        &inspection.presence,
-    ));
+    dirs.extend(dropped_log_dirs(&inspection.candidate, &inspection.presence));
     let mut segments = DeletedSegment::open_in(inspection.presence.pid()?, &dirs);
     segments.retain(DeletedSegment::is_served);
     segments.first()?;
-    let partitions: BTreeSet<_> = segments
-        .iter()
-        .filter_map(|it| it.dir_name().partition().cloned())
-        .collect();
+    let partitions: BTreeSet<_> = segments.iter().filter_map(|it| it.dir_name().partition().cloned()).collect();
     Some(RemovedSegments {
-        is_replicated: image
-            .zip(inspection.node_id())
-            .is_some_and(|(image, node)| {
-                partitions.iter().all(|it| {
-                    image
-                        .partition(it)
-                        .is_some_and(|it| it.isr.iter().any(|id| *id != node))
-                })
-            }),
+        is_replicated: image.zip(inspection.node_id()).is_some_and(|(image, node)| {
+            partitions.iter().all(|it| image.partition(it).is_some_and(|it| it.isr.iter().any(|id| *id != node)))
+        }),
         partitions: partitions.iter().map(ToString::to_string).collect(),
         count: segments.len() as u64,
         bytes: segments.iter().map(|it| it.stat.len).sum(),
         copies: copies(context, &segments),
-        command: command_for(
-            context,
-            &partitions.into_iter().map(|it| it.topic).collect(),
-        ),
+        command: command_for(context, &partitions.into_iter().map(|it| it.topic).collect()),
     })
 }
 
@@ -144,21 +96,11 @@ pub(crate) fn deleted_topics(
 ) -> Option<DeletedTopics> {
     let disk = inspection.disk();
     let (mut deleted, mut current, mut strays) = (Vec::new(), BTreeMap::new(), BTreeSet::new());
-    let replayed = inspection
-        .topics
-        .inspected
-        .iter()
-        .flat_map(|it| &it.result)
-        .flat_map(|it| &it.replayed.deleted_topics);
+    let replayed =
+        inspection.topics.inspected.iter().flat_map(|it| &it.result).flat_map(|it| &it.replayed.deleted_topics);
     let (ids, gone): (BTreeSet<&Uuid>, BTreeSet<&String>) = replayed.unzip();
-    let is_gone = |dir: &Path| {
-        topic_id(disk, dir).is_some_and(|id| ids.contains(&id)) && has_records(disk, dir)
-    };
-    for listing in inspection
-        .log_dirs
-        .iter()
-        .filter_map(|it| LogDirListing::read(disk, it).ok())
-    {
+    let is_gone = |dir: &Path| topic_id(disk, dir).is_some_and(|id| ids.contains(&id)) && has_records(disk, dir);
+    for listing in inspection.log_dirs.iter().filter_map(|it| LogDirListing::read(disk, it).ok()) {
         for dir in listing.sub_dirs() {
             match dir.parsed {
                 DirName::Delete(it) => deleted.push((it.topic, listing.path.join(dir.name))),
@@ -179,21 +121,15 @@ pub(crate) fn deleted_topics(
         let exists = match (image, topic_id(disk, &dir)) {
             (Some(image), Some(id)) => image.topic_name(id).is_some(),
             (Some(image), None) => image.topic(&topic).is_some(),
-            (None, id) => current
-                .get(&topic)
-                .is_some_and(|it| id.is_none() || topic_id(disk, it) == id),
+            (None, id) => current.get(&topic).is_some_and(|it| id.is_none() || topic_id(disk, it) == id),
         };
         if !exists {
             let entries = disk.list(&dir).unwrap_or_default();
-            by_topic
-                .entry(topic)
-                .or_default()
-                .extend(DeletedSegment::of_dir(&dir, &entries, &[]));
+            by_topic.entry(topic).or_default().extend(DeletedSegment::of_dir(&dir, &entries, &[]));
         }
     }
-    by_topic.retain(|_, all| {
-        all.iter().any(|it| it.stat.len > 0) && !matches!(copies(context, all), Copies::Current(_))
-    });
+    by_topic
+        .retain(|_, all| all.iter().any(|it| it.stat.len > 0) && !matches!(copies(context, all), Copies::Current(_)));
     // A stray dir stays, so it must not hide a topic that has only seconds left.
     strays.retain(|it| by_topic.keys().all(|urgent| urgent == it));
     let has_stray = !strays.is_empty() && (by_topic.is_empty() || inspection.presence.is_down());
@@ -204,27 +140,16 @@ pub(crate) fn deleted_topics(
     } else {
         command_for(context, &names)
     };
-    Some(DeletedTopics {
-        command,
-        has_stray,
-        names,
-        may_have_moved: image.is_none(),
-    })
+    Some(DeletedTopics { command, has_stray, names, may_have_moved: image.is_none() })
 }
 
 fn has_records(disk: &dyn Storage, dir: &Path) -> bool {
     let entries = disk.list(dir).unwrap_or_default();
-    entries
-        .iter()
-        .any(|it| it.stat.len > 0 && PartitionFile::parse(&it.name).is_log())
+    entries.iter().any(|it| it.stat.len > 0 && PartitionFile::parse(&it.name).is_log())
 }
 
 fn topic_id(disk: &dyn Storage, dir: &Path) -> Option<Uuid> {
     let mut bytes = [0; 256];
-    let read = disk
-        .open(&dir.join(PARTITION_METADATA))
-        .ok()?
-        .fill(&mut bytes, 0)
-        .ok()?;
+    let read = disk.open(&dir.join(PARTITION_METADATA)).ok()?.fill(&mut bytes, 0).ok()?;
     Some(PartitionMetadata::parse(bytes.get(..read)?).ok()?.topic_id)
 }

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use super::save_command;
 use crate::disk::{
-    DeletedSegment, DiskError, HeldSegments, LogDirListing, ReadRateLimiter, RealStorage,
-    Storage as _, VolumeSpace, files,
+    DeletedSegment, DiskError, HeldSegments, LogDirListing, ReadRateLimiter, RealStorage, Storage as _, VolumeSpace,
+    files,
 };
 use crate::engine::Save;
 use crate::format::argument::is_named;
@@ -38,11 +38,7 @@ pub(crate) struct Saved {
 /// # Errors
 ///
 /// Changes are forbidden, there is no such segment, or the quarantine cannot take them.
-pub(crate) fn save(
-    context: &Context,
-    topic: Option<&str>,
-    on_copy: impl FnOnce(u64),
-) -> Result<Saved, OpError> {
+pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(u64)) -> Result<Saved, OpError> {
     let topic = topic.map(|it| it.trim_end_matches(':'));
     check_may_change(context, "quarantine save", None)?;
     let state_dir = &context.state_dir()?.value;
@@ -57,23 +53,16 @@ pub(crate) fn save(
     guarded.extend_from_slice(&dropped);
     crate::settings::check_state_dir(context.state_dir()?, &guarded)?;
     let quarantine = context.quarantine(&guarded)?;
-    let quarantine = quarantine.ok_or_else(|| {
-        OpError::usage("the quarantine is set to none").hint("Pass --quarantine DIR.")
-    })?;
+    let quarantine =
+        quarantine.ok_or_else(|| OpError::usage("the quarantine is set to none").hint("Pass --quarantine DIR."))?;
 
-    let open = presence
-        .pid()
-        .map(|pid| DeletedSegment::open_in(pid, &[dirs.usable.clone(), dropped].concat()));
+    let open = presence.pid().map(|pid| DeletedSegment::open_in(pid, &[dirs.usable.clone(), dropped].concat()));
     let (held, unlisted) = hold(&dirs.usable, &open.unwrap_or_default(), topic);
     let broken = dirs.broken.iter().map(ToString::to_string);
     let unlisted = broken.chain(unlisted.iter().map(DiskError::message));
-    let mut failures: Vec<_> = unlisted
-        .map(|it| format!("A directory is left out: {it}."))
-        .collect();
+    let mut failures: Vec<_> = unlisted.map(|it| format!("A directory is left out: {it}.")).collect();
     if held.iter().next().is_none() {
-        let of = topic
-            .map(|it| format!(" of topic {it}"))
-            .unwrap_or_default();
+        let of = topic.map(|it| format!(" of topic {it}")).unwrap_or_default();
         let error = OpError::refused(format!("no deleted segment{of} was found"))
             .hint(format!("Try the other brokers, also stopped ones. To see the files that a broker has open, run krescue {}on its host.", rights::by_user("as root ", "")));
         return Err(failures.into_iter().fold(error, OpError::hint));
@@ -86,8 +75,7 @@ pub(crate) fn save(
             .hint("Pass another folder with --quarantine DIR.")
     })?;
     let earlier = Save::list(state_dir);
-    let (mut saved, to_copy): (Vec<_>, Vec<_>) =
-        held.iter().partition(|it| save.link(&it.segment, &earlier));
+    let (mut saved, to_copy): (Vec<_>, Vec<_>) = held.iter().partition(|it| save.link(&it.segment, &earlier));
     let needed = to_copy.iter().map(|it| it.segment.stat.len).sum();
     if let Err(error) = check_space(&quarantine, needed) {
         if saved.is_empty() {
@@ -105,11 +93,9 @@ pub(crate) fn save(
         for held in to_copy {
             match save.copy(held, &limiter) {
                 Ok(()) => saved.push(held),
-                Err(error) => failures.push(format!(
-                    "{} is not saved: {}.",
-                    held.segment.last_path().display(),
-                    error.source
-                )),
+                Err(error) => {
+                    failures.push(format!("{} is not saved: {}.", held.segment.last_path().display(), error.source))
+                }
             }
         }
     }
@@ -117,31 +103,17 @@ pub(crate) fn save(
         failures.push(format!("The save is not recorded: {}", error.sentence()));
     }
     let segments = saved.iter().map(|it| it.segment.clone()).collect();
-    Ok(Saved {
-        id: save.id,
-        dir: save.dir,
-        segments,
-        failures,
-    })
+    Ok(Saved { id: save.id, dir: save.dir, segments, failures })
 }
 
 /// Opens the deleted segments. Also returns the error of each directory that cannot be listed.
-fn hold(
-    log_dirs: &[PathBuf],
-    open: &[DeletedSegment],
-    topic: Option<&str>,
-) -> (HeldSegments, Vec<DiskError>) {
+fn hold(log_dirs: &[PathBuf], open: &[DeletedSegment], topic: Option<&str>) -> (HeldSegments, Vec<DiskError>) {
     let (mut held, mut errors) = (HeldSegments::default(), Vec::new());
-    let mut named: Vec<_> = open
-        .iter()
-        .map(|it| (it.dir_name(), it.dir.clone()))
-        .collect();
+    let mut named: Vec<_> = open.iter().map(|it| (it.dir_name(), it.dir.clone())).collect();
     for log_dir in log_dirs {
         match LogDirListing::read(&RealStorage, log_dir) {
             Ok(listing) => {
-                let dirs = listing
-                    .sub_dirs()
-                    .filter(|it| !it.parsed.is_cluster_metadata());
+                let dirs = listing.sub_dirs().filter(|it| !it.parsed.is_cluster_metadata());
                 named.extend(dirs.map(|it| (it.parsed, log_dir.join(it.name))));
             }
             Err(error) => errors.push(error),
@@ -149,10 +121,7 @@ fn hold(
     }
     named.retain(|(name, _)| matches!(name, DirName::Normal(it) | DirName::Delete(it) if topic.is_none_or(|name| is_named(it, name))));
     // Listing every partition can take long, so the `-delete` dirs come first.
-    let dirs: BTreeSet<_> = named
-        .into_iter()
-        .map(|(name, dir)| (matches!(name, DirName::Normal(_)), dir))
-        .collect();
+    let dirs: BTreeSet<_> = named.into_iter().map(|(name, dir)| (matches!(name, DirName::Normal(_)), dir)).collect();
     for (is_current, dir) in dirs {
         let entries = RealStorage.list(&dir).unwrap_or_else(|error| {
             errors.extend(Some(error).filter(|it| !(is_current && it.is_not_found())));
@@ -164,18 +133,12 @@ fn hold(
 }
 
 fn check_space(quarantine: &Path, needed: u64) -> Result<(), OpError> {
-    let spare = VolumeSpace::of(quarantine).map_or(needed, |it| {
-        it.free_user.saturating_sub(MAX_RESERVE.min(it.total / 20))
-    });
+    let spare =
+        VolumeSpace::of(quarantine).map_or(needed, |it| it.free_user.saturating_sub(MAX_RESERVE.min(it.total / 20)));
     if needed <= spare {
         return Ok(());
     }
-    let message = format!(
-        "the copies need {}, and {} can spare {}",
-        bytes(needed),
-        quarantine.display(),
-        bytes(spare)
-    );
+    let message = format!("the copies need {}, and {} can spare {}", bytes(needed), quarantine.display(), bytes(spare));
     Err(OpError::refused(message).code(ErrorCode::NotEnoughSpace).hint(
         "Repeat this now with --quarantine DIR, or for one topic. On the log dir's volume, the files that Kafka has deleted need no further space.",
     ))

@@ -17,18 +17,13 @@ const RECENT_BYTES: u64 = 2 << 20;
 
 pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let began = facts.started_at.map(|it| it.0);
-    let log = facts.log_file.as_ref().map(|it| {
-        CleanerLog::read_last(it, began, RECENT_BYTES, &|partition, at| {
-            exists_since(facts, partition, at)
-        })
-    });
+    let log = facts
+        .log_file
+        .as_ref()
+        .map(|it| CleanerLog::read_last(it, began, RECENT_BYTES, &|partition, at| exists_since(facts, partition, at)));
     let CleanerLog { given_up, died } = log.unwrap_or_default();
     if died.is_some() || lacks_thread(facts) == Some(true) {
-        return Some(dead(
-            facts,
-            died.or_else(|| cleaner_log(facts.inspection).died)
-                .as_deref(),
-        ));
+        return Some(dead(facts, died.or_else(|| cleaner_log(facts.inspection).died).as_deref()));
     }
 
     let first = given_up.first()?;
@@ -43,21 +38,14 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         repeated_options(facts.context),
         shell::quote(first.partition.to_string())
     );
-    Some(Diagnosis::new(
-        "cleaner_gave_up",
-        Harm::Upkeep,
-        reason,
-        step,
-    ))
+    Some(Diagnosis::new("cleaner_gave_up", Harm::Upkeep, reason, step))
 }
 
 fn dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {
-    let reason = format!(
-        "A log cleaner thread has died, so compacted topics can keep growing.{}",
-        cause_text(cause)
-    );
+    let reason = format!("A log cleaner thread has died, so compacted topics can keep growing.{}", cause_text(cause));
     let step = if cause.is_some_and(|it| it.contains("OutOfMemoryError")) {
-        "Give the JVM more of the memory that it ran out of, then restart the broker when preflight --stop allows it.".to_owned()
+        "Give the JVM more of the memory that it ran out of, then restart the broker when preflight --stop allows it."
+            .to_owned()
     } else {
         format!(
             "When preflight --stop allows it, stop the broker, check its files with `krescue{} preflight`, and start it again.",
@@ -68,29 +56,18 @@ fn dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {
 }
 
 fn cause_text(cause: Option<&str>) -> String {
-    cause
-        .map(|it| format!(" Cause: {}", with_period(it)))
-        .unwrap_or_default()
+    cause.map(|it| format!(" Cause: {}", with_period(it))).unwrap_or_default()
 }
 
 /// Counts the threads, because the line about a death is soon rotated away. The broker confirms how many it should have.
 fn lacks_thread(facts: &RunningFacts<'_>) -> Option<bool> {
     let (pid, id) = (facts.pid?, facts.inspection.node_id()?);
     let has_fewer = |setting: &dyn Fn(&str) -> Option<String>| {
-        let is_off =
-            setting("log.cleaner.enable").is_some_and(|it| it.eq_ignore_ascii_case("false"));
+        let is_off = setting("log.cleaner.enable").is_some_and(|it| it.eq_ignore_ascii_case("false"));
         let wanted = setting("log.cleaner.threads").map_or(Some(1), |it| it.parse::<u64>().ok())?;
         Some(!is_off && cleaner_threads(pid)? < wanted)
     };
-    if !has_fewer(&|key| {
-        facts
-            .inspection
-            .candidate
-            .broker
-            .properties
-            .get(key)
-            .cloned()
-    })? {
+    if !has_fewer(&|key| facts.inspection.candidate.broker.properties.get(key).cloned())? {
         return Some(false);
     }
     let settings = facts.ask(async |live| broker_settings(&live.client, id).await)?;
@@ -99,16 +76,8 @@ fn lacks_thread(facts: &RunningFacts<'_>) -> Option<bool> {
 
 /// The cleaner forgets a partition that was deleted, moved away or created again.
 fn exists_since(facts: &RunningFacts<'_>, partition: &TopicPartition, ms: i64) -> bool {
-    let created = |dir: std::fs::Metadata| {
-        i64::try_from(
-            dir.created()
-                .ok()?
-                .duration_since(UNIX_EPOCH)
-                .ok()?
-                .as_secs(),
-        )
-        .ok()
-    };
+    let created =
+        |dir: std::fs::Metadata| i64::try_from(dir.created().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs()).ok();
     let dirs = facts.inspection.log_dirs.iter();
     let mut found = dirs.filter_map(|it| it.join(partition.to_string()).metadata().ok());
     found.any(|it| created(it).is_none_or(|seconds| seconds <= ms / 1000))

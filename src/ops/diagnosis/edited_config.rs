@@ -11,9 +11,7 @@ const EDITED: &str = "The configuration was edited after the broker started";
 
 pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let path = facts.inspection.candidate.broker.path.as_ref()?.display();
-    if let Some(dir) =
-        dropped_log_dirs(&facts.inspection.candidate, &facts.inspection.presence).first()
-    {
+    if let Some(dir) = dropped_log_dirs(&facts.inspection.candidate, &facts.inspection.presence).first() {
         let reason = format!("{EDITED}: log.dirs no longer names {}.", dir.display());
         let step = format!("Unless you are moving that data, revert the edit in {path}");
         return Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step));
@@ -29,15 +27,12 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     };
     let reason = match edits.split_first()? {
         (only, []) => format!("{EDITED}: {}.", describe(only)),
-        (first, others) => format!(
-            "{EDITED}: {}. Also edited: {}.",
-            describe(first),
-            topic_list(others.iter().map(|it| it.key))
-        ),
+        (first, others) => {
+            format!("{EDITED}: {}. Also edited: {}.", describe(first), topic_list(others.iter().map(|it| it.key)))
+        }
     };
 
-    let step =
-        format!("Restart the broker when preflight --stop allows it, or revert the edit in {path}");
+    let step = format!("Restart the broker when preflight --stop allows it, or revert the edit in {path}");
     Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step))
 }
 
@@ -46,10 +41,6 @@ fn describe(edit: &ConfigEdit) -> String {
     if matches!(edit.kind, Type::String | Type::List | Type::Class) {
         return format!("{} differs", edit.key);
     }
-    let [running, in_file] =
-        [&edit.running, &edit.in_file].map(|it| it.as_deref().unwrap_or("not set"));
-    format!(
-        "{} is {running} in the broker and {in_file} in the file",
-        edit.key
-    )
+    let [running, in_file] = [&edit.running, &edit.in_file].map(|it| it.as_deref().unwrap_or("not set"));
+    format!("{} is {running} in the broker and {in_file} in the file", edit.key)
 }

@@ -31,11 +31,7 @@ pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
 }
 
 fn known(error: &LoggedError) -> Option<Diagnosis> {
-    let harm = if error.level > Level::Warn {
-        Harm::Outage
-    } else {
-        Harm::Note
-    };
+    let harm = if error.level > Level::Warn { Harm::Outage } else { Harm::Note };
     Some(quoted(error, harm, &sentence(remedy(&error.text)?)))
 }
 
@@ -44,10 +40,5 @@ fn quoted(error: &LoggedError, harm: Harm, step: &str) -> Diagnosis {
         1 => String::new(),
         count => format!(" {count} times"),
     };
-    Diagnosis::new(
-        "logged_error",
-        harm,
-        with_period(&format!("Kafka logged{times}: {}", error.text)),
-        step,
-    )
+    Diagnosis::new("logged_error", harm, with_period(&format!("Kafka logged{times}: {}", error.text)), step)
 }

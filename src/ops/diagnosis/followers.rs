@@ -22,37 +22,23 @@ const STEADY_MS: i64 = 1_800_000;
 const FAILOVER_SECONDS: u64 = 20;
 
 pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
-    let leads = |leader: i32| {
-        facts.image.is_none()
-            || facts
-                .own_partitions()
-                .any(|(_, _, it)| it.leader == Some(leader))
-    };
+    let leads =
+        |leader: i32| facts.image.is_none() || facts.own_partitions().any(|(_, _, it)| it.leader == Some(leader));
     let failing = facts.log.failed_fetches.iter().filter(|(leader, it)| {
         it.times.seconds() >= FAILOVER_SECONDS
-            && it
-                .times
-                .is_ongoing(facts.now, FailedFetches::MAX_SILENCE_MS)
+            && it.times.is_ongoing(facts.now, FailedFetches::MAX_SILENCE_MS)
             && leads(**leader)
     });
     let follower = facts.inspection.node_id();
     failing
-        .map(|(leader, it)| FollowerCause {
-            follower,
-            diagnosis: replication::cannot_connect(*leader, it),
-        })
+        .map(|(leader, it)| FollowerCause { follower, diagnosis: replication::cannot_connect(*leader, it) })
         .collect()
 }
 
 /// Returns the flapping brokers that share a partition with this one. The server log shows only the partitions that
 /// this broker leads, and the metadata log only the time since its last snapshot.
 fn flappers<'a>(facts: &'a RunningFacts<'_>) -> BTreeMap<i32, &'a Recurrence> {
-    let shares = |id: i32| {
-        facts.image.is_none()
-            || facts
-                .own_partitions()
-                .any(|(_, _, it)| it.replicas.contains(&id))
-    };
+    let shares = |id: i32| facts.image.is_none() || facts.own_partitions().any(|(_, _, it)| it.replicas.contains(&id));
     let by_metadata = facts.image.iter().flat_map(|it| it.isr_exits.all());
     // The server log does not show a follower's restart, so it also counts the stalls of the former process.
     let has_restarted = |id| facts.image.iter().any(|it| it.isr_exits.has_restarted(id));
@@ -69,12 +55,7 @@ fn flappers<'a>(facts: &'a RunningFacts<'_>) -> BTreeMap<i32, &'a Recurrence> {
 
 pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     let found = flappers(facts).into_iter();
-    found
-        .map(|(id, it)| FollowerCause {
-            follower: Some(id),
-            diagnosis: replication::flapping(id, it),
-        })
-        .collect()
+    found.map(|(id, it)| FollowerCause { follower: Some(id), diagnosis: replication::flapping(id, it) }).collect()
 }
 
 /// Returns a flapping follower of `report`. A sample has no history, so this needs a running broker of the same cluster
@@ -84,16 +65,10 @@ pub(crate) fn flapping_in_sample(context: &Context, report: &ReplicaReport) -> O
     let candidate = find_candidates(context).and_then(only_candidate).ok()?;
     let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)
         .ok()
-        .filter(|it| {
-            it.presence.is_running() && it.identity.cluster_id == report.sample.metadata.cluster_id
-        })?;
+        .filter(|it| it.presence.is_running() && it.identity.cluster_id == report.sample.metadata.cluster_id)?;
     let found = flapping(&RunningFacts::read(context, &inspection));
-    let is_shown = |it: &FollowerCause| {
-        report
-            .rows
-            .iter()
-            .any(|row| Some(row.broker) == it.follower && row.replicas.len() > 1)
-    };
+    let is_shown =
+        |it: &FollowerCause| report.rows.iter().any(|row| Some(row.broker) == it.follower && row.replicas.len() > 1);
     found.into_iter().find(is_shown).map(|it| it.diagnosis)
 }
 
@@ -103,13 +78,11 @@ pub(super) fn behind(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     let out = facts.image.iter().flat_map(|it| it.isr_exits.still_out());
     let found = out.filter_map(|(id, at)| {
         let seconds = u64::try_from(facts.now.0.saturating_sub(at.0) / 1000).ok()?;
-        let is_missed = facts.own_partitions().any(|(_, _, it)| {
-            it.leader == node && it.replicas.contains(&id) && !it.isr.contains(&id)
-        });
-        (seconds >= FAILOVER_SECONDS && is_missed && !facts.is_down(id)).then(|| FollowerCause {
-            follower: Some(id),
-            diagnosis: replication::follower_behind(id, Some(seconds)),
-        })
+        let is_missed = facts
+            .own_partitions()
+            .any(|(_, _, it)| it.leader == node && it.replicas.contains(&id) && !it.isr.contains(&id));
+        (seconds >= FAILOVER_SECONDS && is_missed && !facts.is_down(id))
+            .then(|| FollowerCause { follower: Some(id), diagnosis: replication::follower_behind(id, Some(seconds)) })
     });
     found.collect()
 }
@@ -118,19 +91,13 @@ pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
     let fetches = log
         .failed_fetches
         .iter()
-        .filter(|(_, it)| {
-            it.times
-                .is_ongoing(log.now(), FailedFetches::MAX_SILENCE_MS)
-        })
+        .filter(|(_, it)| it.times.is_ongoing(log.now(), FailedFetches::MAX_SILENCE_MS))
         .map(|(id, it)| replication::cannot_connect(*id, it));
     let exits = log.isr_exits.all().filter_map(|(id, stalls)| {
         if stalls.count() >= MIN_STALLS {
             return Some(replication::flapping(id, stalls));
         }
-        log.isr_exits
-            .still_out()
-            .any(|it| it.0 == id)
-            .then(|| replication::follower_behind(id, None))
+        log.isr_exits.still_out().any(|it| it.0 == id).then(|| replication::follower_behind(id, None))
     });
     fetches.chain(exits).collect()
 }
@@ -142,38 +109,18 @@ pub(crate) fn flapping_before_stop(
     inspection: &Inspection,
     min_isr: Option<i32>,
 ) -> Option<Problem> {
-    let facts = inspection
-        .presence
-        .is_running()
-        .then(|| RunningFacts::read(context, inspection))?;
+    let facts = inspection.presence.is_running().then(|| RunningFacts::read(context, inspection))?;
     let (node, image) = (inspection.node_id()?, facts.image.as_ref()?);
     let flappers = flappers(&facts);
-    flappers
-        .iter()
-        .filter(|(id, _)| **id != node)
-        .find_map(|(id, stalls)| {
-            let exposed = facts.own_partitions().filter(|(topic, _, it)| {
-                let steady = it
-                    .isr
-                    .iter()
-                    .filter(|other| **other != node && !flappers.contains_key(*other));
-                it.replicas.contains(id)
-                    && steady.count()
-                        < usize::try_from(min_isr_of(image, topic, min_isr)).unwrap_or(1)
-            });
-            let count = Some(exposed.count() as u64).filter(|it| *it > 0)?;
-            let (found, partitions) = (
-                replication::flapping(*id, stalls),
-                plural(count, "partition", "partitions"),
-            );
-            let text = format!(
-                "{} Without this broker, {partitions} would refuse writes each time.",
-                found.reason
-            );
-            let problem = Problem::new(FindingCode::BelowMinIsr, StartupEffect::Nothing, text);
-            Some(Problem {
-                rule: "stop",
-                ..problem.severity(Severity::Warning).next(found.step_text())
-            })
-        })
+    flappers.iter().filter(|(id, _)| **id != node).find_map(|(id, stalls)| {
+        let exposed = facts.own_partitions().filter(|(topic, _, it)| {
+            let steady = it.isr.iter().filter(|other| **other != node && !flappers.contains_key(*other));
+            it.replicas.contains(id) && steady.count() < usize::try_from(min_isr_of(image, topic, min_isr)).unwrap_or(1)
+        });
+        let count = Some(exposed.count() as u64).filter(|it| *it > 0)?;
+        let (found, partitions) = (replication::flapping(*id, stalls), plural(count, "partition", "partitions"));
+        let text = format!("{} Without this broker, {partitions} would refuse writes each time.", found.reason);
+        let problem = Problem::new(FindingCode::BelowMinIsr, StartupEffect::Nothing, text);
+        Some(Problem { rule: "stop", ..problem.severity(Severity::Warning).next(found.step_text()) })
+    })
 }

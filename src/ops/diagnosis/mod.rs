@@ -61,23 +61,14 @@ impl<'a> RunningFacts<'a> {
     fn read(context: &'a Context, inspection: &'a Inspection) -> Self {
         let (proc, pid) = (Path::new("/proc"), inspection.presence.pid());
         let log_file = pid.and_then(|pid| server_log_of(proc, pid).ok()?);
-        let log_file = log_file.or_else(|| {
-            inspection
-                .launch
-                .server_logs
-                .iter()
-                .find(|it| it.is_file())
-                .cloned()
-        });
+        let log_file = log_file.or_else(|| inspection.launch.server_logs.iter().find(|it| it.is_file()).cloned());
         let log = log_file.as_ref().and_then(|it| Symptoms::read(it).ok());
         let log = log.or_else(|| Symptoms::of_journal(inspection.candidate.unit.as_ref()?));
         Self {
             context,
             inspection,
             pid,
-            started_at: pid
-                .and_then(|pid| ProcessIdentity::of(proc, pid)?.began_ms(proc))
-                .map(Timestamp),
+            started_at: pid.and_then(|pid| ProcessIdentity::of(proc, pid)?.began_ms(proc)).map(Timestamp),
             now: clock::now(),
             log: log.unwrap_or_default(),
             log_file,
@@ -86,51 +77,33 @@ impl<'a> RunningFacts<'a> {
     }
 
     fn client(&self) -> Option<BlockingClient> {
-        let live = live_client_with(
-            self.context,
-            Ok(self.inspection.candidate.clone()),
-            self.image.clone(),
-        );
+        let live = live_client_with(self.context, Ok(self.inspection.candidate.clone()), self.image.clone());
         BlockingClient::of_live(live.ok()?).ok()
     }
 
     /// Asks the cluster. Returns `None` if it does not answer in time.
     fn ask<T>(&self, question: impl AsyncFnOnce(&BlockingClient) -> Option<T>) -> Option<T> {
         let live = self.client()?;
-        live.run(async {
-            tokio::time::timeout(ASK_TIMEOUT, question(&live))
-                .await
-                .ok()?
-        })
+        live.run(async { tokio::time::timeout(ASK_TIMEOUT, question(&live)).await.ok()? })
     }
 
     /// Returns the topic, the number and the state of each partition with a replica on this broker.
     fn own_partitions(&self) -> impl Iterator<Item = (&str, i32, &PartitionImage)> {
         let node = self.inspection.node_id();
         let topics = self.image.iter().flat_map(|it| it.topics());
-        let all = topics.flat_map(|(name, topic)| {
-            topic
-                .partitions
-                .numbered()
-                .iter()
-                .map(move |(number, it)| (name, *number, it))
-        });
+        let all = topics
+            .flat_map(|(name, topic)| topic.partitions.numbered().iter().map(move |(number, it)| (name, *number, it)));
         all.filter(move |(_, _, it)| node.is_some_and(|id| it.replicas.contains(&id)))
     }
 
     /// Checks whether the metadata shows that the cluster does not use `broker`.
     fn is_down(&self, broker: i32) -> bool {
-        self.image
-            .as_ref()
-            .is_some_and(|image| image.broker(broker).is_none_or(|it| it.fenced))
+        self.image.as_ref().is_some_and(|image| image.broker(broker).is_none_or(|it| it.fenced))
     }
 }
 
 /// Returns the cluster metadata of a running broker. It does not connect to ZooKeeper.
-pub(crate) fn current_image(
-    context: &Context,
-    inspection: &Inspection,
-) -> Option<Arc<MetadataImage>> {
+pub(crate) fn current_image(context: &Context, inspection: &Inspection) -> Option<Arc<MetadataImage>> {
     match &inspection.topics.image {
         None if !inspection.topics.is_zookeeper => inspection.cluster_topics(context).ok()?.image,
         known => known.clone(),
@@ -170,10 +143,7 @@ fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
         causes = followers::behind(facts);
     }
     let refused = writes::refused(facts, &causes);
-    refused
-        .into_iter()
-        .chain(causes.into_iter().map(|it| it.diagnosis))
-        .collect()
+    refused.into_iter().chain(causes.into_iter().map(|it| it.diagnosis)).collect()
 }
 
 /// Why one follower is not in sync.
@@ -184,13 +154,6 @@ struct FollowerCause {
 
 /// Returns the options with which Kafka's tools reach the cluster at `bootstrap`.
 fn tool_connection(context: &Context, bootstrap: Option<&str>) -> String {
-    let config = context
-        .command_config
-        .as_ref()
-        .map(|it| format!(" --command-config {}", shell::quote(it)));
-    format!(
-        "--bootstrap-server {}{}",
-        shell::quote(bootstrap.unwrap_or("HOST:PORT")),
-        config.unwrap_or_default()
-    )
+    let config = context.command_config.as_ref().map(|it| format!(" --command-config {}", shell::quote(it)));
+    format!("--bootstrap-server {}{}", shell::quote(bootstrap.unwrap_or("HOST:PORT")), config.unwrap_or_default())
 }

@@ -18,14 +18,9 @@ const MAX_AGE_MS: i64 = 30_000;
 
 /// Only the process shows this: a frozen broker does not fetch the record that fences it.
 pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let pid = facts
-        .pid
-        .filter(|pid| ProcessIdentity::is_frozen(Path::new("/proc"), *pid))?;
+    let pid = facts.pid.filter(|pid| ProcessIdentity::is_frozen(Path::new("/proc"), *pid))?;
     // A startup may have been frozen to keep it from truncating, and has its own verdict.
-    let has_started = matches!(
-        starting_process(facts.inspection),
-        Err(StartupProbe::NotStarting)
-    );
+    let has_started = matches!(starting_process(facts.inspection), Err(StartupProbe::NotStarting));
     let reason = "A signal has frozen the broker, so it serves no clients. The cluster counts it as down once its session expires.";
     let step = format!("Resume it, unless it was frozen on purpose: kill -CONT {pid}");
     let words = format!("resume the broker: kill -CONT {pid}");
@@ -34,26 +29,12 @@ pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
 
 /// This is a note, because it is about the cluster and the verdict is about this broker.
 pub(super) fn leaderless(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let image = facts
-        .image
-        .as_ref()
-        .filter(|it| facts.now.0.saturating_sub(it.timestamp.0) <= MAX_AGE_MS)?;
+    let image = facts.image.as_ref().filter(|it| facts.now.0.saturating_sub(it.timestamp.0) <= MAX_AGE_MS)?;
     let (mut names, mut down) = (Vec::new(), BTreeSet::new());
     for (name, topic) in image.topics() {
-        for (number, state) in topic
-            .partitions
-            .numbered()
-            .iter()
-            .filter(|it| it.1.leader.is_none())
-        {
+        for (number, state) in topic.partitions.numbered().iter().filter(|it| it.1.leader.is_none()) {
             names.push(format!("{name}-{number}"));
-            down.extend(
-                state
-                    .leader_candidates()
-                    .iter()
-                    .copied()
-                    .filter(|id| facts.is_down(*id)),
-            );
+            down.extend(state.leader_candidates().iter().copied().filter(|id| facts.is_down(*id)));
         }
     }
     let count = Some(names.len() as u64).filter(|it| *it > 0)?;
@@ -64,14 +45,6 @@ pub(super) fn leaderless(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         short_list(names, 3),
         awaited.unwrap_or_default()
     );
-    let step = format!(
-        "See how to get a leader: {}",
-        krescue_command(facts.context, "replicas")
-    );
-    Some(Diagnosis::new(
-        "partitions_offline",
-        Harm::Note,
-        reason,
-        step,
-    ))
+    let step = format!("See how to get a leader: {}", krescue_command(facts.context, "replicas"));
+    Some(Diagnosis::new("partitions_offline", Harm::Note, reason, step))
 }

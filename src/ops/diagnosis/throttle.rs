@@ -22,55 +22,34 @@ const MIN_SECONDS: u64 = 120;
 pub(super) fn holding_back(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
     let (image, node) = (facts.image.as_ref()?, facts.inspection.node_id()?);
     let mut topics = Vec::new();
-    for (topic, number, state) in facts
-        .own_partitions()
-        .filter(|it| it.2.isr.len() < it.2.replicas.len())
-    {
+    for (topic, number, state) in facts.own_partitions().filter(|it| it.2.isr.len() < it.2.replicas.len()) {
         let Some(leader) = state.leader else { continue };
         let applies = |list, rate, broker| {
-            image
-                .topic_config(topic, list)
-                .is_some_and(|it| lists_replica(it, number, broker))
-                && [Some(broker), None]
-                    .iter()
-                    .any(|id| image.broker_config(*id, rate).is_some())
+            image.topic_config(topic, list).is_some_and(|it| lists_replica(it, number, broker))
+                && [Some(broker), None].iter().any(|id| image.broker_config(*id, rate).is_some())
         };
-        let behind = state
-            .replicas
-            .iter()
-            .filter(|id| !state.isr.contains(id) && !facts.is_down(**id));
+        let behind = state.replicas.iter().filter(|id| !state.isr.contains(id) && !facts.is_down(**id));
         let ours = behind.filter(|id| [**id, leader].contains(&node));
         let held = ours.filter(|id| {
-            applies(THROTTLED_FOLLOWERS, FOLLOWER_RATE, **id)
-                || applies(THROTTLED_LEADERS, LEADER_RATE, leader)
+            applies(THROTTLED_FOLLOWERS, FOLLOWER_RATE, **id) || applies(THROTTLED_LEADERS, LEADER_RATE, leader)
         });
         topics.extend(held.map(|_| topic.to_owned()));
     }
     let replicas = Some(topics.len() as u64).filter(|it| *it > 0)?;
     topics.dedup();
-    let scope = ReplicaScope {
-        topics,
-        ..ReplicaScope::default()
-    };
+    let scope = ReplicaScope { topics, ..ReplicaScope::default() };
     let measured = facts.ask(async |live: &BlockingClient| {
         let report = inspect_replicas(facts.context, live, &scope).await.ok()?;
         Some(in_sample(facts.context, &report, &live.bootstrap()))
     });
     measured.unwrap_or_else(|| {
         let diagnosis = perhaps_throttled(replicas, &krescue_command(facts.context, "replicas"));
-        Some(FollowerCause {
-            follower: None,
-            diagnosis,
-        })
+        Some(FollowerCause { follower: None, diagnosis })
     })
 }
 
 /// Returns the step that removes a throttle, if one holds a follower of `report` back.
-pub(crate) fn removal(
-    context: &Context,
-    report: &ReplicaReport,
-    bootstrap: &str,
-) -> Option<NextStep> {
+pub(crate) fn removal(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Option<NextStep> {
     Some(in_sample(context, report, bootstrap)?.diagnosis.step)
 }
 
@@ -82,57 +61,33 @@ fn in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Opti
     for row in report.rows.iter().filter(|it| it.catches_up()) {
         for cause in &row.causes {
             if let Cause::Throttled { rate } = cause {
-                groups
-                    .entry((row.broker, row.leader, *rate))
-                    .or_default()
-                    .push(row);
+                groups.entry((row.broker, row.leader, *rate)).or_default().push(row);
             }
         }
     }
     groups.into_iter().find_map(|((follower, _, limit), rows)| {
-        let lag = rows
-            .iter()
-            .filter_map(|it| it.lag_bytes)
-            .fold(0, u64::saturating_add);
+        let lag = rows.iter().filter_map(|it| it.lag_bytes).fold(0, u64::saturating_add);
         let seconds = lag / limit.max(1);
         if seconds < MIN_SECONDS || rows.iter().any(|it| report.reassignment(it).is_some()) {
             return None;
         }
         let remove = remove_command(report, &rows, &tool_connection(context, Some(bootstrap)))?;
         let diagnosis = throttled(follower, limit, seconds, &remove);
-        Some(FollowerCause {
-            follower: Some(follower),
-            diagnosis,
-        })
+        Some(FollowerCause { follower: Some(follower), diagnosis })
     })
 }
 
 /// Kafka's tool refuses to delete a key that is not set, so the command covers the topics that have the same keys.
-fn remove_command(
-    report: &ReplicaReport,
-    rows: &[&ReplicaRow],
-    connection: &str,
-) -> Option<String> {
+fn remove_command(report: &ReplicaReport, rows: &[&ReplicaRow], connection: &str) -> Option<String> {
     let keys_of = |topic: &str| {
         let (leaders, followers) = report.sample.configs.throttled.get(topic)?;
-        let lists = [
-            (THROTTLED_LEADERS, leaders),
-            (THROTTLED_FOLLOWERS, followers),
-        ];
-        let keys: Vec<_> = lists
-            .iter()
-            .filter(|it| !it.1.is_empty())
-            .map(|it| it.0)
-            .collect();
+        let lists = [(THROTTLED_LEADERS, leaders), (THROTTLED_FOLLOWERS, followers)];
+        let keys: Vec<_> = lists.iter().filter(|it| !it.1.is_empty()).map(|it| it.0).collect();
         Some(keys.join(","))
     };
     let mut topics: Vec<_> = rows.iter().map(|it| it.partition.topic.as_str()).collect();
     topics.dedup();
     let keys = keys_of(topics.first()?)?;
     topics.retain(|it| keys_of(it).as_ref() == Some(&keys));
-    Some(alter_topics(
-        connection,
-        &topics,
-        &format!("--delete-config {keys}"),
-    ))
+    Some(alter_topics(connection, &topics, &format!("--delete-config {keys}")))
 }

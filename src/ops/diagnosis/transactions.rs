@@ -22,22 +22,11 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         facts.image.as_ref()?.topic(STATE_TOPIC)?;
     }
     // Such a broker accepts no connection, and its own diagnosis cannot wait for a timeout.
-    if facts
-        .pid
-        .and_then(OpenFiles::of)
-        .is_some_and(|it| it.open >= Some(it.soft_limit))
-    {
+    if facts.pid.and_then(OpenFiles::of).is_some_and(|it| it.open >= Some(it.soft_limit)) {
         return None;
     }
     let id = facts.inspection.node_id()?;
-    facts.ask(async |live| {
-        describe(
-            facts.context,
-            &live.client,
-            &hanging(&live.client, id).await?,
-        )
-        .await
-    })
+    facts.ask(async |live| describe(facts.context, &live.client, &hanging(&live.client, id).await?).await)
 }
 
 async fn hanging(client: &Client, id: i32) -> Option<Vec<TransactionRow>> {
@@ -46,11 +35,7 @@ async fn hanging(client: &Client, id: i32) -> Option<Vec<TransactionRow>> {
     for some in led.chunks(PARTITIONS_PER_REQUEST) {
         let now = clock::now();
         for (partition, open) in client.open_transactions(id, some).await.ok()? {
-            if open
-                .iter()
-                .flatten()
-                .any(|it| it.last_timestamp.0.abs_diff(now.0) > BUSY_MS)
-            {
+            if open.iter().flatten().any(|it| it.last_timestamp.0.abs_diff(now.0) > BUSY_MS) {
                 idle.push(partition);
             }
         }
@@ -60,11 +45,7 @@ async fn hanging(client: &Client, id: i32) -> Option<Vec<TransactionRow>> {
     Some(rows)
 }
 
-async fn describe(
-    context: &Context,
-    client: &Client,
-    rows: &[TransactionRow],
-) -> Option<Diagnosis> {
+async fn describe(context: &Context, client: &Client, rows: &[TransactionRow]) -> Option<Diagnosis> {
     let (first, others) = rows.split_first()?;
     let (partition, start_offset) = (first.partition.clone(), first.start_offset);
     let more = match others.len() as u64 {
@@ -79,22 +60,9 @@ async fn describe(
         return Some(Diagnosis::new(CODE, Harm::Outage, reason, advice));
     }
     let typed = format!("type :{}", abort_arguments(&partition, start_offset));
-    let request = AdminRequest::AbortTransaction {
-        partition,
-        start_offset,
-    };
-    let abort = step(
-        context,
-        "abort the transaction, which discards its records",
-        &request.arguments(),
-        Some(CODE),
-    );
-    let found = Diagnosis::new(
-        CODE,
-        Harm::Outage,
-        reason,
-        format!("Plan its abort: {}", abort.command()?),
-    );
+    let request = AdminRequest::AbortTransaction { partition, start_offset };
+    let abort = step(context, "abort the transaction, which discards its records", &request.arguments(), Some(CODE));
+    let found = Diagnosis::new(CODE, Harm::Outage, reason, format!("Plan its abort: {}", abort.command()?));
     Some(match trial(context, client, &request).await {
         Some(_) => found.with_step(abort).on_screen(None, typed),
         None => found,

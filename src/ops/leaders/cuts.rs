@@ -43,9 +43,7 @@ impl SavedCuts {
             // What a startup would delete is a forecast, and deleting the oldest records moves no log end.
             let entries = record.loss_account.into_iter().flat_map(|it| it.entries);
             for mut entry in entries.filter(|it| {
-                matches!(it.cause, Cause::Plan | Cause::AlreadyLost)
-                    && it.is_data_loss()
-                    && !it.on_all_replicas
+                matches!(it.cause, Cause::Plan | Cause::AlreadyLost) && it.is_data_loss() && !it.on_all_replicas
             }) {
                 // An election is recorded before it happens, and may have failed.
                 if is_election {
@@ -53,20 +51,13 @@ impl SavedCuts {
                 }
                 if let Some(partition) = DirName::parse(&entry.partition).partition() {
                     let at = record.entry.at.clone();
-                    losses
-                        .entry(partition.clone())
-                        .or_default()
-                        .push((at, entry));
+                    losses.entry(partition.clone()).or_default().push((at, entry));
                 }
             }
         }
         let resets = ClusterStore::new(&dir.value).resets(cluster)?;
         let expired_before = Timestamp(context.now.0.saturating_sub(COMMIT_RETENTION_MS)).rfc3339();
-        Ok(Self {
-            losses,
-            resets,
-            expired_before,
-        })
+        Ok(Self { losses, resets, expired_before })
     }
 
     pub(super) fn has(&self, partition: &TopicPartition) -> bool {
@@ -91,33 +82,24 @@ impl SavedCuts {
     ) -> Option<SavedCut> {
         let reset = self.reset_of(group, partition);
         // A group may have read a replica that diverged before the leader's end, but not past that replica's own.
-        let answers = self
-            .losses
-            .get(partition)?
-            .iter()
-            .filter_map(|(at, entry)| {
-                let cut = entry
-                    .first_offset
-                    .filter(|cut| *cut < committed && *cut <= end)?;
-                let is_settled = reset.is_some_and(|it| it.at >= *at);
-                if is_settled || entry.other_copies != Copies::None && !was_cut_at(cut) {
-                    return None;
-                }
-                let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
-                let answer = match entry.groups.iter().find(|it| it.group == group) {
-                    Some(seen) => (seen.effect == GroupEffect::BeyondEnd
-                        && seen.committed == committed)
-                        .then_some(SavedCut::Before(cut)),
-                    None if entry.groups_complete || is_inside == Some(false) => None,
-                    None if committed > end => Some(SavedCut::Before(cut)),
-                    // Without a known end of the loss, any commit after the cut may be from before it.
-                    None if entry.cause == Cause::Plan && *at >= self.expired_before => {
-                        Some(SavedCut::Unknown)
-                    }
-                    None => is_inside.map(|_| SavedCut::Unknown),
-                };
-                answer.map(|it| (is_inside == Some(false), it))
-            });
+        let answers = self.losses.get(partition)?.iter().filter_map(|(at, entry)| {
+            let cut = entry.first_offset.filter(|cut| *cut < committed && *cut <= end)?;
+            let is_settled = reset.is_some_and(|it| it.at >= *at);
+            if is_settled || entry.other_copies != Copies::None && !was_cut_at(cut) {
+                return None;
+            }
+            let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
+            let answer = match entry.groups.iter().find(|it| it.group == group) {
+                Some(seen) => (seen.effect == GroupEffect::BeyondEnd && seen.committed == committed)
+                    .then_some(SavedCut::Before(cut)),
+                None if entry.groups_complete || is_inside == Some(false) => None,
+                None if committed > end => Some(SavedCut::Before(cut)),
+                // Without a known end of the loss, any commit after the cut may be from before it.
+                None if entry.cause == Cause::Plan && *at >= self.expired_before => Some(SavedCut::Unknown),
+                None => is_inside.map(|_| SavedCut::Unknown),
+            };
+            answer.map(|it| (is_inside == Some(false), it))
+        });
         answers.min().map(|(_, answer)| answer)
     }
 }

@@ -69,9 +69,7 @@ pub(super) async fn plan(
         let mut replicas = answers.remove(partition).unwrap_or_default();
         let awaited = awaited(metadata, known, lists.get(partition));
         // Among equal logs, the one that Kafka takes anyway comes first, and then the chosen one.
-        replicas
-            .logs
-            .order_by_key(|(id, _)| (Some(*id) != awaited, Some(*id) != chosen));
+        replicas.logs.order_by_key(|(id, _)| (Some(*id) != awaited, Some(*id) != chosen));
         let local = stopped.as_ref().and_then(|it| {
             let log = it.log_of(metadata, partition)?;
             Some((it.broker, log)).filter(|_| known.replicas.contains(&it.broker))
@@ -144,9 +142,7 @@ fn election(
 ) -> Result<Election, String> {
     let mut ranking = rank(&replicas.logs);
     let has_answered = |id: &i32| replicas.logs.iter().any(|(of, _)| of == id);
-    let unanswered: Vec<_> = running(metadata, known)
-        .filter(|id| !has_answered(id))
-        .collect();
+    let unanswered: Vec<_> = running(metadata, known).filter(|id| !has_answered(id)).collect();
     if let Some(error) = replicas.epoch_error.as_ref().filter(|_| ranking.len() > 1) {
         return Err(leaders::no_epochs_text(error));
     }
@@ -179,16 +175,8 @@ fn election(
 
 /// Returns the running replica that Kafka elects whatever the order: a member of the ISR, or else of the ELR, or else
 /// the last leader. A broker with a new disk can be running and still not lead.
-fn awaited(
-    metadata: &ClusterMetadata,
-    known: &PartitionMetadata,
-    lists: Option<&(Vec<i32>, Vec<i32>)>,
-) -> Option<i32> {
-    let lists = [
-        Some(&known.isr),
-        lists.map(|it| &it.0),
-        lists.map(|it| &it.1),
-    ];
+fn awaited(metadata: &ClusterMetadata, known: &PartitionMetadata, lists: Option<&(Vec<i32>, Vec<i32>)>) -> Option<i32> {
+    let lists = [Some(&known.isr), lists.map(|it| &it.0), lists.map(|it| &it.1)];
     let candidates = lists.into_iter().flatten().find(|it| !it.is_empty())?;
     running(metadata, known).find(|id| candidates.contains(id))
 }
@@ -199,34 +187,22 @@ pub(super) fn running<'a>(
     known: &'a PartitionMetadata,
 ) -> impl Iterator<Item = i32> + 'a {
     let replicas = known.replicas.iter().copied();
-    replicas
-        .filter(|id| metadata.brokers.iter().any(|it| it.id == *id) && !known.offline.contains(id))
+    replicas.filter(|id| metadata.brokers.iter().any(|it| it.id == *id) && !known.offline.contains(id))
 }
 
 /// Returns the order that makes Kafka take the planned leader, unless it does so already.
-fn order_for(
-    metadata: &ClusterMetadata,
-    known: &PartitionMetadata,
-    election: &Election,
-) -> Option<ReplicaOrder> {
+fn order_for(metadata: &ClusterMetadata, known: &PartitionMetadata, election: &Election) -> Option<ReplicaOrder> {
     if running(metadata, known).next() == Some(election.leader) {
         return None;
     }
     let ranked = election.ranking.iter().map(|it| it.broker);
     let mut temporary: Vec<_> = ranked.chain(election.unavailable.iter().copied()).collect();
     temporary.order_by_key(|id| *id != election.leader);
-    Some(ReplicaOrder {
-        partition: election.partition.clone(),
-        original: known.replicas.clone(),
-        temporary,
-    })
+    Some(ReplicaOrder { partition: election.partition.clone(), original: known.replicas.clone(), temporary })
 }
 
 /// Returns the saved orders that are still changed. One that an operator has changed since is left alone.
-pub(super) fn changed_orders(
-    context: &Context,
-    metadata: &ClusterMetadata,
-) -> Result<Vec<ReplicaOrder>, OpError> {
+pub(super) fn changed_orders(context: &Context, metadata: &ClusterMetadata) -> Result<Vec<ReplicaOrder>, OpError> {
     let Some(dir) = &context.settings.state_dir else {
         return Ok(Vec::new());
     };
@@ -257,18 +233,14 @@ pub(super) async fn apply(
         let which = partitions(unrestored.len());
         format!("the replica order of {which} is not restored yet; `{command}` restores it")
     });
-    let mut done =
-        elected.map_err(|error| error.hint(restore_later.clone().unwrap_or_default()))?;
+    let mut done = elected.map_err(|error| error.hint(restore_later.clone().unwrap_or_default()))?;
     if restore_later.is_none() && !orders.is_empty() {
         let which = partitions(orders.len());
         (done.lines).push(format!("restored the replica order of {which}"));
     }
     done.left.extend(restore_later);
     // The commits could not be read while their coordinator had no leader.
-    if elections
-        .iter()
-        .any(|it| it.partition.topic == GROUPS_TOPIC)
-    {
+    if elections.iter().any(|it| it.partition.topic == GROUPS_TOPIC) {
         let start = Instant::now();
         while !name_groups(client, elections, loss).await && start.elapsed() < TIMEOUT / 3 {
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -297,17 +269,13 @@ async fn send(
     let mut attempt = 1;
     loop {
         let now = wait_until(client, |now| elections.iter().all(|it| is_first(now, it))).await?;
-        let ready =
-            (elections.iter()).filter(|it| is_first(&now, it) && returned(&now, it).is_none());
+        let ready = (elections.iter()).filter(|it| is_first(&now, it) && returned(&now, it).is_none());
         let ready: Vec<_> = ready.map(|it| it.partition.clone()).collect();
         match client.elect_unclean(&ready).await {
             Ok(mut refused) => {
                 // A lost request may have worked. The metadata shows who leads.
                 refused.retain(|_, code| *code != KafkaError::ELECTION_NOT_NEEDED);
-                return Ok(ready
-                    .iter()
-                    .map(|it| (it.clone(), refused.remove(it)))
-                    .collect());
+                return Ok(ready.iter().map(|it| (it.clone(), refused.remove(it))).collect());
             }
             Err(error) if error.is_retriable() && attempt < MAX_ATTEMPTS => attempt += 1,
             Err(error) => return Err(error.into()),
@@ -330,9 +298,8 @@ async fn elect(
     let leader_of = |metadata: &ClusterMetadata, partition: &TopicPartition| {
         metadata.partitions.get(partition).and_then(|it| it.leader)
     };
-    let all_lead = |now: &ClusterMetadata| {
-        (sent.iter()).all(|(it, error)| error.is_some() || leader_of(now, it).is_some())
-    };
+    let all_lead =
+        |now: &ClusterMetadata| (sent.iter()).all(|(it, error)| error.is_some() || leader_of(now, it).is_some());
     let metadata = wait_until(client, all_lead).await?;
     let (mut count, mut left, mut unchanged) = (0, Vec::new(), BTreeSet::new());
     for election in elections {
@@ -348,9 +315,7 @@ async fn elect(
                 continue;
             }
             (Some(id), _) => format!("Kafka elected broker {id} meanwhile"),
-            (None, Some(&KafkaError::INVALID_REPLICA_ASSIGNMENT)) => {
-                leaders::UNREGISTERED.to_owned()
-            }
+            (None, Some(&KafkaError::INVALID_REPLICA_ASSIGNMENT)) => leaders::UNREGISTERED.to_owned(),
             (None, Some(code)) => format!("the controller answers with {code}"),
             (None, None) if let Some(id) = returned(&metadata, election) => {
                 format!("broker {id} has started meanwhile. Plan again to compare its replica")

@@ -16,11 +16,7 @@ use crate::present::groups::{Cut, CutSource, GroupReport, GroupRow};
 use crate::terms::{LeaderEpoch, Offset, Order, TopicPartition};
 
 /// Returns the commits of the `named` groups, or of all.
-pub(crate) async fn on_cluster(
-    context: &Context,
-    client: &Client,
-    named: &[String],
-) -> Result<GroupReport, OpError> {
+pub(crate) async fn on_cluster(context: &Context, client: &Client, named: &[String]) -> Result<GroupReport, OpError> {
     // The commits are read before the log ends, so that a consumer at the end never seems to be beyond it.
     let listed = all_commits(client, None, named).await?;
     let mut rows = Vec::new();
@@ -30,11 +26,7 @@ pub(crate) async fn on_cluster(
             ..GroupRow::new(
                 &group.id,
                 it.partition,
-                SavedCommit {
-                    offset: it.offset,
-                    leader_epoch: it.leader_epoch,
-                    metadata: it.metadata,
-                },
+                SavedCommit { offset: it.offset, leader_epoch: it.leader_epoch, metadata: it.metadata },
             )
         }));
     }
@@ -53,12 +45,7 @@ pub(crate) async fn on_cluster(
             ask_leader(client, (&metadata, &saved), leader, led).await;
         }
     }
-    Ok(GroupReport {
-        rows,
-        unknown: listed.unread,
-        share_groups: listed.share_groups,
-        is_from_disk: false,
-    })
+    Ok(GroupReport { rows, unknown: listed.unread, share_groups: listed.share_groups, is_from_disk: false })
 }
 
 /// Completes the rows of the partitions that `leader` leads.
@@ -71,8 +58,7 @@ async fn ask_leader(
     let partitions: BTreeSet<_> = rows.iter().map(|it| it.partition.clone()).collect();
     let partitions = Vec::from_iter(partitions);
     let mut logs = offsets_on(client, (leader, OffsetSpec::LogStart), &partitions).await;
-    let epochs =
-        (rows.iter()).filter_map(|it| Some((it.partition.clone(), it.commit.leader_epoch?)));
+    let epochs = (rows.iter()).filter_map(|it| Some((it.partition.clone(), it.commit.leader_epoch?)));
     let epoch_ends = epoch_ends(client, leader, epochs.collect()).await;
     let epoch_end = |row: &GroupRow| {
         let key = (row.partition.clone(), row.commit.leader_epoch?);
@@ -84,11 +70,8 @@ async fn ask_leader(
         saved.has(&row.partition) || log.is_some_and(|it| it.log_end < row.commit.offset)
     });
     let suspects: BTreeSet<_> = suspects.map(|it| it.partition.clone()).collect();
-    for (partition, log, _) in
-        with_epochs(client, metadata, leader, &Vec::from_iter(suspects)).await
-    {
-        logs.entry(partition)
-            .and_modify(|it| it.epochs = log.epochs);
+    for (partition, log, _) in with_epochs(client, metadata, leader, &Vec::from_iter(suspects)).await {
+        logs.entry(partition).and_modify(|it| it.epochs = log.epochs);
     }
     for row in rows {
         if let Some(log) = logs.get(&row.partition) {
@@ -109,12 +92,8 @@ async fn epoch_ends(
     let mut ends = BTreeMap::new();
     while !open.is_empty() {
         let round: BTreeMap<_, _> = open.iter().cloned().collect();
-        let questions =
-            (round.clone().into_iter()).map(|(partition, epoch)| EpochRequest { partition, epoch });
-        let Ok(answers) = client
-            .epoch_ends(leader, &questions.collect::<Vec<_>>())
-            .await
-        else {
+        let questions = (round.clone().into_iter()).map(|(partition, epoch)| EpochRequest { partition, epoch });
+        let Ok(answers) = client.epoch_ends(leader, &questions.collect::<Vec<_>>()).await else {
             break;
         };
         for key in round {
@@ -130,24 +109,16 @@ async fn epoch_ends(
 ///
 /// Only a plan or the log end proves a cut. Some clients, such as Sarama, commit every offset with the epoch that they
 /// found in the stored commit, so a healthy group can be far beyond the end of its epoch.
-fn judge(
-    row: &mut GroupRow,
-    (log, is_sole): (&FollowerLog, bool),
-    epoch_end: Option<Offset>,
-    saved: &SavedCuts,
-) {
+fn judge(row: &mut GroupRow, (log, is_sole): (&FollowerLog, bool), epoch_end: Option<Offset>, saved: &SavedCuts) {
     let (committed, epochs) = (row.commit.offset, log.epochs.entries());
     // A replica that loses records takes over in a new epoch. Only a sole one can keep its epoch.
-    let was_cut_at =
-        |cut| is_sole || cut == log.log_end || epochs.iter().any(|it| it.start_offset == cut);
+    let was_cut_at = |cut| is_sole || cut == log.log_end || epochs.iter().any(|it| it.start_offset == cut);
     let key = (row.group.as_str(), &row.partition);
     let of_plan = saved.judge(key, (committed, log.log_end), was_cut_at);
     let suspected = epoch_end.filter(|it| *it < committed.min(log.log_end));
     // The epoch locates a proved cut if no other leader has written since, unless it may be from an earlier reset.
-    let is_located = |at| {
-        epochs.last().is_some_and(|it| it.start_offset == at)
-            && saved.reset_of(key.0, key.1).is_none()
-    };
+    let is_located =
+        |at| epochs.last().is_some_and(|it| it.start_offset == at) && saved.reset_of(key.0, key.1).is_none();
     let proved = match (of_plan, suspected) {
         (Some(SavedCut::Before(cut)), _) => Some((cut, CutSource::Plan)),
         _ if committed <= log.log_end => None,
@@ -156,27 +127,18 @@ fn judge(
     };
     row.log = Some((log.log_start, log.log_end));
     row.is_unproved = of_plan == Some(SavedCut::Unknown) && epoch_end.is_none();
-    row.suspected_cut = (suspected.map(|at| at.max(log.log_start)))
-        .filter(|at| proved.is_none() && *at < committed);
+    row.suspected_cut = (suspected.map(|at| at.max(log.log_start))).filter(|at| proved.is_none() && *at < committed);
     row.cut = proved.map(|(at, source)| {
         let offset = at.max(log.log_start);
         let before = epochs.iter().rfind(|it| it.start_offset < offset);
-        Cut {
-            offset,
-            leader_epoch: before.map(|it| it.epoch),
-            source,
-        }
+        Cut { offset, leader_epoch: before.map(|it| it.epoch), source }
     });
     // Retention has deleted every record that the group would skip.
     row.cut.take_if(|it| it.offset >= committed);
 }
 
 /// Returns the commits in a stopped broker's `__consumer_offsets`, against that broker's own logs.
-pub(crate) fn on_disk(
-    context: &Context,
-    inspection: &Inspection,
-    named: &[String],
-) -> Result<GroupReport, OpError> {
+pub(crate) fn on_disk(context: &Context, inspection: &Inspection, named: &[String]) -> Result<GroupReport, OpError> {
     let (commits, source) = consumer_commits(context, inspection, &[], CommitReach::All);
     let saved = SavedCuts::read(context, inspection.identity.cluster_id.as_deref())?;
     let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs);
@@ -186,11 +148,7 @@ pub(crate) fn on_disk(
         let is_sole = holders(partition).is_sole_replica();
         let groups = groups.iter();
         for (group, offset) in groups.filter(|(it, _)| named.is_empty() || named.contains(it)) {
-            let commit = SavedCommit {
-                offset: *offset,
-                leader_epoch: None,
-                metadata: String::new(),
-            };
+            let commit = SavedCommit { offset: *offset, leader_epoch: None, metadata: String::new() };
             let mut row = GroupRow::new(group, partition.clone(), commit);
             if let Some(local) = logs.get(partition) {
                 judge(&mut row, (&local.log, is_sole), None, &saved);

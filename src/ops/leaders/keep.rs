@@ -19,14 +19,8 @@ pub(super) fn plan(
     request: &ClusterRequest,
 ) -> Result<Planned, OpError> {
     let mut changes = LiveStore::new(&context.state_dir()?.value).active_changes();
-    changes.retain(|it| {
-        it.plan.cluster_id == metadata.cluster_id
-            && it.plan.keep_request().as_ref() == Some(request)
-    });
-    let (plans, settings) = changes
-        .into_iter()
-        .map(|it| (it.hash, readable_description(&it.plan)))
-        .unzip();
+    changes.retain(|it| it.plan.cluster_id == metadata.cluster_id && it.plan.keep_request().as_ref() == Some(request));
+    let (plans, settings) = changes.into_iter().map(|it| (it.hash, readable_description(&it.plan))).unzip();
     Ok(Planned {
         action: ClusterAction::Keep { plans, settings },
         class: Class::A,

@@ -32,9 +32,7 @@ pub(super) async fn replica_logs(
     };
     let mut found: BTreeMap<TopicPartition, Replicas> = BTreeMap::new();
     for broker in metadata.brokers.iter().map(|it| it.id) {
-        let held = partitions
-            .iter()
-            .filter(|it| assigned(it, broker).is_some());
+        let held = partitions.iter().filter(|it| assigned(it, broker).is_some());
         let held: Vec<_> = held.cloned().collect();
         // A request that this broker failed to forward says nothing about its replicas.
         client.wait_for_backoff(broker).await;
@@ -62,10 +60,7 @@ pub(super) async fn removed_replicas(
     };
     let removed = current.partitions.iter().flat_map(|(partition, now)| {
         let before = metadata.partitions.get(partition).into_iter();
-        before
-            .flat_map(|it| &it.replicas)
-            .filter(|id| !now.replicas.contains(id))
-            .map(|id| (partition.clone(), *id))
+        before.flat_map(|it| &it.replicas).filter(|id| !now.replicas.contains(id)).map(|id| (partition.clone(), *id))
     });
     removed.collect()
 }
@@ -105,10 +100,7 @@ pub(super) async fn with_epochs(
     let mut searches: Vec<(TopicPartition, EpochSearch, Option<String>)> = searches.collect();
     for _ in 0..MAX_ROUNDS {
         let questions = searches.iter().filter_map(|(partition, search, error)| {
-            Some(EpochRequest {
-                epoch: search.question().filter(|_| error.is_none())?,
-                partition: partition.clone(),
-            })
+            Some(EpochRequest { epoch: search.question().filter(|_| error.is_none())?, partition: partition.clone() })
         });
         let questions: Vec<_> = questions.collect();
         if questions.is_empty() {
@@ -132,6 +124,5 @@ pub(super) async fn with_epochs(
         }
     }
     let done = searches.into_iter();
-    done.map(|(partition, search, error)| (partition, search.finish(), error))
-        .collect()
+    done.map(|(partition, search, error)| (partition, search.finish(), error)).collect()
 }

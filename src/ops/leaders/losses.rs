@@ -29,12 +29,7 @@ pub(super) struct Losses {
 
 impl Losses {
     /// `local` is the replica of this host's stopped broker, if its files show it.
-    pub(super) fn add(
-        &mut self,
-        election: &Election,
-        replicas: &Replicas,
-        local: Option<(i32, FollowerLog)>,
-    ) {
+    pub(super) fn add(&mut self, election: &Election, replicas: &Replicas, local: Option<(i32, FollowerLog)>) {
         let name = election.partition.to_string();
         let entry = |range, cause, state| LossEntry {
             other_copies: Copies::None,
@@ -43,8 +38,7 @@ impl Losses {
         let mut logs = replicas.logs.iter();
         let Some(best) = logs.find(|(id, _)| *id == election.leader) else {
             // A leader that has not answered may lack any record.
-            self.entries
-                .push(entry((None, None), Cause::Plan, RecordState::Valid));
+            self.entries.push(entry((None, None), Cause::Plan, RecordState::Valid));
             return;
         };
         let mut account = LossAccount::default();
@@ -90,11 +84,7 @@ impl Losses {
 }
 
 /// Names the groups that notice the losses. Returns whether all groups are known.
-pub(super) async fn name_groups(
-    client: &Client,
-    elections: &[Election],
-    loss: &mut LossAccount,
-) -> bool {
+pub(super) async fn name_groups(client: &Client, elections: &[Election], loss: &mut LossAccount) -> bool {
     if loss.entries.is_empty() {
         return true;
     }
@@ -102,8 +92,7 @@ pub(super) async fn name_groups(
     let Ok(commits) = group_commits(client, &partitions).await else {
         return false;
     };
-    let ends = (elections.iter())
-        .filter_map(|it| Some((it.partition.to_string(), it.leader_log()?.log_end_offset)));
+    let ends = (elections.iter()).filter_map(|it| Some((it.partition.to_string(), it.leader_log()?.log_end_offset)));
     let ends: BTreeMap<String, Offset> = ends.collect();
     loss.name_groups_after_election(&commits, |name| ends.get(name).copied());
     commits.unread.is_empty()
@@ -117,10 +106,7 @@ async fn name_transactions(client: &Client, elections: &[Election], loss: &mut L
     let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for it in elections {
         if it.leader_log().is_some() && entries.contains_key(&it.partition.to_string()) {
-            by_leader
-                .entry(it.leader)
-                .or_default()
-                .push(it.partition.clone());
+            by_leader.entry(it.leader).or_default().push(it.partition.clone());
         }
     }
     for (leader, led) in by_leader {

@@ -38,9 +38,7 @@ pub(crate) fn reports_after(loss: &LossAccount) -> Vec<ClientReport> {
     };
     let may_skip = |it: &LossEntry| {
         let mut effects = it.groups.iter().map(|it| it.effect);
-        !it.groups_complete
-            || it.first_offset.is_none()
-            || effects.any(|it| it == GroupEffect::BeyondEnd)
+        !it.groups_complete || it.first_offset.is_none() || effects.any(|it| it == GroupEffect::BeyondEnd)
     };
     let reports = [
         (loss.entries.iter().any(may_hang)).then_some(ClientReport::Transactions),
@@ -58,24 +56,13 @@ pub(crate) fn after_apply(context: &Context, loss: &LossAccount) -> NextStep {
         None => return NextStep::NOTHING,
     };
     let reasons: Vec<_> = reports.iter().map(|it| it.reason()).collect();
-    let commands: Vec<_> = reports
-        .iter()
-        .map(|it| krescue_command(context, it.command()))
-        .collect();
-    let text = format!(
-        "{} Check on this host: {}",
-        reasons.join(" "),
-        commands.join("; ")
-    );
+    let commands: Vec<_> = reports.iter().map(|it| krescue_command(context, it.command())).collect();
+    let text = format!("{} Check on this host: {}", reasons.join(" "), commands.join("; "));
     NextStep::outside(Some(code), text)
 }
 
 /// Returns the most urgent step, if there is one. `is_whole` says whether the sample covers the whole cluster.
-pub(crate) async fn after_sample(
-    route: Route<'_>,
-    report: &ReplicaReport,
-    is_whole: bool,
-) -> Option<NextStep> {
+pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
     if let Some(step) = for_leaderless(route, report, is_whole).await {
         return Some(step);
     }
@@ -102,12 +89,7 @@ pub(crate) async fn after_sample(
     }
     let groups = on_cluster(route.context, route.client, &[]);
     let groups = tokio::time::timeout(CLIENTS_TIMEOUT, groups).await;
-    after_groups(
-        route,
-        &groups.ok()?.ok()?,
-        &ClusterRequest::ResetGroups(Vec::new()),
-    )
-    .await
+    after_groups(route, &groups.ok()?.ok()?, &ClusterRequest::ResetGroups(Vec::new())).await
 }
 
 /// Returns the step for a transaction that hangs in a log which a plan of this host has cut.
@@ -115,42 +97,22 @@ async fn for_cut_transaction(route: Route<'_>, metadata: &ClusterMetadata) -> Op
     let saved = SavedCuts::read(route.context, metadata.cluster_id.as_deref()).ok()?;
     let all = metadata.partitions.keys();
     // A coordinator that has lost its state can leave a transaction open in any partition.
-    let is_state_cut = all
-        .clone()
-        .any(|it| it.topic == STATE_TOPIC && saved.has(it));
-    let cut: Vec<_> = all
-        .filter(|it| is_state_cut || saved.has(it))
-        .cloned()
-        .collect();
-    let mut rows = transactions_of(route.client, metadata, &cut)
-        .await
-        .rows
-        .into_iter();
+    let is_state_cut = all.clone().any(|it| it.topic == STATE_TOPIC && saved.has(it));
+    let cut: Vec<_> = all.filter(|it| is_state_cut || saved.has(it)).cloned().collect();
+    let mut rows = transactions_of(route.client, metadata, &cut).await.rows.into_iter();
     let row = rows.find(|it| it.state == TransactionState::Hanging)?;
     if let Some(advice) = export_first(route.context, &row) {
         let text = format!("A transaction hangs in {}. {advice}", row.partition);
         return Some(NextStep::outside(Some(HANGING), text));
     }
     let action = format!("abort the hanging transaction in {}", row.partition);
-    let request = AdminRequest::AbortTransaction {
-        partition: row.partition,
-        start_offset: row.start_offset,
-    };
+    let request = AdminRequest::AbortTransaction { partition: row.partition, start_offset: row.start_offset };
     trial(route.context, route.client, &request).await?;
-    Some(step(
-        route.context,
-        &action,
-        &request.arguments(),
-        Some(HANGING),
-    ))
+    Some(step(route.context, &action, &request.arguments(), Some(HANGING)))
 }
 
 /// An election is offered as a plan only if it compares every replica. Otherwise, waiting may lose less.
-async fn for_leaderless(
-    route: Route<'_>,
-    report: &ReplicaReport,
-    is_whole: bool,
-) -> Option<NextStep> {
+async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
     let (mut partitions, mut away) = (Vec::new(), BTreeSet::new());
     let (metadata, mut unanswered) = (&report.sample.metadata, BTreeSet::new());
     for rows in report.rows.chunk_by(|a, b| a.partition == b.partition) {
@@ -163,10 +125,7 @@ async fn for_leaderless(
             sampled.is_some_and(|it| it.log_end.is_some())
         };
         let known = metadata.partitions.get(&row.partition).into_iter();
-        let silent: Vec<_> = known
-            .flat_map(|it| running(metadata, it))
-            .filter(|id| !has_answered(id))
-            .collect();
+        let silent: Vec<_> = known.flat_map(|it| running(metadata, it)).filter(|id| !has_answered(id)).collect();
         if !silent.is_empty() {
             unanswered.extend(silent);
             continue;
@@ -177,10 +136,7 @@ async fn for_leaderless(
     if partitions.is_empty() {
         unanswered.first()?;
         let why = unanswered_text(&Vec::from_iter(unanswered), None);
-        return Some(NextStep::outside(
-            Some(NO_LEADER),
-            format!("Do not elect a leader yet: {why}."),
-        ));
+        return Some(NextStep::outside(Some(NO_LEADER), format!("Do not elect a leader yet: {why}.")));
     }
     // Without names, an election leaves out the partitions in which this host's stopped broker is best.
     let needs_names = !is_whole || report.node_id.is_some_and(|id| away.contains(&id));
@@ -199,11 +155,7 @@ async fn for_leaderless(
 }
 
 /// Returns the step for the commits of `report` that are beyond a cut, if there are any.
-pub(crate) async fn after_groups(
-    route: Route<'_>,
-    report: &GroupReport,
-    request: &ClusterRequest,
-) -> Option<NextStep> {
+pub(crate) async fn after_groups(route: Route<'_>, report: &GroupReport, request: &ClusterRequest) -> Option<NextStep> {
     let beyond = report.rows.iter().filter(|it| it.cut.is_some());
     beyond.clone().next()?;
     if let Some(step) = route.propose(request, BEYOND_CUT).await {

@@ -12,10 +12,7 @@ use crate::present::loss::partitions;
 use crate::terms::TopicPartition;
 
 /// Returns the running reassignments of the partitions in `metadata`.
-pub(crate) async fn running(
-    client: &Client,
-    metadata: &ClusterMetadata,
-) -> Result<Vec<Reassignment>, ClientError> {
+pub(crate) async fn running(client: &Client, metadata: &ClusterMetadata) -> Result<Vec<Reassignment>, ClientError> {
     let is_down = |id: &i32| metadata.brokers.iter().all(|it| it.id != *id);
     let listed = client.reassignments().await?.into_iter();
     let listed = listed.filter(|(partition, _)| metadata.partitions.contains_key(partition));
@@ -44,15 +41,12 @@ pub(super) async fn plan(
         // With unclean elections enabled, Kafka would cancel it anyway, and delete the only complete replica.
         let mut staying = known.isr.iter().filter(|id| !it.adding.contains(id));
         if staying.next().is_none() {
-            let text = format!(
-                "no original replica of {partition} is in sync, so a cancel could lose records"
-            );
+            let text = format!("no original replica of {partition} is in sync, so a cancel could lose records");
             return Err(OpError::refused(text)
                 .hint("Nothing was changed. Start the brokers of its original replicas, and wait until one is in sync. If the partition has no leader, elect one first with krescue elect."));
         }
     }
-    let note =
-        "The new brokers delete what they have copied. A replication throttle stays in effect.";
+    let note = "The new brokers delete what they have copied. A replication throttle stays in effect.";
     Ok(Planned {
         notes: Vec::from_iter(reassignments.first().map(|_| note.to_owned())),
         action: ClusterAction::CancelReassignments { reassignments },
@@ -61,10 +55,7 @@ pub(super) async fn plan(
     })
 }
 
-pub(super) async fn cancel(
-    client: &Client,
-    reassignments: &[Reassignment],
-) -> Result<ApplyResult, OpError> {
+pub(super) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> Result<ApplyResult, OpError> {
     let targets = reassignments.iter().map(|it| (it.partition.clone(), None));
     let refused = client.reassign(&targets.collect()).await?;
     let has_ended = |metadata: &ClusterMetadata, it: &Reassignment| {
@@ -81,10 +72,7 @@ pub(super) async fn cancel(
             None if has_ended(&metadata, it) => return None,
             None => "the brokers do not report the change".to_owned(),
         };
-        Some(format!(
-            "the reassignment of {} is not canceled: {why}",
-            it.partition
-        ))
+        Some(format!("the reassignment of {} is not canceled: {why}", it.partition))
     });
     let left: Vec<String> = left.collect();
     let canceled = partitions(reassignments.len() - left.len());

@@ -15,11 +15,7 @@ use crate::present::groups::{CommitState, CutSource, EPOCH_NOTE, LOG_END_NOTE, m
 use crate::present::text::{plural, sentence};
 
 /// Plans the reset for the `named` groups, or for all. `only` narrows it as it does the list of commits.
-pub(super) async fn plan(
-    route: Route<'_>,
-    named: &[String],
-    only: &[String],
-) -> Result<Planned, OpError> {
+pub(super) async fn plan(route: Route<'_>, named: &[String], only: &[String]) -> Result<Planned, OpError> {
     let mut report = on_cluster(route.context, route.client, named).await?;
     report.check_named(named).map_err(OpError::failed)?;
     if !only.is_empty() {
@@ -46,15 +42,10 @@ pub(super) async fn plan(
             before: Some(row.commit.clone()),
         });
     }
-    let unproved = report
-        .rows
-        .iter()
-        .filter(|it| it.state() == CommitState::Unknown);
+    let unproved = report.rows.iter().filter(|it| it.state() == CommitState::Unknown);
     if let count @ 1.. = unproved.count() {
         let commits = plural(count as u64, "commit", "commits");
-        notes.insert(format!(
-            "Not reset: {commits} whose state is unknown. krescue groups shows why."
-        ));
+        notes.insert(format!("Not reset: {commits} whose state is unknown. krescue groups shows why."));
     }
     let busy = members_text(&busy);
     if let Some(text) = busy.as_ref().filter(|_| changes.is_empty()) {

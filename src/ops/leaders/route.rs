@@ -36,10 +36,7 @@ pub(super) struct Planned {
 }
 
 impl Route<'_> {
-    pub(crate) async fn plan(
-        self,
-        request: &ClusterRequest,
-    ) -> Result<AdminPlan<ClusterPlan>, OpError> {
+    pub(crate) async fn plan(self, request: &ClusterRequest) -> Result<AdminPlan<ClusterPlan>, OpError> {
         let metadata = self.client.metadata(None).await?;
         let planned = match request {
             ClusterRequest::Elect(named) | ClusterRequest::ElectBroker(_, named) => {
@@ -49,12 +46,8 @@ impl Route<'_> {
                 keep::plan(self.context, &metadata, request)?
             }
             ClusterRequest::ResetGroups(named) => reset::plan(self, named, &[]).await?,
-            ClusterRequest::ResetCommits { groups, only } => {
-                reset::plan(self, groups, only).await?
-            }
-            ClusterRequest::CancelReassignments(named) => {
-                reassignments::plan(self.client, &metadata, named).await?
-            }
+            ClusterRequest::ResetCommits { groups, only } => reset::plan(self, groups, only).await?,
+            ClusterRequest::CancelReassignments(named) => reassignments::plan(self.client, &metadata, named).await?,
         };
         let plan = ClusterPlan {
             cluster_id: metadata.cluster_id,
@@ -79,17 +72,8 @@ impl Route<'_> {
     }
 
     /// `words` are the arguments of the command that makes the plan again; `None` in the dashboard.
-    pub(crate) fn gate<'g>(
-        &'g self,
-        plan: &'g ClusterPlan,
-        words: Option<String>,
-    ) -> Gate<'g, ClusterPlan> {
-        Gate {
-            context: self.context,
-            client: self.client,
-            plan,
-            words,
-        }
+    pub(crate) fn gate<'g>(&'g self, plan: &'g ClusterPlan, words: Option<String>) -> Gate<'g, ClusterPlan> {
+        Gate { context: self.context, client: self.client, plan, words }
     }
 
     /// Applies a plan. Returns the result, and the account as it is known afterwards.
@@ -120,9 +104,7 @@ impl Route<'_> {
                 let saved = (&store, cluster);
                 elect::apply(self, saved, (elections, orders), &mut loss).await
             }
-            ClusterAction::ResetGroups { changes } => {
-                Ok(reset::apply(self.client, (&store, cluster), changes).await)
-            }
+            ClusterAction::ResetGroups { changes } => Ok(reset::apply(self.client, (&store, cluster), changes).await),
             ClusterAction::Keep { plans, .. } => keep::apply(state_dir, plans),
             ClusterAction::CancelReassignments { reassignments } => {
                 reassignments::cancel(self.client, reassignments).await
@@ -134,9 +116,7 @@ impl Route<'_> {
         })?;
         if let Err(error) = audit(done.outcome(), Some(&loss)).and(store.mark_applied(&hash)) {
             let error = OpError::from(error).in_one_line();
-            (done.left).push(format!(
-                "the audit log could not record the result: {error}"
-            ));
+            (done.left).push(format!("the audit log could not record the result: {error}"));
         }
         Ok((done, loss))
     }
@@ -152,10 +132,7 @@ impl Route<'_> {
 }
 
 /// Stores a plan so that its hash can apply it, and returns the hash. A read-only session stores nothing.
-pub(crate) fn store_plan(
-    context: &Context,
-    made: &AdminPlan<ClusterPlan>,
-) -> Result<String, OpError> {
+pub(crate) fn store_plan(context: &Context, made: &AdminPlan<ClusterPlan>) -> Result<String, OpError> {
     if context.forbidden().is_none() {
         ClusterStore::new(&context.state_dir()?.value).keep(&made.plan, &made.loss)?;
     }
@@ -163,10 +140,7 @@ pub(crate) fn store_plan(
 }
 
 /// Returns the stored plan whose hash starts with `prefix`.
-pub(crate) fn find_plan(
-    context: &Context,
-    prefix: &str,
-) -> Result<AdminPlan<ClusterPlan>, OpError> {
+pub(crate) fn find_plan(context: &Context, prefix: &str) -> Result<AdminPlan<ClusterPlan>, OpError> {
     let (plan, loss) = ClusterStore::new(&context.state_dir()?.value).find(prefix)?;
     Ok(AdminPlan { plan, loss })
 }
@@ -187,11 +161,7 @@ impl Change for ClusterPlan {
             let difference = first_difference(client, changes).await?;
             return difference.map_or(Ok(()), |what| Err(gate.stale(&what)));
         }
-        let route = Route {
-            context,
-            client,
-            host: None,
-        };
+        let route = Route { context, client, host: None };
         // The plan may have left out partitions because of this host's files, which the gate does not have.
         let request = match &plan.action {
             ClusterAction::Elect { elections, orders } => {

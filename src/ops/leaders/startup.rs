@@ -48,19 +48,11 @@ pub(super) struct StoppedReplicas<'a> {
 impl<'a> StoppedReplicas<'a> {
     pub(super) fn read(disk: &dyn Storage, broker: i32, log_dirs: &'a [PathBuf]) -> Self {
         let logs = read_follower_logs(disk, log_dirs);
-        Self {
-            broker,
-            log_dirs,
-            logs,
-        }
+        Self { broker, log_dirs, logs }
     }
 
     /// Returns the log with which the broker would start, or `None` if its files do not show that.
-    pub(super) fn log_of(
-        &self,
-        metadata: &ClusterMetadata,
-        partition: &TopicPartition,
-    ) -> Option<FollowerLog> {
+    pub(super) fn log_of(&self, metadata: &ClusterMetadata, partition: &TopicPartition) -> Option<FollowerLog> {
         let lacks = |dir: &PathBuf| {
             let own = dir.join(partition.to_string()).try_exists();
             dir.join(META_PROPERTIES).is_file() && matches!(own, Ok(false))
@@ -123,34 +115,17 @@ impl Leadership {
         let Some(id) = inspection.node_id() else {
             return this;
         };
-        let logs = (facts.dirs.iter()).flat_map(|dir| {
-            dir.logs().map(|log| {
-                (
-                    log.dir_name.as_str(),
-                    dir.was_closed_by_kafka(facts.version),
-                )
-            })
-        });
-        let broker = Broker {
-            id,
-            context,
-            inspection,
-            facts,
-            on_disk: logs.collect(),
-        };
+        let logs = (facts.dirs.iter())
+            .flat_map(|dir| dir.logs().map(|log| (log.dir_name.as_str(), dir.was_closed_by_kafka(facts.version))));
+        let broker = Broker { id, context, inspection, facts, on_disk: logs.collect() };
         let (leaderless, answers) = match inspection.cluster() {
             Some(cluster) => broker.ask_brokers(cluster),
             None => (broker.without_brokers(), BTreeMap::new()),
         };
-        let (followed, mut open): (Vec<_>, Vec<_>) =
-            (leaderless.into_iter()).partition(|it| it.role == Role::Follower);
+        let (followed, mut open): (Vec<_>, Vec<_>) = (leaderless.into_iter()).partition(|it| it.role == Role::Follower);
         this.followed = followed.iter().map(|it| it.partition.to_string()).collect();
         if let Some(cluster) = inspection.cluster().filter(|_| !answers.is_empty()) {
-            let stopped = StoppedReplicas::read(
-                inspection.disk(),
-                id,
-                &inspection.candidate.broker.log_dirs.value,
-            );
+            let stopped = StoppedReplicas::read(inspection.disk(), id, &inspection.candidate.broker.log_dirs.value);
             let ends = recovered_ends(plan);
             open.retain_mut(|it| {
                 let local = stopped.log_of(&cluster.metadata, &it.partition);
@@ -171,16 +146,10 @@ impl Leadership {
     }
 
     /// Reports a running replica that is better than the `local` one. Returns whether there is one.
-    fn compare(
-        &mut self,
-        partition: &TopicPartition,
-        local: &(i32, FollowerLog),
-        live: &Replicas,
-    ) -> bool {
+    fn compare(&mut self, partition: &TopicPartition, local: &(i32, FollowerLog), live: &Replicas) -> bool {
         let ranking = rank(&[std::slice::from_ref(local), &live.logs].concat());
         let best = ranking.first().filter(|it| it.broker != local.0);
-        let Some(best) = best.and_then(|it| live.logs.iter().find(|(id, _)| *id == it.broker))
-        else {
+        let Some(best) = best.and_then(|it| live.logs.iter().find(|(id, _)| *id == it.broker)) else {
             return false;
         };
         let name = partition.to_string();
@@ -211,20 +180,13 @@ impl Leadership {
 }
 
 /// Reports each truncation to the leader in `loss` that goes below the high watermark, as after an unclean election.
-pub(crate) fn last_copies(
-    context: &Context,
-    plan: Option<&RecoveryPlan>,
-    loss: &LossAccount,
-) -> Vec<Problem> {
+pub(crate) fn last_copies(context: &Context, plan: Option<&RecoveryPlan>, loss: &LossAccount) -> Vec<Problem> {
     let cuts = loss.of_cause(Cause::StartupTruncation);
     // Records of Kafka's own topics cannot be produced again.
     let cuts = cuts.filter(|it| {
-        (it.state, it.other_copies) == (RecordState::Valid, Copies::None)
-            && !it.partition.starts_with("__")
+        (it.state, it.other_copies) == (RecordState::Valid, Copies::None) && !it.partition.starts_with("__")
     });
-    let cuts: BTreeMap<&str, Offset> = cuts
-        .filter_map(|it| Some((it.partition.as_str(), it.first_offset?)))
-        .collect();
+    let cuts: BTreeMap<&str, Offset> = cuts.filter_map(|it| Some((it.partition.as_str(), it.first_offset?))).collect();
     let partitions = plan.into_iter().flat_map(RecoveryPlan::partitions);
     let problems = partitions.filter_map(|log| {
         let first = *cuts.get(log.dir_name.as_str())?;
@@ -244,9 +206,7 @@ fn gaps_at_end(inspection: &Inspection, plan: Option<&RecoveryPlan>) -> Vec<Prob
         let filled = log.segments.iter().rfind(|it| it.bytes > 0);
         let gaps = (log.findings.iter()).filter(|it| it.code == FindingCode::SegmentMissing);
         let firsts = gaps.filter_map(|it| it.offset);
-        let first = firsts
-            .filter(|it| Some(*it) > filled.map(|it| it.base_offset))
-            .min()?;
+        let first = firsts.filter(|it| Some(*it) > filled.map(|it| it.base_offset)).min()?;
         let partition = parse_partition(&log.dir_name).ok()?;
         holders(&partition).others?.first()?;
         (log.log_start_offset? <= first && first < log.log_end_offset?).then_some(first)
@@ -281,20 +241,14 @@ fn problem(rule: &'static str, severity: Severity, (text, next): (String, String
         _ => FindingCode::OtherReplicas,
     };
     let problem = Problem::new(code, StartupEffect::Nothing, text);
-    Problem {
-        rule,
-        ..problem.severity(severity).next(next)
-    }
+    Problem { rule, ..problem.severity(severity).next(next) }
 }
 
 impl Broker<'_> {
     /// Checks whether the controller will take the last shutdown for a clean one. An empty marker has no epoch.
     fn has_broker_epoch(&self) -> bool {
         let mut dirs = (self.facts.dirs.iter()).filter(|dir| dir.logs().next().is_some());
-        dirs.all(|dir| {
-            dir.entry(CLEAN_SHUTDOWN_MARKER)
-                .is_some_and(|it| it.len > 0)
-        })
+        dirs.all(|dir| dir.entry(CLEAN_SHUTDOWN_MARKER).is_some_and(|it| it.len > 0))
     }
 
     fn leaderless(&self, partition: TopicPartition, replicas: &[i32], role: Role) -> Leaderless {
@@ -304,11 +258,7 @@ impl Broker<'_> {
             Role::Follower if self.allows_unclean_election(&partition) => Role::UncleanLeader,
             role => role,
         };
-        Leaderless {
-            partition,
-            others,
-            role,
-        }
+        Leaderless { partition, others, role }
     }
 
     /// The controller's own configuration is out of reach, so this broker's stands in for it.
@@ -345,25 +295,16 @@ impl Broker<'_> {
     }
 
     /// Returns the partitions without a running member of the ISR, and the running replicas of those it may lead.
-    fn ask_brokers(
-        &self,
-        cluster: &ClusterEvidence,
-    ) -> (Vec<Leaderless>, BTreeMap<TopicPartition, Replicas>) {
+    fn ask_brokers(&self, cluster: &ClusterEvidence) -> (Vec<Leaderless>, BTreeMap<TopicPartition, Replicas>) {
         let metadata = &cluster.metadata;
         let mut partitions: Vec<_> = metadata.partitions.iter().collect();
         partitions.retain(|(partition, known)| {
-            self.is_shared(&known.replicas)
-                && !known
-                    .isr
-                    .iter()
-                    .any(|id| cluster.has_answered(partition, *id))
+            self.is_shared(&known.replicas) && !known.isr.iter().any(|id| cluster.has_answered(partition, *id))
         });
         if partitions.is_empty() {
             return Default::default();
         }
-        let lists = cluster.ask_again(self.context, |client| async move {
-            client.elr_lists(None).await
-        });
+        let lists = cluster.ask_again(self.context, |client| async move { client.elr_lists(None).await });
         let lists = lists.and_then(Result::ok).unwrap_or_default();
         let found = partitions.into_iter().map(|(partition, known)| {
             let role = match lists.get(partition) {
@@ -407,9 +348,8 @@ impl Broker<'_> {
             found
         };
         let stored = self.facts.image.as_ref().map(|it| shared(it, false));
-        let is_at_risk = stored.as_ref().map_or(self.on_disk.is_empty(), |all| {
-            all.iter().any(|it| self.may_lack_records(it))
-        });
+        let is_at_risk =
+            stored.as_ref().map_or(self.on_disk.is_empty(), |all| all.iter().any(|it| self.may_lack_records(it)));
         let mut controllers = self.facts.config.controllers.iter();
         let can_ask = is_at_risk && controllers.any(|it| !it.is_self && it.refused.is_none());
         let current = can_ask.then(|| committed_image(self.context, self.inspection));
@@ -424,11 +364,7 @@ impl Broker<'_> {
 
     /// Reports the partitions that this broker may lead, and that may lack records, while other replicas are down.
     fn uncompared(&self, open: &[Leaderless]) -> Vec<Problem> {
-        let is_listed = self
-            .facts
-            .dirs
-            .iter()
-            .all(|it| it.state == DirState::Listed);
+        let is_listed = self.facts.dirs.iter().all(|it| it.state == DirState::Listed);
         // The loss of these partitions has a finding of its own, which an operator can accept.
         let reported: BTreeSet<_> = lost_partitions(self.facts).into_iter().collect();
         let (mut empty, mut first, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
@@ -440,28 +376,16 @@ impl Broker<'_> {
                 _ => unknown.push(it),
             }
         }
-        let report =
-            |all: &[&Leaderless], rule, severity, words: fn(&str, &str) -> (String, String)| {
-                let names: Vec<_> = all.iter().map(|it| it.partition.to_string()).collect();
-                let others = all.iter().flat_map(|it| it.others.iter().copied());
-                let others = leaders::brokers(others.collect::<BTreeSet<_>>());
-                (!all.is_empty())
-                    .then(|| problem(rule, severity, words(&leaders::names(&names), &others)))
-            };
+        let report = |all: &[&Leaderless], rule, severity, words: fn(&str, &str) -> (String, String)| {
+            let names: Vec<_> = all.iter().map(|it| it.partition.to_string()).collect();
+            let others = all.iter().flat_map(|it| it.others.iter().copied());
+            let others = leaders::brokers(others.collect::<BTreeSet<_>>());
+            (!all.is_empty()).then(|| problem(rule, severity, words(&leaders::names(&names), &others)))
+        };
         let problems = [
             report(&empty, FIRST_LEADER, Severity::Loss, leaders::empty_leader),
-            report(
-                &first,
-                FIRST_LEADER,
-                Severity::Warning,
-                leaders::first_leader,
-            ),
-            report(
-                &unknown,
-                LEADER_UNKNOWN,
-                Severity::Routine,
-                leaders::unknown_leader,
-            ),
+            report(&first, FIRST_LEADER, Severity::Warning, leaders::first_leader),
+            report(&unknown, LEADER_UNKNOWN, Severity::Routine, leaders::unknown_leader),
         ];
         problems.into_iter().flatten().collect()
     }
@@ -482,14 +406,8 @@ pub(crate) fn propose_election(
     (problems, code): (&[Problem], &str),
 ) -> Option<NextStep> {
     let request = election_for(problems)?;
-    inspection
-        .cluster()?
-        .ask_again(context, |client| async move {
-            let route = Route {
-                context,
-                client: &client,
-                host: None,
-            };
-            route.propose(&request, code).await
-        })?
+    inspection.cluster()?.ask_again(context, |client| async move {
+        let route = Route { context, client: &client, host: None };
+        route.propose(&request, code).await
+    })?
 }

@@ -38,11 +38,7 @@ pub(crate) struct Saved {
 
 /// Saves the metadata in `dir`, and deletes all but the newest `keep` backups of this cluster there. The last
 /// one from before each rebuild stays too.
-pub(crate) fn save_backup(
-    context: &Context,
-    dir: &Path,
-    keep: NonZeroUsize,
-) -> Result<Saved, OpError> {
+pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> Result<Saved, OpError> {
     let inspection = inspect(context)?;
     let node = read_node(context, &inspection, Ports::Leave)?;
     check_outside_log_dirs(dir, &node)?;
@@ -56,8 +52,7 @@ pub(crate) fn save_backup(
     files::create_dir_all(dir, 0o700).map_err(unwritable)?;
     // Two runs must not delete each other's file.
     let folder = File::open(dir).map_err(unwritable)?;
-    rustix::fs::flock(&folder, rustix::fs::FlockOperation::LockExclusive)
-        .map_err(|it| unwritable(it.into()))?;
+    rustix::fs::flock(&folder, rustix::fs::FlockOperation::LockExclusive).map_err(|it| unwritable(it.into()))?;
 
     let mut warnings = Vec::new();
     let mut older = backups_in(dir, &backup.origin.cluster_id).map_err(unwritable)?;
@@ -79,9 +74,7 @@ pub(crate) fn save_backup(
     let is_written = same.is_none();
     let path = same.unwrap_or_else(|| dir.join(backup.file_name()));
     if is_written {
-        files::replace(&path, &backup.encode(), files::PRIVATE)
-            .and_then(|()| folder.sync_all())
-            .map_err(unwritable)?;
+        files::replace(&path, &backup.encode(), files::PRIVATE).and_then(|()| folder.sync_all()).map_err(unwritable)?;
         read_backup(&path)?;
     }
     if let Some(state_dir) = writable_state_dir(context) {
@@ -89,26 +82,14 @@ pub(crate) fn save_backup(
         let _ = remember_backup_dir(&state_dir, real_path(dir));
     }
     let deleted = expired(older, &backup, keep);
-    deleted
-        .iter()
-        .try_for_each(|it| files::remove_file(it))
-        .map_err(unwritable)?;
+    deleted.iter().try_for_each(|it| files::remove_file(it)).map_err(unwritable)?;
 
     let lag = context.now.0.saturating_sub(backup.as_of().0);
     if backup.origin.source == BackupSource::RunningNode && lag > MAX_LAG_MS {
         let age = duration_text(lag.unsigned_abs() / 1000);
-        warnings.push(format!(
-            "The last record is {age} old, so this node may not follow the quorum."
-        ));
+        warnings.push(format!("The last record is {age} old, so this node may not follow the quorum."));
     }
-    Ok(Saved {
-        backup,
-        path,
-        is_written,
-        deleted,
-        quorum_errors,
-        warnings,
-    })
+    Ok(Saved { backup, path, is_written, deleted, quorum_errors, warnings })
 }
 
 /// Returns the files that the rotation deletes, of those that are `older` than `newest`. Both lists start with the oldest.
@@ -138,18 +119,12 @@ fn expired(mut older: Vec<(LogEnd, PathBuf)>, newest: &Backup, keep: NonZeroUsiz
 }
 
 /// Reads the metadata from the quorum if the node is running, and else from the node's files.
-fn take(
-    context: &Context,
-    inspection: &Inspection,
-    node: &LocalNode,
-) -> Result<(Backup, Vec<String>), OpError> {
+fn take(context: &Context, inspection: &Inspection, node: &LocalNode) -> Result<(Backup, Vec<String>), OpError> {
     let is_stopped = inspection.presence.is_down();
     let damaged = || {
-        OpError::refused(
-            "the metadata log is missing, damaged or being repaired, so no backup was written",
-        )
-        .code(ErrorCode::MetadataIncomplete)
-        .hint("See what is wrong: krescue metadata check")
+        OpError::refused("the metadata log is missing, damaged or being repaired, so no backup was written")
+            .code(ErrorCode::MetadataIncomplete)
+            .hint("See what is wrong: krescue metadata check")
     };
     let cluster_id = node.meta().and_then(|it| it.cluster_id).ok_or_else(|| {
         OpError::refused("the cluster is unknown: the metadata log dir has no meta.properties with a cluster id")
@@ -166,14 +141,9 @@ fn take(
     let (source, mut errors) = if is_stopped {
         (BackupSource::StoppedNode, Vec::new())
     } else {
-        match fetch_committed(context, node)?
-            .map(|files| Backup::new(origin(BackupSource::Quorum), files))
-        {
+        match fetch_committed(context, node)?.map(|files| Backup::new(origin(BackupSource::Quorum), files)) {
             Ok(Some(backup)) => return Ok((backup, Vec::new())),
-            Ok(None) => (
-                BackupSource::RunningNode,
-                vec!["the leader's log is damaged".to_owned()],
-            ),
+            Ok(None) => (BackupSource::RunningNode, vec!["the leader's log is damaged".to_owned()]),
             Err(errors) => (BackupSource::RunningNode, errors),
         }
     };
@@ -201,18 +171,8 @@ fn take(
 
 fn check_outside_log_dirs(dir: &Path, node: &LocalNode) -> Result<(), OpError> {
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
-    let existing = real_path(
-        absolute
-            .ancestors()
-            .find(|it| it.exists())
-            .unwrap_or(&absolute),
-    );
-    if node
-        .startup
-        .dirs
-        .iter()
-        .any(|it| existing.starts_with(real_path(&it.path)))
-    {
+    let existing = real_path(absolute.ancestors().find(|it| it.exists()).unwrap_or(&absolute));
+    if node.startup.dirs.iter().any(|it| existing.starts_with(real_path(&it.path))) {
         return Err(OpError::usage(format!("--to {} is inside a log dir", dir.display()))
             .code(ErrorCode::InsideLogDir)
             .hint("Name a directory on another disk. Kafka does not start with an unknown directory in a log dir."));
@@ -242,15 +202,10 @@ pub(crate) fn read_backup(path: &Path) -> Result<Backup, OpError> {
     if path.is_dir() {
         return Err(OpError::usage(format!("{name} is a directory"))
             .code(ErrorCode::FileUnreadable)
-            .hint(format!(
-                "Name the newest backup in it. List them with: ls -t {}",
-                shell::quote_path(path)
-            )));
+            .hint(format!("Name the newest backup in it. List them with: ls -t {}", shell::quote_path(path))));
     }
     let bytes = read_input(path, limits::METADATA_BACKUP.len()).map_err(|error| {
-        OpError::failed(format!("cannot read the backup {name}"))
-            .code(ErrorCode::FileUnreadable)
-            .because(&error)
+        OpError::failed(format!("cannot read the backup {name}")).code(ErrorCode::FileUnreadable).because(&error)
     })?;
     Backup::decode(&bytes).map_err(|error| {
         OpError::usage(format!("{name} is not a usable metadata backup: {error}"))

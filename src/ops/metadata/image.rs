@@ -25,8 +25,7 @@ pub(crate) fn committed_image(context: &Context, inspection: &Inspection) -> Opt
 /// Returns the controllers' metadata for a stopped node whose own copy is missing or damaged.
 pub(crate) fn image_if_lost(context: &Context, inspection: &Inspection) -> Option<MetadataImage> {
     let topics = &inspection.topics;
-    let is_lost =
-        inspection.presence.is_down() && (topics.image.is_none() || topics.damage.is_some());
+    let is_lost = inspection.presence.is_down() && (topics.image.is_none() || topics.damage.is_some());
     (is_lost && has_other_controllers(inspection)).then(|| committed_image(context, inspection))?
 }
 

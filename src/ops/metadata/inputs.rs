@@ -15,9 +15,7 @@ use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
 use crate::ops::broker::identity::read_meta;
 use crate::ops::{ErrorCode, OpError};
-use crate::plan::metadata::{
-    FACTS_KIND, FACTS_SCHEMA, GUARD_FILE, LocalNode, LogCopy, NodeFacts, check_facts,
-};
+use crate::plan::metadata::{FACTS_KIND, FACTS_SCHEMA, GUARD_FILE, LocalNode, LogCopy, NodeFacts, check_facts};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::input::read_input_text;
 use crate::terms::Order;
@@ -47,27 +45,20 @@ pub(super) fn read_other_facts(
 fn read_facts_file(path: &Path, notes: &mut Vec<Finding>) -> Result<Vec<NodeFacts>, OpError> {
     let name = path.display();
     let text = read_input_text(path, limits::METADATA_FACTS.len()).map_err(|error| {
-        OpError::failed(format!("cannot read the facts in {name}"))
-            .code(ErrorCode::FileUnreadable)
-            .because(&error)
+        OpError::failed(format!("cannot read the facts in {name}")).code(ErrorCode::FileUnreadable).because(&error)
     })?;
     let output = host_output(&text, FACTS_KIND);
     if let Some((host, error)) = output.silent.first_key_value() {
         let message = format!("in {name}, host {host} gave no facts: {error}");
         return Err(OpError::usage(message.trim_end_matches([':', ' ']))
             .code(ErrorCode::FileInvalid)
-            .hint(
-                "Export them again there. If that node is lost, remove its lines from the file.",
-            ));
+            .hint("Export them again there. If that node is lost, remove its lines from the file."));
     }
     if output.objects.is_empty() {
         return parse_facts(path, text.as_bytes()).map(|facts| vec![facts]);
     }
     let quoted = |number: usize| {
-        let line = text
-            .lines()
-            .nth(number.saturating_sub(1))
-            .unwrap_or_default();
+        let line = text.lines().nth(number.saturating_sub(1)).unwrap_or_default();
         line.trim().chars().take(QUOTED_CHARS).collect::<String>()
     };
     if let Some(number) = output.error_lines.first() {
@@ -79,17 +70,12 @@ fn read_facts_file(path: &Path, notes: &mut Vec<Finding>) -> Result<Vec<NodeFact
         .hint("Export the facts of that node again. If the node is lost, or the line is not from a node, remove the line."));
     }
     if let Some(number) = output.other_lines.first() {
-        let text = format!(
-            "Text that is not facts is skipped in {name}, from line {number} on: {}",
-            quoted(*number)
-        );
+        let text = format!("Text that is not facts is skipped in {name}, from line {number} on: {}", quoted(*number));
         let next = "If it stands for the facts of a node, export them again.";
         notes.push(Finding::new(FindingCode::FactsMissing, Severity::Warning, text).next(next));
     }
     let objects = output.objects.iter();
-    objects
-        .map(|json| parse_facts(path, json.as_bytes()))
-        .collect()
+    objects.map(|json| parse_facts(path, json.as_bytes())).collect()
 }
 
 fn parse_facts(path: &Path, bytes: &[u8]) -> Result<NodeFacts, OpError> {
@@ -99,34 +85,18 @@ fn parse_facts(path: &Path, bytes: &[u8]) -> Result<NodeFacts, OpError> {
         schema: u32,
     }
     let invalid = |cause: String| {
-        OpError::usage(format!(
-            "{} is not the output of krescue metadata export: {cause}",
-            path.display()
-        ))
-        .code(ErrorCode::FileInvalid)
-        .hint("Export the facts again with this version of krescue, and copy the whole file.")
+        OpError::usage(format!("{} is not the output of krescue metadata export: {cause}", path.display()))
+            .code(ErrorCode::FileInvalid)
+            .hint("Export the facts again with this version of krescue, and copy the whole file.")
     };
-    let format: Format =
-        serde_json::from_slice(bytes).map_err(|error| invalid(error.to_string()))?;
+    let format: Format = serde_json::from_slice(bytes).map_err(|error| invalid(error.to_string()))?;
     if format.kind != FACTS_KIND || format.schema != FACTS_SCHEMA {
-        return Err(invalid(format!(
-            "it has kind {} and schema {}",
-            format.kind, format.schema
-        )));
+        return Err(invalid(format!("it has kind {} and schema {}", format.kind, format.schema)));
     }
-    let facts: NodeFacts =
-        serde_json::from_slice(bytes).map_err(|error| invalid(error.to_string()))?;
-    let is_name =
-        |topic: &str| !topic.is_empty() && topic.len() < 256 && !topic.contains(['/', '\0']);
-    match facts
-        .replicas
-        .iter()
-        .find(|it| it.partition < 0 || !is_name(&it.topic))
-    {
-        Some(replica) => Err(invalid(format!(
-            "{}-{} is not a partition",
-            replica.topic, replica.partition
-        ))),
+    let facts: NodeFacts = serde_json::from_slice(bytes).map_err(|error| invalid(error.to_string()))?;
+    let is_name = |topic: &str| !topic.is_empty() && topic.len() < 256 && !topic.contains(['/', '\0']);
+    match facts.replicas.iter().find(|it| it.partition < 0 || !is_name(&it.topic)) {
+        Some(replica) => Err(invalid(format!("{}-{} is not a partition", replica.topic, replica.partition))),
         None => Ok(facts),
     }
 }
@@ -134,11 +104,8 @@ fn parse_facts(path: &Path, bytes: &[u8]) -> Result<NodeFacts, OpError> {
 /// Reads the metadata log that `path` is or contains.
 pub(super) fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpError> {
     let inner = path.join(METADATA_LOG_DIR);
-    let (home, dir) = if inner.is_dir() {
-        (real_path(path), inner)
-    } else {
-        (real_path(&path.join("..")), path.to_owned())
-    };
+    let (home, dir) =
+        if inner.is_dir() { (real_path(path), inner) } else { (real_path(&path.join("..")), path.to_owned()) };
     let name = path.display();
     if !dir.is_dir() {
         return Err(OpError::usage(format!("--from {name} is not a directory"))
@@ -147,13 +114,8 @@ pub(super) fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpErro
                 "Name a folder with {METADATA_LOG_DIR} and meta.properties from another node. For the file of a backup, run krescue metadata rebuild --backup FILE."
             )));
     }
-    if node
-        .home()
-        .is_some_and(|own| real_path(&own.path.join(METADATA_LOG_DIR)) == real_path(&dir))
-    {
-        return Err(OpError::usage(format!(
-            "--from {name} is this node's own metadata log"
-        )));
+    if node.home().is_some_and(|own| real_path(&own.path.join(METADATA_LOG_DIR)) == real_path(&dir)) {
+        return Err(OpError::usage(format!("--from {name} is this node's own metadata log")));
     }
     let Some(cluster_id) = read_meta(&home).and_then(|meta| meta.cluster_id) else {
         return Err(OpError::refused(format!(
@@ -161,9 +123,7 @@ pub(super) fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpErro
             home.display()
         ))
         .code(ErrorCode::ClusterMismatch)
-        .hint(format!(
-            "Copy the other node's meta.properties too, and keep it beside {METADATA_LOG_DIR}."
-        )));
+        .hint(format!("Copy the other node's meta.properties too, and keep it beside {METADATA_LOG_DIR}.")));
     };
     if matches!(lock_state(&home), Ok(LockState::Held { .. })) {
         return Err(OpError::refused(format!("a running node is using {name}"))
@@ -171,21 +131,17 @@ pub(super) fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpErro
             .hint("Stop that node first."));
     }
     if dir.join(GUARD_FILE).exists() {
-        return Err(OpError::refused(format!(
-            "{name} was copied during a repair, so it is incomplete"
-        ))
-        .code(ErrorCode::MetadataIncomplete)
-        .hint("Finish the repair on that node, and copy the directory again."));
+        return Err(OpError::refused(format!("{name} was copied during a repair, so it is incomplete"))
+            .code(ErrorCode::MetadataIncomplete)
+            .hint("Finish the repair on that node, and copy the directory again."));
     }
     let inspected = inspect_metadata_dir(&RealStorage, &dir).0.result;
-    let inspection = inspected
-        .map_err(|failure| OpError::failed(failure.message).code(ErrorCode::FileUnreadable))?;
+    let inspection = inspected.map_err(|failure| OpError::failed(failure.message).code(ErrorCode::FileUnreadable))?;
     Ok(LogCopy {
         path: path.to_owned(),
         cluster_id,
         records: read_valid_records(&RealStorage, &dir).map_err(|error| unreadable(&error))?,
-        files: read_current_files(&RealStorage, &dir, &inspection)
-            .map_err(|error| unreadable(&error))?,
+        files: read_current_files(&RealStorage, &dir, &inspection).map_err(|error| unreadable(&error))?,
         is_complete: inspection.is_complete(),
         backup_time: None,
     })
@@ -203,9 +159,7 @@ pub(super) fn check_topic_configs(inspection: &Inspection) -> Result<(), OpError
     };
     for (topic, entry) in &file.topics {
         for (key, given) in &entry.values {
-            if let Some(cause) =
-                ConfigKey::why_not_a_topic_key(key).or_else(|| value_error(key, &given.value))
-            {
+            if let Some(cause) = ConfigKey::why_not_a_topic_key(key).or_else(|| value_error(key, &given.value)) {
                 return Err(invalid(given.line, cause));
             }
         }
@@ -217,8 +171,7 @@ pub(super) fn check_topic_configs(inspection: &Inspection) -> Result<(), OpError
             server_properties: &BTreeMap::new(),
             moment: ConfigPhase::Running,
         };
-        LogConfig::resolve(topic, &levels)
-            .map_err(|error| invalid(entry.line, error.to_string()))?;
+        LogConfig::resolve(topic, &levels).map_err(|error| invalid(entry.line, error.to_string()))?;
     }
     Ok(())
 }
@@ -227,13 +180,9 @@ pub(super) fn check_topic_configs(inspection: &Inspection) -> Result<(), OpError
 fn value_error(key: &str, value: &str) -> Option<String> {
     let value = value.trim();
     let is_valid = match (key, key.rsplit('.').next().unwrap_or_default()) {
-        ("compression.type", _) => {
-            ["uncompressed", "producer", "gzip", "snappy", "lz4", "zstd"].contains(&value)
-        }
+        ("compression.type", _) => ["uncompressed", "producer", "gzip", "snappy", "lz4", "zstd"].contains(&value),
         ("message.timestamp.type", _) => ["CreateTime", "LogAppendTime"].contains(&value),
-        (_, "enable" | "disable") => {
-            ["true", "false"].contains(&value.to_ascii_lowercase().as_str())
-        }
+        (_, "enable" | "disable") => ["true", "false"].contains(&value.to_ascii_lowercase().as_str()),
         (_, "ms" | "bytes" | "messages" | "level") => value.parse::<i64>().is_ok(),
         _ => true,
     };

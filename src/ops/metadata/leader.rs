@@ -28,22 +28,9 @@ struct Leader {
 }
 
 impl Leader {
-    fn new(
-        quorum: Quorum,
-        silent_voters: Vec<i32>,
-        known: Assignment,
-        files: Option<LogFiles>,
-    ) -> Self {
+    fn new(quorum: Quorum, silent_voters: Vec<i32>, known: Assignment, files: Option<LogFiles>) -> Self {
         let elected = (quorum.leader, LeaderEpoch(quorum.epoch));
-        Self {
-            quorum,
-            silent_voters,
-            metadata: LeaderMetadata {
-                known,
-                elected,
-                files,
-            },
-        }
+        Self { quorum, silent_voters, metadata: LeaderMetadata { known, elected, files } }
     }
 }
 
@@ -55,55 +42,34 @@ pub(super) fn require_leader(
 ) -> Result<LeaderMetadata, OpError> {
     // The dashboard calls this from within its own runtime.
     let asked = std::thread::scope(|scope| {
-        let asking = scope.spawn(|| -> Result<_, OpError> {
-            Ok(runtime()?.block_on(find_leader(context, inspection, node)))
-        });
-        asking
-            .join()
-            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        let asking =
+            scope.spawn(|| -> Result<_, OpError> { Ok(runtime()?.block_on(find_leader(context, inspection, node))) });
+        asking.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     });
-    let leader =
-        asked?.map_err(|errors| with_backup_hint(no_leader(node, &errors), context, node))?;
-    let is_voter = leader
-        .quorum
-        .voters
-        .iter()
-        .any(|voter| voter.id == node.id());
+    let leader = asked?.map_err(|errors| with_backup_hint(no_leader(node, &errors), context, node))?;
+    let is_voter = leader.quorum.voters.iter().any(|voter| voter.id == node.id());
     if leader.quorum.leader == node.id() {
-        return Err(unsafe_change(format!(
-            "the quorum still names this node, {}, as its leader",
-            node.id()
-        ))
-        .hint("Check that no other process uses this node id, and try again."));
+        return Err(unsafe_change(format!("the quorum still names this node, {}, as its leader", node.id()))
+            .hint("Check that no other process uses this node id, and try again."));
     }
     if let Some(voter) = leader.silent_voters.first().filter(|_| is_voter) {
         return Err(unsafe_change(format!("voter {voter} is down, so this voter must keep its log and its vote"))
             .hint("An emptied voter can help elect a leader that lacks committed records. Start the other voter, and try again."));
     }
-    let committed = LogEnd {
-        epoch: leader.quorum.epoch,
-        offset: leader.quorum.high_watermark,
-    };
+    let committed = LogEnd { epoch: leader.quorum.epoch, offset: leader.quorum.high_watermark };
     check_leader(node, committed, &leader.metadata.known)?;
     Ok(leader.metadata)
 }
 
 /// Returns the committed log of the quorum's leader, or else the error of each controller.
-pub(super) fn fetch_committed(
-    context: &Context,
-    node: &LocalNode,
-) -> Result<Result<LogFiles, Vec<String>>, OpError> {
+pub(super) fn fetch_committed(context: &Context, node: &LocalNode) -> Result<Result<LogFiles, Vec<String>>, OpError> {
     if !has_plaintext_controllers(node) && context.command_config.is_none() {
-        return Ok(Err(vec![
-            "the controller listener needs client settings from --command-config".to_owned(),
-        ]));
+        return Ok(Err(vec!["the controller listener needs client settings from --command-config".to_owned()]));
     }
     let fetch = async |address: &Address| -> Result<LogFiles, OpError> {
         let client = controller_client(context, node, address)?;
         let quorum = client.quorum().await?;
-        Ok(client
-            .metadata_log(address, &node.cluster_id(), &quorum)
-            .await?)
+        Ok(client.metadata_log(address, &node.cluster_id(), &quorum).await?)
     };
     let (runtime, mut errors) = (runtime()?, Vec::new());
     for address in parsed(own_addresses(node)).chain(parsed(other_controllers(node))) {
@@ -116,10 +82,7 @@ pub(super) fn fetch_committed(
 }
 
 /// Asks a broker for the quorum's high watermark.
-pub(super) fn high_watermark(
-    context: &Context,
-    inspection: &Inspection,
-) -> Result<Offset, OpError> {
+pub(super) fn high_watermark(context: &Context, inspection: &Inspection) -> Result<Offset, OpError> {
     runtime()?.block_on(async {
         let client = live_client(context, Ok(inspection.candidate.clone()))?.client;
         let offset = Some(client.quorum().await?.high_watermark).filter(|it| it.0 > 0);
@@ -138,8 +101,10 @@ fn no_leader(node: &LocalNode, errors: &[String]) -> OpError {
             .hint("If that is impossible, stop all nodes and take the newest copy: krescue metadata repair --from DIR")
             .hint("If a majority of the voters is lost for good: krescue metadata quorum --facts FILE...")
     } else {
-        unsafe_change("no quorum leader was found, so this node's copy of the metadata log may be the last one".to_owned())
-            .hint("Start the controllers, and try again.")
+        unsafe_change(
+            "no quorum leader was found, so this node's copy of the metadata log may be the last one".to_owned(),
+        )
+        .hint("Start the controllers, and try again.")
     };
     error.causes = vec![errors.join("; ")];
     error.causes.retain(|cause| !cause.is_empty());
@@ -147,17 +112,11 @@ fn no_leader(node: &LocalNode, errors: &[String]) -> OpError {
 }
 
 fn parsed(addresses: Vec<String>) -> impl Iterator<Item = Address> {
-    addresses
-        .into_iter()
-        .filter_map(|it| Address::parse(&it).ok())
+    addresses.into_iter().filter_map(|it| Address::parse(&it).ok())
 }
 
 /// Asks the controllers, and else a broker, which cannot supply the log. The error has one text for each try.
-async fn find_leader(
-    context: &Context,
-    inspection: &Inspection,
-    node: &LocalNode,
-) -> Result<Leader, Vec<String>> {
+async fn find_leader(context: &Context, inspection: &Inspection, node: &LocalNode) -> Result<Leader, Vec<String>> {
     let mut errors = Vec::new();
     for address in parsed(other_controllers(node)) {
         match ask_controller(context, node, &address).await {
@@ -174,68 +133,42 @@ async fn find_leader(
     Err(errors)
 }
 
-fn controller_client(
-    context: &Context,
-    node: &LocalNode,
-    address: &Address,
-) -> Result<Client, OpError> {
-    let path = context
-        .command_config
-        .as_ref()
-        .filter(|_| !has_plaintext_controllers(node));
+fn controller_client(context: &Context, node: &LocalNode, address: &Address) -> Result<Client, OpError> {
+    let path = context.command_config.as_ref().filter(|_| !has_plaintext_controllers(node));
     let properties = path.map(|path| read_client_properties(path)).transpose()?;
     Ok(client_of(vec![address.clone()], properties.as_ref())?)
 }
 
-async fn ask_controller(
-    context: &Context,
-    node: &LocalNode,
-    address: &Address,
-) -> Result<Leader, OpError> {
+async fn ask_controller(context: &Context, node: &LocalNode, address: &Address) -> Result<Leader, OpError> {
     let client = controller_client(context, node, address)?;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
-    let files = client
-        .metadata_log(address, &node.cluster_id(), &quorum)
-        .await?;
+    let files = client.metadata_log(address, &node.cluster_id(), &quorum).await?;
     let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
     let read = |name: &str, position, count| read_from(&files, name, position, count);
     let Ok(folded) = fold_dir(&names, Some(quorum.high_watermark), read);
     // The files are copied as they are, so their records need not be known.
     let is_unknown = |it: &FoldFinding| matches!(it, FoldFinding::UnknownRecord { .. });
     let folded = folded.filter(|it| it.given_up.is_empty() && it.findings.iter().all(is_unknown));
-    let folded =
-        folded.ok_or_else(|| OpError::failed("the leader's own metadata log is damaged"))?;
+    let folded = folded.ok_or_else(|| OpError::failed("the leader's own metadata log is damaged"))?;
     let known = Assignment::of(&folded.image, folded.deleted_topics.into_keys().collect());
     Ok(Leader::new(quorum, silent_voters, known, Some(files)))
 }
 
 /// Checks whether the controller listener needs no client settings. Kafka's default for it is plaintext.
 fn has_plaintext_controllers(node: &LocalNode) -> bool {
-    let name = node
-        .list("controller.listener.names")
-        .next()
-        .unwrap_or_default();
-    let mut protocols = node
-        .list("listener.security.protocol.map")
-        .filter_map(|pair| pair.split_once(':'));
+    let name = node.list("controller.listener.names").next().unwrap_or_default();
+    let mut protocols = node.list("listener.security.protocol.map").filter_map(|pair| pair.split_once(':'));
     let protocol = protocols.find(|(listener, _)| listener.trim().eq_ignore_ascii_case(name));
     protocol.is_none_or(|(_, protocol)| protocol.trim().eq_ignore_ascii_case("PLAINTEXT"))
 }
 
-async fn ask_broker(
-    context: &Context,
-    inspection: &Inspection,
-    node: &LocalNode,
-) -> Result<Leader, OpError> {
+async fn ask_broker(context: &Context, inspection: &Inspection, node: &LocalNode) -> Result<Leader, OpError> {
     let client = live_client(context, Ok(inspection.candidate.clone()))?.client;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
     let metadata = client.metadata(None).await?;
     // A broker keeps answering from its old metadata when the leader has lost the log.
     let replicas = quorum.voters.iter().chain(&quorum.observers);
-    let following: BTreeSet<i32> = replicas
-        .filter(|it| it.log_end_offset.0 > 0)
-        .map(|it| it.id)
-        .collect();
+    let following: BTreeSet<i32> = replicas.filter(|it| it.log_end_offset.0 > 0).map(|it| it.id).collect();
     let mut brokers = metadata.brokers.iter().map(|broker| broker.id);
     if let Some(id) = brokers.find(|id| *id != node.id() && !following.contains(id)) {
         return Err(OpError::failed(format!(
@@ -243,17 +176,10 @@ async fn ask_broker(
         )));
     }
     let mut known = Assignment::default();
-    known.topics.extend(
-        metadata
-            .topic_ids
-            .iter()
-            .map(|(name, id)| (*id, name.clone())),
-    );
+    known.topics.extend(metadata.topic_ids.iter().map(|(name, id)| (*id, name.clone())));
     for (partition, state) in metadata.partitions {
         if let Some(id) = metadata.topic_ids.get(&partition.topic) {
-            known
-                .replicas
-                .insert((*id, partition.partition), state.replicas);
+            known.replicas.insert((*id, partition.partition), state.replicas);
         }
     }
     Ok(Leader::new(quorum, silent_voters, known, None))

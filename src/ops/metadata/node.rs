@@ -26,90 +26,61 @@ pub(crate) fn inspect(context: &Context) -> Result<Inspection, OpError> {
 pub(crate) fn inspect_for_plan(context: &Context) -> Result<Inspection, OpError> {
     let mut inspection = inspect(context)?;
     let topics = &mut inspection.topics;
-    topics
-        .findings
-        .retain(|it| !topics.absent_topics.contains(it));
+    topics.findings.retain(|it| !topics.absent_topics.contains(it));
     Ok(inspection)
 }
 
 /// Reads the node's metadata log, and the names and small files of its partitions.
-pub(crate) fn read_node(
-    context: &Context,
-    inspection: &Inspection,
-    ports: Ports,
-) -> Result<LocalNode, OpError> {
+pub(crate) fn read_node(context: &Context, inspection: &Inspection, ports: Ports) -> Result<LocalNode, OpError> {
     let startup = startup_facts(context, inspection, ports.if_stopped(&inspection.presence));
     if !startup.config.is_kraft() {
-        return Err(OpError::refused(
-            "this broker is in ZooKeeper mode, so it has no metadata log",
-        ));
+        return Err(OpError::refused("this broker is in ZooKeeper mode, so it has no metadata log"));
     }
     let log = metadata_log_facts(inspection, &startup, WhileRunning::Read);
     let records = match (&startup.config.metadata_dir, &log.contents) {
         (Some(home), LogContents::Inspected(_)) => {
-            read_valid_records(&RealStorage, &home.join(METADATA_LOG_DIR))
-                .map_err(|error| unreadable(&error))?
+            read_valid_records(&RealStorage, &home.join(METADATA_LOG_DIR)).map_err(|error| unreadable(&error))?
         }
         _ => ReadableRecords::default(),
     };
     let properties = inspection.candidate.broker.properties.clone();
     let mut node = LocalNode::new(startup, log, properties, records);
     if node.stray_count() > 0 {
-        node.obsolete_strays =
-            obsolete_strays(&RealStorage, &node.records, &inspection.log_dirs, node.id());
+        node.obsolete_strays = obsolete_strays(&RealStorage, &node.records, &inspection.log_dirs, node.id());
     }
     Ok(node)
 }
 
 /// Reads a node for a plan, and refuses one that is running or that no repair can start from.
-pub(super) fn read_stopped_node(
-    context: &Context,
-    inspection: &Inspection,
-) -> Result<LocalNode, OpError> {
+pub(super) fn read_stopped_node(context: &Context, inspection: &Inspection) -> Result<LocalNode, OpError> {
     check_stopped(inspection)?;
     let node = read_node(context, inspection, Ports::Leave)?;
     // A separate metadata log dir has a lock of its own.
-    if let Some(home) = node
-        .home()
-        .filter(|home| matches!(home.lock, LockFacts::Held(_)))
-    {
-        return Err(OpError::refused(format!(
-            "the node is running: {} is locked",
-            home.path.display()
-        ))
-        .code(ErrorCode::BrokerRunning)
-        .hint("Stop the node first, and anything that would restart it."));
+    if let Some(home) = node.home().filter(|home| matches!(home.lock, LockFacts::Held(_))) {
+        return Err(OpError::refused(format!("the node is running: {} is locked", home.path.display()))
+            .code(ErrorCode::BrokerRunning)
+            .hint("Stop the node first, and anything that would restart it."));
     }
     if let Some(steps) = interrupted_repair(context, &node) {
         let error = OpError::refused("an earlier repair of the metadata log has not finished");
-        return Err(steps.into_iter().fold(error, |error, (text, command)| {
-            error.hint(format!("{text} {command}"))
-        }));
+        return Err(steps.into_iter().fold(error, |error, (text, command)| error.hint(format!("{text} {command}"))));
     }
     node.check_repairable()?;
     Ok(node)
 }
 
 /// Returns the ways to end an unfinished repair, each as a text and a command. Returns `None` if there is none.
-pub(crate) fn interrupted_repair(
-    context: &Context,
-    node: &LocalNode,
-) -> Option<Vec<(&'static str, String)>> {
-    node.dir()?
-        .entries
-        .iter()
-        .find(|entry| entry.name == GUARD_FILE)?;
+pub(crate) fn interrupted_repair(context: &Context, node: &LocalNode) -> Option<Vec<(&'static str, String)>> {
+    node.dir()?.entries.iter().find(|entry| entry.name == GUARD_FILE)?;
     let path = node.home()?.path.join(METADATA_LOG_DIR).join(GUARD_FILE);
     let text = read_input(&path, 4096).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
     let Ok(stored) = find_plan(context, text.lines().next().unwrap_or_default()) else {
-        let text = "Its plan is not in this state dir. Look for its job, with the --state-dir and the user that it ran with:";
+        let text =
+            "Its plan is not in this state dir. Look for its job, with the --state-dir and the user that it ran with:";
         return Some(vec![(text, "krescue jobs".to_owned())]);
     };
-    let mut steps = vec![(
-        "Resume it:",
-        resume_command(context, &stored.plan, &stored.hash),
-    )];
+    let mut steps = vec![("Resume it:", resume_command(context, &stored.plan, &stored.hash))];
     if stored.plan.undoes.is_none() {
         steps.push(("Or undo it:", undo_command(context, &stored.hash)));
     }
@@ -142,8 +113,5 @@ pub(crate) fn export(context: &Context) -> Result<NodeFacts, OpError> {
 pub(super) fn unreadable(error: &DiskError) -> OpError {
     OpError::failed(error.message())
         .code(ErrorCode::FileUnreadable)
-        .hint(rights::by_user(
-            "Run krescue as root or as the broker's user, and check the disk.",
-            "Check the disk.",
-        ))
+        .hint(rights::by_user("Run krescue as root or as the broker's user, and check the disk.", "Check the disk."))
 }

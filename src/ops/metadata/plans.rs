@@ -18,9 +18,8 @@ use crate::ops::offline::request::{MetadataAction, Request};
 use crate::ops::preflight::Ports;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{
-    Advice, Draft, LocalNode, LogCopy, MergeInputs, MetadataMethod, NodeFacts, advise,
-    check_knows_others, newest_first, plan_copy, plan_in_place, plan_merge, plan_refetch,
-    plan_single_voter,
+    Advice, Draft, LocalNode, LogCopy, MergeInputs, MetadataMethod, NodeFacts, advise, check_knows_others,
+    newest_first, plan_copy, plan_in_place, plan_merge, plan_refetch, plan_single_voter,
 };
 use crate::plan::preflight::{FixInputs, LogRemedy, Role};
 use crate::plan::{PlanKind, RecoveryPlan};
@@ -64,25 +63,12 @@ impl<'a> MetadataRequest<'a> {
         sources: &'a Sources,
     ) -> Result<Self, OpError> {
         let node = read_stopped_node(context, inspection)?;
-        let dirs: Vec<PathBuf> = node
-            .startup
-            .dirs
-            .iter()
-            .map(|dir| dir.path.clone())
-            .collect();
+        let dirs: Vec<PathBuf> = node.startup.dirs.iter().map(|dir| dir.path.clone()).collect();
         let quarantine = context.quarantine(&dirs)?.ok_or_else(|| {
             OpError::refused("a repair of the metadata log always keeps the old directory, but there is no quarantine")
                 .hint("Name a directory outside the log dirs with --quarantine DIR.")
         })?;
-        Ok(Self {
-            context,
-            inspection,
-            sources,
-            node,
-            quarantine,
-            notes: Vec::new(),
-            silent: Vec::new(),
-        })
+        Ok(Self { context, inspection, sources, node, quarantine, notes: Vec::new(), silent: Vec::new() })
     }
 
     /// Plans the repair that fits the node's role. `refetch` empties the log even if it is undamaged.
@@ -90,12 +76,7 @@ impl<'a> MetadataRequest<'a> {
         let draft = if let Some(path) = &self.sources.from {
             let copy = read_copy(path, &self.node)?;
             let own = self.node.facts(&self.context.host);
-            plan_copy(
-                &self.node,
-                &own,
-                &read_other_facts(&own, &self.sources.facts, &mut self.notes)?,
-                copy,
-            )?
+            plan_copy(&self.node, &own, &read_other_facts(&own, &self.sources.facts, &mut self.notes)?, copy)?
         } else {
             match advise(&self.node) {
                 _ if refetch && self.node.diagnosis.role == Role::OnlyVoter => {
@@ -110,17 +91,11 @@ impl<'a> MetadataRequest<'a> {
                 }
                 Advice::None | Advice::RemoveFiles | Advice::RestoreStrays | Advice::Refetch => {
                     let own = self.node.facts(&self.context.host);
-                    check_knows_others(
-                        &self.node,
-                        &read_other_facts(&own, &self.sources.facts, &mut self.notes)?,
-                    )?;
+                    check_knows_others(&self.node, &read_other_facts(&own, &self.sources.facts, &mut self.notes)?)?;
                     plan_in_place(&self.node)?
                 }
                 Advice::Merge => self.merge(MetadataMethod::Merge)?,
-                Advice::Copy
-                    if self.node.diagnosis.remedy != LogRemedy::Replace
-                        && !self.sources.facts.is_empty() =>
-                {
+                Advice::Copy if self.node.diagnosis.remedy != LogRemedy::Replace && !self.sources.facts.is_empty() => {
                     self.merge(MetadataMethod::Merge)?
                 }
                 Advice::Copy => {
@@ -133,10 +108,12 @@ impl<'a> MetadataRequest<'a> {
                 }
                 Advice::Rebuild => {
                     self.node.check_understood()?;
-                    return Err(OpError::refused("the metadata log does not know all partitions on this host, and its files cannot restore them")
-                        .hint(self.command("With the file of a backup:", "rebuild --backup FILE"))
-                        .hint(self.command("With a current copy of the log's directory:", "repair --from DIR"))
-                        .hint(self.command("Otherwise, unless their topics were deleted on purpose:", "rebuild")));
+                    return Err(OpError::refused(
+                        "the metadata log does not know all partitions on this host, and its files cannot restore them",
+                    )
+                    .hint(self.command("With the file of a backup:", "rebuild --backup FILE"))
+                    .hint(self.command("With a current copy of the log's directory:", "repair --from DIR"))
+                    .hint(self.command("Otherwise, unless their topics were deleted on purpose:", "rebuild")));
                 }
             }
         };
@@ -147,18 +124,13 @@ impl<'a> MetadataRequest<'a> {
     /// Plans a new log from the partition dirs.
     pub(crate) fn rebuild(mut self) -> Result<DraftPlan, OpError> {
         self.check_quorum(MetadataMethod::Rebuild, true)?;
-        let draft =
-            self.merge(MetadataMethod::Rebuild)
-                .map_err(|error| match &self.sources.backup {
-                    // A next step shows only this refusal, and must not lead away from the backup.
-                    Some(path) if error.code == ErrorCode::MetadataIncomplete => {
-                        error.hint(format!(
-                            "Then continue with: {}",
-                            restore_command(self.context, path)
-                        ))
-                    }
-                    _ => error,
-                })?;
+        let draft = self.merge(MetadataMethod::Rebuild).map_err(|error| match &self.sources.backup {
+            // A next step shows only this refusal, and must not lead away from the backup.
+            Some(path) if error.code == ErrorCode::MetadataIncomplete => {
+                error.hint(format!("Then continue with: {}", restore_command(self.context, path)))
+            }
+            _ => error,
+        })?;
         self.finish(draft)
     }
 
@@ -178,21 +150,13 @@ impl<'a> MetadataRequest<'a> {
     }
 
     fn merge(&mut self, method: MetadataMethod) -> Result<Draft, OpError> {
-        let advice = if method == MetadataMethod::Rebuild {
-            Advice::Rebuild
-        } else {
-            Advice::Merge
-        };
+        let advice = if method == MetadataMethod::Rebuild { Advice::Rebuild } else { Advice::Merge };
         if let (None, None) = (&self.sources.backup, &self.sources.from)
             && let Ok(Some(path)) = better_backup(self.context, &self.node, advice)
         {
             let text = "This plan does not use the metadata backup on this host, which also has settings, ACLs and credentials.";
-            let next = format!(
-                "Restore it instead: {}",
-                restore_command(self.context, &path)
-            );
-            self.notes
-                .push(Finding::new(FindingCode::ManualStep, Severity::Warning, text).next(next));
+            let next = format!("Restore it instead: {}", restore_command(self.context, &path));
+            self.notes.push(Finding::new(FindingCode::ManualStep, Severity::Warning, text).next(next));
         }
         self.with_inputs(|node, inputs| Ok(plan_merge(node, inputs, method)?))
     }
@@ -222,21 +186,12 @@ impl<'a> MetadataRequest<'a> {
 
     fn check_quorum(&mut self, method: MetadataMethod, forgets_vote: bool) -> Result<(), OpError> {
         let (change, assume_stopped) = ((method, forgets_vote), self.sources.assume_stopped);
-        self.silent = check_quorum(
-            self.context,
-            self.inspection,
-            &self.node,
-            change,
-            assume_stopped,
-        )?;
+        self.silent = check_quorum(self.context, self.inspection, &self.node, change, assume_stopped)?;
         Ok(())
     }
 
     fn command(&self, text: &str, words: &str) -> String {
-        format!(
-            "{text} krescue{} metadata {words}",
-            repeated_options(self.context)
-        )
+        format!("{text} krescue{} metadata {words}", repeated_options(self.context))
     }
 
     fn finish(&self, mut draft: Draft) -> Result<DraftPlan, OpError> {
@@ -251,10 +206,7 @@ impl<'a> MetadataRequest<'a> {
 }
 
 /// Returns what `metadata check` recommends, as far as it needs nothing from other nodes.
-pub(crate) fn recommended_request(
-    context: &Context,
-    inspection: &Inspection,
-) -> Result<Request, OpError> {
+pub(crate) fn recommended_request(context: &Context, inspection: &Inspection) -> Result<Request, OpError> {
     let node = read_stopped_node(context, inspection)?;
     let advice = advise(&node);
     let backup = better_backup(context, &node, advice)?;
@@ -263,44 +215,24 @@ pub(crate) fn recommended_request(
     } else {
         MetadataAction::Repair { refetch: false }
     };
-    Ok(Request::Metadata(
-        action,
-        Sources {
-            backup,
-            ..Sources::default()
-        },
-    ))
+    Ok(Request::Metadata(action, Sources { backup, ..Sources::default() }))
 }
 
 /// Asks the quorum again just before `plan` is applied, because a voter may have stopped since it was made.
-pub(crate) fn check_still_safe(
-    context: &Context,
-    inspection: &Inspection,
-    plan: &RecoveryPlan,
-) -> Result<(), OpError> {
+pub(crate) fn check_still_safe(context: &Context, inspection: &Inspection, plan: &RecoveryPlan) -> Result<(), OpError> {
     let (PlanKind::Metadata(method), None) = (plan.act, &plan.undoes) else {
         return Ok(());
     };
     let node = read_node(context, inspection, Ports::Leave)?;
     if node.log.quorum.is_none() {
-        return Err(OpError::refused(
-            "the node's role is unknown, so the quorum cannot be checked",
-        )
-        .hint("Name the node's server.properties with --config."));
+        return Err(OpError::refused("the node's role is unknown, so the quorum cannot be checked")
+            .hint("Name the node's server.properties with --config."));
     }
     let mut steps = plan.partitions().flat_map(|log| &log.steps);
-    let forgets_vote =
-        method == MetadataMethod::Copy || steps.any(|step| step.file == QUORUM_STATE);
+    let forgets_vote = method == MetadataMethod::Copy || steps.any(|step| step.file == QUORUM_STATE);
     let mut findings = plan.partitions().flat_map(|log| &log.findings);
     let assume_stopped = findings.any(|it| it.code == FindingCode::ControllerAway);
-    check_quorum(
-        context,
-        inspection,
-        &node,
-        (method, forgets_vote),
-        assume_stopped,
-    )
-    .map(drop)
+    check_quorum(context, inspection, &node, (method, forgets_vote), assume_stopped).map(drop)
 }
 
 /// Refuses a change that the state of the other controllers makes unsafe. Returns those that are assumed to be stopped.
@@ -317,8 +249,7 @@ fn check_quorum(
     match (method, node.diagnosis.role) {
         (MetadataMethod::Refetch, _) => with_leader(),
         (MetadataMethod::Rebuild, Role::OnlyVoter) if !is_guess => Ok(Vec::new()),
-        (MetadataMethod::SingleVoter, _)
-        | (MetadataMethod::Rebuild, Role::Voter | Role::OnlyVoter) => {
+        (MetadataMethod::SingleVoter, _) | (MetadataMethod::Rebuild, Role::Voter | Role::OnlyVoter) => {
             Controllers::ask(node).require_stopped(assume_stopped)
         }
         // The other voters must all be down, or all be up with a leader.

@@ -25,11 +25,7 @@ const TIMER_DIR: &str = "/var/backups/krescue";
 /// # Errors
 ///
 /// The log needs a rebuild, and this user may not list the backups.
-pub(crate) fn better_backup(
-    context: &Context,
-    node: &LocalNode,
-    advice: Advice,
-) -> Result<Option<PathBuf>, OpError> {
+pub(crate) fn better_backup(context: &Context, node: &LocalNode, advice: Advice) -> Result<Option<PathBuf>, OpError> {
     let found = match advice {
         _ if node.check_understood().is_err() => None,
         Advice::Rebuild => newest_backup(context, node)?,
@@ -42,28 +38,21 @@ pub(crate) fn better_backup(
 /// Reports an only voter that has already started without its metadata log, so that its partitions are stray.
 ///
 /// A healthy node can have strays of deleted topics, so only a backup that the log has forgotten proves the loss.
-pub(crate) fn forgotten_topics(
-    context: &Context,
-    inspection: &Inspection,
-    facts: &StartupFacts,
-) -> Option<Problem> {
-    let roles = inspection
-        .candidate
-        .broker
-        .properties
-        .get("process.roles")?;
+pub(crate) fn forgotten_topics(context: &Context, inspection: &Inspection, facts: &StartupFacts) -> Option<Problem> {
+    let roles = inspection.candidate.broker.properties.get("process.roles")?;
     let mut logs = facts.dirs.iter().flat_map(|it| &it.partitions);
     if !roles.contains("controller") || !logs.any(|it| matches!(it.parsed, DirName::Stray(_))) {
         return None;
     }
-    let node = read_node(context, inspection, Ports::Leave)
-        .ok()
-        .filter(|it| advise(it) == Advice::Rebuild)?;
+    let node = read_node(context, inspection, Ports::Leave).ok().filter(|it| advise(it) == Advice::Rebuild)?;
     let backup = newest_backup(context, &node).ok().flatten();
     let (severity, text) = match backup.filter(|(_, it)| it.is_forgotten_by(&node.records)) {
         Some((path, _)) => (
             Severity::Loss,
-            format!("The metadata log has none of the topics in the backup {}. Kafka has renamed their partitions to -stray.", path.display()),
+            format!(
+                "The metadata log has none of the topics in the backup {}. Kafka has renamed their partitions to -stray.",
+                path.display()
+            ),
         ),
         None if node.replicas.iter().all(|it| it.facts.is_stray) => (
             Severity::Warning,
@@ -72,11 +61,7 @@ pub(crate) fn forgotten_topics(
         None => return None,
     };
     let problem = Problem::new(FindingCode::MetadataLog, StartupEffect::Nothing, text);
-    Some(
-        problem
-            .severity(severity)
-            .next("Run krescue metadata check."),
-    )
+    Some(problem.severity(severity).next("Run krescue metadata check."))
 }
 
 /// Names the backup in a refusal that asks for another node's log, which is more current if it still exists.
@@ -96,15 +81,8 @@ pub(super) fn restore_command(context: &Context, backup: &Path) -> String {
 }
 
 /// Returns the newest intact backup of the node's cluster.
-pub(super) fn newest_backup(
-    context: &Context,
-    node: &LocalNode,
-) -> Result<Option<(PathBuf, Backup)>, OpError> {
-    let used = context
-        .settings
-        .state_dir
-        .iter()
-        .flat_map(|it| backup_dirs(&it.value));
+pub(super) fn newest_backup(context: &Context, node: &LocalNode) -> Result<Option<(PathBuf, Backup)>, OpError> {
+    let used = context.settings.state_dir.iter().flat_map(|it| backup_dirs(&it.value));
     let (mut files, mut denied) = (Vec::new(), None);
     for dir in used.chain([PathBuf::from(TIMER_DIR)]) {
         match backups_in(&dir, &node.cluster_id()) {
@@ -122,16 +100,13 @@ pub(super) fn newest_backup(
         Some((path, backup))
     });
     match denied.filter(|_| newest.is_none()) {
-        Some(dir) => Err(OpError::refused(format!(
-            "this user may not list the metadata backups in {}",
-            dir.display()
-        ))
-        .code(ErrorCode::FileUnreadable)
-        .hint(format!("{}.", rights::unless_root("Run krescue as root")))
-        .hint(format!(
-            "To give up the settings and ACLs instead: krescue{} metadata rebuild",
-            repeated_options(context)
-        ))),
+        Some(dir) => Err(OpError::refused(format!("this user may not list the metadata backups in {}", dir.display()))
+            .code(ErrorCode::FileUnreadable)
+            .hint(format!("{}.", rights::unless_root("Run krescue as root")))
+            .hint(format!(
+                "To give up the settings and ACLs instead: krescue{} metadata rebuild",
+                repeated_options(context)
+            ))),
         None => Ok(newest),
     }
 }

@@ -33,14 +33,9 @@ impl Controllers {
         let answers: Vec<Answer> = std::thread::scope(|scope| {
             let asking: Vec<_> = addresses.iter().map(|it| scope.spawn(|| ask(it))).collect();
             let joined = asking.into_iter().map(std::thread::ScopedJoinHandle::join);
-            joined
-                .map(|it| it.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-                .collect()
+            joined.map(|it| it.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
         });
-        let mut this = Self {
-            running: None,
-            silent: Vec::new(),
-        };
+        let mut this = Self { running: None, silent: Vec::new() };
         for (address, answer) in addresses.into_iter().zip(answers) {
             match answer {
                 Answer::Running => this.running = this.running.or(Some(address)),
@@ -73,20 +68,11 @@ impl Controllers {
 /// Returns the addresses of the other controllers, from the configuration and from the voter records.
 pub(super) fn other_controllers(node: &LocalNode) -> Vec<String> {
     let own = own_addresses(node);
-    let voters = node
-        .list("controller.quorum.voters")
-        .filter_map(|it| it.split_once('@'));
-    let voters = voters
-        .filter(|(id, _)| id.trim().parse() != Ok(node.id()))
-        .map(|(_, address)| address);
+    let voters = node.list("controller.quorum.voters").filter_map(|it| it.split_once('@'));
+    let voters = voters.filter(|(id, _)| id.trim().parse() != Ok(node.id())).map(|(_, address)| address);
     let servers = node.list("controller.quorum.bootstrap.servers");
     let configured = voters.chain(servers.filter(|it| !own.iter().any(|own| own == it)));
-    let recorded = node
-        .records
-        .voters
-        .iter()
-        .flatten()
-        .filter(|it| it.id != node.id());
+    let recorded = node.records.voters.iter().flatten().filter(|it| it.id != node.id());
     let recorded = recorded.filter_map(|it| it.endpoints.first().map(address_text));
     let mut addresses: Vec<String> = Vec::new();
     for address in configured.map(str::to_owned).chain(recorded) {
@@ -101,10 +87,7 @@ pub(super) fn other_controllers(node: &LocalNode) -> Vec<String> {
 pub(super) fn own_addresses(node: &LocalNode) -> Vec<String> {
     let own = format!("{}@", node.id());
     let voters = node.list("controller.quorum.voters");
-    let mut addresses: Vec<String> = voters
-        .filter_map(|it| it.strip_prefix(&own))
-        .map(str::to_owned)
-        .collect();
+    let mut addresses: Vec<String> = voters.filter_map(|it| it.strip_prefix(&own)).map(str::to_owned).collect();
     addresses.extend(configured_endpoints(node).iter().map(address_text));
     addresses.dedup();
     addresses
@@ -117,10 +100,7 @@ fn address_text((_, host, port): &(String, String, u16)) -> String {
 
 fn ask(text: &str) -> Answer {
     // No process listens on port 0. With an unspecified host, it is Kafka's placeholder for an unknown address.
-    if text
-        .parse()
-        .is_ok_and(|it: SocketAddr| it.port() == 0 && !it.ip().is_unspecified())
-    {
+    if text.parse().is_ok_and(|it: SocketAddr| it.port() == 0 && !it.ip().is_unspecified()) {
         return Answer::Stopped;
     }
     let Ok(address) = Address::parse(text) else {
@@ -134,9 +114,7 @@ fn ask(text: &str) -> Answer {
         match error.kind() {
             ErrorKind::ConnectionRefused => answer = answer.or(Some(Answer::Stopped)),
             // On a host without IPv6, `localhost` may still resolve to `::1`.
-            kind if kind != ErrorKind::TimedOut
-                && socket.is_ipv6()
-                && socket.ip().is_loopback() => {}
+            kind if kind != ErrorKind::TimedOut && socket.is_ipv6() && socket.ip().is_loopback() => {}
             _ => answer = Some(silent(&error)),
         }
     }

@@ -16,38 +16,24 @@ use crate::ops::preflight::Ports;
 
 /// Returns the settings of the controllers, or else those of the newest backup. Returns `None` if the node's own are
 /// complete, or if neither source has better ones.
-pub(crate) fn substitute_settings(
-    context: &Context,
-    inspection: &Inspection,
-) -> Option<TopicSettings> {
+pub(crate) fn substitute_settings(context: &Context, inspection: &Inspection) -> Option<TopicSettings> {
     let own = &inspection.topics;
     if own.is_zookeeper || !inspection.presence.is_down() {
         return None;
     }
     let on_disk = partition_dirs(inspection);
-    let knows_all = |image: &MetadataImage| {
-        on_disk
-            .iter()
-            .all(|(topic, _)| image.topic(topic).is_some())
-    };
-    let log = own
-        .inspected
-        .as_ref()
-        .and_then(|it| it.result.as_ref().ok());
+    let knows_all = |image: &MetadataImage| on_disk.iter().all(|(topic, _)| image.topic(topic).is_some());
+    let log = own.inspected.as_ref().and_then(|it| it.result.as_ref().ok());
     let is_intact = own.damage.is_none() && log.is_some_and(|it| it.is_complete());
     if is_intact && own.image.as_deref().is_some_and(knows_all) {
         return None;
     }
     // Controllers that have lost their log too start an empty cluster, in which producers may create the same names again.
     let is_better = |image: &MetadataImage| {
-        let same_ids = on_disk.iter().filter_map(|(topic, dir)| {
-            Some(image.topic(topic)?.topic_id == topic_id(inspection.disk(), dir)?)
-        });
-        same_ids.min() == Some(true)
-            && own
-                .image
-                .as_ref()
-                .is_none_or(|it| it.next_offset <= image.next_offset)
+        let same_ids = on_disk
+            .iter()
+            .filter_map(|(topic, dir)| Some(image.topic(topic)?.topic_id == topic_id(inspection.disk(), dir)?));
+        same_ids.min() == Some(true) && own.image.as_ref().is_none_or(|it| it.next_offset <= image.next_offset)
     };
     let current = has_other_controllers(inspection).then(|| committed_image(context, inspection));
     if let Some(image) = current.flatten().filter(is_better) {
@@ -68,10 +54,7 @@ fn partition_dirs(inspection: &Inspection) -> Vec<(String, PathBuf)> {
         let Ok(listing) = LogDirListing::read(inspection.disk(), log_dir) else {
             continue;
         };
-        for dir in listing
-            .sub_dirs()
-            .filter(|it| !it.parsed.is_cluster_metadata())
-        {
+        for dir in listing.sub_dirs().filter(|it| !it.parsed.is_cluster_metadata()) {
             if let DirName::Normal(partition) = dir.parsed {
                 found.push((partition.topic, log_dir.join(dir.name)));
             }

@@ -38,13 +38,11 @@ pub(crate) fn failover_checklist(
             (Some(message), commands)
         }
         (OffsetFiles::Skip, Some(_)) => {
-            let text =
-                "In the failover plan, press f to set them, or press E to write them to files.";
+            let text = "In the failover plan, press f to set them, or press E to write them to files.";
             (None, vec![text.to_owned()])
         }
         (OffsetFiles::Skip, None) => {
-            let text =
-                "Close this list and press E to write them to files for kafka-consumer-groups.sh.";
+            let text = "Close this list and press E to write them to files for kafka-consumer-groups.sh.";
             (None, vec![text.to_owned()])
         }
     };
@@ -67,18 +65,15 @@ pub(crate) fn failover_checklist(
 }
 
 /// Writes the files into a new folder of the state dir. Returns a message about them, and the command for each.
-fn write_files(
-    context: &Context,
-    failover: &Failover<'_>,
-) -> Result<(String, Vec<String>), OpError> {
+fn write_files(context: &Context, failover: &Failover<'_>) -> Result<(String, Vec<String>), OpError> {
     let mut time = context.now.rfc3339();
     time.retain(|letter| letter.is_ascii_alphanumeric());
     let dir = context.state_dir()?.value.join("offsets").join(time);
     let files = write_csv(&dir, &failover.positions)?;
     let count = plural(files.len() as u64, "offset file", "offset files");
-    let commands = files.iter().map(|(group, file)| {
-        failover.reset_command(group, &shell::quote_option("--from-file", file.display()))
-    });
+    let commands = files
+        .iter()
+        .map(|(group, file)| failover.reset_command(group, &shell::quote_option("--from-file", file.display())));
     let message = format!("Wrote {count} to {}", dir.display());
     Ok((message, commands.collect()))
 }

@@ -27,10 +27,7 @@ pub(crate) struct TimeBudget {
 
 impl TimeBudget {
     pub(crate) fn new() -> Self {
-        Self {
-            unanswered: UNANSWERED,
-            reading: READING,
-        }
+        Self { unanswered: UNANSWERED, reading: READING }
     }
 
     /// Returns how long the next cluster may take, or why it is skipped.
@@ -74,12 +71,7 @@ pub(crate) fn connect(
     BlockingClient::of(client_for(context, alias, address, mm2)?, "--cluster")
 }
 
-fn client_for(
-    context: &Context,
-    alias: &str,
-    address: &str,
-    mm2: Option<&Properties>,
-) -> Result<Client, OpError> {
+fn client_for(context: &Context, alias: &str, address: &str, mm2: Option<&Properties>) -> Result<Client, OpError> {
     let list = Address::parse_list(address)
         .map_err(|cause| OpError::usage(format!("--cluster {alias}={address}: {cause}")))?;
     let (properties, file) = match (&context.command_config, mm2) {
@@ -123,11 +115,7 @@ pub(crate) fn read(
     facts: &mut Facts,
     budget: &mut TimeBudget,
 ) -> Result<Option<BlockingClient>, OpError> {
-    let Source {
-        place,
-        address,
-        cluster_id,
-    } = source;
+    let Source { place, address, cluster_id } = source;
     let left = match budget.left() {
         Ok(left) => left,
         Err(why) => {
@@ -138,11 +126,7 @@ pub(crate) fn read(
     let client = client_for(context, &place.alias, address, mm2)?;
     let client = client.restricted(Vec::from_iter(cluster_id), None);
     let live = BlockingClient::of(client, "--cluster")?;
-    let request = LiveRequest {
-        address,
-        now: context.now,
-        thinning,
-    };
+    let request = LiveRequest { address, now: context.now, thinning };
     let begin = Instant::now();
     let reading = read_live_facts(&live.client, request);
     let read = live.run(async { tokio::time::timeout(left, reading).await });
@@ -152,9 +136,7 @@ pub(crate) fn read(
             facts.merge_cluster(&place.alias, cluster);
             Ok(Some(live))
         }
-        Ok(Err(ClientError::OtherCluster { theirs, ours, .. })) => {
-            Err(two_clusters(&place.alias, &ours, &theirs))
-        }
+        Ok(Err(ClientError::OtherCluster { theirs, ours, .. })) => Err(two_clusters(&place.alias, &ours, &theirs)),
         failed => {
             let cause = match failed {
                 Ok(Err(error)) => error.in_one_line(),
@@ -177,27 +159,17 @@ pub(crate) fn two_clusters(alias: &str, first: &str, second: &str) -> OpError {
 }
 
 /// Reads the details that depend on the flows. A failure becomes a finding.
-pub(crate) fn read_again(
-    live: &BlockingClient,
-    inspection: &DetailRequest,
-    facts: &mut ClusterFacts,
-) {
+pub(crate) fn read_again(live: &BlockingClient, inspection: &DetailRequest, facts: &mut ClusterFacts) {
     if let Err(error) = live.run(read_details(&live.client, inspection, facts)) {
-        facts.findings.push(FactFinding {
-            place: "brokers".to_owned(),
-            text: error.in_one_line(),
-        });
+        facts.findings.push(FactFinding { place: "brokers".to_owned(), text: error.in_one_line() });
     }
 }
 
 /// Returns the error for a run in which no cluster could be read.
 pub(crate) fn unreached(causes: &BTreeMap<String, String>) -> OpError {
-    let mut error =
-        OpError::failed("none of the clusters could be read").code(ErrorCode::ClusterUnreachable);
+    let mut error = OpError::failed("none of the clusters could be read").code(ErrorCode::ClusterUnreachable);
     let causes = causes.iter();
-    error.causes = causes
-        .map(|(alias, cause)| format!("cluster {alias}: {cause}"))
-        .collect();
+    error.causes = causes.map(|(alias, cause)| format!("cluster {alias}: {cause}")).collect();
     error.hint("Check the addresses. If a cluster is down, read its log dirs instead: --cluster ALIAS=DIR[,DIR].")
 }
 

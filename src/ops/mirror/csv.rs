@@ -43,12 +43,7 @@ fn contents(positions: &[FailoverPosition]) -> BTreeMap<&str, String> {
         if let Some(position) = it.position {
             let file = files.entry(&it.group).or_default();
             // Writing to a `String` cannot fail.
-            let _ = writeln!(
-                file,
-                "{},{},{position}",
-                field(&it.remote_topic),
-                it.partition
-            );
+            let _ = writeln!(file, "{},{},{position}", field(&it.remote_topic), it.partition);
         }
     }
     files
@@ -57,11 +52,7 @@ fn contents(positions: &[FailoverPosition]) -> BTreeMap<&str, String> {
 /// Returns a topic name as one field on one line. A name that Kafka allows is unchanged.
 fn field(topic: &str) -> String {
     let topic = printable(topic);
-    if topic.contains([',', '"']) {
-        format!("\"{}\"", topic.replace('"', "\"\""))
-    } else {
-        topic.into_owned()
-    }
+    if topic.contains([',', '"']) { format!("\"{}\"", topic.replace('"', "\"\"")) } else { topic.into_owned() }
 }
 
 /// Returns a distinct file name for each group.
@@ -72,10 +63,7 @@ fn file_names<'a>(groups: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, St
     for group in groups {
         let plain = file_name(group);
         let stem = plain.trim_end_matches(".csv");
-        let numbered = numbers
-            .entry(stem.to_owned())
-            .or_insert(2..)
-            .map(|number| format!("{stem}~{number}.csv"));
+        let numbered = numbers.entry(stem.to_owned()).or_insert(2..).map(|number| format!("{stem}~{number}.csv"));
         let mut free = std::iter::once(plain.clone()).chain(numbered);
         if let Some(name) = free.find(|name| taken.insert(name.clone())) {
             names.insert(group, name);
@@ -86,16 +74,7 @@ fn file_names<'a>(groups: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, St
 
 /// Returns the name of a group's file. Slashes and control characters become `_`, and a long name is shortened.
 fn file_name(group: &str) -> String {
-    let name: String = group
-        .chars()
-        .map(|it| {
-            if it == '/' || is_unprintable(it) {
-                '_'
-            } else {
-                it
-            }
-        })
-        .collect();
+    let name: String = group.chars().map(|it| if it == '/' || is_unprintable(it) { '_' } else { it }).collect();
     let name = name.trim_start_matches('.');
     let name = name.split_at(name.floor_char_boundary(MAX_STEM)).0;
     format!("{}.csv", if name.is_empty() { "_" } else { name })
@@ -123,9 +102,6 @@ mod tests {
     fn groups_with_similar_names_get_separate_files() {
         let names = file_names(["a/b", "a_b", "a_b~2", "..", ".hidden"].into_iter());
         let names: Vec<&str> = names.values().map(String::as_str).collect();
-        assert_eq!(
-            names,
-            ["_.csv", "hidden.csv", "a_b.csv", "a_b~2.csv", "a_b~2~2.csv"]
-        );
+        assert_eq!(names, ["_.csv", "hidden.csv", "a_b.csv", "a_b~2.csv", "a_b~2~2.csv"]);
     }
 }

@@ -1,14 +1,10 @@
 //! Inspects a failover: the records that it loses, and where each consumer group resumes on the target.
 
-use super::left_out::{
-    LeftOut, policy_finding, unknown_groups_finding, unknown_topics_finding, unverified_finding,
-};
+use super::left_out::{LeftOut, policy_finding, unknown_groups_finding, unknown_topics_finding, unverified_finding};
 use super::request::command_config_option;
 use super::sources::MirrorInspection;
 use super::{ClusterLocation, MirrorSources};
-use crate::mirror::{
-    FailoverPosition, Flow, FlowName, FlowStatus, PositionNote, failover_positions, flow_status,
-};
+use crate::mirror::{FailoverPosition, Flow, FlowName, FlowStatus, PositionNote, failover_positions, flow_status};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::mirror::finding::MirrorFinding;
 use crate::present::text::plural;
@@ -42,30 +38,16 @@ impl<'a> Failover<'a> {
         positions.retain(|it| groups.is_empty() || groups.contains(&it.group));
         let is_absent = |group: &&String| positions.iter().all(|it| it.group != **group);
         if let Some(group) = groups.iter().find(is_absent) {
-            let text = format!(
-                "group {group} has no committed offset and no checkpoint in the flow {}",
-                flow.name
-            );
+            let text = format!("group {group} has no committed offset and no checkpoint in the flow {}", flow.name);
             let translate = if group.starts_with('-') {
-                format!(
-                    "{} -- {}",
-                    sources.command(context, &["translate"]),
-                    shell::quote(group)
-                )
+                format!("{} -- {}", sources.command(context, &["translate"]), shell::quote(group))
             } else {
                 sources.command(context, &["translate", group])
             };
             let hint = format!("Check the name, or find out why with: {translate}");
             return Err(OpError::usage(text).code(ErrorCode::MirrorInput).hint(hint));
         }
-        Ok(Self {
-            context,
-            sources,
-            known,
-            flow,
-            status: flow_status(&known.facts, flow),
-            positions,
-        })
+        Ok(Self { context, sources, known, flow, status: flow_status(&known.facts, flow), positions })
     }
 
     /// Returns the address of the target, if it was given as a running cluster.
@@ -115,23 +97,17 @@ impl<'a> Failover<'a> {
     }
 
     fn no_position_finding(&self, it: &FailoverPosition) -> MirrorFinding {
-        let partition =
-            shell::quote_option("--topic", format!("{}:{}", it.remote_topic, it.partition));
+        let partition = shell::quote_option("--topic", format!("{}:{}", it.remote_topic, it.partition));
         let reset = |to: &str| self.reset_command(&it.group, &format!("{partition} {to}"));
         let next = match it.committed_at {
             Some(at) => format!(
                 "reset the group to the time of its last commit, or earlier if the clocks may differ: {}",
-                reset(&format!(
-                    "--to-datetime {}",
-                    at.rfc3339().trim_end_matches('Z')
-                ))
+                reset(&format!("--to-datetime {}", at.rfc3339().trim_end_matches('Z')))
             ),
-            None => format!(
-                "reset the group to the earliest offset: {}",
-                reset("--to-earliest")
-            ),
+            None => format!("reset the group to the earliest offset: {}", reset("--to-earliest")),
         };
-        let text = "no resume offset is known. The group has no commit on the target, no checkpoint and no usable offset sync";
+        let text =
+            "no resume offset is known. The group has no commit on the target, no checkpoint and no usable offset sync";
         MirrorFinding::warning("no_position", text)
             .in_flow(self.flow)
             .at(format!("{} {}-{}", it.group, it.topic, it.partition))
@@ -144,10 +120,7 @@ impl<'a> Failover<'a> {
         let is_unsure = |it: &&FailoverPosition| it.notes.contains(&PositionNote::FilterUnknown);
         let count = self.positions.iter().filter(is_unsure).count();
         let error = flow.groups.error().or_else(|| flow.topics.error());
-        let cause = error.map_or_else(
-            || "krescue cannot evaluate a filter".to_owned(),
-            ToString::to_string,
-        );
+        let cause = error.map_or_else(|| "krescue cannot evaluate a filter".to_owned(), ToString::to_string);
         let shown = plural(count as u64, "resume offset", "resume offsets");
         (count > 0).then(|| {
             let text = format!("{cause}. The result has {shown} that the flow may not include");

@@ -26,13 +26,9 @@ pub(super) struct Mm2File {
 
 /// Reads `mm2.properties`, Connect's connector JSON or a Strimzi resource.
 pub(super) fn mm2_file(path: &Path) -> Result<Mm2File, OpError> {
-    let unreadable = |source| SettingsError::Read {
-        path: path.to_owned(),
-        source,
-    };
+    let unreadable = |source| SettingsError::Read { path: path.to_owned(), source };
     let bytes = read_input(path, limits::MM2_CONFIG.len()).map_err(unreadable)?;
-    let text = decode(&bytes, limits::MM2_CONFIG.len())
-        .map_err(|error| unreadable(io::Error::other(error)))?;
+    let text = decode(&bytes, limits::MM2_CONFIG.len()).map_err(|error| unreadable(io::Error::other(error)))?;
     let connect = ConnectFile::parse(&text).map_err(|error| {
         OpError::usage(format!("{} {error}", path.display()))
             .code(ErrorCode::MirrorInput)
@@ -42,17 +38,11 @@ pub(super) fn mm2_file(path: &Path) -> Result<Mm2File, OpError> {
         (file.properties, Vec::new(), file.version)
     } else {
         // The bytes are read as Java reads them.
-        let parsed = Properties::parse(&bytes).map_err(|error| SettingsError::Properties {
-            path: path.to_owned(),
-            cause: error.to_string(),
-        });
+        let parsed = Properties::parse(&bytes)
+            .map_err(|error| SettingsError::Properties { path: path.to_owned(), cause: error.to_string() });
         (parsed?, bytes, None)
     };
-    Ok(Mm2File {
-        masked: MirrorProperties::new(path.display().to_string(), &settings, &raw),
-        settings,
-        version,
-    })
+    Ok(Mm2File { masked: MirrorProperties::new(path.display().to_string(), &settings, &raw), settings, version })
 }
 
 /// Returns a warning for each connector that the file of `--mm2` shows as not running.
@@ -66,10 +56,7 @@ pub(crate) fn halted_connectors(path: &Path) -> Vec<String> {
             path.display()
         )
     };
-    file.into_iter()
-        .flat_map(|it| it.halted)
-        .map(warning)
-        .collect()
+    file.into_iter().flat_map(|it| it.halted).map(warning).collect()
 }
 
 /// Reads the output of `mirror facts` from one host or from many. A host that gave none becomes a finding of each cluster.
@@ -84,20 +71,12 @@ pub(super) fn facts_files(path: &Path) -> Result<Vec<Facts>, OpError> {
     }
     let message = format!("cannot read the facts file {}", path.display());
     let hint = "Pass the complete output of `krescue mirror facts`.";
-    let failed = |error: &dyn Error| {
-        OpError::failed(&message)
-            .code(ErrorCode::FileUnreadable)
-            .because(error)
-            .hint(hint)
-    };
-    let text =
-        read_input_text(path, limits::MIRROR_FACTS.len()).map_err(|error| match error.kind() {
-            io::ErrorKind::InvalidData => OpError::usage(&message)
-                .code(ErrorCode::FileInvalid)
-                .because(&error)
-                .hint(hint),
-            _ => failed(&error),
-        })?;
+    let failed =
+        |error: &dyn Error| OpError::failed(&message).code(ErrorCode::FileUnreadable).because(error).hint(hint);
+    let text = read_input_text(path, limits::MIRROR_FACTS.len()).map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => OpError::usage(&message).code(ErrorCode::FileInvalid).because(&error).hint(hint),
+        _ => failed(&error),
+    })?;
     let output = host_output(&text, "mirror_facts");
     let mut all = Vec::new();
     for json in &output.objects {
@@ -115,15 +94,11 @@ pub(super) fn facts_files(path: &Path) -> Result<Vec<Facts>, OpError> {
     }
     let silent = output.silent.iter().map(|(host, reason)| FactFinding {
         place: host.clone(),
-        text: format!(
-            "this host gave no facts{}{reason}",
-            if reason.is_empty() { "" } else { ": " }
-        ),
+        text: format!("this host gave no facts{}{reason}", if reason.is_empty() { "" } else { ": " }),
     });
     let broken = output.error_lines.first().map(|line| FactFinding {
         place: format!("{} line {line}", path.display()),
-        text: "the line is an error or incomplete JSON, so the facts of a host may be missing"
-            .to_owned(),
+        text: "the line is an error or incomplete JSON, so the facts of a host may be missing".to_owned(),
     });
     let findings: Vec<FactFinding> = silent.chain(broken).collect();
     if all.is_empty() {

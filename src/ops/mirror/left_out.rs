@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::sources::MirrorInspection;
 use crate::mirror::{
-    ClusterFacts, FailoverPosition, Flow, FlowState, FlowStatus, POLICY_SPLIT, PolicyClass,
-    PositionNote, lint,
+    ClusterFacts, FailoverPosition, Flow, FlowState, FlowStatus, POLICY_SPLIT, PolicyClass, PositionNote, lint,
 };
 use crate::present::mirror::finding::MirrorFinding;
 use crate::present::text::plural;
@@ -55,11 +54,7 @@ impl LeftOut {
                 .at(format!("{group} {topic}"))
                 .with_next("if the group needs this topic, `krescue mirror lint` with the same options shows why it was not copied")
         };
-        self.0
-            .keys()
-            .zip(self.messages(flow))
-            .map(finding)
-            .collect()
+        self.0.keys().zip(self.messages(flow)).map(finding).collect()
     }
 }
 
@@ -80,9 +75,10 @@ pub(super) fn unverified_finding(
             "the topics of {alias} are unknown, so the CSV files may name partitions that do not exist there. \
              Kafka's tool rejects such a file completely"
         );
-        MirrorFinding::warning("target_topics_unknown", text)
-            .in_flow(flow)
-            .with_next(format!("add a broker of the target: --cluster {alias}=HOST:PORT", alias = shell::quote_display(&alias)))
+        MirrorFinding::warning("target_topics_unknown", text).in_flow(flow).with_next(format!(
+            "add a broker of the target: --cluster {alias}=HOST:PORT",
+            alias = shell::quote_display(&alias)
+        ))
     })
 }
 
@@ -96,10 +92,7 @@ pub(crate) fn unknown_topics_finding(flow: &Flow, status: &FlowStatus) -> Option
             "the topic names of the replication policy {class:?} are unknown, so the lag and the group offsets are unknown too"
         )
     } else {
-        let mut unknown = status
-            .topics
-            .iter()
-            .filter(|(_, verdict)| verdict.is_copied().is_none());
+        let mut unknown = status.topics.iter().filter(|(_, verdict)| verdict.is_copied().is_none());
         let (first, _) = unknown.next()?;
         format!(
             "krescue cannot evaluate the topic filter for {} (such as {first:?}), so the lag leaves them out",
@@ -107,16 +100,11 @@ pub(crate) fn unknown_topics_finding(flow: &Flow, status: &FlowStatus) -> Option
         )
     };
     let finding = MirrorFinding::warning("lag_incomplete", text).in_flow(flow);
-    Some(
-        finding.with_next("compare the log end offsets of both clusters with kafka-get-offsets.sh"),
-    )
+    Some(finding.with_next("compare the log end offsets of both clusters with kafka-get-offsets.sh"))
 }
 
 /// Warns that neither the source's groups nor the checkpoints were read, so that an empty result means nothing.
-pub(crate) fn unknown_groups_finding(
-    known: &MirrorInspection,
-    flow: &Flow,
-) -> Option<MirrorFinding> {
+pub(crate) fn unknown_groups_finding(known: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
     let (source, target) = (&flow.name.source, &flow.name.target);
     let topic = flow.checkpoints_topic();
     let clusters = &known.facts.clusters;
@@ -126,9 +114,10 @@ pub(crate) fn unknown_groups_finding(
         let text = format!(
             "the groups of this flow are unknown: neither the groups of {source} nor {topic} on {target} could be read"
         );
-        MirrorFinding::warning("groups_unknown", text)
-            .in_flow(flow)
-            .with_next(format!("add the log dirs of the source: --cluster {source}=DIR[,DIR]", source = shell::quote_display(&source)))
+        MirrorFinding::warning("groups_unknown", text).in_flow(flow).with_next(format!(
+            "add the log dirs of the source: --cluster {source}=DIR[,DIR]",
+            source = shell::quote_display(&source)
+        ))
     })
 }
 
@@ -136,10 +125,7 @@ pub(crate) fn unknown_groups_finding(
 pub(super) fn policy_finding(known: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
     let lints = lint(&known.facts, std::slice::from_ref(flow)).lints;
     let split = lints.into_iter().find(|it| it.code == POLICY_SPLIT)?;
-    let text = format!(
-        "{}. krescue leaves those names out and uses the names of the copied topics",
-        split.text
-    );
+    let text = format!("{}. krescue leaves those names out and uses the names of the copied topics", split.text);
     let mut finding = MirrorFinding::warning("policy_mismatch", text).in_flow(flow);
     finding.place = split.place;
     Some(finding.with_next(split.next))

@@ -10,9 +10,7 @@ use crate::ops::admin::plan::{nothing_to_restore, unreadable_changes};
 use crate::ops::cluster::LiveClient;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{
-    GroupPosition, GroupPositions, LiveAction, LiveLoss, LiveMirrors, LivePlan, SavedCommit,
-};
+use crate::plan::{GroupPosition, GroupPositions, LiveAction, LiveLoss, LiveMirrors, LivePlan, SavedCommit};
 use crate::present::mirror::failover::{FailoverAction, FailoverRequest};
 use crate::terms::{TopicPartition, shell};
 
@@ -25,10 +23,7 @@ pub(crate) const NOTHING_TO_SET: &str =
 /// # Errors
 ///
 /// The target has no address or does not respond, a group is unknown, or there is nothing to change.
-pub fn make_failover_plan(
-    context: &Context,
-    request: &FailoverRequest,
-) -> Result<LivePlan, OpError> {
+pub fn make_failover_plan(context: &Context, request: &FailoverRequest) -> Result<LivePlan, OpError> {
     let sources = &context.mirror;
     let known = read(context, sources)?;
     let groups: &[String] = match &request.act {
@@ -52,39 +47,22 @@ pub fn make_failover_plan(
 /// # Errors
 ///
 /// The address or a client setting is invalid.
-pub fn failover_client(
-    context: &Context,
-    positions: &GroupPositions,
-) -> Result<LiveClient, OpError> {
+pub fn failover_client(context: &Context, positions: &GroupPositions) -> Result<LiveClient, OpError> {
     let (alias, address) = positions.target.split_once('=').ok_or_else(|| {
         OpError::failed("the stored plan has no address for the target cluster")
             .code(ErrorCode::StateDamaged)
             .hint("Make the plan again.")
     })?;
-    let file = context
-        .mirror
-        .mm2
-        .as_deref()
-        .map(super::input_files::mm2_file);
+    let file = context.mirror.mm2.as_deref().map(super::input_files::mm2_file);
     let settings = file.transpose()?.map(|file| file.settings);
     let live = connect(context, alias, address, settings.as_ref())?;
-    Ok(LiveClient {
-        client: live.client,
-        found_by: live.found_by,
-        node_id: None,
-        host: None,
-    })
+    Ok(LiveClient { client: live.client, found_by: live.found_by, node_id: None, host: None })
 }
 
 /// Checks whether a stored plan belongs to this flow and has the requested direction and groups.
 ///
 /// Without a `request`, a plan in either direction matches.
-pub(crate) fn plan_matches(
-    plan: &LivePlan,
-    flow: &Flow,
-    request: Option<&FailoverAction>,
-    groups: &[String],
-) -> bool {
+pub(crate) fn plan_matches(plan: &LivePlan, flow: &Flow, request: Option<&FailoverAction>, groups: &[String]) -> bool {
     let LiveAction::GroupPositions(act) = &plan.act else {
         return false;
     };
@@ -119,12 +97,7 @@ impl Failover<'_> {
         let cluster_id = facts.and_then(|facts| facts.cluster_id.as_ref());
         let (act, hash) = last_change(self.context, self.flow, cluster_id)?;
         let changes = accept_unchanged(facts, act.changes);
-        Ok(self.plan(
-            address,
-            changes,
-            Some(hash),
-            unreadable_changes(self.context),
-        ))
+        Ok(self.plan(address, changes, Some(hash), unreadable_changes(self.context)))
     }
 
     fn left_out(&self) -> Vec<String> {
@@ -153,10 +126,7 @@ impl Failover<'_> {
                 changes,
             }),
             restores,
-            loss: LiveLoss {
-                bytes: Some(0),
-                records: Some(0),
-            },
+            loss: LiveLoss { bytes: Some(0), records: Some(0) },
             groups: vec![],
             groups_unasked: vec![],
             notes,
@@ -168,21 +138,16 @@ impl Failover<'_> {
     fn running_target(&self) -> Result<&str, OpError> {
         let alias = &self.flow.name.target;
         if let Some(cause) = self.known.facts.unreached.get(alias) {
-            let text = format!(
-                "the cluster {alias} does not answer, so its offsets cannot be changed: {cause}"
-            );
+            let text = format!("the cluster {alias} does not answer, so its offsets cannot be changed: {cause}");
             return Err(OpError::failed(text).code(ErrorCode::ClusterUnreachable).hint(format!(
-                "Check the address in --cluster {alias}=HOST:PORT and that the cluster is running.", alias = shell::quote_display(&alias))));
+                "Check the address in --cluster {alias}=HOST:PORT and that the cluster is running.",
+                alias = shell::quote_display(&alias)
+            )));
         }
         self.target_address().ok_or_else(|| {
-            OpError::usage(format!(
-                "cannot change offsets on {alias} without the address of a running broker"
-            ))
-            .code(ErrorCode::MirrorInput)
-            .hint(format!(
-                "Add --cluster {alias}=HOST:PORT.",
-                alias = shell::quote_display(&alias)
-            ))
+            OpError::usage(format!("cannot change offsets on {alias} without the address of a running broker"))
+                .code(ErrorCode::MirrorInput)
+                .hint(format!("Add --cluster {alias}=HOST:PORT.", alias = shell::quote_display(&alias)))
         })
     }
 }
@@ -203,11 +168,7 @@ fn changes(target: Option<&ClusterFacts>, positions: &[FailoverPosition]) -> Vec
             Some(GroupPosition {
                 group: it.group.clone(),
                 partition,
-                to: SavedCommit {
-                    offset: to,
-                    leader_epoch: None,
-                    metadata: String::new(),
-                },
+                to: SavedCommit { offset: to, leader_epoch: None, metadata: String::new() },
                 before,
             })
         })
@@ -217,32 +178,16 @@ fn changes(target: Option<&ClusterFacts>, positions: &[FailoverPosition]) -> Vec
 }
 
 fn commit_of(group: Option<&GroupFacts>, partition: &TopicPartition) -> Option<SavedCommit> {
-    let commit = group?
-        .commits
-        .get(&partition.topic)?
-        .get(&partition.partition)?;
-    Some(SavedCommit {
-        offset: commit.offset,
-        leader_epoch: commit.leader_epoch,
-        metadata: commit.metadata.clone(),
-    })
+    let commit = group?.commits.get(&partition.topic)?.get(&partition.partition)?;
+    Some(SavedCommit { offset: commit.offset, leader_epoch: commit.leader_epoch, metadata: commit.metadata.clone() })
 }
 
 /// Accepts groups that are still at their old offset, because an interrupted apply did not reach them.
-fn accept_unchanged(
-    target: Option<&ClusterFacts>,
-    mut back: Vec<GroupPosition>,
-) -> Vec<GroupPosition> {
+fn accept_unchanged(target: Option<&ClusterFacts>, mut back: Vec<GroupPosition>) -> Vec<GroupPosition> {
     let groups = target.and_then(ClusterFacts::groups).unwrap_or_default();
     for change in &mut back {
-        let now = commit_of(
-            groups.get(change.group.as_str()).copied(),
-            &change.partition,
-        );
-        if now
-            .as_ref()
-            .is_some_and(|now| now.offset == change.to.offset)
-        {
+        let now = commit_of(groups.get(change.group.as_str()).copied(), &change.partition);
+        if now.as_ref().is_some_and(|now| now.offset == change.to.offset) {
             change.before = now;
         }
     }
@@ -258,21 +203,13 @@ fn last_change(
     let dir = context.state_dir()?;
     let in_force = LiveStore::new(&dir.value).active_changes();
     let flow = flow.name.to_string();
-    let of_flow =
-        |act: &LiveAction| matches!(act, LiveAction::GroupPositions(it) if it.flow == flow);
-    let last = in_force
-        .iter()
-        .rfind(|kept| kept.plan.cluster_id.as_ref() == cluster_id && of_flow(&kept.plan.act));
+    let of_flow = |act: &LiveAction| matches!(act, LiveAction::GroupPositions(it) if it.flow == flow);
+    let last = in_force.iter().rfind(|kept| kept.plan.cluster_id.as_ref() == cluster_id && of_flow(&kept.plan.act));
     let found = last.and_then(|last| match last.plan.inverse()? {
         LiveAction::GroupPositions(act) => Some((act, last.hash.clone())),
         _ => None,
     });
-    found.ok_or_else(|| {
-        nothing_to_restore(
-            context,
-            format!("no previous offsets are saved for the flow {flow}"),
-        )
-    })
+    found.ok_or_else(|| nothing_to_restore(context, format!("no previous offsets are saved for the flow {flow}")))
 }
 
 #[cfg(test)]
@@ -283,11 +220,7 @@ mod tests {
 
     /// Returns the offset that a restore from 50 to 10 expects, for a group that is at `offset`.
     fn expected(offset: i64) -> Option<i64> {
-        let kept = |offset| SavedCommit {
-            offset: Offset(offset),
-            leader_epoch: None,
-            metadata: String::new(),
-        };
+        let kept = |offset| SavedCommit { offset: Offset(offset), leader_epoch: None, metadata: String::new() };
         let commit = CommitFact {
             offset: Offset(offset),
             leader_epoch: None,
@@ -295,27 +228,15 @@ mod tests {
             timestamp: None,
             record_offset: Offset::ZERO,
         };
-        let group = GroupFacts {
-            commits: [("t".to_owned(), [(0, commit)].into())].into(),
-            ..GroupFacts::default()
-        };
-        let target = ClusterFacts {
-            live_groups: Some([("g".to_owned(), group)].into()),
-            ..ClusterFacts::default()
-        };
+        let group = GroupFacts { commits: [("t".to_owned(), [(0, commit)].into())].into(), ..GroupFacts::default() };
+        let target = ClusterFacts { live_groups: Some([("g".to_owned(), group)].into()), ..ClusterFacts::default() };
         let back = GroupPosition {
             group: "g".to_owned(),
             partition: TopicPartition::new("t", 0),
             to: kept(10),
             before: Some(kept(50)),
         };
-        Some(
-            accept_unchanged(Some(&target), vec![back])
-                .pop()?
-                .before?
-                .offset
-                .0,
-        )
+        Some(accept_unchanged(Some(&target), vec![back]).pop()?.before?.offset.0)
     }
 
     #[test]

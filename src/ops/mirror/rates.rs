@@ -20,51 +20,28 @@ impl MirrorInspection {
     /// Returns at once if no flow lags.
     pub(crate) fn measure_rates(&self) -> Vec<(&Flow, FlowRate)> {
         let aliases = |flow: &Flow| [flow.name.source.clone(), flow.name.target.clone()];
-        let running = self
-            .flows
-            .iter()
-            .filter(|flow| aliases(flow).iter().all(|it| self.clients.contains_key(it)));
-        let flows: Vec<_> = running
-            .filter(|flow| !lagging(&self.facts, flow).is_empty())
-            .collect();
+        let running = self.flows.iter().filter(|flow| aliases(flow).iter().all(|it| self.clients.contains_key(it)));
+        let flows: Vec<_> = running.filter(|flow| !lagging(&self.facts, flow).is_empty()).collect();
         if flows.is_empty() {
             return Vec::new();
         }
         let wanted: BTreeSet<_> = flows.iter().copied().flat_map(aliases).collect();
-        let clients = self
-            .clients
-            .iter()
-            .filter(|(alias, _)| wanted.contains(*alias));
-        let before: Vec<_> = clients
-            .clone()
-            .map(|(_, live)| live.run(sample(&live.client)))
-            .collect();
+        let clients = self.clients.iter().filter(|(alias, _)| wanted.contains(*alias));
+        let before: Vec<_> = clients.clone().map(|(_, live)| live.run(sample(&live.client))).collect();
         std::thread::sleep(INTERVAL);
         let grown: BTreeMap<_, _> = clients
             .zip(before)
             .map(|((alias, live), before)| (alias, growth(&before, live.run(sample(&live.client)))))
             .collect();
-        let rate = |flow: &Flow| {
-            FlowRate::of(
-                &self.facts,
-                flow,
-                grown.get(&flow.name.source)?,
-                grown.get(&flow.name.target)?,
-            )
-        };
-        flows
-            .into_iter()
-            .filter_map(|flow| Some((flow, rate(flow)?)))
-            .collect()
+        let rate =
+            |flow: &Flow| FlowRate::of(&self.facts, flow, grown.get(&flow.name.source)?, grown.get(&flow.name.target)?);
+        flows.into_iter().filter_map(|flow| Some((flow, rate(flow)?))).collect()
     }
 
     /// Adds the trend of each lagging flow to `lints`, first among those of its severity.
     pub(crate) fn add_trends(&self, lints: &mut Vec<Lint>) {
         let rates = self.measure_rates().into_iter();
-        lints.splice(
-            ..0,
-            rates.map(|(flow, rate)| rate.lint(flow, rate_text(&rate))),
-        );
+        lints.splice(..0, rates.map(|(flow, rate)| rate.lint(flow, rate_text(&rate))));
         lints.order_by_key(Lint::severity);
     }
 }
@@ -73,9 +50,7 @@ async fn sample(client: &Client) -> Sample {
     let mut ends = Sample::new();
     let leaders = client.metadata(None).await.map(|it| it.by_leader());
     for (leader, partitions) in leaders.unwrap_or_default() {
-        let answers = client
-            .offsets(leader, OffsetSpec::HighWatermark, &partitions)
-            .await;
+        let answers = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
         let (answers, at) = (answers.unwrap_or_default().into_iter(), Instant::now());
         ends.extend(answers.filter_map(|(partition, end)| Some((partition, (end.ok()??, at)))));
     }

@@ -12,8 +12,8 @@ use crate::disk::RealStorage;
 use crate::engine::{FactsRequest, read_cluster_facts, read_copies, read_uncopied};
 use crate::format::properties::Properties;
 use crate::mirror::{
-    ClusterFacts, FACTS_SCHEMA, Facts, Flow, FlowName, Thinning, VersionSource,
-    copy_inspection_requests, detail_requests, known_flows, version_of,
+    ClusterFacts, FACTS_SCHEMA, Facts, Flow, FlowName, Thinning, VersionSource, copy_inspection_requests,
+    detail_requests, known_flows, version_of,
 };
 use crate::ops::cluster::connection::{BlockingClient, ExpectedCluster};
 use crate::ops::context::demo_folder;
@@ -38,11 +38,7 @@ pub(crate) struct FactsObject {
 
 impl FactsObject {
     pub(crate) fn new(facts: Facts) -> Self {
-        Self {
-            kind: "mirror_facts".to_owned(),
-            schema: FACTS_SCHEMA,
-            facts,
-        }
+        Self { kind: "mirror_facts".to_owned(), schema: FACTS_SCHEMA, facts }
     }
 }
 
@@ -91,14 +87,14 @@ impl MirrorInspection {
 }
 
 /// Reads all of `sources`.
-pub(crate) fn read(
-    context: &Context,
-    sources: &MirrorSources,
-) -> Result<MirrorInspection, OpError> {
+pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorInspection, OpError> {
     if sources.is_empty() {
-        return Err(OpError::usage("no cluster or MirrorMaker 2 configuration was given").code(ErrorCode::MirrorInput)
+        return Err(OpError::usage("no cluster or MirrorMaker 2 configuration was given")
+            .code(ErrorCode::MirrorInput)
             .hint("Pass each cluster as --cluster ALIAS=HOST:PORT, or as --cluster ALIAS=DIR[,DIR] if it is down.")
-            .hint("Pass the configuration with --mm2 FILE, and saved output of `krescue mirror facts` with --facts FILE."));
+            .hint(
+                "Pass the configuration with --mm2 FILE, and saved output of `krescue mirror facts` with --facts FILE.",
+            ));
     }
     let log_dirs = sources.cluster.iter().flat_map(log_dirs_of);
     demo_folder::disable_network_inside(log_dirs.chain(&sources.mm2));
@@ -130,13 +126,9 @@ pub(crate) fn read(
             }
             ClusterLocation::Live(address) => {
                 let settings = settings.as_ref();
-                let source = connection::Source {
-                    place,
-                    address,
-                    cluster_id: known_cluster_id(&facts, sources, &place.alias),
-                };
-                let read =
-                    connection::read(context, source, settings, thinning, &mut facts, &mut budget)?;
+                let source =
+                    connection::Source { place, address, cluster_id: known_cluster_id(&facts, sources, &place.alias) };
+                let read = connection::read(context, source, settings, thinning, &mut facts, &mut budget)?;
                 clients.extend(read.map(|live| (place.alias.clone(), live)));
             }
         }
@@ -155,13 +147,7 @@ pub(crate) fn read(
             None => read_uncopied(&RealStorage, &inspection, &context.host, cluster),
         }
     }
-    Ok(MirrorInspection {
-        facts,
-        flows,
-        version,
-        settings,
-        clients,
-    })
+    Ok(MirrorInspection { facts, flows, version, settings, clients })
 }
 
 fn log_dirs_of(place: &ClusterSource) -> &[PathBuf] {
@@ -188,13 +174,8 @@ fn known_cluster_id(facts: &Facts, sources: &MirrorSources, alias: &str) -> Opti
 /// Refuses to merge the facts of two different clusters under one alias.
 fn check_same_cluster(facts: &Facts, alias: &str, more: &ClusterFacts) -> Result<(), OpError> {
     let known = facts.clusters.get(alias);
-    match (
-        known.and_then(|it| it.cluster_id.as_ref()),
-        &more.cluster_id,
-    ) {
-        (Some(first), Some(second)) if first != second => {
-            Err(connection::two_clusters(alias, first, second))
-        }
+    match (known.and_then(|it| it.cluster_id.as_ref()), &more.cluster_id) {
+        (Some(first), Some(second)) if first != second => Err(connection::two_clusters(alias, first, second)),
         _ => Ok(()),
     }
 }
@@ -207,20 +188,16 @@ fn from_disk(
 ) -> Result<ClusterFacts, OpError> {
     refuse_mount_points(log_dirs, "--cluster")?;
     let counter = AtomicU64::new(0);
-    let request = FactsRequest {
-        log_dirs,
-        host: &context.host,
-        now: context.now,
-        thinning,
-        counter: &counter,
-    };
+    let request = FactsRequest { log_dirs, host: &context.host, now: context.now, thinning, counter: &counter };
     read_cluster_facts(&RealStorage, request).map_err(|error| {
-        OpError::failed(format!("cannot read the log dirs of cluster \"{alias}\"")).code(ErrorCode::LogDirMissing)
+        OpError::failed(format!("cannot read the log dirs of cluster \"{alias}\""))
+            .code(ErrorCode::LogDirMissing)
             .because(&error)
-            .hint(
-                format!("Pass the log dirs of one broker with --cluster {alias}=DIR[,DIR], or a running broker with \
-                 --cluster {alias}=HOST:PORT.", alias = shell::quote_display(&alias)),
-            )
+            .hint(format!(
+                "Pass the log dirs of one broker with --cluster {alias}=DIR[,DIR], or a running broker with \
+                 --cluster {alias}=HOST:PORT.",
+                alias = shell::quote_display(&alias)
+            ))
     })
 }
 
@@ -231,10 +208,9 @@ pub(super) fn read_for_dashboard(
 ) -> Result<(MirrorSources, MirrorInspection), OpError> {
     let mut sources = context.mirror.clone();
     let known = if sources.is_empty() {
-        sources.cluster.push(ClusterSource {
-            alias: OWN_ALIAS.to_owned(),
-            at: ClusterLocation::LogDirs(log_dirs.to_vec()),
-        });
+        sources
+            .cluster
+            .push(ClusterSource { alias: OWN_ALIAS.to_owned(), at: ClusterLocation::LogDirs(log_dirs.to_vec()) });
         let mut known = read(context, &sources)?;
         if let Some(own) = known.facts.clusters.remove(OWN_ALIAS) {
             let alias = own.own_alias().unwrap_or_else(|| OWN_ALIAS.to_owned());
@@ -277,25 +253,15 @@ fn check_aliases(facts: &Facts) -> Result<(), OpError> {
     };
     let aliases = file.aliases();
     if aliases.len() > MAX_ALIASES {
-        let text = format!(
-            "{} lists {} clusters, and the limit is {MAX_ALIASES}",
-            file.file,
-            aliases.len()
-        );
+        let text = format!("{} lists {} clusters, and the limit is {MAX_ALIASES}", file.file, aliases.len());
         return Err(OpError::usage(text)
             .code(ErrorCode::MirrorInput)
             .hint("Pass a copy in which `clusters` lists only the clusters of interest."));
     }
     match facts.clusters.keys().find(|alias| !aliases.contains(alias)) {
         None => Ok(()),
-        Some(alias) => Err(OpError::usage(format!(
-            "{} has no cluster with the alias \"{alias}\"",
-            file.file
-        ))
-        .code(ErrorCode::MirrorInput)
-        .hint(format!(
-            "Use one of its aliases, which are case-sensitive: {}.",
-            aliases.join(", ")
-        ))),
+        Some(alias) => Err(OpError::usage(format!("{} has no cluster with the alias \"{alias}\"", file.file))
+            .code(ErrorCode::MirrorInput)
+            .hint(format!("Use one of its aliases, which are case-sensitive: {}.", aliases.join(", ")))),
     }
 }

@@ -3,8 +3,7 @@
 use super::left_out::{LeftOut, policy_finding};
 use super::sources::MirrorInspection;
 use crate::mirror::{
-    CannotTranslate, ClusterFacts, FilterResult, Flow, FlowName, FlowState, Translation,
-    translations,
+    CannotTranslate, ClusterFacts, FilterResult, Flow, FlowName, FlowState, Translation, translations,
 };
 use crate::ops::OpError;
 use crate::present::mirror::finding::{FindingLevel, MirrorFinding};
@@ -37,9 +36,7 @@ pub(crate) fn translate<'a>(
     if let Some(name) = only {
         known.flow(name)?;
     }
-    let is_selected = |flow: &&Flow| {
-        flow.state == FlowState::Active && only.is_none_or(|name| flow.name == *name)
-    };
+    let is_selected = |flow: &&Flow| flow.state == FlowState::Active && only.is_none_or(|name| flow.name == *name);
     let mut flows = vec![];
     let mut has_commits = false;
     for flow in known.flows.iter().filter(is_selected) {
@@ -53,11 +50,7 @@ pub(crate) fn translate<'a>(
             }
             Err(error) => (vec![], vec![cannot_translate(flow, &error, only.is_some())]),
         };
-        flows.push(FlowTranslations {
-            flow,
-            translations: all,
-            findings,
-        });
+        flows.push(FlowTranslations { flow, translations: all, findings });
     }
     let untranslated = group.filter(|_| !has_commits);
     Ok(Translations {
@@ -85,19 +78,14 @@ fn remove_missing(known: &MirrorInspection, flow: &Flow, all: &mut Vec<Translati
 
 fn cannot_translate(flow: &Flow, error: &CannotTranslate, was_requested: bool) -> MirrorFinding {
     if matches!(error, CannotTranslate::Filter(_)) {
-        let text = format!(
-            "{error}. The groups and topics of this flow are unknown, so no offset is translated"
+        let text = format!("{error}. The groups and topics of this flow are unknown, so no offset is translated");
+        return MirrorFinding::warning("filter_not_understood", text).in_flow(flow).with_next(
+            "`krescue mirror failover` with the same options also lists the offsets that a filter may exclude",
         );
-        return MirrorFinding::warning("filter_not_understood", text)
-            .in_flow(flow)
-            .with_next("`krescue mirror failover` with the same options also lists the offsets that a filter may exclude");
     }
     let mut finding = MirrorFinding::warning("fact_missing", error.to_string())
         .in_flow(flow)
-        .with_next(format!(
-            "add the log dirs of the source: --cluster {}=DIR[,DIR]",
-            shell::quote(&flow.name.source)
-        ));
+        .with_next(format!("add the log dirs of the source: --cluster {}=DIR[,DIR]", shell::quote(&flow.name.source)));
     // It is normal to pass only one cluster of a pair, which leaves the reverse flow without a source.
     if !was_requested {
         finding.severity = FindingLevel::Routine;
@@ -145,9 +133,8 @@ fn why_untranslated(known: &MirrorInspection, group: &str) -> Vec<MirrorFinding>
     if findings.is_empty() {
         let text = "none of the clusters that were read has a group with this name";
         let finding = MirrorFinding::warning("group_not_found", text).at(group);
-        findings.push(finding.with_next(
-            "check the name, or list all translated groups with --all instead of the name",
-        ));
+        findings
+            .push(finding.with_next("check the name, or list all translated groups with --all instead of the name"));
     }
     findings
 }

@@ -12,11 +12,7 @@ use crate::terms::shell;
 /// Returns a step that keeps valid records which the best option of `repairs` deletes. `log` is their scan.
 ///
 /// `options` are the global options of a command.
-pub(super) fn keeps_more(
-    log: &PartitionPlan,
-    repairs: &PartitionRepairs,
-    options: &str,
-) -> Option<NextStep> {
+pub(super) fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, options: &str) -> Option<NextStep> {
     let (Verdict::Ask(ask), OnLoss::LikeKafka) = (&log.verdict, repairs.best()?.decision) else {
         return None;
     };

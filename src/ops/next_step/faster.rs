@@ -17,11 +17,7 @@ impl Advisor<'_> {
     pub(super) fn faster_than_start(&mut self, found: Situation<'_>) -> Option<Proposal> {
         // What is not stored, the recovery would have to read in Kafka's place.
         let stored = self.inspection.stored_scan();
-        let recovered = self
-            .scan
-            .as_ref()?
-            .partitions()
-            .filter(|it| it.verdict.is_applied());
+        let recovered = self.scan.as_ref()?.partitions().filter(|it| it.verdict.is_applied());
         let saved = stored.bytes.min(recovered.map(unflushed_bytes).sum());
         if saved < MIN_SAVED_BYTES {
             return None;

@@ -13,9 +13,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::cleanup::space_needs;
 use crate::ops::deleted::copy_back::COPY_BACK;
-use crate::ops::leaders::startup::{
-    FIRST_LEADER, GAP_AT_END, LAST_COPY, LEADER_UNKNOWN, propose_election,
-};
+use crate::ops::leaders::startup::{FIRST_LEADER, GAP_AT_END, LAST_COPY, LEADER_UNKNOWN, propose_election};
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::check_stopped;
@@ -30,9 +28,7 @@ use crate::present::findings::code_name;
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::options::PartitionRepairs;
 use crate::present::service::ServiceAction;
-use crate::present::start_verdict::{
-    BATCHES_UNREAD, HALF_SPLIT, Impact, UNFINISHED_JOB, is_unreadable,
-};
+use crate::present::start_verdict::{BATCHES_UNREAD, HALF_SPLIT, Impact, UNFINISHED_JOB, is_unreadable};
 use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
 use crate::present::startup::unit_failure::UNIT_RULE;
 use crate::present::text::with_period;
@@ -55,9 +51,7 @@ pub(super) enum Candidate {
 
 impl Situation<'_> {
     pub(super) fn serious(&self) -> impl Iterator<Item = &Problem> + Clone {
-        self.problems
-            .iter()
-            .filter(|it| it.finding.severity > Severity::Routine)
+        self.problems.iter().filter(|it| it.finding.severity > Severity::Routine)
     }
 
     pub(super) fn with_rule(&self, rule: &str) -> Option<&Problem> {
@@ -76,11 +70,7 @@ impl Situation<'_> {
 
     /// Returns the problems that forbid the start, worst first.
     pub(super) fn blocking(&self) -> impl Iterator<Item = &Problem> {
-        let with = |impact| {
-            self.problems
-                .iter()
-                .filter(move |it| Impact::of(it) == impact)
-        };
+        let with = |impact| self.problems.iter().filter(move |it| Impact::of(it) == impact);
         with(Impact::Fatal).chain(with(Impact::DataLoss))
     }
 }
@@ -94,10 +84,7 @@ pub(super) fn remedy(problem: &Problem) -> Remedy {
 }
 
 /// Removes the fixed advice of the damage that the next step deals with. A running broker has no such step.
-pub(crate) fn drop_covered_advice<'f>(
-    presence: &Presence,
-    findings: impl Iterator<Item = &'f mut Finding>,
-) {
+pub(crate) fn drop_covered_advice<'f>(presence: &Presence, findings: impl Iterator<Item = &'f mut Finding>) {
     let is_covered = |it: &&mut Finding| {
         // Only the operator can tell whether that checkpoint is wrong.
         (it.damage.is_some() || it.is_cut()) && it.code != FindingCode::LogStartBeyondEnd
@@ -116,8 +103,7 @@ impl Advisor<'_> {
         let code = code_name(FindingCode::OtherReplicas);
         // Waiting for a better replica to lead would never end, because Kafka waits for this broker.
         let waits = proposal.step.is_none() && proposal.shown.code.as_ref() == Some(&code);
-        let election = waits
-            .then(|| propose_election(&self.context, self.inspection, (found.problems, &code)));
+        let election = waits.then(|| propose_election(&self.context, self.inspection, (found.problems, &code)));
         election.flatten().map_or(proposal, Proposal::from)
     }
 
@@ -140,8 +126,8 @@ impl Advisor<'_> {
             return proposal;
         }
         let on_host = found.blocking().filter(|it| remedy(it) == Remedy::Host);
-        let (files, others): (Vec<_>, Vec<_>) = on_host
-            .partition(|it| it.finding.code == FindingCode::Unreadable && it.partition.is_some());
+        let (files, others): (Vec<_>, Vec<_>) =
+            on_host.partition(|it| it.finding.code == FindingCode::Unreadable && it.partition.is_some());
         if let Some(problem) = others.first() {
             return outside(problem);
         }
@@ -156,14 +142,7 @@ impl Advisor<'_> {
         if let Some(proposal) = self.repair_unreadable(found, &files) {
             return proposal;
         }
-        let sources = [
-            Self::fix,
-            Self::metadata,
-            Self::indexes,
-            Self::refetch,
-            Self::gap_at_end,
-            Self::recovery,
-        ];
+        let sources = [Self::fix, Self::metadata, Self::indexes, Self::refetch, Self::gap_at_end, Self::recovery];
         let mut refused = None;
         if let Some(full) = found.serious().find(|it| remedy(it) == Remedy::FreeSpace) {
             // One cleanup makes room for the startup and for every repair before it.
@@ -171,16 +150,10 @@ impl Advisor<'_> {
             let dir = full.dir.as_deref().unwrap_or(Path::new(""));
             let repairs = self.shortage_of(candidates, dir);
             let needed = shortage(self.inspection, found.facts, dir, repairs);
-            return self
-                .free_space(dir, needed)
-                .unwrap_or_else(|| outside(full));
+            return self.free_space(dir, needed).unwrap_or_else(|| outside(full));
         }
-        let inodes = found
-            .blocking()
-            .find(|it| it.finding.code == FindingCode::NoInodes);
-        if let Some(proposal) =
-            inodes.and_then(|it| self.free_inodes(found.facts, it.dir.as_ref()?))
-        {
+        let inodes = found.blocking().find(|it| it.finding.code == FindingCode::NoInodes);
+        if let Some(proposal) = inodes.and_then(|it| self.free_inodes(found.facts, it.dir.as_ref()?)) {
             return proposal;
         }
         if let Some(saved) = found.with_rule(COPY_BACK) {
@@ -188,18 +161,14 @@ impl Advisor<'_> {
         }
         for source in sources {
             let proposal = match source(self, found) {
-                Some(Candidate::Try(step, action, code)) => {
-                    self.propose_step(*step, &action, Some(code_name(code)))
-                }
+                Some(Candidate::Try(step, action, code)) => self.propose_step(*step, &action, Some(code_name(code))),
                 Some(Candidate::Decided(proposal)) => Some(*proposal),
                 None => None,
             };
             match proposal {
                 Some(proposal) if proposal.step.is_some() => return proposal,
                 // Damage that stays does not forbid the start, so whatever does comes first.
-                Some(proposal)
-                    if proposal.shown.code == Some(code_name(FindingCode::DecisionRefused)) =>
-                {
+                Some(proposal) if proposal.shown.code == Some(code_name(FindingCode::DecisionRefused)) => {
                     refused = Some(proposal);
                 }
                 // What Kafka makes of the partitions depends on the small files and on the metadata log.
@@ -223,11 +192,7 @@ impl Advisor<'_> {
     fn fix(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let problem = found.serious().find(|it| !it.fixes.is_empty())?;
         let action = "fix the problems that disturb startup".to_owned();
-        Some(Candidate::Try(
-            Box::new(self.step(Request::Fix)),
-            action,
-            problem.finding.code,
-        ))
+        Some(Candidate::Try(Box::new(self.step(Request::Fix)), action, problem.finding.code))
     }
 
     fn metadata(&mut self, found: Situation<'_>) -> Option<Candidate> {
@@ -260,17 +225,12 @@ impl Advisor<'_> {
         });
         let wrong: BTreeSet<_> = wrong.collect();
         let names = wrong.iter().map(|it| DirName::parse(&it.dir_name));
-        let partitions = names
-            .filter_map(|it| it.partition().cloned())
-            .collect::<BTreeSet<_>>();
+        let partitions = names.filter_map(|it| it.partition().cloned()).collect::<BTreeSet<_>>();
         partitions.first()?;
         if self.scan.is_none() {
             return Some(Candidate::Decided(self.find_repair(code).into()));
         }
-        let step = self.step(Request::RebuildIndexes(
-            partitions.into_iter().collect::<Vec<_>>(),
-            wrong,
-        ));
+        let step = self.step(Request::RebuildIndexes(partitions.into_iter().collect::<Vec<_>>(), wrong));
         let action = "remove the invalid transaction indexes".to_owned();
         Some(Candidate::Try(Box::new(step), action, code))
     }
@@ -291,24 +251,18 @@ impl Advisor<'_> {
     fn recovery(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let problems = found.serious().filter(|it| remedy(it) == Remedy::Recover);
         // Among warnings, damage that Kafka would refetch matters most.
-        let worst = problems.map(|it| &it.finding).max_by_key(|it| {
-            (
-                it.severity,
-                it.severity == Severity::Warning && it.damage.is_some(),
-            )
-        })?;
+        let worst = problems
+            .map(|it| &it.finding)
+            .max_by_key(|it| (it.severity, it.severity == Severity::Warning && it.damage.is_some()))?;
         let code = worst.code;
         if self.scan.is_none() {
-            return (worst.severity >= Severity::Loss)
-                .then(|| Candidate::Decided(self.find_repair(code).into()));
+            return (worst.severity >= Severity::Loss).then(|| Candidate::Decided(self.find_repair(code).into()));
         }
         match self.repair_step(Recovery::default()) {
             // Recovering the other partitions does not bring the start closer.
             Ok(RepairStep::Recover(..) | RepairStep::Wait(_)) if self.is_beyond_repair() => None,
             Ok(RepairStep::Recover(step, action) | RepairStep::Salvage(step, action)) => {
-                let salvages = |it: &PartitionRepairs| {
-                    it.best().is_some_and(|it| it.decision == OnLoss::Salvage)
-                };
+                let salvages = |it: &PartitionRepairs| it.best().is_some_and(|it| it.decision == OnLoss::Salvage);
                 let is_optional = found.serious().all(|it| Impact::of(it) > Impact::Damage);
                 let why = if is_optional && self.repairs.iter().any(salvages) {
                     ", which is faster than refetching"
@@ -329,22 +283,15 @@ impl Advisor<'_> {
         }
         let mut open = found.loss.clone();
         open.entries.retain(|it| {
-            it.cause == Cause::AlreadyLost
-                && it.state == RecordState::Missing
-                && !it.accepted
-                && it.is_data_loss()
+            it.cause == Cause::AlreadyLost && it.state == RecordState::Missing && !it.accepted && it.is_data_loss()
         });
         if let Some(wait) = self.wait_for_others(open.entries.iter(), "accept-loss") {
             return wait;
         }
         let what = outlook(&open, None).into_iter().next();
-        let action = what.map_or_else(
-            || "accept the loss".to_owned(),
-            |it| format!("accept that {it}"),
-        );
+        let action = what.map_or_else(|| "accept the loss".to_owned(), |it| format!("accept that {it}"));
         let code = Some(code_name(problem.finding.code));
-        self.propose(Request::AcceptLoss, &action, code)
-            .unwrap_or_else(|| outside(problem))
+        self.propose(Request::AcceptLoss, &action, code).unwrap_or_else(|| outside(problem))
     }
 
     /// Returns the bytes that `candidates` lack on the volume of `dir`, even without a backup.
@@ -354,9 +301,7 @@ impl Advisor<'_> {
             let Candidate::Try(step, ..) = candidate else {
                 return None;
             };
-            let lean = step
-                .without_backup()
-                .and_then(|it| self.trial(&it).err()?.shortage);
+            let lean = step.without_backup().and_then(|it| self.trial(&it).err()?.shortage);
             let shortage = lean.or_else(|| self.trial(&step).err()?.shortage)?;
             (device(&shortage.path) == device(dir)).then_some(shortage.bytes)
         });
@@ -370,10 +315,7 @@ impl Advisor<'_> {
         if let Some(failure) = found.serious().find(|it| it.rule == LAST_STOP) {
             let text = if found.has_unread_batches() {
                 let options = repeated_options(&self.context);
-                format!(
-                    "{} Then check the batches: krescue{options} preflight",
-                    failure.finding.next
-                )
+                format!("{} Then check the batches: krescue{options} preflight", failure.finding.next)
             } else {
                 remedy_then_start(failure, self.start_command().as_deref())
             };
@@ -416,8 +358,7 @@ impl Advisor<'_> {
 
     fn check_batches(&self) -> Proposal {
         let options = repeated_options(&self.context);
-        let text =
-            format!("Check the batches before you start the broker: krescue{options} preflight");
+        let text = format!("Check the batches before you start the broker: krescue{options} preflight");
         NextStep::outside(Some(&code_name(FindingCode::NotLookedAt)), text).into()
     }
 }
@@ -427,12 +368,7 @@ fn is_txn_index(file: &str) -> bool {
 }
 
 /// Returns the bytes that the volume of `dir` lacks. `repairs` is what the repairs before the start lack there.
-pub(super) fn shortage(
-    inspection: &Inspection,
-    facts: &StartupFacts,
-    dir: &Path,
-    repairs: u64,
-) -> u64 {
+pub(super) fn shortage(inspection: &Inspection, facts: &StartupFacts, dir: &Path, repairs: u64) -> u64 {
     let needs = space_needs(inspection, facts);
     let need = needs.iter().find(|it| it.dirs.iter().any(|it| it == dir));
     // A repair frees what it has replaced, so the two needs do not add up.
@@ -449,10 +385,6 @@ pub(super) fn outside(problem: &Problem) -> Proposal {
         (next, None) => next.to_owned(),
     };
     // These steps end with a command.
-    let text = if [UNIT_RULE, COPY_BACK].contains(&problem.rule) {
-        text
-    } else {
-        with_period(&text)
-    };
+    let text = if [UNIT_RULE, COPY_BACK].contains(&problem.rule) { text } else { with_period(&text) };
     NextStep::outside(Some(&code_name(finding.code)), text).into()
 }

@@ -51,21 +51,13 @@ pub(crate) struct Step {
 
 impl From<NextStep> for Proposal {
     fn from(shown: NextStep) -> Self {
-        Self {
-            shown,
-            step: None,
-            admin: None,
-        }
+        Self { shown, step: None, admin: None }
     }
 }
 
 impl From<(NextStep, AdminRequest)> for Proposal {
     fn from((shown, request): (NextStep, AdminRequest)) -> Self {
-        Self {
-            shown,
-            step: None,
-            admin: Some(request),
-        }
+        Self { shown, step: None, admin: Some(request) }
     }
 }
 
@@ -89,33 +81,19 @@ impl Step {
             return None;
         }
         let mut step = self.clone();
-        let source = Source::Flag {
-            name: "--quarantine",
-        };
+        let source = Source::Flag { name: "--quarantine" };
         step.context.settings.quarantine = Some(Sourced::new(Quarantine::None, source));
         Some(step)
     }
 
     fn propose(self, action: &str, code: Option<String>) -> Proposal {
         let quarantine = self.context.settings.quarantine.as_ref();
-        let has_no_backup = self.request.keeps_backup()
-            && quarantine.is_some_and(|it| it.value == Quarantine::None);
+        let has_no_backup = self.request.keeps_backup() && quarantine.is_some_and(|it| it.value == Quarantine::None);
         let kind = StepKind::Plan {
-            action: format!(
-                "{action}{}",
-                if has_no_backup {
-                    ", without a backup"
-                } else {
-                    ""
-                }
-            ),
+            action: format!("{action}{}", if has_no_backup { ", without a backup" } else { "" }),
             arguments: self.request.arguments(&self.context),
         };
-        Proposal {
-            shown: NextStep { kind, code },
-            step: Some(self),
-            admin: None,
-        }
+        Proposal { shown: NextStep { kind, code }, step: Some(self), admin: None }
     }
 }
 
@@ -150,44 +128,29 @@ impl<'a> Advisor<'a> {
     ) -> Self {
         let mut state_dir = context.settings.state_dir.iter();
         let saves_lists = context.forbidden().is_none()
-            && state_dir.all(|dir| {
-                !inspection
-                    .log_dirs
-                    .iter()
-                    .any(|it| dir.value.starts_with(it))
-            });
+            && state_dir.all(|dir| !inspection.log_dirs.iter().any(|it| dir.value.starts_with(it)));
         let mut context = context.clone();
         // The step is another command, which does not inherit `--read-only`.
         if gate::is_read_only_by_flag(&context) {
             context.settings.policy.read_only = None;
         }
-        Self {
-            context,
-            inspection,
-            scan,
-            observer: ScansOnly(observer),
-            saves_lists,
-            repairs: Vec::new(),
-        }
+        Self { context, inspection, scan, observer: ScansOnly(observer), saves_lists, repairs: Vec::new() }
     }
 
     fn step(&self, request: Request) -> Step {
         if self.saves_lists {
             lists::save(&self.context, &request.listed());
         }
-        Step {
-            context: self.context.clone(),
-            request,
-        }
+        Step { context: self.context.clone(), request }
     }
 
     /// Returns the plan of a step if it passes the gate, or `None` if the plan changes nothing.
     fn trial(&mut self, step: &Step) -> Result<Option<RecoveryPlan>, Refusal> {
         release_free_memory();
-        let earlier = self.scan.clone().map(|plan| EarlierScan {
-            plan,
-            is_for_gate: matches!(step.request, Request::Recover(_)),
-        });
+        let earlier = self
+            .scan
+            .clone()
+            .map(|plan| EarlierScan { plan, is_for_gate: matches!(step.request, Request::Recover(_)) });
         let mut planner = Planner {
             context: &step.context,
             inspection: self.inspection,
@@ -195,10 +158,7 @@ impl<'a> Advisor<'a> {
             earlier,
             observer: &mut self.observer,
         };
-        let Some(draft) = planner
-            .plan(&step.request)?
-            .filter(|it| has_work(&it.made.plan))
-        else {
+        let Some(draft) = planner.plan(&step.request)?.filter(|it| has_work(&it.made.plan)) else {
             return Ok(None);
         };
         gate::check_plan(&step.context, self.inspection, &draft.made.plan, false)?;
@@ -206,12 +166,7 @@ impl<'a> Advisor<'a> {
     }
 
     /// Proposes `request` if it works, and else the step that removes its obstacle. Returns `None` if it does nothing.
-    pub(crate) fn propose(
-        &mut self,
-        request: Request,
-        action: &str,
-        code: Option<String>,
-    ) -> Option<Proposal> {
+    pub(crate) fn propose(&mut self, request: Request, action: &str, code: Option<String>) -> Option<Proposal> {
         let step = self.step(request);
         self.propose_step(step, action, code)
     }

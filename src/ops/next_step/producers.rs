@@ -13,18 +13,14 @@ impl Advisor<'_> {
     /// Returns the step that sets a quota through the other brokers.
     pub(super) fn quota_step(&self, inflow: &Inflow) -> Option<Proposal> {
         let (context, cluster) = (&self.context, self.inspection.cluster()?);
-        let found = cluster.ask_again(context, |client| async move {
-            slow_producers(context, &client, inflow).await
-        });
+        let found = cluster.ask_again(context, |client| async move { slow_producers(context, &client, inflow).await });
         found?.map(Proposal::from)
     }
 
     /// Returns the step that limits the flooding topic on the other brokers, so that this one has less to fetch.
     pub(super) fn limit_step(&self, inflow: &Inflow) -> Option<Proposal> {
         let (context, cluster) = (&self.context, self.inspection.cluster()?);
-        let found = cluster.ask_again(context, |client| async move {
-            limit_topic(context, &client, inflow).await
-        });
+        let found = cluster.ask_again(context, |client| async move { limit_topic(context, &client, inflow).await });
         found?.map(Proposal::from)
     }
 
@@ -43,26 +39,16 @@ impl Advisor<'_> {
             return quota;
         }
         let has_quota = self.inspection.cluster().and_then(|cluster| {
-            cluster.ask_again(&self.context, |client| async move {
-                is_slowed(&client, inflow).await
-            })
+            cluster.ask_again(&self.context, |client| async move { is_slowed(&client, inflow).await })
         });
         let stop = format!("Stop {} first.", producers(inflow));
         match &start.shown.kind {
             _ if has_quota == Some(true) => start,
             StepKind::Start(command) => {
-                let end = command
-                    .as_ref()
-                    .map_or_else(|| ".".to_owned(), |it| format!(": {it}"));
-                NextStep::outside(
-                    Some(NextStep::STOP_PRODUCERS),
-                    format!("{stop} Then start the broker{end}"),
-                )
-                .into()
+                let end = command.as_ref().map_or_else(|| ".".to_owned(), |it| format!(": {it}"));
+                NextStep::outside(Some(NextStep::STOP_PRODUCERS), format!("{stop} Then start the broker{end}")).into()
             }
-            StepKind::Outside(text) => {
-                NextStep::outside(start.shown.code.as_deref(), format!("{stop} {text}")).into()
-            }
+            StepKind::Outside(text) => NextStep::outside(start.shown.code.as_deref(), format!("{stop} {text}")).into(),
             StepKind::Plan { .. } | StepKind::Nothing => start,
         }
     }

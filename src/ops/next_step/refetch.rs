@@ -20,47 +20,31 @@ impl Advisor<'_> {
         let blocking = (found.problems.iter()).filter(|it| it.finding.severity >= Severity::Loss);
         let (removed, others): (Vec<_>, Vec<_>) =
             blocking.partition(|it| [REMOVED_HEAD, REMOVED_MIDDLE].contains(&it.rule));
-        let partitions = removed
-            .iter()
-            .filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
-        let partitions: BTreeSet<_> = partitions
-            .filter(|it| cluster.proof(it).is_some())
-            .collect();
+        let partitions = removed.iter().filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
+        let partitions: BTreeSet<_> = partitions.filter(|it| cluster.proof(it).is_some()).collect();
         partitions.first()?;
         let listed: Vec<_> = partitions.iter().map(ToString::to_string).collect();
         let mut recovery = Recovery {
-            decisions: partitions
-                .iter()
-                .map(|it| (it.clone(), OnLoss::SetAside))
-                .collect(),
+            decisions: partitions.iter().map(|it| (it.clone(), OnLoss::SetAside)).collect(),
             ..Recovery::handing_over_clean()
         };
         let mut dirs = found.facts.dirs.iter().filter(|it| it.has_logs);
         let is_settled = dirs.all(LogDirFacts::is_clean)
-            || (self.scan.as_ref())
-                .is_some_and(|scan| !scan.partitions().any(|it| it.verdict.is_unresolved()));
+            || (self.scan.as_ref()).is_some_and(|scan| !scan.partitions().any(|it| it.verdict.is_unresolved()));
         // Other damage gets a step of its own, which then recovers the whole broker.
         if !others.is_empty() || !is_settled {
             recovery.hand_over = None;
             recovery.partitions = partitions.into_iter().collect();
         }
         let step = Box::new(self.step(Request::Recover(recovery)));
-        Some(Candidate::Try(
-            step,
-            format!("refetch {}", names(&listed)),
-            FindingCode::SegmentMissing,
-        ))
+        Some(Candidate::Try(step, format!("refetch {}", names(&listed)), FindingCode::SegmentMissing))
     }
 }
 
 /// Returns what the operator should try before starting a broker that lacks records.
 pub(super) fn before_start(found: Situation<'_>) -> Option<Proposal> {
-    let mut problems = found
-        .problems
-        .iter()
-        .filter(|it| !it.finding.next.is_empty());
-    let problem =
-        problems.find(|it| [REMOVED_HEAD, REMOVED_MIDDLE, OLD_DISK].contains(&it.rule))?;
+    let mut problems = found.problems.iter().filter(|it| !it.finding.next.is_empty());
+    let problem = problems.find(|it| [REMOVED_HEAD, REMOVED_MIDDLE, OLD_DISK].contains(&it.rule))?;
     let mut proposal = outside(problem);
     proposal.shown.code = Some(match problem.rule {
         OLD_DISK => OLD_DISK.to_owned(),

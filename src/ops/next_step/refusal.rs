@@ -22,28 +22,23 @@ impl Advisor<'_> {
                 None
             }
             Request::Salvage(partition, _) if refusal.shortage.is_none() => {
-                let recovery = Recovery {
-                    partitions: vec![partition.clone()],
-                    ..Recovery::default()
-                };
+                let recovery = Recovery { partitions: vec![partition.clone()], ..Recovery::default() };
                 // A recovery without a decision leaves the damage where it is.
                 let decides = |step: &Step| match &step.request {
                     Request::Recover(it) => !it.decisions.is_empty(),
                     other => matches!(other, Request::Salvage(..)) && other != request,
                 };
-                self.repair(recovery)
-                    .filter(|it| it.step.as_ref().is_some_and(decides))
+                self.repair(recovery).filter(|it| it.step.as_ref().is_some_and(decides))
             }
             Request::Metadata(_, sources) if *sources == Sources::default() => {
                 let better = recommended_request(&self.context, self.inspection).ok();
                 let request = better.filter(|it| it != request);
-                let found =
-                    request.and_then(|it| self.propose(it, "repair the metadata log", None));
+                let found = request.and_then(|it| self.propose(it, "repair the metadata log", None));
                 found.filter(|it| it.step.is_some())
             }
-            _ => self.instead_of_cleanup(request).or_else(|| {
-                Some(self.around(&self.step(request.clone()), "apply the same plan", refusal))
-            }),
+            _ => self
+                .instead_of_cleanup(request)
+                .or_else(|| Some(self.around(&self.step(request.clone()), "apply the same plan", refusal))),
         };
         found.unwrap_or_else(|| Proposal::outside(&refusal.error))
     }
@@ -54,24 +49,14 @@ impl Advisor<'_> {
             return Some(self.after_list(&ways));
         }
         let Request::Cleanup {
-            request:
-                request @ CleanupRequest {
-                    ask: CleanupAsk::Free(_),
-                    ..
-                },
+            request: request @ CleanupRequest { ask: CleanupAsk::Free(_), .. },
             choices,
             beside_broker,
         } = refused
         else {
             return None;
         };
-        let read = CleanupInspection::read(
-            &self.context,
-            self.inspection,
-            (request, choices),
-            *beside_broker,
-        )
-        .ok()?;
+        let read = CleanupInspection::read(&self.context, self.inspection, (request, choices), *beside_broker).ok()?;
         self.with_less_loss((request, choices), &read)
     }
 
@@ -90,17 +75,9 @@ impl Advisor<'_> {
         }
         let best = list.propose(target, 0, &Choices::all(true));
         let has_chosen_files = chosen.marked().any(|it| it.also().is_none());
-        let flood = best
-            .choices
-            .topic
-            .as_ref()
-            .filter(|_| choices.topic.is_none());
+        let flood = best.choices.topic.as_ref().filter(|_| choices.topic.is_none());
         let takes_from_bystander = chosen.plan.segments().into_iter().any(|(at, (_, cost))| {
-            let topics = list
-                .logs
-                .get(at)
-                .map(|it| &it.topic_partition.topic)
-                .zip(flood);
+            let topics = list.logs.get(at).map(|it| &it.topic_partition.topic).zip(flood);
             cost == DeletionCost::Records && topics.is_some_and(|(topic, flood)| topic != flood)
         });
         let is_better = !best.choices.also.is_subset(&chosen.also())
@@ -113,15 +90,11 @@ impl Advisor<'_> {
     pub(super) fn around(&mut self, step: &Step, action: &str, refusal: &Refusal) -> Proposal {
         let code = Some(refusal.error.code.name().to_owned());
         let mut ways = Vec::new();
-        if let Request::Cleanup {
-            request, choices, ..
-        } = &step.request
-        {
+        if let Request::Cleanup { request, choices, .. } = &step.request {
             let offline = request.on.is_some() && self.inspection.presence.is_running();
             // Beside a running broker the same request would delete records in place of the moves.
             let is_move = |row: &RowName| matches!(row, RowName::Move(_));
-            if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move))
-            {
+            if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {
                 return Proposal::outside(&refusal.error);
             }
             let beside = Step {
@@ -144,10 +117,7 @@ impl Advisor<'_> {
                 Ok(Some(plan)) if Self::follows_decisions(&way, &plan) => {
                     return way.propose(action, code);
                 }
-                Err(Refusal {
-                    shortage: Some(less),
-                    ..
-                }) => shortage = Some(less),
+                Err(Refusal { shortage: Some(less), .. }) => shortage = Some(less),
                 _ => {}
             }
         }

@@ -13,9 +13,7 @@ use crate::ops::offline::prepare::{Planner, Purpose};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::plan::loss::{Copies, LossEntry, RecordState};
-use crate::plan::{
-    EvidenceSource, HandOver, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict,
-};
+use crate::plan::{EvidenceSource, HandOver, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
 use crate::present::findings::code_name;
 use crate::present::leaders::export_command;
 use crate::present::loss::{MAX_NAMES, decision, fitting_names, names_text};
@@ -51,10 +49,7 @@ impl Advisor<'_> {
     pub(super) fn repair_step(&mut self, mut base: Recovery) -> Result<RepairStep, OpError> {
         let mut scan = self.scan_for(&base)?;
         if !base.distrusts_marker && fails_under_marker(&scan) {
-            let distrusting = Recovery {
-                distrusts_marker: true,
-                ..base.clone()
-            };
+            let distrusting = Recovery { distrusts_marker: true, ..base.clone() };
             self.scan = None;
             let again = self.scan_for(&distrusting)?;
             if unloadable(&again) < unloadable(&scan) {
@@ -96,25 +91,16 @@ impl Advisor<'_> {
                 return Ok(RepairStep::Salvage(Box::new(step), action));
             }
         }
-        let chosen = repairs
-            .iter()
-            .filter_map(|it| Some((it, it.best()?.decision)));
+        let chosen = repairs.iter().filter_map(|it| Some((it, it.best()?.decision)));
         let chosen: Vec<_> = chosen.collect();
         if chosen.is_empty() && !has_steps(&scan) {
             let refused = repairs.iter().find_map(by_hand::for_refused_salvage);
-            return Ok(refused.map_or(RepairStep::Nothing, |it| {
-                RepairStep::Wait(Box::new(it.into()))
-            }));
+            return Ok(refused.map_or(RepairStep::Nothing, |it| RepairStep::Wait(Box::new(it.into()))));
         }
         let action = action(&base, &chosen) + &self.export_first(&repairs).unwrap_or_default();
-        let best = chosen
-            .iter()
-            .map(|(it, choice)| (it.partition.clone(), *choice));
+        let best = chosen.iter().map(|(it, choice)| (it.partition.clone(), *choice));
         let names: Vec<_> = chosen.iter().map(|(it, _)| &it.dir_name).collect();
-        if base.rest == Rest::Undecided
-            && !base.like_kafka
-            && fitting_names(&names, MAX_NAMES) < names.len()
-        {
+        if base.rest == Rest::Undecided && !base.like_kafka && fitting_names(&names, MAX_NAMES) < names.len() {
             base.rest = Rest::Found(best.clone().collect());
         }
         base.decisions.extend(best);
@@ -129,20 +115,16 @@ impl Advisor<'_> {
     fn export_first(&self, repairs: &[PartitionRepairs]) -> Option<String> {
         let holders = self.inspection.holders();
         let (name, first) = repairs.iter().find_map(|it| {
-            lost_by(it)
-                .find(|it| it.state != RecordState::Missing && it.other_copies == Copies::None)?;
+            lost_by(it).find(|it| it.state != RecordState::Missing && it.other_copies == Copies::None)?;
             Some((&it.dir_name, holders(&it.partition).proof?.same_until()))
         })?;
         let command = export_command(&repeated_options(&self.context), name, first);
-        Some(format!(
-            ", after you save the records that the leader lacks ({command})"
-        ))
+        Some(format!(", after you save the records that the leader lacks ({command})"))
     }
 
     /// Checks whether the last search found no option for any partition, although Kafka cannot load one.
     pub(super) fn is_beyond_repair(&self) -> bool {
-        self.scan.as_deref().is_some_and(|it| unloadable(it) > 0)
-            && self.repairs.iter().all(|it| it.best().is_none())
+        self.scan.as_deref().is_some_and(|it| unloadable(it) > 0) && self.repairs.iter().all(|it| it.best().is_none())
     }
 
     fn scan_for(&mut self, base: &Recovery) -> Result<Arc<RecoveryPlan>, OpError> {
@@ -180,11 +162,7 @@ impl Advisor<'_> {
         if self.context.bootstrap.is_some() || !inspection.has_cluster_answer() {
             return None;
         }
-        let peers = peers(
-            &self.context,
-            inspection.topics.image.as_ref()?,
-            inspection.node_id()?,
-        );
+        let peers = peers(&self.context, inspection.topics.image.as_ref()?, inspection.node_id()?);
         let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
         Some(peers.join(",")).filter(|it| !it.is_empty())
     }
@@ -198,29 +176,23 @@ impl Advisor<'_> {
         command: &str,
     ) -> Option<Proposal> {
         let holders = self.inspection.holders();
-        let (mut silent, mut ahead, mut names) =
-            (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        let (mut silent, mut ahead, mut names) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         for entry in entries.filter(|it| it.other_copies == Copies::Unknown) {
             let name = DirName::parse(&entry.partition);
             let Some(known) = name.partition().map(&holders) else {
                 continue;
             };
-            let answer = known
-                .evidence
-                .filter(|it| it.source == EvidenceSource::Cluster);
+            let answer = known.evidence.filter(|it| it.source == EvidenceSource::Cluster);
             let ends = answer.as_ref().map_or(&[][..], |it| &it.ends);
             // Once another broker leads without this one, waiting for that changes nothing.
             let follows = answer.as_ref().is_some_and(|it| {
-                ends.iter().any(|(id, _)| Some(*id) == it.leader)
-                    && it.broker.is_some_and(|id| !it.isr.contains(&id))
+                ends.iter().any(|(id, _)| Some(*id) == it.leader) && it.broker.is_some_and(|id| !it.isr.contains(&id))
             });
             for broker in known.others.into_iter().flatten() {
                 let list = match ends.iter().find(|(id, _)| *id == broker) {
                     None => &mut silent,
                     Some(_) if follows => continue,
-                    Some((_, end)) if Some(*end) > entry.first_offset && is_at_end(entry) => {
-                        &mut ahead
-                    }
+                    Some((_, end)) if Some(*end) > entry.first_offset && is_at_end(entry) => &mut ahead,
                     Some(_) => continue,
                 };
                 list.insert(broker);
@@ -240,14 +212,7 @@ impl Advisor<'_> {
             format!(
                 "Wait until {} leads {names} without this broker in the ISR, then check again: it has records that \
                  this replica would lose. To give them up, run: krescue{options} {command}",
-                format_args!(
-                    "broker {}",
-                    ahead
-                        .iter()
-                        .map(i32::to_string)
-                        .collect::<Vec<_>>()
-                        .join(" or ")
-                )
+                format_args!("broker {}", ahead.iter().map(i32::to_string).collect::<Vec<_>>().join(" or "))
             )
         } else {
             return None;
@@ -279,10 +244,7 @@ fn needs_decided_salvage(log: &PartitionPlan, ours: Option<&PartitionRepairs>) -
 
 /// Checks whether Kafka cannot load a partition under a clean shutdown marker, which keeps it from trimming the damage.
 fn fails_under_marker(scan: &RecoveryPlan) -> bool {
-    let clean = scan
-        .log_dirs
-        .iter()
-        .filter(|dir| dir.stop == StopState::Clean);
+    let clean = scan.log_dirs.iter().filter(|dir| dir.stop == StopState::Clean);
     clean.flat_map(|dir| &dir.partitions).any(is_unloadable)
 }
 

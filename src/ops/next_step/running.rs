@@ -10,9 +10,7 @@ use crate::log::FindingCode;
 use crate::ops::admin::flood::{limit_topic, slow_producers};
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
-use crate::ops::cleanup::{
-    OFFLINE_RULE, files_request, is_served, live_ways, was_cleaned_up, way_arguments,
-};
+use crate::ops::cleanup::{OFFLINE_RULE, files_request, is_served, live_ways, was_cleaned_up, way_arguments};
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::repeated_options;
@@ -38,14 +36,11 @@ impl Advisor<'_> {
             // The lock is a reason not to start only if its holder is no broker.
             let mut blocking = found.blocking();
             let lock = blocking.find(|it| it.finding.code == FindingCode::LockHeld);
-            let step = lock
-                .map(outside)
-                .or_else(|| self.for_tight_volume())
-                .or_else(|| super::refetch::before_start(found));
+            let step =
+                lock.map(outside).or_else(|| self.for_tight_volume()).or_else(|| super::refetch::before_start(found));
             return step.unwrap_or_else(|| NextStep::NOTHING.into());
         };
-        if matches!(&self.inspection.presence, Presence::Running { locked, .. } if locked.contains(&dir))
-        {
+        if matches!(&self.inspection.presence, Presence::Running { locked, .. } if locked.contains(&dir)) {
             return self.relieve(&dir);
         }
         if let Err(error) = check_dirs_offline(self.inspection, std::slice::from_ref(&dir)) {
@@ -56,9 +51,8 @@ impl Advisor<'_> {
         }
         // A check leaves the metadata log of a running broker unread, but a cleanup needs the topic settings.
         let candidate = self.inspection.candidate.clone();
-        let read =
-            Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly)
-                .and_then(|mut it| it.read_metadata(&self.context).map(|()| it));
+        let read = Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly)
+            .and_then(|mut it| it.read_metadata(&self.context).map(|()| it));
         let mut inspection = match read {
             Ok(inspection) => inspection,
             Err(error) => return Proposal::outside(&error),
@@ -77,10 +71,7 @@ impl Advisor<'_> {
     pub(crate) fn for_tight_volume(&mut self) -> Option<Proposal> {
         let inspection = self.inspection;
         let volumes = pressures(&self.context, inspection);
-        let tight = volumes
-            .iter()
-            .filter(|it| it.is_tight())
-            .filter_map(|it| it.dirs.first());
+        let tight = volumes.iter().filter(|it| it.is_tight()).filter_map(|it| it.dirs.first());
         let mut first = None;
         for dir in tight.filter(|dir| is_served(inspection, dir)) {
             let proposal = self.relieve(dir);
@@ -114,32 +105,19 @@ impl Advisor<'_> {
                 (is_due || trial(context, client, &found.1).await?.plan.loss.records == Some(0)).then_some(found)
             };
             let is_calm = ways.best.is_none() && ways.pending == 0;
-            quota
-                .flatten()
-                .or_else(|| is_calm.then(|| self.ask(limit)).flatten())
+            quota.flatten().or_else(|| is_calm.then(|| self.ask(limit)).flatten())
         });
-        let found = on_cluster
-            .map(Proposal::from)
-            .or_else(|| self.for_ways(&ways));
+        let found = on_cluster.map(Proposal::from).or_else(|| self.for_ways(&ways));
         found.unwrap_or_else(|| {
-            no_space(format!(
-                "Enlarge the volume, or choose what to free: {}",
-                self.list_command(&ways)
-            ))
+            no_space(format!("Enlarge the volume, or choose what to free: {}", self.list_command(&ways)))
         })
     }
 
     /// Returns the step after the list that the operator has asked for.
     pub(crate) fn after_list(&mut self, ways: &LiveWays) -> Proposal {
         self.for_ways(ways).unwrap_or_else(|| {
-            let choice = if ways.ways.is_empty() {
-                ""
-            } else {
-                " choose one of the listed ways,"
-            };
-            no_space(format!(
-                "Enlarge the volume,{choice} or stop the broker and run this command again."
-            ))
+            let choice = if ways.ways.is_empty() { "" } else { " choose one of the listed ways," };
+            no_space(format!("Enlarge the volume,{choice} or stop the broker and run this command again."))
         })
     }
 
@@ -158,16 +136,10 @@ impl Advisor<'_> {
             let text = format!("Wait. {pending} Then check again: krescue{options} status");
             return Some(NextStep::outside(Some(NextStep::FREEING_SPACE), text).into());
         };
-        let filling = pressure_on(&self.context, self.inspection, &ways.dir)
-            .filter(|it| it.fastest().is_some());
+        let filling = pressure_on(&self.context, self.inspection, &ways.dir).filter(|it| it.fastest().is_some());
         // A size limit also ends the growth.
-        let is_limit = matches!(
-            way.action,
-            LiveStep::Retention { .. } | LiveStep::LocalRetention { .. }
-        );
-        let lasts = filling
-            .filter(|_| !is_limit)
-            .and_then(|it| lasts_text(&Inflow::of(&it), ways.pending + way.freed));
+        let is_limit = matches!(way.action, LiveStep::Retention { .. } | LiveStep::LocalRetention { .. });
+        let lasts = filling.filter(|_| !is_limit).and_then(|it| lasts_text(&Inflow::of(&it), ways.pending + way.freed));
         let action = live::action(way) + &lasts.map(|it| format!(" and {it}")).unwrap_or_default();
         if let LiveStep::Files(files) = &way.action {
             let mut proposal = self.propose(files_request(&ways.dir, files), &action, None)?;
@@ -185,32 +157,18 @@ impl Advisor<'_> {
             return Some(proposal);
         }
         let (context, request) = (&self.context, way.request()?);
-        if self
-            .ask(async |client| trial(context, client, &request).await)
-            .is_none()
-        {
+        if self.ask(async |client| trial(context, client, &request).await).is_none() {
             let command = shell::join(way_arguments(context, &ways.dir, way));
             let what = sentence(&live::what(way));
-            return Some(no_space(format!(
-                "{what} krescue cannot plan that yet. This shows why: krescue {command}"
-            )));
+            return Some(no_space(format!("{what} krescue cannot plan that yet. This shows why: krescue {command}")));
         }
         let code = code_name(FindingCode::NoSpace);
-        Some(
-            (
-                step(context, &action, &request.arguments(), Some(&code)),
-                request,
-            )
-                .into(),
-        )
+        Some((step(context, &action, &request.arguments(), Some(&code)), request).into())
     }
 
     fn list_command(&self, ways: &LiveWays) -> String {
         let (options, dir) = (repeated_options(&self.context), shell::quote(&ways.dir));
-        format!(
-            "krescue{options} cleanup --free {} --on {dir}",
-            size(ways.target)
-        )
+        format!("krescue{options} cleanup --free {} --on {dir}", size(ways.target))
     }
 
     /// Asks the running broker. Returns `None` if there is no way to reach it.
@@ -225,22 +183,17 @@ fn no_space(text: String) -> Proposal {
 }
 
 fn is_filled_by_producers(pressure: &Pressure) -> bool {
-    pressure
-        .fastest()
-        .is_some_and(|it| matches!(it.cause, Cause::Topic(_) | Cause::DeadCleaner(_)))
+    pressure.fastest().is_some_and(|it| matches!(it.cause, Cause::Topic(_) | Cause::DeadCleaner(_)))
 }
 
 /// Checks whether the freed space would come too late or not last. Deleting a file is faster than setting a quota.
 fn needs_quota(pressure: &Pressure, ways: &LiveWays) -> bool {
     let (inflow, best) = (Inflow::of(pressure), ways.best_way());
-    if best
-        .is_some_and(|it| it.request().is_none() && (it.is_harmless() || inflow.topic().is_none()))
-    {
+    if best.is_some_and(|it| it.request().is_none() && (it.is_harmless() || inflow.topic().is_none())) {
         return false;
     }
     let delay_ms = best.and_then(|it| it.within_ms).unwrap_or(ways.pending_ms);
     let is_late = pressure.full_in.is_some_and(|it| it <= delay_ms / 1000 * 2);
 
-    is_late
-        || pressure.is_soon_full() && inflow.is_short(ways.pending + best.map_or(0, |it| it.freed))
+    is_late || pressure.is_soon_full() && inflow.is_short(ways.pending + best.map_or(0, |it| it.freed))
 }

@@ -40,10 +40,7 @@ impl Observer for Questions<'_> {
 
 impl Advisor<'_> {
     /// Returns the first salvage among `partitions` that works, or else what the first refused one needs.
-    pub(crate) fn first_salvage(
-        &mut self,
-        partitions: impl Iterator<Item = TopicPartition>,
-    ) -> Option<Proposal> {
+    pub(crate) fn first_salvage(&mut self, partitions: impl Iterator<Item = TopicPartition>) -> Option<Proposal> {
         let mut refused = None;
         for partition in partitions {
             let step = self.salvage_step(&partition, SalvageChoices::default());
@@ -68,11 +65,7 @@ impl Advisor<'_> {
         let mut undecided = 0;
         let (step, plan) = loop {
             let step = self.salvage_step(partition, choices.clone());
-            let mut questions = Questions {
-                progress: &mut self.observer,
-                transactions: BTreeSet::new(),
-                ambiguous: 0,
-            };
+            let mut questions = Questions { progress: &mut self.observer, transactions: BTreeSet::new(), ambiguous: 0 };
             let mut planner = Planner {
                 context: &step.context,
                 inspection: self.inspection,
@@ -100,17 +93,14 @@ impl Advisor<'_> {
             }
         };
         let mut logs = plan.partitions();
-        let (end, salvage) =
-            logs.find_map(|log| Some((log.log_end_offset?, log.verdict.salvage()?)))?;
+        let (end, salvage) = logs.find_map(|log| Some((log.log_end_offset?, log.verdict.salvage()?)))?;
         let keeps_more = best.is_none_or(|best| {
             let counted = match best.lost() {
                 Count::Exact(records) | Count::AtLeast(records) | Count::AtMost(records) => records,
                 Count::Unknown => 0,
             };
             // Only the salvage knows where the log ended.
-            let cut = scanned
-                .log_end_offset
-                .filter(|it| best.decision == OnLoss::LikeKafka && *it < end);
+            let cut = scanned.log_end_offset.filter(|it| best.decision == OnLoss::LikeKafka && *it < end);
             let truncated = cut.map_or(0, |it| end.0.abs_diff(it.0));
             salvage.lost_records() < counted.max(truncated)
         });

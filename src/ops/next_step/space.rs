@@ -14,9 +14,7 @@ use crate::ops::offline::resume_command;
 use crate::ops::offline::{location_options, repeated_options};
 use crate::ops::service::hold_line;
 use crate::plan::RecoveryPlan;
-use crate::plan::cleanup::{
-    Also, Candidates, Choices, DeletionCost, Marks, RowName, Selection, Way,
-};
+use crate::plan::cleanup::{Also, Candidates, Choices, DeletionCost, Marks, RowName, Selection, Way};
 use crate::plan::preflight::{StartupFacts, missing_inodes};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::list::files_text;
@@ -50,8 +48,7 @@ impl Advisor<'_> {
         }
         let is_running = self.inspection.presence.is_running();
         let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
-        let read = match CleanupInspection::read(&self.context, self.inspection, listed, is_running)
-        {
+        let read = match CleanupInspection::read(&self.context, self.inspection, listed, is_running) {
             Ok(read) => read,
             Err(error) => return Proposal::outside(&error),
         };
@@ -60,14 +57,8 @@ impl Advisor<'_> {
         if is_running && proposal.choices.also.contains(&Also::Moves) {
             let mut in_place = Choices::all(true);
             in_place.also.remove(&Also::Moves);
-            if list
-                .select(needed, &in_place, &Marks::default())
-                .plan
-                .missing
-                > 0
-            {
-                let why =
-                    " It is full, and krescue can move its partitions to another volume only then.";
+            if list.select(needed, &in_place, &Marks::default()).plan.missing > 0 {
+                let why = " It is full, and krescue can move its partitions to another volume only then.";
                 return self.restart(dir, why);
             }
             proposal = list.propose(needed, more, &in_place);
@@ -76,9 +67,7 @@ impl Advisor<'_> {
             return self.ask_about_files(dir, needed, &proposal.files, proposal.choices);
         }
         let inflow = &list.others.inflow;
-        let gain = list
-            .select(proposal.target, &proposal.choices, &Marks::default())
-            .gain;
+        let gain = list.select(proposal.target, &proposal.choices, &Marks::default()).gain;
         if more > 0
             && inflow.is_short(gain)
             && let Some(quota) = self.quota_step(inflow)
@@ -101,11 +90,8 @@ impl Advisor<'_> {
             && !proposal.choices.is_lossless
             && let Some(held) = read.held_space()
         {
-            let text = format!(
-                "Release space on the volume of {}, or enlarge it by {}. {held}",
-                dir.display(),
-                bytes(needed)
-            );
+            let text =
+                format!("Release space on the volume of {}, or enlarge it by {}. {held}", dir.display(), bytes(needed));
             return NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into();
         }
         self.cleanup(dir, &list, proposal.target, proposal.choices)
@@ -119,13 +105,10 @@ impl Advisor<'_> {
         let mut moves: Vec<&Way> = list.others.ways.iter().filter(|it| it.is_move()).collect();
         moves.order_by_key(|it| it.gain());
         let mut missing = missing_inodes(facts, dir);
-        let mut choices = Choices {
-            is_lossless: true,
-            ..Choices::default()
-        };
+        let mut choices = Choices { is_lossless: true, ..Choices::default() };
         for way in moves {
-            let mut logs = (facts.dirs.iter())
-                .flat_map(|dir| dir.logs().filter(|log| way.takes(&dir.path, &log.dir_name)));
+            let mut logs =
+                (facts.dirs.iter()).flat_map(|dir| dir.logs().filter(|log| way.takes(&dir.path, &log.dir_name)));
             if let Some(log) = logs.next().filter(|_| missing > 0) {
                 missing = missing.saturating_sub(log.entries.len() as u64 + 1);
                 choices.rows.push(way.name());
@@ -152,21 +135,11 @@ impl Advisor<'_> {
     }
 
     fn cleanup_request(&self, dir: &Path, ask: CleanupAsk, choices: Choices) -> Request {
-        Request::Cleanup {
-            request: request(dir, ask),
-            choices,
-            beside_broker: self.inspection.presence.is_running(),
-        }
+        Request::Cleanup { request: request(dir, ask), choices, beside_broker: self.inspection.presence.is_running() }
     }
 
     /// Returns the cleanup that frees `target` bytes, with a backup if that is possible.
-    pub(super) fn cleanup(
-        &mut self,
-        dir: &Path,
-        list: &Candidates<'_>,
-        target: u64,
-        choices: Choices,
-    ) -> Proposal {
+    pub(super) fn cleanup(&mut self, dir: &Path, list: &Candidates<'_>, target: u64, choices: Choices) -> Proposal {
         let code = code_name(FindingCode::NoSpace);
         let selection = list.select(target, &choices, &Marks::default());
         let topic = choices.topic.clone();
@@ -179,13 +152,9 @@ impl Advisor<'_> {
             )
         });
         // After a move, its destination may fill first. The next check judges both volumes.
-        let lasts = lasts_text(&list.others.inflow, selection.gain)
-            .filter(|_| !selection.marked().any(Way::is_move));
+        let lasts = lasts_text(&list.others.inflow, selection.gain).filter(|_| !selection.marked().any(Way::is_move));
         let lasts = lasts.map(|it| format!(" ({it})")).unwrap_or_default();
-        for step in [Some(step.clone()), step.without_backup()]
-            .into_iter()
-            .flatten()
-        {
+        for step in [Some(step.clone()), step.without_backup()].into_iter().flatten() {
             match self.trial(&step) {
                 Ok(Some(plan)) => {
                     let action = action(dir, &plan, &selection, topic.as_deref()) + &lasts;
@@ -216,13 +185,7 @@ impl Advisor<'_> {
     }
 
     /// Only the operator knows whether files that are not Kafka's are still needed, so this step has no command.
-    fn ask_about_files(
-        &self,
-        dir: &Path,
-        needed: u64,
-        files: &[Way],
-        mut choices: Choices,
-    ) -> Proposal {
+    fn ask_about_files(&self, dir: &Path, needed: u64, files: &[Way], mut choices: Choices) -> Proposal {
         // The promise is no larger than the file, and the command deletes no record for the rest.
         let needed = files.first().map_or(0, Way::gain).min(needed);
         let command = |choices| {
@@ -243,11 +206,7 @@ impl Advisor<'_> {
 }
 
 pub(super) fn request(dir: &Path, ask: CleanupAsk) -> CleanupRequest {
-    CleanupRequest {
-        ask,
-        on: Some(dir.to_owned()),
-        copies: Copies::Kept,
-    }
+    CleanupRequest { ask, on: Some(dir.to_owned()), copies: Copies::Kept }
 }
 
 /// Describes what a selection does, as a command in lower case.
@@ -257,9 +216,7 @@ fn action(dir: &Path, plan: &RecoveryPlan, selection: &Selection, topic: Option<
     let has_expired = segments.any(|(_, cost)| cost == DeletionCost::PastRetention);
     let how = match selection.marked().filter(|it| it.is_move()).count() as u64 {
         _ if selection.deletes_records() => format!("by deleting the oldest records{of}"),
-        0 if selection.also().contains(&Also::Replicas) => {
-            "by dropping replicas that Kafka fetches again".to_owned()
-        }
+        0 if selection.also().contains(&Also::Replicas) => "by dropping replicas that Kafka fetches again".to_owned(),
         0 if has_expired => "and lose only expired records".to_owned(),
         0 => "without losing a record".to_owned(),
         moves => format!("by moving {}", plural(moves, "partition", "partitions")),

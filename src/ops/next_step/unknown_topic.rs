@@ -26,9 +26,7 @@ impl Advisor<'_> {
     ) -> Option<Proposal> {
         let (largest, _) = known.unnamed.iter().max_by_key(|(_, bytes)| **bytes)?;
         let list = known.list();
-        let of_known = list
-            .select(needed, &Choices::all(false), &Marks::default())
-            .gain;
+        let of_known = list.select(needed, &Choices::all(false), &Marks::default()).gain;
         let is_enough = of_known + known.unnamed.values().sum::<u64>() >= needed;
         let topic = match list.others.inflow.topic() {
             _ if !is_enough => return None,
@@ -36,24 +34,15 @@ impl Advisor<'_> {
             None if of_known < needed => largest,
             None => return None,
         };
-        let named = Choices {
-            topic: Some(topic.clone()),
-            ..Choices::all(true)
-        };
+        let named = Choices { topic: Some(topic.clone()), ..Choices::all(true) };
         let asked = (&request(dir, CleanupAsk::Free(0)), &named);
         let is_running = self.inspection.presence.is_running();
-        let read =
-            CleanupInspection::read(&self.context, self.inspection, asked, is_running).ok()?;
+        let read = CleanupInspection::read(&self.context, self.inspection, asked, is_running).ok()?;
         let list = read.list();
         let proposed = list.propose(needed, more, &named);
-        let choices = Choices {
-            topic: named.topic,
-            ..proposed.choices
-        };
+        let choices = Choices { topic: named.topic, ..proposed.choices };
         // If this topic is not enough, the step after it asks about another one.
-        let gain = list
-            .select(proposed.target, &choices, &Marks::default())
-            .gain;
+        let gain = list.select(proposed.target, &choices, &Marks::default()).gain;
         let target = Some(gain.min(proposed.target)).filter(|it| *it > 0)?;
         let mut proposal = self.cleanup(dir, &list, target, choices);
         if let StepKind::Plan { action, arguments } = &proposal.shown.kind {

@@ -19,8 +19,7 @@ use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::{
-    ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, Outlook,
-    has_lost_tail,
+    ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, Outlook, has_lost_tail,
 };
 use crate::plan::preflight::{Fix, LogDirFacts, Problem, StartupEffect, StartupFacts};
 use crate::plan::{RecoveryPlan, Repair};
@@ -30,11 +29,7 @@ use crate::terms::Offset;
 pub(crate) fn can_accept(problem: &Problem) -> bool {
     let finding = &problem.finding;
     finding.severity == Severity::Loss
-        && (has_lost_tail(finding)
-            || matches!(
-                finding.code,
-                FindingCode::SegmentEmptied | FindingCode::LogDir
-            ))
+        && (has_lost_tail(finding) || matches!(finding.code, FindingCode::SegmentEmptied | FindingCode::LogDir))
 }
 
 /// The acceptances of lost segments and partitions that still hold. The engine applies those of lost tails.
@@ -42,10 +37,7 @@ pub(crate) struct Acceptances(BTreeSet<(AcceptedKind, String, Offset)>);
 
 impl Acceptances {
     pub(crate) fn read(facts: &StartupFacts) -> Self {
-        let dirs = facts
-            .dirs
-            .iter()
-            .filter(|dir| dir.entry(ACCEPTED_LOSSES).is_some());
+        let dirs = facts.dirs.iter().filter(|dir| dir.entry(ACCEPTED_LOSSES).is_some());
         let valid = dirs.flat_map(|dir| {
             let stored = read_accepted_losses(&RealStorage, &dir.path);
             let current = lost_files(facts, dir).into_iter();
@@ -65,8 +57,7 @@ impl Acceptances {
         }
         let accepted = Self::read(facts);
         let mut lost = lost_partitions(facts).into_iter();
-        let has_all =
-            lost.all(|it| accepted.covers(AcceptedKind::Partition, &it.to_string(), Offset::ZERO));
+        let has_all = lost.all(|it| accepted.covers(AcceptedKind::Partition, &it.to_string(), Offset::ZERO));
         for problem in problems.iter_mut().filter(|it| can_accept(it)) {
             let file = PartitionFile::parse(problem.finding.file.as_deref().unwrap_or_default());
             let is_accepted = match (&problem.partition, file) {
@@ -86,29 +77,19 @@ impl Acceptances {
 fn lost_files(facts: &StartupFacts, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
     let mut lost = Vec::new();
     for log in dir.logs() {
-        lost.extend(
-            log.emptied_segments()
-                .into_iter()
-                .filter_map(|(offset, _)| {
-                    let name = segment_file_name(offset, FileKind::Log);
-                    Some(AcceptedLoss {
-                        kind: AcceptedKind::Segment,
-                        partition: log.dir_name.clone(),
-                        offset,
-                        stamp: log.entries.iter().find(|it| it.name == name)?.mtime_ns,
-                    })
-                }),
-        );
+        lost.extend(log.emptied_segments().into_iter().filter_map(|(offset, _)| {
+            let name = segment_file_name(offset, FileKind::Log);
+            Some(AcceptedLoss {
+                kind: AcceptedKind::Segment,
+                partition: log.dir_name.clone(),
+                offset,
+                stamp: log.entries.iter().find(|it| it.name == name)?.mtime_ns,
+            })
+        }));
     }
-    if facts
-        .dirs
-        .iter()
-        .find(|it| it.has_logs)
-        .is_some_and(|it| it.path == dir.path)
-    {
-        let files = facts.dirs.iter().flat_map(|dir| {
-            [HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES].map(|name| dir.entry(name))
-        });
+    if facts.dirs.iter().find(|it| it.has_logs).is_some_and(|it| it.path == dir.path) {
+        let files =
+            facts.dirs.iter().flat_map(|dir| [HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES].map(|name| dir.entry(name)));
         let stamp = files.flatten().map(|it| it.mtime_ns).max().unwrap_or(0);
         lost.extend(lost_partitions(facts).iter().map(|partition| AcceptedLoss {
             kind: AcceptedKind::Partition,
@@ -121,21 +102,13 @@ fn lost_files(facts: &StartupFacts, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
 }
 
 /// Returns the tails of `dir` that are not on disk. One that startup would cut needs a decision instead.
-fn lost_tails(
-    scan: &RecoveryPlan,
-    dir: &LogDirFacts,
-    missing: &MissingRecords,
-) -> Vec<AcceptedLoss> {
-    let short = missing
-        .problems
-        .iter()
-        .filter(|it| has_lost_tail(&it.finding));
+fn lost_tails(scan: &RecoveryPlan, dir: &LogDirFacts, missing: &MissingRecords) -> Vec<AcceptedLoss> {
+    let short = missing.problems.iter().filter(|it| has_lost_tail(&it.finding));
     let short: BTreeSet<_> = short.filter_map(|it| it.partition.as_ref()).collect();
     let scanned = scan.log_dirs.iter().filter(|it| it.path == dir.path);
     let logs = scanned.flat_map(|it| &it.partitions);
     let logs = logs.filter(|log| {
-        log.verdict.reaches_end()
-            && (short.contains(&log.dir_name) || log.findings.iter().any(has_lost_tail))
+        log.verdict.reaches_end() && (short.contains(&log.dir_name) || log.findings.iter().any(has_lost_tail))
     });
     logs.filter_map(|log| {
         Some(AcceptedLoss {
@@ -158,9 +131,7 @@ pub(super) fn plan_acceptance(
     let last_stop = problems_and_last_stop(context, inspection, &facts).1;
     let missing = MissingRecords::find(context, inspection, &facts, Some(scan), last_stop.as_ref());
     let writes = facts.dirs.iter().filter_map(|dir| {
-        let current = lost_tails(scan, dir, &missing)
-            .into_iter()
-            .chain(lost_files(&facts, dir));
+        let current = lost_tails(scan, dir, &missing).into_iter().chain(lost_files(&facts, dir));
         let current = AcceptedLosses(current.collect());
         let stored = read_accepted_losses(&RealStorage, &dir.path);
         let write = Repair::Write {
@@ -175,16 +146,11 @@ pub(super) fn plan_acceptance(
     let mut made = plan_preflight_fixes(context, inspection, &facts, &writes)?;
     if let Some(dir) = made.plan.log_dirs.first_mut().filter(|_| writes.is_empty()) {
         let text = "There is no loss to accept.";
-        dir.findings
-            .push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
+        dir.findings.push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
     }
     let mut inventory = Inventory::of(inspection, &facts);
     inventory.missing.extend(missing.losses);
-    let books = Books {
-        context,
-        inspection,
-        inventory,
-    };
+    let books = Books { context, inspection, inventory };
     let mut loss = books.account(Some(scan), Outlook::StartNow, Effort::Full);
     books.name_groups(&mut loss, Some(scan));
     Ok((made, loss))

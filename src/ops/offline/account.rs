@@ -14,9 +14,7 @@ use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::plan::cleanup::GroupCommits;
-use crate::plan::loss::{
-    Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked, signs_of_lost_writes,
-};
+use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked, signs_of_lost_writes};
 use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan};
 use crate::terms::{Offset, TopicPartition};
@@ -53,26 +51,13 @@ impl DiskReading {
             .then(|| MissingRecords::of_old_dirs(context, inspection, &facts, plan));
         let mut inventory = Inventory::replacing(inspection, facts);
         inventory.missing.extend(lost.into_iter().flatten());
-        Self {
-            inventory,
-            logs: None,
-        }
+        Self { inventory, logs: None }
     }
 
     /// Returns the account that holds once `plan` is applied and the broker has started.
-    pub(crate) fn account_after(
-        self,
-        context: &Context,
-        inspection: &Inspection,
-        plan: &RecoveryPlan,
-    ) -> LossAccount {
-        let books = Books {
-            context,
-            inspection,
-            inventory: self.inventory,
-        };
-        let mut account =
-            books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
+    pub(crate) fn account_after(self, context: &Context, inspection: &Inspection, plan: &RecoveryPlan) -> LossAccount {
+        let books = Books { context, inspection, inventory: self.inventory };
+        let mut account = books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
         if plan.act == PlanKind::CleanUp {
             account.merge(books.cuts_after(plan).unwrap_or_default());
         }
@@ -94,12 +79,7 @@ pub(crate) struct Books<'a> {
 
 impl Books<'_> {
     /// Returns the account, without the consumer groups. Without `plan`, no log dir could be read.
-    pub(crate) fn account(
-        &self,
-        plan: Option<&RecoveryPlan>,
-        outlook: Outlook,
-        effort: Effort,
-    ) -> LossAccount {
+    pub(crate) fn account(&self, plan: Option<&RecoveryPlan>, outlook: Outlook, effort: Effort) -> LossAccount {
         self.account_with(plan, outlook, effort, None)
     }
 
@@ -111,9 +91,7 @@ impl Books<'_> {
         read: Option<HostLogs>,
     ) -> LossAccount {
         let holders = self.inspection.holders();
-        let mut account = plan.map_or_else(LossAccount::default, |plan| {
-            LossAccount::of_plan(plan, outlook, &holders)
-        });
+        let mut account = plan.map_or_else(LossAccount::default, |plan| LossAccount::of_plan(plan, outlook, &holders));
         if plan.is_none() || !self.inspection.broken.is_empty() {
             account.unchecked.insert(Unchecked::Batches);
         }
@@ -135,21 +113,13 @@ impl Books<'_> {
             account.unchecked.insert(Unchecked::Retention);
             return account;
         }
-        let Truncations {
-            entries,
-            is_complete,
-            ..
-        } = cluster_losses::truncations(self.inspection, plan, &replicated);
+        let Truncations { entries, is_complete, .. } = cluster_losses::truncations(self.inspection, plan, &replicated);
         account.merge(entries);
         if is_complete {
             account.unchecked.remove(&Unchecked::Leader);
         }
         let extent = Extent::NextPass(plan);
-        let read_now = || {
-            read_logs(self.context, self.inspection, (None, None), extent, &|| {
-                true
-            })
-        };
+        let read_now = || read_logs(self.context, self.inspection, (None, None), extent, &|| true);
         match read.map_or_else(read_now, Ok) {
             Ok(read) => add_retention(&mut account, plan, &read),
             Err(_) => account.unchecked.extend([Unchecked::Retention]),
@@ -159,9 +129,7 @@ impl Books<'_> {
 
     /// Adds the consumer groups for a check or a lossless plan, unless their commits take long to read.
     pub(crate) fn name_groups_if_cheap(&self, account: &mut LossAccount, plan: &RecoveryPlan) {
-        if !account.entries.is_empty()
-            && CommitReach::is_cheap(self.inspection.disk(), &self.inspection.log_dirs)
-        {
+        if !account.entries.is_empty() && CommitReach::is_cheap(self.inspection.disk(), &self.inspection.log_dirs) {
             self.name_groups(account, Some(plan));
         } else {
             account.name_groups(&GroupCommits::skipped(), false, |_| None);
@@ -171,15 +139,11 @@ impl Books<'_> {
     /// Checks whether `prescan` has noted a reboot that the broker did not stop for.
     fn has_lost_cache(&self, plan: &RecoveryPlan) -> bool {
         let state_dir = self.context.settings.state_dir.as_ref();
-        let mut unclean = plan
-            .log_dirs
-            .iter()
-            .filter(|it| !it.was_closed_by_kafka(plan.kafka_version));
+        let mut unclean = plan.log_dirs.iter().filter(|it| !it.was_closed_by_kafka(plan.kafka_version));
         plan.act == PlanKind::Recover
             && !self.inspection.presence.is_running()
             && state_dir.is_some_and(|state| {
-                unclean
-                    .any(|it| SavedFolders::find(&state.value, &it.path).show_lost_cache(&it.path))
+                unclean.any(|it| SavedFolders::find(&state.value, &it.path).show_lost_cache(&it.path))
             })
     }
 
@@ -194,9 +158,7 @@ impl Books<'_> {
             let unchecked = store.loss_of(&then).unchecked;
             let dirs = then.plan.log_dirs.iter();
             for dir in dirs.filter(|it| self.inspection.log_dirs.contains(&it.path)) {
-                signs.retain(|it| {
-                    unchecked.contains(&Unchecked::LostWrites) || !dir.explains_sign(it)
-                });
+                signs.retain(|it| unchecked.contains(&Unchecked::LostWrites) || !dir.explains_sign(it));
             }
             signs.is_empty()
         }))
@@ -215,13 +177,9 @@ impl Books<'_> {
         let known = LossAccount::of_plan(&listed, Outlook::StartNow, &self.inspection.holders());
         let starts = offsets_of(Some(cleanup), |log| log.log_start_offset);
         let cluster = self.inspection.cluster();
-        let followed = listed
-            .partitions()
-            .filter(|log| cluster.and_then(|it| has_copy(log, &known, it)) == Some(true));
+        let followed = listed.partitions().filter(|log| cluster.and_then(|it| has_copy(log, &known, it)) == Some(true));
         let followed: BTreeSet<_> = followed.map(|log| &log.dir_name).collect();
-        let cuts = known
-            .of_cause(Cause::StartupRecovery)
-            .filter(|it| !followed.contains(&it.partition));
+        let cuts = known.of_cause(Cause::StartupRecovery).filter(|it| !followed.contains(&it.partition));
         let left = cuts.filter(|it| it.first_offset >= starts.get(&*it.partition).copied());
         Some(left.cloned().collect())
     }
@@ -229,26 +187,16 @@ impl Books<'_> {
     /// Adds the consumer groups that notice the losses. It reads no commit for records that have a proved copy, or for
     /// retention alone, which is due at most startups.
     pub(crate) fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
-        let is_noticed = |it: &LossEntry| {
-            it.cause != Cause::StartupRetention && it.other_copies != Copies::Proved
-        };
+        let is_noticed = |it: &LossEntry| it.cause != Cause::StartupRetention && it.other_copies != Copies::Proved;
         let (commits, is_complete) = if account.entries.iter().any(is_noticed) {
             // A truncation deletes the end of a log, where the groups are that were consuming.
-            let needs_all = account.deleted_by_plan().next().is_some()
-                && plan.is_some_and(|it| it.act != PlanKind::Truncate);
-            self.commits(
-                account,
-                if needs_all {
-                    CommitReach::All
-                } else {
-                    CommitReach::Recent
-                },
-            )
+            let needs_all =
+                account.deleted_by_plan().next().is_some() && plan.is_some_and(|it| it.act != PlanKind::Truncate);
+            self.commits(account, if needs_all { CommitReach::All } else { CommitReach::Recent })
         } else {
             (GroupCommits::skipped(), false)
         };
-        let leader_ends =
-            cluster_losses::leader_ends(self.context, self.inspection, account, &commits);
+        let leader_ends = cluster_losses::leader_ends(self.context, self.inspection, account, &commits);
         let ends = offsets_of(plan, |log| log.log_end_offset);
         let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
         account.name_groups(&commits, is_complete, end_of);
@@ -257,13 +205,8 @@ impl Books<'_> {
     /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
     fn commits(&self, account: &LossAccount, reach: CommitReach) -> (GroupCommits, bool) {
         let inspection = self.inspection;
-        let names = account
-            .entries
-            .iter()
-            .map(|it| DirName::parse(&it.partition));
-        let partitions = names
-            .filter_map(|it| it.partition().cloned())
-            .collect::<BTreeSet<_>>();
+        let names = account.entries.iter().map(|it| DirName::parse(&it.partition));
+        let partitions = names.filter_map(|it| it.partition().cloned()).collect::<BTreeSet<_>>();
         let partitions = partitions.into_iter().collect::<Vec<_>>();
         let (commits, source) = commits_within(self.context, inspection, &partitions, reach);
         let is_damaged = |it: &LossEntry| {
@@ -281,27 +224,16 @@ impl Books<'_> {
 
 /// Checks whether startup cuts only the end of `log`, and the leader has every record that is known to be there. Only a
 /// scan finds the log end, so this proves no copy for the loss account.
-pub(crate) fn has_copy(
-    log: &PartitionPlan,
-    loss: &LossAccount,
-    cluster: &ClusterEvidence,
-) -> Option<bool> {
+pub(crate) fn has_copy(log: &PartitionPlan, loss: &LossAccount, cluster: &ClusterEvidence) -> Option<bool> {
     let proof = cluster.proof(log.topic_partition.as_ref()?)?;
-    let cuts = loss.entries.iter().filter(|it| {
-        it.partition == log.dir_name
-            && (it.cause == Cause::StartupRecovery || it.last_offset.is_none())
-    });
+    let cuts = loss
+        .entries
+        .iter()
+        .filter(|it| it.partition == log.dir_name && (it.cause == Cause::StartupRecovery || it.last_offset.is_none()));
     let first = cuts.clone().map(|it| it.first_offset).min()??;
     let last = cuts.filter_map(|it| it.last_offset).max().unwrap_or(first);
-    let unflushed = log
-        .segments
-        .iter()
-        .find(|it| it.scanned)
-        .or(log.segments.last())?;
-    let end = last
-        .plus(1)
-        .max(log.segments.last()?.base_offset)
-        .max(log.high_watermark.unwrap_or_default());
+    let unflushed = log.segments.iter().find(|it| it.scanned).or(log.segments.last())?;
+    let end = last.plus(1).max(log.segments.last()?.base_offset).max(log.high_watermark.unwrap_or_default());
     Some(first >= unflushed.base_offset && proof.covers(end))
 }
 
@@ -312,30 +244,20 @@ fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &
     }
     let starts = offsets_of(plan, |log| log.log_start_offset);
     let judged = read.host.judge(WhatIf::default(), &WhatIfScope::Host);
-    let expired = read
-        .host
-        .logs
-        .iter()
-        .zip(judged)
-        .filter_map(|(log, judged)| {
-            let (name, segments) = (&log.facts.dir_name, &log.facts.segments);
-            let planned = starts.get(name.as_str()).copied().unwrap_or_default();
-            let (first, end) = (
-                log.facts.log_start_offset.max(planned),
-                judged.log_start_offset,
-            );
-            // A plan that raises the log start deletes the segments below it. Otherwise retention does.
-            let is_left = |base| base >= planned || planned <= log.facts.log_start_offset;
-            let inside = segments
-                .iter()
-                .filter(|it| it.base_offset < end && is_left(it.base_offset));
-            let range = (Some(first), Some(end));
-            (first < end).then(|| LossEntry {
-                bytes: inside.map(|it| it.bytes).sum(),
-                other_copies: Copies::None,
-                ..LossEntry::new(name, range, Cause::StartupRetention, RecordState::Expired)
-            })
-        });
+    let expired = read.host.logs.iter().zip(judged).filter_map(|(log, judged)| {
+        let (name, segments) = (&log.facts.dir_name, &log.facts.segments);
+        let planned = starts.get(name.as_str()).copied().unwrap_or_default();
+        let (first, end) = (log.facts.log_start_offset.max(planned), judged.log_start_offset);
+        // A plan that raises the log start deletes the segments below it. Otherwise retention does.
+        let is_left = |base| base >= planned || planned <= log.facts.log_start_offset;
+        let inside = segments.iter().filter(|it| it.base_offset < end && is_left(it.base_offset));
+        let range = (Some(first), Some(end));
+        (first < end).then(|| LossEntry {
+            bytes: inside.map(|it| it.bytes).sum(),
+            other_copies: Copies::None,
+            ..LossEntry::new(name, range, Cause::StartupRetention, RecordState::Expired)
+        })
+    });
     account.merge(expired);
 }
 
@@ -358,8 +280,7 @@ pub(crate) fn commits_within(
     reach: CommitReach,
 ) -> (GroupCommits, CommitSource) {
     let (mut commits, source) = consumer_commits(context, inspection, partitions, reach);
-    let Some(text) = unknown_share_groups(inspection).filter(|_| source != CommitSource::Cluster)
-    else {
+    let Some(text) = unknown_share_groups(inspection).filter(|_| source != CommitSource::Cluster) else {
         return (commits, source);
     };
     commits.unread.push(text);
@@ -383,8 +304,7 @@ pub(crate) fn consumer_commits(
         Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
         asked => asked.unwrap_or_default(),
     };
-    let mut commits =
-        inspection.commit_reader(context, inspection.presence.is_down().then_some(reach))();
+    let mut commits = inspection.commit_reader(context, inspection.presence.is_down().then_some(reach))();
     for (partition, groups) in asked.committed {
         let known = commits.committed.entry(partition).or_default();
         known.extend(groups);
@@ -392,8 +312,7 @@ pub(crate) fn consumer_commits(
     let image = inspection.topics.image.as_ref();
     let image = image.filter(|_| inspection.topics.damage.is_none());
     // Another broker can have newer commits than this host's replicas, or all of them.
-    let is_alone =
-        image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == inspection.node_id()));
+    let is_alone = image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == inspection.node_id()));
     let has_no_groups = image.is_some_and(|it| it.topic(GROUPS_TOPIC).is_none());
     if is_alone && (has_no_groups || commits.gaps().is_none()) {
         (commits, CommitSource::OnlyBroker)
@@ -423,11 +342,7 @@ fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
     limits
 }
 
-fn offsets_of(
-    plan: Option<&RecoveryPlan>,
-    offset: fn(&PartitionPlan) -> Option<Offset>,
-) -> HashMap<&str, Offset> {
+fn offsets_of(plan: Option<&RecoveryPlan>, offset: fn(&PartitionPlan) -> Option<Offset>) -> HashMap<&str, Offset> {
     let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
-    logs.filter_map(|log| Some((log.dir_name.as_str(), offset(log)?)))
-        .collect()
+    logs.filter_map(|log| Some((log.dir_name.as_str(), offset(log)?))).collect()
 }

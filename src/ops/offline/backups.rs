@@ -25,14 +25,9 @@ pub(crate) fn select(
     if let Some(prefix) = prefix {
         backups.retain(|backup| backup.plan.starts_with(prefix));
         if backups.is_empty() {
-            return Err(
-                OpError::refused(format!("the quarantine has no backup of plan {prefix}"))
-                    .code(ErrorCode::PlanNotFound)
-                    .hint(format!(
-                        "List the backups: krescue{} quarantine ls",
-                        location_options(context)
-                    )),
-            );
+            return Err(OpError::refused(format!("the quarantine has no backup of plan {prefix}"))
+                .code(ErrorCode::PlanNotFound)
+                .hint(format!("List the backups: krescue{} quarantine ls", location_options(context))));
         }
     }
     if let Some(seconds) = older_than {

@@ -32,9 +32,8 @@ pub(crate) fn plan_balance(
     let volumes = walk.report(100);
     let (mut loads, mut left_out) = loads(inspection, &volumes);
     let mut rows = volumes.rows.iter();
-    let lacks_dir = rows.any(|row| {
-        row.has_unreadable_parts() || !matches!(row.state, DirState::Online | DirState::Cordoned)
-    });
+    let lacks_dir =
+        rows.any(|row| row.has_unreadable_parts() || !matches!(row.state, DirState::Online | DirState::Cordoned));
     let mut refused: BTreeMap<String, String> = BTreeMap::new();
     let mut common: Option<RelocationSpec> = None;
     // Each round that is not the last one removes a candidate.
@@ -44,11 +43,7 @@ pub(crate) fn plan_balance(
         let specs = specs.map(|it| RelocationSpec {
             partition: it.partition.clone(),
             to: it.to.clone(),
-            ..common
-                .get_or_insert_with(|| {
-                    relocation_spec(context, inspection, &it.partition, it.to.clone())
-                })
-                .clone()
+            ..common.get_or_insert_with(|| relocation_spec(context, inspection, &it.partition, it.to.clone())).clone()
         });
         let specs: Vec<_> = specs.collect();
         let Some((first, others)) = specs.split_first() else {
@@ -65,8 +60,7 @@ pub(crate) fn plan_balance(
             break (balance, Some(made));
         }
         for load in &mut loads {
-            load.movable
-                .retain(|(it, _)| !refused.contains_key(&it.to_string()));
+            load.movable.retain(|(it, _)| !refused.contains_key(&it.to_string()));
         }
     };
     let named = refused.iter().take(MAX_NAMED);
@@ -76,14 +70,7 @@ pub(crate) fn plan_balance(
         let more = plural(more, "more partition", "more partitions");
         left_out.push(format!("{more} cannot be moved."));
     }
-    Ok((
-        BalanceReport {
-            balance,
-            left_out,
-            lacks_dir,
-        },
-        plan,
-    ))
+    Ok((BalanceReport { balance, left_out, lacks_dir }, plan))
 }
 
 /// Returns the usable log dirs with their movable partitions, and a sentence for everything else.
@@ -98,15 +85,8 @@ fn loads(inspection: &Inspection, report: &VolumeReport) -> (Vec<DirLoad>, Vec<S
     for row in &report.rows {
         let load = DirLoad::of(row).filter(|_| !row.has_unreadable_parts());
         let Some(mut load) = load else {
-            let state = if row.has_unreadable_parts() {
-                "not fully readable"
-            } else {
-                row.state.label()
-            };
-            left_out.push(format!(
-                "{} is left out: it is {state}.",
-                row.facts.dir.display()
-            ));
+            let state = if row.has_unreadable_parts() { "not fully readable" } else { row.state.label() };
+            left_out.push(format!("{} is left out: it is {state}.", row.facts.dir.display()));
             continue;
         };
         let logs = row.facts.usage.logs.iter();
@@ -119,17 +99,13 @@ fn loads(inspection: &Inspection, report: &VolumeReport) -> (Vec<DirLoad>, Vec<S
             } else if replicas(&partition).is_none() {
                 without_isr += 1;
             } else {
-                load.movable
-                    .push((partition, log.usage.sum(is_partition_data).allocated));
+                load.movable.push((partition, log.usage.sum(is_partition_data).allocated));
             }
         }
         loads.push(load);
     }
     if duplicated > 0 {
-        left_out.push(
-            "Partitions that are in two log dirs stay. Run krescue preflight to compare them."
-                .to_owned(),
-        );
+        left_out.push("Partitions that are in two log dirs stay. Run krescue preflight to compare them.".to_owned());
     }
     if without_isr > 0 {
         left_out.push(format!(

@@ -77,19 +77,12 @@ pub(crate) fn commits(
 ) -> Option<GroupCommits> {
     let cluster = inspection.cluster()?;
     let ask = || {
-        let asked = cluster.ask_again(context, |client| async move {
-            timeout(TIMEOUT, group_commits(&client, partitions)).await
-        });
+        let asked = cluster
+            .ask_again(context, |client| async move { timeout(TIMEOUT, group_commits(&client, partitions)).await });
         asked?.ok()?.ok()
     };
-    let (asked, known) = cluster
-        .commits
-        .get_or_init(|| (partitions.iter().cloned().collect(), ask()));
-    if partitions.iter().all(|it| asked.contains(it)) {
-        known.clone()
-    } else {
-        ask()
-    }
+    let (asked, known) = cluster.commits.get_or_init(|| (partitions.iter().cloned().collect(), ask()));
+    if partitions.iter().all(|it| asked.contains(it)) { known.clone() } else { ask() }
 }
 
 /// Returns the leader's log end offset of each partition that `account` truncates to its leader.
@@ -105,11 +98,9 @@ pub(super) fn leader_ends(
     let Some(cluster) = inspection.cluster() else {
         return ends;
     };
-    let truncated = account.of_cause(Cause::StartupTruncation).filter_map(|it| {
-        cluster
-            .comparisons
-            .get_key_value(DirName::parse(&it.partition).partition()?)
-    });
+    let truncated = account
+        .of_cause(Cause::StartupTruncation)
+        .filter_map(|it| cluster.comparisons.get_key_value(DirName::parse(&it.partition).partition()?));
     let mut outdated: HashMap<i32, Vec<TopicPartition>> = HashMap::new();
     for (partition, compared) in truncated {
         let end = compared.leader_log.log_end;
@@ -118,26 +109,15 @@ pub(super) fn leader_ends(
         if committed.any(|(_, at)| *at > end)
             && let Some(known) = cluster.leaders.get(partition)
         {
-            outdated
-                .entry(known.leader)
-                .or_default()
-                .push(partition.clone());
+            outdated.entry(known.leader).or_default().push(partition.clone());
         }
     }
     for (leader, partitions) in outdated {
         let answers = cluster.ask_again(context, |client| async move {
-            timeout(
-                TIMEOUT,
-                client.offsets(leader, OffsetSpec::LogEnd, &partitions),
-            )
-            .await
-            .ok()?
-            .ok()
+            timeout(TIMEOUT, client.offsets(leader, OffsetSpec::LogEnd, &partitions)).await.ok()?.ok()
         });
         let answers = answers.flatten().into_iter().flatten();
-        ends.extend(
-            answers.filter_map(|(partition, end)| Some((partition.to_string(), end.ok()??))),
-        );
+        ends.extend(answers.filter_map(|(partition, end)| Some((partition.to_string(), end.ok()??))));
     }
     ends
 }
@@ -165,18 +145,14 @@ fn entry_of(
 ) -> Option<LossEntry> {
     let end = forecast.log_end;
     let first = Offset(end.0.saturating_sub_unsigned(forecast.records));
-    let may_be_resent = plan
-        .and_then(|it| it.high_watermark)
-        .is_some_and(|it| it <= first);
+    let may_be_resent = plan.and_then(|it| it.high_watermark).is_some_and(|it| it <= first);
     let (state, other_copies) = match forecast.cause? {
         // A producer that got no acknowledgement sends its records again, to the new leader.
         TruncationCause::Diverged | TruncationCause::LeaderEndsBefore if may_be_resent => {
             (RecordState::Valid, Copies::Unknown)
         }
         // Any other replica that has these records truncates them too.
-        TruncationCause::Diverged | TruncationCause::LeaderEndsBefore => {
-            (RecordState::Valid, Copies::None)
-        }
+        TruncationCause::Diverged | TruncationCause::LeaderEndsBefore => (RecordState::Valid, Copies::None),
         TruncationCause::LeaderStartsBehind => (RecordState::Expired, Copies::None),
         TruncationCause::HighWatermark => (RecordState::Valid, Copies::Unknown),
     };
@@ -187,11 +163,7 @@ fn entry_of(
     // The size of a part of a segment is unknown, so only a log that is deleted whole has one.
     let whole = plan.filter(|_| state == RecordState::Expired);
     Some(LossEntry {
-        count: if is_exact {
-            Count::Exact(forecast.records)
-        } else {
-            entry.count
-        },
+        count: if is_exact { Count::Exact(forecast.records) } else { entry.count },
         bytes: whole.map_or(0, |it| it.segments.iter().map(|it| it.bytes).sum()),
         other_copies,
         ..entry

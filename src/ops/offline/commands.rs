@@ -16,10 +16,7 @@ pub(crate) fn global_arguments(context: &Context) -> Vec<String> {
     let command_config = context.command_config.as_ref();
     let mut words = inspection_arguments(context);
     words.extend(given("--bootstrap", context.bootstrap.as_ref()));
-    words.extend(given(
-        "--command-config",
-        command_config.map(|it| it.display()),
-    ));
+    words.extend(given("--command-config", command_config.map(|it| it.display())));
     words
 }
 
@@ -27,10 +24,7 @@ fn inspection_arguments(context: &Context) -> Vec<String> {
     let settings = &context.settings;
     let topic_config = flag(settings.topic_config.as_ref());
     let mut words = location_arguments(context);
-    words.extend(given(
-        "--kafka-version",
-        flag(settings.kafka_version.as_ref()),
-    ));
+    words.extend(given("--kafka-version", flag(settings.kafka_version.as_ref())));
     words.extend(given("--topic-config", topic_config.map(|it| it.display())));
     words
 }
@@ -40,10 +34,7 @@ fn location_arguments(context: &Context) -> Vec<String> {
     let path = |setting| flag::<PathBuf>(setting).map(|it| it.display());
     let mut words = given("--config", path(settings.config.as_ref()));
     words.extend(given("--state-dir", path(settings.state_dir.as_ref())));
-    words.extend(given(
-        "--log-dirs",
-        flag(settings.log_dirs.as_ref()).map(|dirs| join(dirs)),
-    ));
+    words.extend(given("--log-dirs", flag(settings.log_dirs.as_ref()).map(|dirs| join(dirs))));
     words
 }
 
@@ -53,9 +44,7 @@ fn given(name: &str, value: Option<impl Display>) -> Vec<String> {
 
 /// Quotes arguments for a shell, each with a leading space.
 fn spaced(words: &[String]) -> String {
-    words
-        .iter()
-        .fold(String::new(), |line, word| line + " " + &shell::quote(word))
+    words.iter().fold(String::new(), |line, word| line + " " + &shell::quote(word))
 }
 
 /// Returns the flags of this run that a new plan needs, each with a leading space.
@@ -76,12 +65,7 @@ pub(crate) fn location_options(context: &Context) -> String {
 }
 
 /// Returns the command that applies the stored `plan` of `request`.
-pub(crate) fn apply_command(
-    context: &Context,
-    request: &Request,
-    plan: &RecoveryPlan,
-    hash: &str,
-) -> String {
+pub(crate) fn apply_command(context: &Context, request: &Request, plan: &RecoveryPlan, hash: &str) -> String {
     let mut line = format!("krescue{}", location_options(context));
     if plan.needs_kafka_version() {
         let given = flag(context.settings.kafka_version.as_ref());
@@ -93,26 +77,17 @@ pub(crate) fn apply_command(
 
 /// Returns the command that shows how the applied plan `hash` would be undone.
 pub(crate) fn undo_command(context: &Context, hash: &str) -> String {
-    format!(
-        "krescue{} undo {}",
-        location_options(context),
-        short_hash(hash)
-    )
+    format!("krescue{} undo {}", location_options(context), short_hash(hash))
 }
 
 /// Returns the command that moves a partition back, if `plan` is a single move.
 pub(crate) fn move_back_command(context: &Context, plan: &RecoveryPlan) -> Option<String> {
-    let moves = plan
-        .partitions()
-        .filter(|log| matches!(log.verdict, Verdict::Move(_)));
+    let moves = plan.partitions().filter(|log| matches!(log.verdict, Verdict::Move(_)));
     if moves.count() > 1 || plan.evacuation().is_some() {
         return None;
     }
     plan.log_dirs.iter().find_map(|dir| {
-        let log = dir
-            .partitions
-            .iter()
-            .find(|log| matches!(log.verdict, Verdict::Move(_)))?;
+        let log = dir.partitions.iter().find(|log| matches!(log.verdict, Verdict::Move(_)))?;
         let words = move_words(&log.dir_name, &dir.path);
         Some(format!("krescue{} {words}", location_options(context)))
     })
@@ -123,16 +98,8 @@ pub(crate) fn resume_command(context: &Context, plan: &RecoveryPlan, hash: &str)
     let mut line = format!("krescue{}", location_options(context));
     // The stored copy of the plan may have been made with a guess, which the interrupted apply had confirmed.
     let is_guess = plan.needs_kafka_version() && plan.has_guessed_version();
-    push(
-        &mut line,
-        "--kafka-version",
-        is_guess.then_some(plan.kafka_version),
-    );
-    format!(
-        "{line} {} --apply --yes {}",
-        subcommand_of(plan),
-        short_hash(hash)
-    )
+    push(&mut line, "--kafka-version", is_guess.then_some(plan.kafka_version));
+    format!("{line} {} --apply --yes {}", subcommand_of(plan), short_hash(hash))
 }
 
 /// Explains how to resume or undo a job whose process was killed.

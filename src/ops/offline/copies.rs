@@ -7,11 +7,7 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 
 /// Refuses `plan` if it deletes a replica that its leader is not proved to have now.
-pub(super) fn check_copies(
-    context: &Context,
-    inspection: &Inspection,
-    plan: &RecoveryPlan,
-) -> Result<(), OpError> {
+pub(super) fn check_copies(context: &Context, inspection: &Inspection, plan: &RecoveryPlan) -> Result<(), OpError> {
     let deletes = |log: &PartitionPlan| match &log.verdict {
         Verdict::Ask(ask) => ask.decided == OnLoss::SetAside && plan.quarantine.is_none(),
         _ => log.drops_replica(),
@@ -27,10 +23,7 @@ pub(super) fn check_copies(
         let partition = log.topic_partition.as_ref()?;
         let end = on_disk.get(partition)?.log.log_end;
         let end = end.max(log.high_watermark.unwrap_or_default());
-        cluster
-            .as_ref()?
-            .proof(partition)
-            .filter(|it| it.covers(end))
+        cluster.as_ref()?.proof(partition).filter(|it| it.covers(end))
     };
     let mut dropped = plan.partitions().filter(|it| deletes(it));
     let Some(log) = dropped.find(|it| proof_of(it).is_none()) else {

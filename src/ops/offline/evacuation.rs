@@ -48,12 +48,7 @@ fn invalid(text: String) -> OpError {
 
 impl EvacuationRequest {
     pub(crate) fn new(source: PathBuf, targets: Vec<PathBuf>) -> Self {
-        Self {
-            source,
-            targets,
-            from: None,
-            no_other_copy: false,
-        }
+        Self { source, targets, from: None, no_other_copy: false }
     }
 
     /// Returns the subcommand with its directories.
@@ -76,18 +71,12 @@ impl EvacuationRequest {
         let configured = &inspection.candidate.broker.log_dirs.value;
         let spelled = |dir: &Path| {
             let dir = absolute(dir);
-            let mut known = configured
-                .iter()
-                .chain(&inspection.candidate.replaced_log_dirs);
+            let mut known = configured.iter().chain(&inspection.candidate.replaced_log_dirs);
             let same = known.find(|it| **it == dir || real_path(it) == real_path(&dir));
             same.cloned().unwrap_or(dir)
         };
         let source = spelled(&self.source);
-        let others: Vec<_> = configured
-            .iter()
-            .filter(|it| **it != source)
-            .cloned()
-            .collect();
+        let others: Vec<_> = configured.iter().filter(|it| **it != source).cloned().collect();
         let mut targets: Vec<PathBuf> = Vec::new();
         for target in self.targets.iter().map(|it| spelled(it)) {
             if targets.iter().all(|it| real_path(it) != real_path(&target)) {
@@ -95,15 +84,9 @@ impl EvacuationRequest {
             }
         }
         if targets.is_empty() {
-            let device = |dir: &Path| {
-                Volume::of(dir)
-                    .ok()
-                    .filter(|it| !it.read_only)
-                    .map(|it| it.device)
-            };
+            let device = |dir: &Path| Volume::of(dir).ok().filter(|it| !it.read_only).map(|it| it.device);
             let usable = others.iter().filter(|it| inspection.log_dirs.contains(it));
-            let usable =
-                usable.filter(|it| device(it).is_some_and(|it| Some(it) != device(&source)));
+            let usable = usable.filter(|it| device(it).is_some_and(|it| Some(it) != device(&source)));
             targets.extend(usable.cloned());
         }
         if targets.is_empty() {
@@ -114,33 +97,19 @@ impl EvacuationRequest {
                     shell::quote(&source)
                 )));
         }
-        Ok(Dirs {
-            source,
-            targets,
-            others,
-        })
+        Ok(Dirs { source, targets, others })
     }
 
     /// Returns the options that show the broker as it is after the evacuation, if copies wait for their salvage.
-    pub(crate) fn salvage_context(
-        &self,
-        context: &Context,
-        inspection: &Inspection,
-    ) -> Option<Context> {
+    pub(crate) fn salvage_context(&self, context: &Context, inspection: &Inspection) -> Option<Context> {
         let dirs = self.dirs(inspection).ok()?;
-        dirs.targets
-            .iter()
-            .flat_map(|it| unsalvaged_in(it))
-            .next()?;
+        dirs.targets.iter().flat_map(|it| unsalvaged_in(it)).next()?;
         let is_formatted = |dir: &PathBuf| dir.join(META_PROPERTIES).exists();
         let mut context = context.clone();
         let source = Source::Flag { name: "--log-dirs" };
         context.settings.log_dirs = Some(Sourced::new(dirs.afterwards(is_formatted), source));
         if let (None, Some(path)) = (&context.settings.config, &inspection.candidate.broker.path) {
-            context.settings.config = Some(Sourced::new(
-                path.clone(),
-                Source::Flag { name: "--config" },
-            ));
+            context.settings.config = Some(Sourced::new(path.clone(), Source::Flag { name: "--config" }));
         }
         Some(context)
     }
@@ -149,16 +118,8 @@ impl EvacuationRequest {
     pub(super) fn plan(&self, planner: &mut Planner<'_>) -> Result<DraftPlan, OpError> {
         let (context, inspection) = (planner.context, planner.inspection);
         let dirs = self.dirs(inspection)?;
-        let is_switched = !inspection
-            .candidate
-            .broker
-            .log_dirs
-            .value
-            .contains(&dirs.source);
-        let targets = dirs
-            .targets
-            .iter()
-            .filter(|it| is_switched && dirs.others.contains(it));
+        let is_switched = !inspection.candidate.broker.log_dirs.value.contains(&dirs.source);
+        let targets = dirs.targets.iter().filter(|it| is_switched && dirs.others.contains(it));
         let damaged: BTreeSet<_> = targets.flat_map(|it| unsalvaged_in(it)).collect();
         if damaged.is_empty() {
             dirs.plan_copy(context, inspection)
@@ -176,10 +137,7 @@ impl EvacuationRequest {
         let options = PlanOptions {
             hand_over: HandOver::None,
             selection: Some(damaged.clone()),
-            decisions: Decisions {
-                others: OnLoss::Salvage,
-                ..Decisions::default()
-            },
+            decisions: Decisions { others: OnLoss::Salvage, ..Decisions::default() },
             ..PlanOptions::default()
         };
         let mut spec = plan_spec(planner.context, planner.inspection, options)?;
@@ -189,25 +147,14 @@ impl EvacuationRequest {
         let mut made = planner.scan(spec)?;
         if !has_work(&made.plan) {
             planner.observer.on_scanned(&made.plan)?;
-            damaged
-                .iter()
-                .try_for_each(|it| check_salvaged(&made.plan, it))?;
+            damaged.iter().try_for_each(|it| check_salvaged(&made.plan, it))?;
         }
         let candidate = &planner.inspection.candidate;
         // Without the configuration, it is unknown whether that still has the source.
         if candidate.broker.path.is_none() || candidate.replaced_log_dirs.contains(&dirs.source) {
-            let has_metadata =
-                |dir: &PathBuf| RealStorage.stat(&dir.join(METADATA_LOG_DIR)).is_ok();
-            let metadata_dir = dirs
-                .targets
-                .iter()
-                .find(|it| has_metadata(it) && has_metadata(&dirs.source));
-            add_config_change(
-                &mut made.plan,
-                planner.inspection,
-                &dirs.others,
-                metadata_dir,
-            );
+            let has_metadata = |dir: &PathBuf| RealStorage.stat(&dir.join(METADATA_LOG_DIR)).is_ok();
+            let metadata_dir = dirs.targets.iter().find(|it| has_metadata(it) && has_metadata(&dirs.source));
+            add_config_change(&mut made.plan, planner.inspection, &dirs.others, metadata_dir);
         }
         Ok(made)
     }
@@ -227,12 +174,7 @@ impl Dirs {
         let spec = EvacuationSpec {
             source: self.source.clone(),
             targets: self.targets.clone(),
-            others: self
-                .others
-                .iter()
-                .filter(|it| inspection.log_dirs.contains(it))
-                .cloned()
-                .collect(),
+            others: self.others.iter().filter(|it| inspection.log_dirs.contains(it)).cloned().collect(),
             identity,
             is_dynamic_controller: is_dynamic_controller(broker),
             kafka_version: known.kafka_version,
@@ -242,20 +184,14 @@ impl Dirs {
         };
         let mut draft = plan_evacuation(&RealStorage, &spec)?;
         let after = self.afterwards(|it| draft.used.contains(it));
-        add_config_change(
-            &mut draft.made.plan,
-            inspection,
-            &after,
-            draft.metadata_dir.as_ref(),
-        );
+        add_config_change(&mut draft.made.plan, inspection, &after, draft.metadata_dir.as_ref());
         if draft.used.iter().any(|it| self.others.contains(it))
             && let Some(dir) = draft.made.plan.log_dirs.first_mut()
         {
             let text = "At the first start, Kafka can elect leaders before it knows the new place of the copies. A \
                         partition without another replica then has no leader.";
             let note = Finding::new(FindingCode::ManualStep, Severity::Warning, text);
-            dir.findings
-                .push(note.next("After the start, run krescue replicas and follow its next step."));
+            dir.findings.push(note.next("After the start, run krescue replicas and follow its next step."));
         }
         check_useful(&draft.made.plan)?;
         Ok(draft.made)
@@ -263,10 +199,7 @@ impl Dirs {
 
     /// Returns `log.dirs` after the evacuation. It gains the new targets that are `used`.
     fn afterwards(&self, used: impl Fn(&PathBuf) -> bool) -> Vec<PathBuf> {
-        let new = self
-            .targets
-            .iter()
-            .filter(|it| !self.others.contains(it) && used(it));
+        let new = self.targets.iter().filter(|it| !self.others.contains(it) && used(it));
         self.others.iter().chain(new).cloned().collect()
     }
 
@@ -274,31 +207,14 @@ impl Dirs {
     fn identity(&self, inspection: &Inspection) -> Result<Option<MetaProperties>, OpError> {
         let own = read_meta(&self.source);
         let candidate = &inspection.candidate;
-        let mut known = candidate
-            .broker
-            .log_dirs
-            .value
-            .iter()
-            .chain(&candidate.replaced_log_dirs);
-        if !known.any(|it| *it == self.source)
-            && !own.as_ref().is_some_and(|it| is_ours(it, inspection))
-        {
+        let mut known = candidate.broker.log_dirs.value.iter().chain(&candidate.replaced_log_dirs);
+        if !known.any(|it| *it == self.source) && !own.as_ref().is_some_and(|it| is_ours(it, inspection)) {
             let dirs = super::commands::join(&candidate.broker.log_dirs.value);
-            return Err(invalid(format!(
-                "{} is not a log dir of this broker",
-                self.source.display()
-            ))
-            .hint(format!(
-                "Name one of these, or a dir whose meta.properties has this broker's ids: {dirs}"
-            )));
+            return Err(invalid(format!("{} is not a log dir of this broker", self.source.display()))
+                .hint(format!("Name one of these, or a dir whose meta.properties has this broker's ids: {dirs}")));
         }
         let of_other = || inspection.log_dirs.iter().find_map(|it| read_meta(it));
-        Ok(own.or_else(|| {
-            of_other().map(|it| MetaProperties {
-                directory_id: None,
-                ..it
-            })
-        }))
+        Ok(own.or_else(|| of_other().map(|it| MetaProperties { directory_id: None, ..it })))
     }
 
     fn check_target(
@@ -317,51 +233,35 @@ impl Dirs {
             target.starts_with(&other) || other.starts_with(&target)
         };
         if overlaps(&self.source) {
-            return Err(wrong(
-                "this is the source, or one of them contains the other",
-            ));
+            return Err(wrong("this is the source, or one of them contains the other"));
         }
-        let mut others = self
-            .others
-            .iter()
-            .chain(&self.targets)
-            .filter(|it| *it != target);
+        let mut others = self.others.iter().chain(&self.targets).filter(|it| *it != target);
         if let Some(other) = others.find(|it| overlaps(it)) {
-            return Err(wrong(&format!(
-                "this dir and {} are inside each other",
-                other.display()
-            )));
+            return Err(wrong(&format!("this dir and {} are inside each other", other.display())));
         }
         if target.to_str().is_none_or(|it| it.contains(',')) {
             return Err(wrong("log.dirs cannot hold this path"));
         }
         if let Some(meta) = read_meta(target) {
-            let is_same = identity
-                .is_none_or(|it| (&it.cluster_id, it.node_id) == (&meta.cluster_id, meta.node_id));
+            let is_same = identity.is_none_or(|it| (&it.cluster_id, it.node_id) == (&meta.cluster_id, meta.node_id));
             return (is_same || is_ours(&meta, inspection))
                 .then_some(())
                 .ok_or_else(|| wrong("its meta.properties is that of another broker"));
         }
         let entries = match RealStorage.list(target) {
-            Err(error) if error.is_not_found() && target.parent().is_some_and(Path::is_dir) => {
-                Vec::new()
-            }
-            listed => listed
-                .map_err(|it| wrong(&it.message()).hint("Check that its volume is mounted."))?,
+            Err(error) if error.is_not_found() && target.parent().is_some_and(Path::is_dir) => Vec::new(),
+            listed => listed.map_err(|it| wrong(&it.message()).hint("Check that its volume is mounted."))?,
         };
         // An interrupted evacuation can have left these.
-        let is_own = |name: &str| {
-            name == LOCK || name.starts_with(".kafka_clean") || name.contains(".krescue")
-        };
+        let is_own = |name: &str| name == LOCK || name.starts_with(".kafka_clean") || name.contains(".krescue");
         if let Some(entry) = entries.iter().find(|it| !is_own(&it.name)) {
-            return Err(wrong(&format!("it has no valid meta.properties, and is not empty ({})", entry.name))
-                .hint("Name a log dir of this broker, or an empty directory. On ext4, use a subdirectory of the mount point."));
+            return Err(wrong(&format!("it has no valid meta.properties, and is not empty ({})", entry.name)).hint(
+                "Name a log dir of this broker, or an empty directory. On ext4, use a subdirectory of the mount point.",
+            ));
         }
         if identity.is_none() {
-            return Err(wrong(
-                "no meta.properties shows the broker's ids, so krescue cannot format this dir",
-            )
-            .hint("Format it with kafka-storage.sh first."));
+            return Err(wrong("no meta.properties shows the broker's ids, so krescue cannot format this dir")
+                .hint("Format it with kafka-storage.sh first."));
         }
         Ok(())
     }
@@ -383,17 +283,14 @@ fn add_config_change(
     );
     let text = "The evacuated log dir stays as it is, so the broker must stop using it.";
     if let Some(dir) = plan.log_dirs.first_mut() {
-        dir.findings
-            .push(Finding::new(FindingCode::FailedDisk, Severity::Warning, text).next(change));
+        dir.findings.push(Finding::new(FindingCode::FailedDisk, Severity::Warning, text).next(change));
     }
 }
 
 /// Checks whether a log dir has the ids of the inspected broker. At least the node id must be known.
 fn is_ours(meta: &MetaProperties, inspection: &Inspection) -> bool {
     let cluster = &inspection.identity.cluster_id;
-    meta.node_id.is_some()
-        && meta.node_id == inspection.node_id()
-        && (cluster.is_none() || *cluster == meta.cluster_id)
+    meta.node_id.is_some() && meta.node_id == inspection.node_id() && (cluster.is_none() || *cluster == meta.cluster_id)
 }
 
 fn absolute(dir: &Path) -> PathBuf {

@@ -41,11 +41,7 @@ pub(crate) struct Refusal {
 
 impl From<OpError> for Refusal {
     fn from(error: OpError) -> Self {
-        Self {
-            error,
-            shortage: None,
-            is_audited: false,
-        }
+        Self { error, shortage: None, is_audited: false }
     }
 }
 
@@ -106,43 +102,22 @@ pub(crate) fn check_plan(
     check_state_dir(context)?;
     let state_dir = &context.state_dir()?.value;
     let state_dir = &std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone());
-    let request = PolicyRequest {
-        plan,
-        yes_to_all,
-        state_dir,
-    };
+    let request = PolicyRequest { plan, yes_to_all, state_dir };
     if let Some(cause) = context.settings.policy.forbids(request) {
-        return Err(Refusal {
-            is_audited: true,
-            ..forbidden(context, &cause)
-                .code(ErrorCode::Precondition)
-                .into()
-        });
+        return Err(Refusal { is_audited: true, ..forbidden(context, &cause).code(ErrorCode::Precondition).into() });
     }
-    Ok(check_obstacles(
-        state_dir,
-        plan,
-        &locked_dirs(inspection, plan),
-    )?)
+    Ok(check_obstacles(state_dir, plan, &locked_dirs(inspection, plan))?)
 }
 
 /// A broker that keeps running holds the locks of its other log dirs, and a lock would write to an evacuated one.
 fn locked_dirs(inspection: &Inspection, plan: &RecoveryPlan) -> Vec<PathBuf> {
-    if plan.beside_broker || plan.salvages_copy() {
-        log_dirs_of(plan)
-    } else {
-        inspection.guarded.clone()
-    }
+    if plan.beside_broker || plan.salvages_copy() { log_dirs_of(plan) } else { inspection.guarded.clone() }
 }
 
 /// Refuses a change that the session or the host's policy forbids, or that has no usable state dir.
 ///
 /// `also` is the policy's objection to this command in particular. A refusal by policy is recorded in the audit log.
-pub(crate) fn check_may_change(
-    context: &Context,
-    command: &str,
-    also: Option<String>,
-) -> Result<(), OpError> {
+pub(crate) fn check_may_change(context: &Context, command: &str, also: Option<String>) -> Result<(), OpError> {
     let Some(cause) = context.forbidden().or(also) else {
         return check_state_dir(context);
     };
@@ -155,18 +130,11 @@ fn audited(context: &Context, what: &str, error: OpError) -> OpError {
     let (Ok(dir), false) = (context.state_dir(), is_read_only_by_flag(context)) else {
         return error;
     };
-    match audit_refusal(
-        &dir.value,
-        (&context.who(), clock::now()),
-        what,
-        &error.message,
-    ) {
+    match audit_refusal(&dir.value, (&context.who(), clock::now()), what, &error.message) {
         Ok(()) => error,
         Err(failure) => {
             let failure = failure.sentence();
-            error.hint(format!(
-                "This refusal is missing from the audit log: {failure}"
-            ))
+            error.hint(format!("This refusal is missing from the audit log: {failure}"))
         }
     }
 }
@@ -221,14 +189,14 @@ pub(crate) fn check_stopped(inspection: &Inspection) -> Result<(), OpError> {
                 .hint(stop)
                 .hint("`krescue scan` can inspect the files while the broker is running."))
         }
-        Presence::Unknown { why } => Err(OpError::refused(format!(
-            "it is unknown whether a broker is using these log dirs: {why}"
-        ))
-        .code(ErrorCode::BrokerStateUnknown)
-        .hint(rights::by_user(
-            "If this user lacks the permission, run krescue as root or as the broker's user.",
-            "Check the .lock file of each log dir, and its disk.",
-        ))),
+        Presence::Unknown { why } => {
+            Err(OpError::refused(format!("it is unknown whether a broker is using these log dirs: {why}"))
+                .code(ErrorCode::BrokerStateUnknown)
+                .hint(rights::by_user(
+                    "If this user lacks the permission, run krescue as root or as the broker's user.",
+                    "Check the .lock file of each log dir, and its disk.",
+                )))
+        }
     }
 }
 
@@ -247,19 +215,13 @@ pub(crate) fn check_dirs_offline(inspection: &Inspection, dirs: &[PathBuf]) -> R
         return Err(refused(format!("a broker may be starting: {how}")));
     }
     if let Some(dir) = dirs.iter().find(|dir| locked.contains(dir)) {
-        return Err(refused(format!(
-            "the broker serves {}: {how}",
-            dir.display()
-        )));
+        return Err(refused(format!("the broker serves {}: {how}", dir.display())));
     }
     let Some(user) = users_in(dirs).into_iter().next() else {
         return Ok(());
     };
     let (pid, file) = (user.pid, user.file.display());
-    let error = refused(format!(
-        "process {pid} ({}) has {file} open or mapped",
-        user.command
-    ));
+    let error = refused(format!("process {pid} ({}) has {file} open or mapped", user.command));
     Err(if user.command == "java" {
         error.hint(format!(
             "The indexes of a failed log dir stay mapped until the next garbage collection. Trigger one: jcmd {pid} GC.run"

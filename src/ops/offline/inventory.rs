@@ -25,10 +25,7 @@ impl Inventory {
             _ => None,
         });
         let replicated = partitions.filter(|it| !holders(it).is_sole_replica());
-        Self {
-            missing: missing_files(facts, &holders),
-            replicated: replicated.cloned().collect(),
-        }
+        Self { missing: missing_files(facts, &holders), replicated: replicated.cloned().collect() }
     }
 
     /// Makes the inventory, and frees `facts`.
@@ -40,10 +37,7 @@ impl Inventory {
     }
 }
 
-fn missing_files(
-    facts: &StartupFacts,
-    holders: &dyn Fn(&TopicPartition) -> Holders,
-) -> Vec<LossEntry> {
+fn missing_files(facts: &StartupFacts, holders: &dyn Fn(&TopicPartition) -> Holders) -> Vec<LossEntry> {
     let accepted = Acceptances::read(facts);
     let missing = |name: &str, partition, range| LossEntry {
         other_copies: holders(partition).copies_of_range(),
@@ -55,14 +49,10 @@ fn missing_files(
             continue;
         };
         let name = &log.dir_name;
-        entries.extend(
-            log.emptied_segments()
-                .into_iter()
-                .map(|(base, end)| LossEntry {
-                    accepted: accepted.covers(AcceptedKind::Segment, name, base),
-                    ..missing(name, partition, (Some(base), Some(end)))
-                }),
-        );
+        entries.extend(log.emptied_segments().into_iter().map(|(base, end)| LossEntry {
+            accepted: accepted.covers(AcceptedKind::Segment, name, base),
+            ..missing(name, partition, (Some(base), Some(end)))
+        }));
         let gaps = log.gaps.gaps.iter();
         entries.extend(gaps.map(|gap| missing(name, partition, (Some(gap.from), Some(gap.to)))));
     }

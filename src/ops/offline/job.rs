@@ -7,11 +7,7 @@ use crate::engine::{self, Confirmed, JobHandle, JobOutcome, JobSpec};
 use crate::ops::{Context, Exit, OpError, clock};
 
 /// Starts a process that applies the plan of `token`. The process outlives this one.
-pub(crate) fn start_job(
-    context: &Context,
-    token: Token,
-    confirmed: Confirmed,
-) -> Result<JobHandle, OpError> {
+pub(crate) fn start_job(context: &Context, token: Token, confirmed: Confirmed) -> Result<JobHandle, OpError> {
     let state_dir = &context.state_dir()?.value;
     let state_dir = std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone());
     let threads = context.settings.threads.as_ref();

@@ -51,24 +51,17 @@ pub(crate) fn load(context: &Context, hash: u64) -> Result<List, OpError> {
     let read = || -> Option<List> {
         let mut text = String::new();
         let file = files::open(&file(context, hash)?).ok()?;
-        file.take(limits::PARTITION_LIST.bytes())
-            .read_to_string(&mut text)
-            .ok()?;
+        file.take(limits::PARTITION_LIST.bytes()).read_to_string(&mut text).ok()?;
         text.lines().map(|it| parse_partition(it).ok()).collect()
     };
     // To a command, no partitions means all.
     let list = read().filter(|it| !it.is_empty() && hash_of(it) == hash);
     let list = list.ok_or_else(|| {
-        OpError::usage(format!(
-            "the state dir has no list of partitions named @{hash:016x}"
-        ))
-        .code(ErrorCode::PartitionNotFound)
-        .hint("Run krescue preflight again as this user, and use the command that it prints.")
+        OpError::usage(format!("the state dir has no list of partitions named @{hash:016x}"))
+            .code(ErrorCode::PartitionNotFound)
+            .hint("Run krescue preflight again as this user, and use the command that it prints.")
     })?;
-    SAVED
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .insert(hash);
+    SAVED.lock().unwrap_or_else(PoisonError::into_inner).insert(hash);
     Ok(list)
 }
 
@@ -82,17 +75,12 @@ pub(super) fn moved_by(rows: &[RowName]) -> List {
 }
 
 fn text_of(list: &List) -> String {
-    list.iter()
-        .fold(String::new(), |text, it| text + &it.to_string() + "\n")
+    list.iter().fold(String::new(), |text, it| text + &it.to_string() + "\n")
 }
 
 fn hash_of(list: &List) -> u64 {
     let digest = ring::digest::digest(&ring::digest::SHA256, text_of(list).as_bytes());
-    digest
-        .as_ref()
-        .first_chunk()
-        .copied()
-        .map_or(0, u64::from_be_bytes)
+    digest.as_ref().first_chunk().copied().map_or(0, u64::from_be_bytes)
 }
 
 /// The file is named by the first byte of the hash, so new lists replace old ones and need no cleanup.

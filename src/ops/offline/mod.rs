@@ -34,8 +34,8 @@ pub(crate) mod stored;
 mod version;
 
 pub(crate) use commands::{
-    apply_command, global_arguments, killed_job_advice, location_options, move_back_command,
-    planning_options, repeated_options, resume_command, undo_command,
+    apply_command, global_arguments, killed_job_advice, location_options, move_back_command, planning_options,
+    repeated_options, resume_command, undo_command,
 };
 pub(crate) use job::{exit_of, killed_cause, start_job};
 pub(crate) use spec::{PlanOptions, plan_spec};

@@ -22,13 +22,7 @@ pub(crate) fn repair_options(
 ) -> Result<Vec<PartitionRepairs>, OpError> {
     let mut damaged = damaged(scan);
     damaged.retain(|(_, log, _)| is_wanted(log));
-    let mut planner = Planner {
-        context,
-        inspection,
-        purpose: Purpose::Trial,
-        earlier: None,
-        observer,
-    };
+    let mut planner = Planner { context, inspection, purpose: Purpose::Trial, earlier: None, observer };
     let mut tried = Vec::new();
     for option in OPTIONS {
         let applies = damaged.iter().filter(|(_, log, _)| may_apply(option, log));
@@ -59,24 +53,14 @@ impl Planner<'_> {
             return Ok(made);
         }
         let sources = (self.context, self.inspection);
-        let repairs = repair_options(
-            sources,
-            (&made.plan, recovery),
-            |log| recovery.leaves_open(log),
-            self.observer,
-        )?;
-        let best = repairs
-            .iter()
-            .filter_map(|it| Some((it.partition.clone(), it.best()?.decision)));
+        let repairs = repair_options(sources, (&made.plan, recovery), |log| recovery.leaves_open(log), self.observer)?;
+        let best = repairs.iter().filter_map(|it| Some((it.partition.clone(), it.best()?.decision)));
         let mut decided = recovery.clone();
         decided.decisions.extend(best);
         if decided == *recovery {
             return Ok(made);
         }
-        self.earlier = Some(EarlierScan {
-            plan: Arc::new(made.plan),
-            is_for_gate: self.purpose == Purpose::Trial,
-        });
+        self.earlier = Some(EarlierScan { plan: Arc::new(made.plan), is_for_gate: self.purpose == Purpose::Trial });
         self.recovery(&decided)
     }
 }
@@ -84,9 +68,6 @@ impl Planner<'_> {
 impl Recovery {
     /// Checks whether no decision names `log`.
     pub(crate) fn leaves_open(&self, log: &PartitionPlan) -> bool {
-        !self
-            .decisions
-            .iter()
-            .any(|(it, _)| Some(it) == log.topic_partition.as_ref())
+        !self.decisions.iter().any(|(it, _)| Some(it) == log.topic_partition.as_ref())
     }
 }

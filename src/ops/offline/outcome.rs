@@ -20,22 +20,14 @@ pub(crate) fn exit_of_shown(inspection: &Inspection, plan: &RecoveryPlan) -> Exi
 
 /// Returns the exit code of `--apply` for a plan that has nothing to apply.
 pub(crate) fn exit_without_job(inspection: &Inspection, plan: &RecoveryPlan) -> Exit {
-    if is_complete(inspection, plan) && !loses_records(plan) {
-        Exit::Ok
-    } else {
-        Exit::Findings
-    }
+    if is_complete(inspection, plan) && !loses_records(plan) { Exit::Ok } else { Exit::Findings }
 }
 
 /// Checks whether the plan leaves no selected partition and no log dir unresolved.
 fn is_complete(inspection: &Inspection, plan: &RecoveryPlan) -> bool {
-    let has_failed = |dir: &LogDirPlan| {
-        dir.partitions.is_empty() && dir.findings.iter().any(|it| it.code == FindingCode::LogDir)
-    };
+    let has_failed =
+        |dir: &LogDirPlan| dir.partitions.is_empty() && dir.findings.iter().any(|it| it.code == FindingCode::LogDir);
     inspection.broken.is_empty()
         && !plan.partitions().any(|log| log.verdict.is_unresolved())
-        && !plan
-            .log_dirs
-            .iter()
-            .any(|dir| has_failed(dir) || misses_clean_marker(plan, dir))
+        && !plan.log_dirs.iter().any(|dir| has_failed(dir) || misses_clean_marker(plan, dir))
 }

@@ -10,22 +10,21 @@ use super::relocation::{check_movable, destination, plan_move};
 use super::request::{MetadataAction, Recovery, Request};
 use super::salvage::{check_salvageable, check_salvaged, donor_dir, donor_folder};
 use super::spec::{
-    PlanOptions, check_decisions, check_not_refused, check_truncatable, plan_preflight_fixes,
-    plan_spec, truncation_hand_over,
+    PlanOptions, check_decisions, check_not_refused, check_truncatable, plan_preflight_fixes, plan_spec,
+    truncation_hand_over,
 };
 use super::store::{PreparedPlan, store_plan, writable_state_dir};
 use super::stored::dir_of_another_broker;
 use super::version::check_version_before_planning;
 use crate::disk::release_free_memory;
 use crate::engine::{
-    AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec,
-    PlanStore, PlanUse, TruncationSpec, plan_undo, start_plan_from,
+    AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec, PlanStore, PlanUse,
+    TruncationSpec, plan_undo, start_plan_from,
 };
 use crate::ops::broker::inspection::check_selection;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::cleanup::{
-    CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, shortfall_text,
-    spares_broker,
+    CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, shortfall_text, spares_broker,
 };
 use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
 use crate::ops::preflight::{Ports, startup_facts, startup_problems};
@@ -65,11 +64,7 @@ pub(crate) trait Observer {
     }
 
     /// Takes what a cleanup could delete, and what it chose.
-    fn on_cleanup(
-        &mut self,
-        _read: &CleanupInspection,
-        _made: &CleanupDraft,
-    ) -> Result<(), OpError> {
+    fn on_cleanup(&mut self, _read: &CleanupInspection, _made: &CleanupDraft) -> Result<(), OpError> {
         Ok(())
     }
 
@@ -95,18 +90,13 @@ pub(crate) struct Prepared {
 }
 
 /// Refuses a request that is wrong on any broker.
-pub(crate) fn check_request(
-    context: &Context,
-    request: &Request,
-    purpose: Purpose,
-) -> Result<(), OpError> {
+pub(crate) fn check_request(context: &Context, request: &Request, purpose: Purpose) -> Result<(), OpError> {
     match request {
         Request::Recover(recovery)
             if recovery.hand_over == Some(HandOver::Clean) && !recovery.partitions.is_empty() =>
         {
-            Err(OpError::usage("--hand-over clean cannot be combined with --partition").hint(
-                "A clean shutdown marker covers a whole log dir. Leave out one of the two options.",
-            ))
+            Err(OpError::usage("--hand-over clean cannot be combined with --partition")
+                .hint("A clean shutdown marker covers a whole log dir. Leave out one of the two options."))
         }
         Request::Truncate { partition, .. } => check_truncatable(partition),
         Request::Salvage(partition, _) => check_salvageable(partition),
@@ -147,25 +137,13 @@ pub(crate) fn complete(
     Ok(())
 }
 
-fn check_before_planning(
-    inspection: &Inspection,
-    request: &Request,
-    purpose: Purpose,
-) -> Result<(), OpError> {
+fn check_before_planning(inspection: &Inspection, request: &Request, purpose: Purpose) -> Result<(), OpError> {
     match request {
-        Request::Cleanup {
-            request,
-            choices,
-            beside_broker: true,
-        } if spares_broker(inspection, request, &choices.rows) => {}
-        Request::Cleanup {
-            request,
-            beside_broker: true,
-            ..
-        } => check_dirs_offline(
-            inspection,
-            &dirs_of_volume(inspection, request.on.as_deref())?,
-        )?,
+        Request::Cleanup { request, choices, beside_broker: true }
+            if spares_broker(inspection, request, &choices.rows) => {}
+        Request::Cleanup { request, beside_broker: true, .. } => {
+            check_dirs_offline(inspection, &dirs_of_volume(inspection, request.on.as_deref())?)?
+        }
         // A cleanup can be reviewed while the broker is running, and a metadata repair words its own refusal.
         Request::Cleanup { .. } if purpose == Purpose::Review => {}
         Request::Metadata(..) => {}
@@ -198,33 +176,17 @@ pub(crate) struct Draft {
 
 impl From<DraftPlan> for Draft {
     fn from(made: DraftPlan) -> Self {
-        Self {
-            made,
-            is_preview: false,
-            loss: None,
-        }
+        Self { made, is_preview: false, loss: None }
     }
 }
 
 impl Draft {
     /// Draws up the loss account and stores both. A plan that cannot be stored is returned for display.
-    pub(crate) fn store(
-        self,
-        context: &Context,
-        inspection: &Inspection,
-    ) -> Result<Prepared, OpError> {
+    pub(crate) fn store(self, context: &Context, inspection: &Inspection) -> Result<Prepared, OpError> {
         let loss = (self.loss).unwrap_or_else(|| {
-            DiskReading::of(context, inspection, &self.made.plan).account_after(
-                context,
-                inspection,
-                &self.made.plan,
-            )
+            DiskReading::of(context, inspection, &self.made.plan).account_after(context, inspection, &self.made.plan)
         });
-        let kept = if self.is_preview {
-            PreparedPlan::shown(self.made)
-        } else {
-            store_plan(context, self.made)?
-        };
+        let kept = if self.is_preview { PreparedPlan::shown(self.made) } else { store_plan(context, self.made)? };
         if let (PreparedPlan::Stored(stored), Some(dir)) = (&kept, writable_state_dir(context)) {
             let store = PlanStore::new(&dir);
             store.save_change_times(stored, inspection.disk())?;
@@ -238,9 +200,7 @@ impl Planner<'_> {
     /// Plans `request`, and stores the plan with its loss account. Returns `None` for a balance that needs no move.
     pub(crate) fn prepare(&mut self, request: &Request) -> Result<Option<Prepared>, OpError> {
         let draft = self.plan(request)?;
-        draft
-            .map(|it| it.store(self.context, self.inspection))
-            .transpose()
+        draft.map(|it| it.store(self.context, self.inspection)).transpose()
     }
 
     /// Plans `request`. Returns `None` for a balance that needs no move.
@@ -255,16 +215,10 @@ impl Planner<'_> {
                 check_decisions(&recovery.decisions, &made.plan)?;
                 made
             }
-            Request::Truncate {
-                partition,
-                target,
-                hand_over,
-            } => {
+            Request::Truncate { partition, target, hand_over } => {
                 let options = PlanOptions {
                     hand_over: truncation_hand_over(inspection, partition, *hand_over)?,
-                    truncation: Some(TruncationSpec {
-                        targets: [(partition.clone(), *target)].into(),
-                    }),
+                    truncation: Some(TruncationSpec { targets: [(partition.clone(), *target)].into() }),
                     ..PlanOptions::default()
                 };
                 let made = self.scan(plan_spec(context, inspection, options)?)?;
@@ -282,19 +236,12 @@ impl Planner<'_> {
             Request::AcceptLoss => {
                 let scan = self.scan(plan_spec(context, inspection, PlanOptions::default())?)?;
                 let (made, loss) = plan_acceptance(context, inspection, &scan.plan)?;
-                return Ok(Some(Draft {
-                    loss: Some(loss),
-                    ..made.into()
-                }));
+                return Ok(Some(Draft { loss: Some(loss), ..made.into() }));
             }
-            Request::Cleanup {
-                request,
-                choices,
-                beside_broker,
-            } => return self.cleanup((request, choices), *beside_broker).map(Some),
-            Request::Move { partition, to } => {
-                plan_move(context, inspection, partition, destination(inspection, to)?)?
+            Request::Cleanup { request, choices, beside_broker } => {
+                return self.cleanup((request, choices), *beside_broker).map(Some);
             }
+            Request::Move { partition, to } => plan_move(context, inspection, partition, destination(inspection, to)?)?,
             Request::Balance { tolerance } => {
                 let (report, made) = plan_balance(context, inspection, *tolerance)?;
                 self.observer.on_balance(&report)?;
@@ -306,9 +253,7 @@ impl Planner<'_> {
                 match action {
                     MetadataAction::Repair { refetch } => node.repair(*refetch)?,
                     MetadataAction::Rebuild => node.rebuild()?,
-                    MetadataAction::SingleVoter => {
-                        node.single_voter(|nodes| self.observer.on_nodes(nodes))?
-                    }
+                    MetadataAction::SingleVoter => node.single_voter(|nodes| self.observer.on_nodes(nodes))?,
                 }
             }
             Request::Undo(plan) => {
@@ -329,11 +274,7 @@ impl Planner<'_> {
             hand_over: recovery.hand_over.unwrap_or_default(),
             selection: (!recovery.partitions.is_empty()).then(|| selected.collect()),
             decisions: Decisions {
-                others: if recovery.like_kafka {
-                    OnLoss::LikeKafka
-                } else {
-                    OnLoss::Ask
-                },
+                others: if recovery.like_kafka { OnLoss::LikeKafka } else { OnLoss::Ask },
                 by_partition: recovery.decisions.iter().cloned().collect(),
                 ..Decisions::default()
             },
@@ -343,26 +284,17 @@ impl Planner<'_> {
         let mut spec = plan_spec(self.context, self.inspection, options)?;
         spec.salvage.acknowledged = AcknowledgedCut::SalvageOrAsk;
         let from = recovery.from.as_deref();
-        spec.salvage.from = from
-            .map(|it| donor_folder(it, self.inspection))
-            .transpose()?;
+        spec.salvage.from = from.map(|it| donor_folder(it, self.inspection)).transpose()?;
         self.scan(spec)
     }
 
-    fn salvage(
-        &mut self,
-        partition: &TopicPartition,
-        choices: &SalvageChoices,
-    ) -> Result<DraftPlan, OpError> {
+    fn salvage(&mut self, partition: &TopicPartition, choices: &SalvageChoices) -> Result<DraftPlan, OpError> {
         let from = choices.from.as_deref();
         let from = from.map(|it| donor_dir(it, partition, self.inspection));
         let options = PlanOptions {
             hand_over: HandOver::None,
             selection: Some([partition.clone()].into()),
-            decisions: Decisions {
-                others: OnLoss::Salvage,
-                ..Decisions::default()
-            },
+            decisions: Decisions { others: OnLoss::Salvage, ..Decisions::default() },
             ..PlanOptions::default()
         };
         let mut spec = plan_spec(self.context, self.inspection, options)?;
@@ -387,12 +319,8 @@ impl Planner<'_> {
         beside_broker: bool,
     ) -> Result<Draft, OpError> {
         let (context, inspection) = (self.context, self.inspection);
-        let (mut read, on_disk) = CleanupInspection::read_with_facts(
-            context,
-            inspection,
-            (request, choices),
-            beside_broker,
-        )?;
+        let (mut read, on_disk) =
+            CleanupInspection::read_with_facts(context, inspection, (request, choices), beside_broker)?;
         release_free_memory();
         let made = read.plan(context, inspection)?;
         self.observer.on_cleanup(&read, &made)?;
@@ -419,8 +347,7 @@ impl Planner<'_> {
 
     /// Reads the batches that `spec` asks for.
     pub(crate) fn scan(&mut self, mut spec: PlanSpec) -> Result<DraftPlan, OpError> {
-        spec.state_dir =
-            writable_state_dir(self.context).filter(|_| self.purpose != Purpose::Trial);
+        spec.state_dir = writable_state_dir(self.context).filter(|_| self.purpose != Purpose::Trial);
         spec.records_damage &= self.purpose != Purpose::Trial;
         let usage = match self.purpose {
             Purpose::Trial => PlanUse::Trial,
@@ -433,9 +360,7 @@ impl Planner<'_> {
             && let Some(mut store) = self.inspection.scan_store(self.context, &spec)
         {
             // Kafka would read every unflushed byte.
-            if usage == PlanUse::Apply
-                && (spec.decisions.others == OnLoss::LikeKafka || spec.distrusts_marker)
-            {
+            if usage == PlanUse::Apply && (spec.decisions.others == OnLoss::LikeKafka || spec.distrusts_marker) {
                 store.ignore_saved();
             }
             sources.stored = Some(store.into());
@@ -451,10 +376,8 @@ impl Planner<'_> {
 
 fn of_another_broker(plan: &str, dir: &Path) -> OpError {
     let dir = dir.display();
-    OpError::refused(format!(
-        "plan {plan} changed {dir}, which is not a log dir of this broker"
-    ))
-    .code(ErrorCode::PlanMismatch)
+    OpError::refused(format!("plan {plan} changed {dir}, which is not a log dir of this broker"))
+        .code(ErrorCode::PlanMismatch)
 }
 
 fn shortfall_refusal(shortfall: &str, freed: u64) -> OpError {

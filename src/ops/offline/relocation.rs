@@ -27,16 +27,10 @@ pub(crate) fn destination(inspection: &Inspection, named: &str) -> Result<PathBu
     if let Some(dir) = inspection.log_dirs.iter().find(|dir| real(dir) == wanted) {
         return Ok(dir.clone());
     }
-    let dirs: Vec<String> = inspection
-        .log_dirs
-        .iter()
-        .map(|dir| dir.display().to_string())
-        .collect();
-    Err(
-        OpError::usage(format!("{named} is not a log dir of this broker"))
-            .code(ErrorCode::LogDirInvalid)
-            .hint(format!("Give --to one of these: {}", dirs.join(", "))),
-    )
+    let dirs: Vec<String> = inspection.log_dirs.iter().map(|dir| dir.display().to_string()).collect();
+    Err(OpError::usage(format!("{named} is not a log dir of this broker"))
+        .code(ErrorCode::LogDirInvalid)
+        .hint(format!("Give --to one of these: {}", dirs.join(", "))))
 }
 
 /// Plans the move of `partition` to the log dir `to`.
@@ -47,12 +41,7 @@ pub(crate) fn plan_move(
     to: PathBuf,
 ) -> Result<DraftPlan, OpError> {
     let name = partition.to_string();
-    check_named(std::slice::from_ref(partition), |_| {
-        inspection
-            .log_dirs
-            .iter()
-            .any(|dir| dir.join(&name).is_dir())
-    })?;
+    check_named(std::slice::from_ref(partition), |_| inspection.log_dirs.iter().any(|dir| dir.join(&name).is_dir()))?;
     let spec = relocation_spec(context, inspection, partition, to);
     let mut made = make_relocation(inspection.disk(), &spec)?;
     check_not_refused(&made.plan, "move", partition)?;

@@ -62,10 +62,7 @@ pub(crate) enum Request {
 
 /// The operator's choices for a recovery.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct Recovery {
     pub(crate) hand_over: Option<HandOver>,
     /// No partitions means all.
@@ -109,13 +106,8 @@ impl Recovery {
         let set_aside = lists::name_of(&self.set_aside());
         listed.retain(|(_, it)| set_aside.is_none() || *it != OnLoss::SetAside);
         let set_aside = set_aside.map(|it| format!("{it}={}", option_name(OnLoss::SetAside)));
-        let values = listed
-            .iter()
-            .map(|(it, choice)| format!("{it}={}", option_name(*choice)));
-        values
-            .chain(set_aside)
-            .chain(switch(REST_BEST, has_rest))
-            .collect()
+        let values = listed.iter().map(|(it, choice)| format!("{it}={}", option_name(*choice)));
+        values.chain(set_aside).chain(switch(REST_BEST, has_rest)).collect()
     }
 
     fn set_aside(&self) -> BTreeSet<TopicPartition> {
@@ -208,10 +200,7 @@ impl Request {
 
     /// Checks whether the command takes `--quarantine`.
     pub(crate) fn keeps_backup(&self) -> bool {
-        !matches!(
-            self,
-            Self::Move { .. } | Self::Balance { .. } | Self::Undo(_)
-        )
+        !matches!(self, Self::Move { .. } | Self::Balance { .. } | Self::Undo(_))
     }
 
     /// Returns the arguments after `krescue` that make the same plan again, without `--apply`.
@@ -219,8 +208,7 @@ impl Request {
         let mut words = global_arguments(context);
         words.extend(self.subcommand());
         words.extend(self.choices());
-        let is_said =
-            matches!(self, Self::Cleanup { request, .. } if request.copies == Copies::None);
+        let is_said = matches!(self, Self::Cleanup { request, .. } if request.copies == Copies::None);
         let quarantine = flag(context.settings.quarantine.as_ref());
         match quarantine.filter(|_| self.keeps_backup() && !is_said) {
             Some(Quarantine::Dir(dir)) => words.extend(option("--quarantine", dir.display())),
@@ -238,19 +226,13 @@ impl Request {
                 words.extend(switch("--distrust-marker", recovery.distrusts_marker));
                 words.extend(selection(&recovery.partitions));
             }
-            Self::Truncate {
-                partition, target, ..
-            } => {
+            Self::Truncate { partition, target, .. } => {
                 words.push(partition.to_string());
                 words.extend(truncation_option(*target).split(' ').map(str::to_owned));
             }
             Self::Salvage(partition, _) => words.push(partition.to_string()),
             Self::Fix | Self::RebuildIndexes(..) => words.push("--fix".to_owned()),
-            Self::Cleanup {
-                request,
-                choices,
-                beside_broker,
-            } => {
+            Self::Cleanup { request, choices, beside_broker } => {
                 let mut choices = choices.clone();
                 if let Some(name) = lists::name_of(&self.listed()) {
                     choices.rows = vec![RowName::Move(name)];
@@ -280,31 +262,16 @@ impl Request {
             Self::Recover(recovery) => {
                 words.extend(hand_over(recovery.hand_over));
                 words.extend(switch("--like-kafka", recovery.like_kafka));
-                words.extend(
-                    recovery
-                        .from
-                        .iter()
-                        .flat_map(|it| option("--from", it.display())),
-                );
+                words.extend(recovery.from.iter().flat_map(|it| option("--from", it.display())));
                 for value in recovery.decision_values() {
                     words.extend(option("--decide", value));
                 }
             }
-            Self::Truncate {
-                hand_over: mode, ..
-            } => words.extend(hand_over(*mode)),
+            Self::Truncate { hand_over: mode, .. } => words.extend(hand_over(*mode)),
             Self::Salvage(_, choices) => {
-                words.extend(
-                    choices
-                        .from
-                        .iter()
-                        .flat_map(|it| option("--from", it.display())),
-                );
+                words.extend(choices.from.iter().flat_map(|it| option("--from", it.display())));
                 words.extend(switch("--no-other-copy", choices.no_other_copy));
-                words.extend(switch(
-                    "--accept-large-correction",
-                    choices.accepts_large_correction,
-                ));
+                words.extend(switch("--accept-large-correction", choices.accepts_large_correction));
                 words.extend(switch("--keep-ambiguous", choices.keeps_ambiguous));
                 words.extend(switch("--drop-ambiguous", choices.drops_ambiguous));
                 for (first, outcome) in &choices.transactions {
@@ -316,12 +283,7 @@ impl Request {
                 }
             }
             Self::Evacuate(request) => {
-                words.extend(
-                    request
-                        .from
-                        .iter()
-                        .flat_map(|it| option("--from", it.display())),
-                );
+                words.extend(request.from.iter().flat_map(|it| option("--from", it.display())));
                 words.extend(switch("--no-other-copy", request.no_other_copy));
             }
             Self::RebuildIndexes(partitions, _) => words.extend(selection(partitions)),
@@ -329,28 +291,10 @@ impl Request {
                 words.extend(option("--tolerance", tolerance));
             }
             Self::Metadata(action, sources) => {
-                words.extend(switch(
-                    "--refetch",
-                    *action == MetadataAction::Repair { refetch: true },
-                ));
-                words.extend(
-                    sources
-                        .from
-                        .iter()
-                        .flat_map(|it| option("--from", it.display())),
-                );
-                words.extend(
-                    sources
-                        .facts
-                        .iter()
-                        .flat_map(|it| option("--facts", it.display())),
-                );
-                words.extend(
-                    sources
-                        .backup
-                        .iter()
-                        .flat_map(|it| option("--backup", it.display())),
-                );
+                words.extend(switch("--refetch", *action == MetadataAction::Repair { refetch: true }));
+                words.extend(sources.from.iter().flat_map(|it| option("--from", it.display())));
+                words.extend(sources.facts.iter().flat_map(|it| option("--facts", it.display())));
+                words.extend(sources.backup.iter().flat_map(|it| option("--backup", it.display())));
                 for (name, level) in &sources.features {
                     words.extend(option("--feature", format!("{name}={level}")));
                 }

@@ -25,9 +25,7 @@ pub(super) fn salvage_spec(context: &Context, inspection: &Inspection) -> Salvag
     };
     if context.bootstrap.is_some() {
         let context = context.clone();
-        spec.live_donors = Some(Arc::new(move |partition: &TopicPartition| {
-            live_donors(&context, node_id, partition)
-        }));
+        spec.live_donors = Some(Arc::new(move |partition: &TopicPartition| live_donors(&context, node_id, partition)));
     }
     spec
 }
@@ -43,18 +41,14 @@ fn live_donors(
     let metadata = live.run(live.client.metadata(Some(&topics)));
     let metadata = metadata.map_err(|error| donor_error(&error.into()))?;
     let Some(found) = metadata.partitions.get(partition) else {
-        return Err(DonorError::Differs(format!(
-            "it does not show the partition {partition}"
-        )));
+        return Err(DonorError::Differs(format!("it does not show the partition {partition}")));
     };
     let running = live.client.brokers();
     let mut brokers = found.replicas.clone();
     brokers.retain(|id| Some(*id) != node_id && running.contains(id));
     brokers.order_by_key(|id| (Some(*id) != found.leader, !found.isr.contains(id)));
     if brokers.is_empty() {
-        return Err(DonorError::Unavailable(
-            "no other replica is running".to_owned(),
-        ));
+        return Err(DonorError::Unavailable("no other replica is running".to_owned()));
     }
     let donor = |broker| -> Box<dyn Donor> {
         Box::new(LiveDonor {
@@ -93,14 +87,8 @@ impl Donor for LiveDonor {
 
     fn read(&mut self, offset: Offset, bytes: u64) -> Result<Vec<u8>, DonorError> {
         let bytes = i32::try_from(bytes).unwrap_or(i32::MAX);
-        let fetch = self
-            .live
-            .client
-            .fetch_uncommitted(self.broker, &self.partition, offset, bytes);
-        let fetched = self
-            .live
-            .run(fetch)
-            .map_err(|error| donor_error(&error.into()))?;
+        let fetch = self.live.client.fetch_uncommitted(self.broker, &self.partition, offset, bytes);
+        let fetched = self.live.run(fetch).map_err(|error| donor_error(&error.into()))?;
         Ok(fetched.records.to_vec())
     }
 }
@@ -115,22 +103,13 @@ pub(crate) fn check_salvageable(partition: &TopicPartition) -> Result<(), OpErro
 }
 
 /// Returns the partition dir that `--from` names. It may also name the log dir around it.
-pub(crate) fn donor_dir(
-    from: &Path,
-    partition: &TopicPartition,
-    inspection: &Inspection,
-) -> Result<PathBuf, OpError> {
+pub(crate) fn donor_dir(from: &Path, partition: &TopicPartition, inspection: &Inspection) -> Result<PathBuf, OpError> {
     let name = partition.to_string();
     let inside = from.join(&name);
-    let dir = if inside.is_dir() && !from.join(PARTITION_METADATA).exists() {
-        inside.as_path()
-    } else {
-        from
-    };
+    let dir = if inside.is_dir() && !from.join(PARTITION_METADATA).exists() { inside.as_path() } else { from };
     checked_donor(dir, inspection).map_err(|why| {
-        OpError::usage(format!("--from {}: {why}", shell::quote(from))).hint(format!(
-            "Name the directory {name} of another replica, or a copy of it."
-        ))
+        OpError::usage(format!("--from {}: {why}", shell::quote(from)))
+            .hint(format!("Name the directory {name} of another replica, or a copy of it."))
     })
 }
 
@@ -164,13 +143,8 @@ pub(crate) fn refusals(log: &PartitionPlan) -> impl Iterator<Item = &Finding> {
 }
 
 /// Fails if the salvage of `partition` was refused, with every reason and its remedy.
-pub(crate) fn check_salvaged(
-    plan: &RecoveryPlan,
-    partition: &TopicPartition,
-) -> Result<(), OpError> {
-    let mut logs = plan
-        .partitions()
-        .filter(|log| log.topic_partition.as_ref() == Some(partition));
+pub(crate) fn check_salvaged(plan: &RecoveryPlan, partition: &TopicPartition) -> Result<(), OpError> {
+    let mut logs = plan.partitions().filter(|log| log.topic_partition.as_ref() == Some(partition));
     let Some(log) = logs.find(|log| refusals(log).next().is_some()) else {
         return Ok(());
     };
@@ -179,16 +153,8 @@ pub(crate) fn check_salvaged(
     let error = OpError::refused(format!("cannot salvage {partition}: {causes}"));
     let mut shown = BTreeSet::new();
     let remedies = refusals(log).flat_map(|it| it.next.split_inclusive(". "));
-    let lines = remedies
-        .map(str::trim_end)
-        .filter(|it| shown.insert(*it))
-        .map(str::to_owned);
-    let notes = log
-        .findings
-        .iter()
-        .filter(|it| it.code == FindingCode::ClusterNotAsked);
+    let lines = remedies.map(str::trim_end).filter(|it| shown.insert(*it)).map(str::to_owned);
+    let notes = log.findings.iter().filter(|it| it.code == FindingCode::ClusterNotAsked);
     let hints = lines.chain(notes.map(|it| it.text.clone()));
-    Err(hints
-        .fold(error, OpError::hint)
-        .hint("Nothing was changed."))
+    Err(hints.fold(error, OpError::hint).hint("Nothing was changed."))
 }

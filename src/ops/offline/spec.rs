@@ -25,11 +25,7 @@ pub(crate) struct PlanOptions {
 }
 
 /// Returns the engine's input for a recovery or a truncation.
-pub(crate) fn plan_spec(
-    context: &Context,
-    inspection: &Inspection,
-    options: PlanOptions,
-) -> Result<PlanSpec, OpError> {
+pub(crate) fn plan_spec(context: &Context, inspection: &Inspection, options: PlanOptions) -> Result<PlanSpec, OpError> {
     let mut spec = inspection.spec(context);
     spec.reading = Reading::AsBoot;
     spec.quarantine = context.quarantine(&inspection.log_dirs)?;
@@ -64,10 +60,7 @@ pub(crate) fn truncation_hand_over(
     requested: Option<HandOver>,
 ) -> Result<HandOver, OpError> {
     let name = partition.to_string();
-    let mut holders = inspection
-        .log_dirs
-        .iter()
-        .filter(|dir| dir.join(&name).is_dir());
+    let mut holders = inspection.log_dirs.iter().filter(|dir| dir.join(&name).is_dir());
     let is_clean = holders.any(|dir| dir.join(CLEAN_SHUTDOWN_MARKER).exists());
     match requested {
         None | Some(HandOver::Clean) if is_clean => Ok(HandOver::Clean),
@@ -77,9 +70,7 @@ pub(crate) fn truncation_hand_over(
             "cannot use --hand-over clean: the log dir of {partition} was not stopped cleanly"
         ))
         .hint("Kafka would skip the recovery of the other partitions in that log dir.")
-        .hint(
-            "Leave the option out, or recover them first with `krescue recover --hand-over clean`.",
-        )),
+        .hint("Leave the option out, or recover them first with `krescue recover --hand-over clean`.")),
     }
 }
 
@@ -93,10 +84,7 @@ pub(crate) fn check_truncatable(partition: &TopicPartition) -> Result<(), OpErro
 }
 
 /// Refuses a decision for a partition that needs none, so that a mistyped name is not silently ignored.
-pub(crate) fn check_decisions(
-    decisions: &[(TopicPartition, OnLoss)],
-    plan: &RecoveryPlan,
-) -> Result<(), OpError> {
+pub(crate) fn check_decisions(decisions: &[(TopicPartition, OnLoss)], plan: &RecoveryPlan) -> Result<(), OpError> {
     for (partition, choice) in decisions {
         let is_needed = plan.partitions().any(|log| {
             let can_decide = match log.verdict {
@@ -121,19 +109,12 @@ _ => "Run the command without --decide to list the partitions that need one.",
 }
 
 /// Fails if a plan for one partition had to leave it unchanged. `verb` names the action, such as "truncate".
-pub(crate) fn check_not_refused(
-    plan: &RecoveryPlan,
-    verb: &str,
-    partition: &TopicPartition,
-) -> Result<(), OpError> {
+pub(crate) fn check_not_refused(plan: &RecoveryPlan, verb: &str, partition: &TopicPartition) -> Result<(), OpError> {
     let cause = plan.partitions().find_map(|log| match &log.verdict {
         Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some(cause),
         _ => None,
     });
     cause.map_or(Ok(()), |cause| {
-        Err(
-            OpError::refused(format!("cannot {verb} {partition}: {cause}"))
-                .hint("Nothing was changed."),
-        )
+        Err(OpError::refused(format!("cannot {verb} {partition}: {cause}")).hint("Nothing was changed."))
     })
 }

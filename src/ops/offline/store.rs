@@ -13,18 +13,12 @@ pub(crate) enum PreparedPlan {
     /// The plan is in the state dir and can be applied.
     Stored(Box<StoredPlan>),
     /// The plan can only be shown, for example because the session is read-only or the state dir is full.
-    Shown {
-        plan: Box<RecoveryPlan>,
-        hash: String,
-    },
+    Shown { plan: Box<RecoveryPlan>, hash: String },
 }
 
 impl PreparedPlan {
     pub(super) fn shown(made: DraftPlan) -> Self {
-        Self::Shown {
-            hash: made.hash(),
-            plan: Box::new(made.plan),
-        }
+        Self::Shown { hash: made.hash(), plan: Box::new(made.plan) }
     }
 
     pub(crate) fn plan(&self) -> &RecoveryPlan {

@@ -17,9 +17,7 @@ use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::salvage::TransactionOutcome;
-use crate::plan::{
-    HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict,
-};
+use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict};
 use crate::present::command_line::subcommand_of;
 use crate::present::command_line::{hand_over_word, short_hash};
 use crate::present::loss::decision;
@@ -28,10 +26,7 @@ use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::{Offset, TopicPartition, shell};
 
 /// Inspects the broker that `plan` is for. If none was named and the search finds another, inspects just the plan's dirs.
-pub(crate) fn inspect_broker_of(
-    context: &Context,
-    plan: &RecoveryPlan,
-) -> Result<Inspection, OpError> {
+pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Result<Inspection, OpError> {
     let dirs = log_dirs_of(plan);
     let settings = &context.settings;
     let is_named = settings.config.is_some() || settings.log_dirs.is_some();
@@ -66,10 +61,7 @@ fn is_for(plan: &RecoveryPlan, log_dirs: &[PathBuf]) -> bool {
 }
 
 /// Returns the first log dir of `plan` that is not one of `log_dirs`, after resolving links.
-pub(crate) fn dir_of_another_broker<'a>(
-    plan: &'a RecoveryPlan,
-    log_dirs: &[PathBuf],
-) -> Option<&'a Path> {
+pub(crate) fn dir_of_another_broker<'a>(plan: &'a RecoveryPlan, log_dirs: &[PathBuf]) -> Option<&'a Path> {
     let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
     partition_log_dirs(plan).find(|dir| !log_dirs.iter().any(|ours| real(ours) == real(dir)))
 }
@@ -78,8 +70,7 @@ pub(crate) fn dir_of_another_broker<'a>(
 fn partition_log_dirs(plan: &RecoveryPlan) -> impl Iterator<Item = &Path> {
     let may_be_separate = matches!(plan.act, PlanKind::Metadata(_)) && plan.log_dirs.len() > 1;
     let dirs = plan.log_dirs.iter().filter(move |dir| {
-        !(may_be_separate
-            && matches!(&dir.partitions[..], [log] if log.dir_name == METADATA_LOG_DIR))
+        !(may_be_separate && matches!(&dir.partitions[..], [log] if log.dir_name == METADATA_LOG_DIR))
     });
     dirs.map(|dir| dir.path.as_path())
 }
@@ -89,17 +80,11 @@ pub(super) fn log_dirs_of(plan: &RecoveryPlan) -> Vec<PathBuf> {
 }
 
 /// Refuses a stored plan that `request` would not have made.
-pub(crate) fn check_stored(
-    context: &Context,
-    request: &Request,
-    stored: &StoredPlan,
-) -> Result<(), OpError> {
+pub(crate) fn check_stored(context: &Context, request: &Request, stored: &StoredPlan) -> Result<(), OpError> {
     let plan = &stored.plan;
     let check = |matches: bool| {
         let words = shell::join(request.subcommand());
-        matches
-            .then_some(())
-            .ok_or_else(|| wrong_plan(context, stored, &words))
+        matches.then_some(()).ok_or_else(|| wrong_plan(context, stored, &words))
     };
     match request {
         Request::Recover(recovery) => {
@@ -108,11 +93,7 @@ pub(crate) fn check_stored(
             check_partitions(stored, &recovery.partitions)?;
             check_decided(stored, &recovery.decisions, recovery.like_kafka)?;
         }
-        Request::Truncate {
-            partition,
-            target,
-            hand_over,
-        } => {
+        Request::Truncate { partition, target, hand_over } => {
             check(is_truncation(plan, partition, *target))?;
             check_hand_over(stored, *hand_over)?;
         }
@@ -123,11 +104,9 @@ pub(crate) fn check_stored(
             check_act(stored, PlanKind::Mend)?;
             check(plan.accepts_losses() == (*request == Request::AcceptLoss))?;
         }
-        Request::Cleanup { beside_broker, .. } => check(
-            plan.act == PlanKind::CleanUp
-                && plan.undoes.is_none()
-                && plan.beside_broker == *beside_broker,
-        )?,
+        Request::Cleanup { beside_broker, .. } => {
+            check(plan.act == PlanKind::CleanUp && plan.undoes.is_none() && plan.beside_broker == *beside_broker)?
+        }
         Request::Move { partition, to } => {
             let to = destination(&inspect_broker_of(context, plan)?, to)?;
             check(is_move(plan, partition, &to))?;
@@ -139,16 +118,11 @@ pub(crate) fn check_stored(
         Request::Evacuate(request) => check(request.has_made(plan))?,
         Request::Metadata(..) => {
             check(plan.undoes.is_none())?;
-            let is_own =
-                matches!(plan.act, PlanKind::Metadata(its) if its.command() == request.command());
-            check_act(
-                stored,
-                request.kind().filter(|_| !is_own).unwrap_or(plan.act),
-            )?;
+            let is_own = matches!(plan.act, PlanKind::Metadata(its) if its.command() == request.command());
+            check_act(stored, request.kind().filter(|_| !is_own).unwrap_or(plan.act))?;
         }
-        Request::Undo(undone) => check(is_undo(plan, undone)).map_err(|error| {
-            error.hint("An undo is a plan of its own, so --yes takes a new hash.")
-        })?,
+        Request::Undo(undone) => check(is_undo(plan, undone))
+            .map_err(|error| error.hint("An undo is a plan of its own, so --yes takes a new hash."))?,
     }
     check_quarantine(context, stored)
 }
@@ -167,25 +141,15 @@ fn check_act(stored: &StoredPlan, act: PlanKind) -> Result<(), OpError> {
         PlanKind::Salvage => "a salvage",
     };
     let hash = short_hash(&stored.hash);
-    Err(OpError::usage(format!(
-        "plan {hash} is {kind}, which this command cannot apply"
-    ))
-    .code(ErrorCode::PlanMismatch)
-    .hint(format!(
-        "Give the hash to `krescue {}` instead.",
-        subcommand_of(&stored.plan)
-    )))
+    Err(OpError::usage(format!("plan {hash} is {kind}, which this command cannot apply"))
+        .code(ErrorCode::PlanMismatch)
+        .hint(format!("Give the hash to `krescue {}` instead.", subcommand_of(&stored.plan))))
 }
 
 /// Checks whether `plan` truncates `partition` to `target`.
-fn is_truncation(
-    plan: &RecoveryPlan,
-    partition: &TopicPartition,
-    target: TruncationTarget,
-) -> bool {
+fn is_truncation(plan: &RecoveryPlan, partition: &TopicPartition, target: TruncationTarget) -> bool {
     plan.undoes.is_none()
-        && named(plan, partition)
-            .any(|log| matches!(&log.verdict, Verdict::Truncate(cut) if cut.asked == target))
+        && named(plan, partition).any(|log| matches!(&log.verdict, Verdict::Truncate(cut) if cut.asked == target))
 }
 
 /// Checks whether `plan` salvages `partition`, and gives these transactions these outcomes.
@@ -203,16 +167,13 @@ fn is_move(plan: &RecoveryPlan, partition: &TopicPartition, to: &Path) -> bool {
     plan.act == PlanKind::Move
         && !plan.is_balance()
         && plan.evacuation().is_none()
-        && named(plan, partition)
-            .any(|log| matches!(&log.verdict, Verdict::Move(relocation) if relocation.to == to))
+        && named(plan, partition).any(|log| matches!(&log.verdict, Verdict::Move(relocation) if relocation.to == to))
 }
 
 /// Checks whether `plan` undoes the plan whose hash starts with `prefix`.
 fn is_undo(plan: &RecoveryPlan, prefix: &str) -> bool {
     let prefix = prefix.to_ascii_lowercase();
-    plan.undoes
-        .as_ref()
-        .is_some_and(|undone| undone.starts_with(&prefix))
+    plan.undoes.as_ref().is_some_and(|undone| undone.starts_with(&prefix))
 }
 
 /// Returns the error for a hash that does not belong to the command `words`.
@@ -220,39 +181,21 @@ fn wrong_plan(context: &Context, stored: &StoredPlan, words: &str) -> OpError {
     let (hash, options) = (short_hash(&stored.hash), planning_options(context));
     OpError::usage(format!("plan {hash} was not made by `{words}`"))
         .code(ErrorCode::PlanMismatch)
-        .hint(format!(
-            "Show the right plan and its hash: krescue{options} {words}"
-        ))
+        .hint(format!("Show the right plan and its hash: krescue{options} {words}"))
 }
 
 /// Checks `--decide` and `--like-kafka` against a stored recovery.
-fn check_decided(
-    stored: &StoredPlan,
-    decisions: &[(TopicPartition, OnLoss)],
-    like_kafka: bool,
-) -> Result<(), OpError> {
+fn check_decided(stored: &StoredPlan, decisions: &[(TopicPartition, OnLoss)], like_kafka: bool) -> Result<(), OpError> {
     for (partition, choice) in decisions {
         if !named(&stored.plan, partition).any(|log| was_planned_with(log, *choice)) {
-            let option = format!(
-                "--decide {partition}={}",
-                option_name(*choice),
-                partition = shell::quote_display(&partition)
-            );
-            return Err(contradicts(
-                &option,
-                stored,
-                "was not made with that decision",
-            ));
+            let option =
+                format!("--decide {partition}={}", option_name(*choice), partition = shell::quote_display(&partition));
+            return Err(contradicts(&option, stored, "was not made with that decision"));
         }
     }
-    let is_decided = |log: &PartitionPlan| {
-        decisions
-            .iter()
-            .any(|(it, _)| log.topic_partition.as_ref() == Some(it))
-    };
+    let is_decided = |log: &PartitionPlan| decisions.iter().any(|(it, _)| log.topic_partition.as_ref() == Some(it));
     let mut others = stored.plan.partitions().filter(|log| !is_decided(log));
-    let different = others
-        .find(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.decided != OnLoss::LikeKafka));
+    let different = others.find(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.decided != OnLoss::LikeKafka));
     match different.filter(|_| like_kafka) {
         Some(log) => {
             let how = format!("does not repair {} as Kafka would", log.dir_name);
@@ -278,31 +221,13 @@ pub(crate) fn check_best(
     }
     let mut inspection = inspect_broker_of(context, &stored.plan)?;
     prepare::complete(context, &mut inspection, request, Purpose::Review)?;
-    let base = Recovery {
-        hand_over: Some(stored.plan.hand_over),
-        ..recovery.clone()
-    };
-    let mut planner = Planner {
-        context,
-        inspection: &inspection,
-        purpose: Purpose::Trial,
-        earlier: None,
-        observer,
-    };
+    let base = Recovery { hand_over: Some(stored.plan.hand_over), ..recovery.clone() };
+    let mut planner = Planner { context, inspection: &inspection, purpose: Purpose::Trial, earlier: None, observer };
     let scan = planner.recovery(&base)?.plan;
     let is_open = |log: &PartitionPlan| base.leaves_open(log);
-    let repairs = repair_options(
-        (context, &inspection),
-        (&scan, &base),
-        is_open,
-        planner.observer,
-    )?;
-    let decided = scan
-        .partitions()
-        .filter_map(|it| Some((&it.dir_name, decision(it)?)));
-    let best = repairs
-        .iter()
-        .filter_map(|it| Some((&it.dir_name, it.best()?.decision)));
+    let repairs = repair_options((context, &inspection), (&scan, &base), is_open, planner.observer)?;
+    let decided = scan.partitions().filter_map(|it| Some((&it.dir_name, decision(it)?)));
+    let best = repairs.iter().filter_map(|it| Some((&it.dir_name, it.best()?.decision)));
     let expected: BTreeMap<_, _> = decided.chain(best).collect();
     let different = stored.plan.partitions().find(|log| {
         is_open(log)
@@ -349,39 +274,19 @@ fn check_partitions(stored: &StoredPlan, given: &[TopicPartition]) -> Result<(),
         return Ok(());
     }
     let is_selected = |log: &PartitionPlan| !matches!(log.verdict, Verdict::Skipped { .. });
-    if let Some(missing) = given
-        .iter()
-        .find(|it| !named(&stored.plan, it).any(is_selected))
-    {
-        return Err(contradicts(
-            "--partition",
-            stored,
-            &format!("does not include {missing}"),
-        ));
+    if let Some(missing) = given.iter().find(|it| !named(&stored.plan, it).any(is_selected)) {
+        return Err(contradicts("--partition", stored, &format!("does not include {missing}")));
     }
-    let is_extra = |log: &&PartitionPlan| {
-        is_selected(log)
-            && log
-                .topic_partition
-                .as_ref()
-                .is_some_and(|it| !given.contains(it))
-    };
+    let is_extra =
+        |log: &&PartitionPlan| is_selected(log) && log.topic_partition.as_ref().is_some_and(|it| !given.contains(it));
     match stored.plan.partitions().find(is_extra) {
-        Some(log) => Err(contradicts(
-            "--partition",
-            stored,
-            &format!("also includes {}", log.dir_name),
-        )),
+        Some(log) => Err(contradicts("--partition", stored, &format!("also includes {}", log.dir_name))),
         None => Ok(()),
     }
 }
 
-fn named<'a>(
-    plan: &'a RecoveryPlan,
-    partition: &'a TopicPartition,
-) -> impl Iterator<Item = &'a PartitionPlan> {
-    plan.partitions()
-        .filter(move |log| log.topic_partition.as_ref() == Some(partition))
+fn named<'a>(plan: &'a RecoveryPlan, partition: &'a TopicPartition) -> impl Iterator<Item = &'a PartitionPlan> {
+    plan.partitions().filter(move |log| log.topic_partition.as_ref() == Some(partition))
 }
 
 /// Checks whether `choice` was given for a partition, even if the plan could not follow it.
@@ -389,10 +294,7 @@ fn was_planned_with(log: &PartitionPlan, choice: OnLoss) -> bool {
     match &log.verdict {
         Verdict::Ask(ask) if ask.accepted => ask.decided == choice,
         Verdict::Salvage(_) => choice == OnLoss::Salvage,
-        _ => log
-            .findings
-            .iter()
-            .any(|it| it.code == FindingCode::DecisionRefused),
+        _ => log.findings.iter().any(|it| it.code == FindingCode::DecisionRefused),
     }
 }
 

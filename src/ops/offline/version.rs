@@ -16,22 +16,14 @@ pub(crate) fn check_version(inspection: &Inspection, plan: &RecoveryPlan) -> Res
         return Ok(());
     }
     let current = &inspection.version;
-    let is_confirmed =
-        current.basis != VersionBasis::Assumed && current.version == plan.kafka_version;
+    let is_confirmed = current.basis != VersionBasis::Assumed && current.version == plan.kafka_version;
     let is_known = is_confirmed || !plan.has_guessed_version();
     check(plan.kafka_version, &plan.version_source, is_known)
 }
 
 /// Refuses before a long scan what [`check_version`] would refuse after it.
-pub(crate) fn check_version_before_planning(
-    inspection: &Inspection,
-    act: PlanKind,
-) -> Result<(), OpError> {
-    if act.always_needs_kafka_version() {
-        check_choice(&inspection.version)
-    } else {
-        Ok(())
-    }
+pub(crate) fn check_version_before_planning(inspection: &Inspection, act: PlanKind) -> Result<(), OpError> {
+    if act.always_needs_kafka_version() { check_choice(&inspection.version) } else { Ok(()) }
 }
 
 fn check_choice(choice: &VersionChoice) -> Result<(), OpError> {
@@ -41,23 +33,24 @@ fn check_choice(choice: &VersionChoice) -> Result<(), OpError> {
 
 fn check(version: KafkaVersion, source: &str, is_known: bool) -> Result<(), OpError> {
     if !is_known {
-        return Err(OpError::refused("the broker's Kafka version is unknown").code(ErrorCode::VersionUnknown).hint(format!(
-            "The result depends on the version, and {version} is only a guess. Run the command again with \
+        return Err(OpError::refused("the broker's Kafka version is unknown").code(ErrorCode::VersionUnknown).hint(
+            format!(
+                "The result depends on the version, and {version} is only a guess. Run the command again with \
              --kafka-version and the version that will start (2.8 to 4.4)."
-        )));
+            ),
+        ));
     }
     if version.is_compared() {
         return Ok(());
     }
     let next = if (6..=8).contains(&version.major) {
-        format!(
-            "If this is a version of Confluent Platform, add its suffix: --kafka-version {version}-ccs"
-        )
+        format!("If this is a version of Confluent Platform, add its suffix: --kafka-version {version}-ccs")
     } else {
         "To use the rules of a tested version at your own risk, name that version with --kafka-version.".to_owned()
     };
     Err(OpError::refused(format!(
         "Kafka {version} ({source}) is outside the versions that krescue was tested with (2.8 to 4.4)"
-    )).code(ErrorCode::VersionUnsupported)
+    ))
+    .code(ErrorCode::VersionUnsupported)
     .hint(next))
 }

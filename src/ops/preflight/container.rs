@@ -10,19 +10,10 @@ pub(super) fn add_container_advice(inspection: &Inspection, problems: &mut [Prob
     if !launch.is_in_container() {
         return;
     }
-    for problem in problems
-        .iter_mut()
-        .filter(|it| it.fixes.is_empty() && !it.finding.next.is_empty())
-    {
-        let inside = problem
-            .dir
-            .as_ref()
-            .map(|dir| launch.as_seen_by_broker(dir));
+    for problem in problems.iter_mut().filter(|it| it.fixes.is_empty() && !it.finding.next.is_empty()) {
+        let inside = problem.dir.as_ref().map(|dir| launch.as_seen_by_broker(dir));
         let advice = match (problem.finding.code, inside) {
-            (
-                FindingCode::LogDir | FindingCode::MetaProperties | FindingCode::IdentityMismatch,
-                Some(dir),
-            ) => {
+            (FindingCode::LogDir | FindingCode::MetaProperties | FindingCode::IdentityMismatch, Some(dir)) => {
                 format!(
                     "In the container, this log dir is {}. Kafka's settings and tools need its paths. ",
                     dir.display()

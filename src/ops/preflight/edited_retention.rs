@@ -12,16 +12,11 @@ use crate::ops::retention::EffectiveConfig;
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, topic_list};
 
-pub(super) fn problem(
-    context: &Context,
-    inspection: &Inspection,
-    facts: &StartupFacts,
-) -> Option<Problem> {
+pub(super) fn problem(context: &Context, inspection: &Inspection, facts: &StartupFacts) -> Option<Problem> {
     let path = inspection.candidate.broker.path.as_ref()?.display();
     let warning = |text: String| Problem {
         rule: "stop",
-        ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text)
-            .severity(Severity::Warning)
+        ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).severity(Severity::Warning)
     };
     let (edits, running) = match inspection.config_edits(context) {
         ConfigEdits::Unchanged => return None,
@@ -41,29 +36,15 @@ pub(super) fn problem(
         edited.extend(edit.in_file.clone().map(|it| (edit.key.to_owned(), it)));
     }
     let configs = [running, edited].map(|in_effect| {
-        EffectiveConfig::new(
-            &inspection.candidate,
-            &inspection.topics,
-            inspection.node_id(),
-            facts.version,
-        )
-        .without(ConfigEdits::Compared {
-            edits: Vec::new(),
-            in_effect,
-        })
+        EffectiveConfig::new(&inspection.candidate, &inspection.topics, inspection.node_id(), facts.version)
+            .without(ConfigEdits::Compared { edits: Vec::new(), in_effect })
     });
     let (mut topics, mut total) = (BTreeSet::new(), 0);
-    for log in facts
-        .dirs
-        .iter()
-        .flat_map(LogDirFacts::logs)
-        .filter(|it| !it.parsed.is_cluster_metadata())
-    {
+    for log in facts.dirs.iter().flat_map(LogDirFacts::logs).filter(|it| !it.parsed.is_cluster_metadata()) {
         let DirName::Normal(partition) = &log.parsed else {
             continue;
         };
-        let [(before, None), (after, None)] = configs.each_ref().map(|it| it.of(&partition.topic))
-        else {
+        let [(before, None), (after, None)] = configs.each_ref().map(|it| it.of(&partition.topic)) else {
             continue;
         };
         let more = expired(log, &after, facts).saturating_sub(expired(log, &before, facts));
@@ -79,9 +60,7 @@ pub(super) fn problem(
         topic_list(topics),
         topic_list(edits.iter().map(|it| it.key))
     );
-    Some(warning(text).next(format!(
-        "Unless that is intended, revert the edit in {path}"
-    )))
+    Some(warning(text).next(format!("Unless that is intended, revert the edit in {path}")))
 }
 
 /// Estimates the bytes that retention deletes. File times stand in for timestamps, so that no file is opened.

@@ -7,8 +7,7 @@ use crate::disk::RealStorage;
 use crate::engine::read_around_bad_sectors;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{
-    EVACUATION, Problem, StartupEffect, StartupFacts, drop_evacuated_duplicates,
-    rewrite_unreadable_checkpoint,
+    EVACUATION, Problem, StartupEffect, StartupFacts, drop_evacuated_duplicates, rewrite_unreadable_checkpoint,
 };
 use crate::terms::{limits, reports_bad_sector, reports_disk_failure, shell};
 
@@ -16,22 +15,13 @@ use crate::terms::{limits, reports_bad_sector, reports_disk_failure, shell};
 pub(super) fn add_checkpoint_fixes(facts: &StartupFacts, problems: &mut [Problem]) {
     for problem in problems {
         let finding = &problem.finding;
-        if finding.code != FindingCode::Unreadable
-            || problem.partition.is_some()
-            || !reports_bad_sector(&finding.text)
+        if finding.code != FindingCode::Unreadable || problem.partition.is_some() || !reports_bad_sector(&finding.text)
         {
             continue;
         }
-        let dir = facts
-            .dirs
-            .iter()
-            .find(|it| Some(&it.path) == problem.dir.as_ref());
-        let file = dir
-            .zip(finding.file.as_deref())
-            .and_then(|(dir, name)| Some((dir, dir.entry(name)?)));
-        if let Some((dir, file)) =
-            file.filter(|(_, it)| it.len <= limits::OFFSET_CHECKPOINT.bytes())
-        {
+        let dir = facts.dirs.iter().find(|it| Some(&it.path) == problem.dir.as_ref());
+        let file = dir.zip(finding.file.as_deref()).and_then(|(dir, name)| Some((dir, dir.entry(name)?)));
+        if let Some((dir, file)) = file.filter(|(_, it)| it.len <= limits::OFFSET_CHECKPOINT.bytes()) {
             let bytes = read_around_bad_sectors(&RealStorage, &dir.path.join(&file.name), file.len);
             rewrite_unreadable_checkpoint(dir, &bytes, problem);
         }
@@ -41,14 +31,12 @@ pub(super) fn add_checkpoint_fixes(facts: &StartupFacts, problems: &mut [Problem
 /// Leaves one problem for each evacuation, and one warning for each log dir whose disk has failed a call.
 pub(crate) fn summarize(facts: &StartupFacts, problems: &mut Vec<Problem>) {
     drop_evacuated_duplicates(facts, problems);
-    let failures = problems
-        .iter()
-        .filter(|it| it.finding.error_text().is_some_and(reports_disk_failure));
+    let failures = problems.iter().filter(|it| it.finding.error_text().is_some_and(reports_disk_failure));
     let mut dirs: BTreeSet<&Path> = failures.filter_map(|it| it.dir.as_deref()).collect();
-    for named in problems.iter().filter(|it| {
-        it.finding.code == FindingCode::FailedDisk
-            || it.rule == EVACUATION && it.partition.is_none()
-    }) {
+    for named in problems
+        .iter()
+        .filter(|it| it.finding.code == FindingCode::FailedDisk || it.rule == EVACUATION && it.partition.is_none())
+    {
         dirs.retain(|dir| Some(*dir) != named.dir.as_deref());
     }
     let warning = |dir: &Path| {
@@ -58,10 +46,7 @@ pub(crate) fn summarize(facts: &StartupFacts, problems: &mut Vec<Problem>) {
             shell::quote(dir)
         );
         let problem = Problem::new(FindingCode::FailedDisk, StartupEffect::FailsLater, text);
-        Problem {
-            rule: "failed_disk",
-            ..problem.severity(Severity::Warning).dir(dir).next(next)
-        }
+        Problem { rule: "failed_disk", ..problem.severity(Severity::Warning).dir(dir).next(next) }
     };
     let warnings: Vec<_> = dirs.into_iter().map(warning).collect();
     problems.extend(warnings);

@@ -29,11 +29,7 @@ pub enum Ports {
 impl Ports {
     /// Returns `self` for a stopped broker. Any other may hold its ports, so they are not checked.
     pub(crate) fn if_stopped(self, presence: &Presence) -> Self {
-        if presence.is_down() {
-            self
-        } else {
-            Self::Leave
-        }
+        if presence.is_down() { self } else { Self::Leave }
     }
 
     /// A demo's broker never starts, so the ports of this host and its controllers say nothing about it.
@@ -68,10 +64,7 @@ fn listeners_of(broker: &BrokerConfig) -> Vec<Listener<'_>> {
     }
     let named = broker.properties.get("listeners");
     let named = named.map_or("PLAINTEXT://:9092", String::as_str);
-    let of_controller = broker
-        .properties
-        .get("controller.listener.names")
-        .map_or("", String::as_str);
+    let of_controller = broker.properties.get("controller.listener.names").map_or("", String::as_str);
     let all = named.split(',').map(str::trim);
     let all = all.filter_map(|text| {
         let (name, address) = text.split_once("://")?;
@@ -81,12 +74,7 @@ fn listeners_of(broker: &BrokerConfig) -> Vec<Listener<'_>> {
         } else {
             !has_role(broker, "controller") || has_role(broker, "broker")
         };
-        is_bound.then_some(Listener {
-            text,
-            name,
-            address,
-            is_controller,
-        })
+        is_bound.then_some(Listener { text, name, address, is_controller })
     });
     all.collect()
 }
@@ -114,9 +102,7 @@ pub(crate) fn listeners(broker: &BrokerConfig, ports: Ports) -> Vec<PortFacts> {
 pub(crate) fn client_ports(broker: &BrokerConfig) -> Vec<u16> {
     let all = listeners_of(broker).into_iter();
     let port = |listener: Listener<'_>| listener.address.rsplit_once(':')?.1.parse().ok();
-    all.filter(|listener| !listener.is_controller)
-        .filter_map(port)
-        .collect()
+    all.filter(|listener| !listener.is_controller).filter_map(port).collect()
 }
 
 /// Returns host and port of an address; names are not resolved.
@@ -133,9 +119,7 @@ fn parse(address: &str) -> Option<(IpAddr, u16)> {
 /// Returns why an address cannot be bound; names are not resolved.
 fn bind_error(address: &str) -> Option<String> {
     let error = network::try_bind(parse(address)?).err()?;
-    obstacle(&error, || {
-        conflict(address, &listening_here(Path::new("/proc")))
-    })
+    obstacle(&error, || conflict(address, &listening_here(Path::new("/proc"))))
 }
 
 /// Returns what a failed bind means for the broker. Its service may have the right to a low port that this user lacks.
@@ -163,16 +147,8 @@ pub(crate) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<Controller
     if ports.unless_demo() != Ports::Try {
         return Vec::new();
     }
-    let of = |key: &str| {
-        broker
-            .properties
-            .get(key)
-            .filter(|of| !of.trim().is_empty())
-    };
-    let (named, key) = match (
-        of("controller.quorum.voters"),
-        of("controller.quorum.bootstrap.servers"),
-    ) {
+    let of = |key: &str| broker.properties.get(key).filter(|of| !of.trim().is_empty());
+    let (named, key) = match (of("controller.quorum.voters"), of("controller.quorum.bootstrap.servers")) {
         (Some(voters), _) => (voters, "controller.quorum.voters"),
         (None, Some(servers)) => (servers, "controller.quorum.bootstrap.servers"),
         (None, None) => return Vec::new(),
@@ -250,18 +226,12 @@ impl OwnController {
         let mut listeners = listeners_of(broker);
         listeners.retain(|it| it.is_controller);
         let advertised = broker.properties.get("advertised.listeners");
-        let advertised = advertised
-            .iter()
-            .flat_map(|list| list.split(','))
-            .filter_map(|entry| {
-                let (name, address) = entry.trim().split_once("://")?;
-                let is_named = |it: &Listener<'_>| it.name.eq_ignore_ascii_case(name);
-                listeners.iter().any(is_named).then(|| address.to_owned())
-            });
-        Self {
-            advertised: advertised.collect(),
-            bound: listeners.iter().map(|it| it.address.to_owned()).collect(),
-        }
+        let advertised = advertised.iter().flat_map(|list| list.split(',')).filter_map(|entry| {
+            let (name, address) = entry.trim().split_once("://")?;
+            let is_named = |it: &Listener<'_>| it.name.eq_ignore_ascii_case(name);
+            listeners.iter().any(is_named).then(|| address.to_owned())
+        });
+        Self { advertised: advertised.collect(), bound: listeners.iter().map(|it| it.address.to_owned()).collect() }
     }
 
     /// Checks whether a connection to `address` would reach this node's controller once it runs.
@@ -296,10 +266,7 @@ mod tests {
 
     #[test]
     fn a_port_is_taken_where_addresses_meet() {
-        let taken = [
-            (IpAddr::from([127, 0, 0, 1]), 9092),
-            (IpAddr::from([0_u16; 8]), 9093),
-        ];
+        let taken = [(IpAddr::from([127, 0, 0, 1]), 9092), (IpAddr::from([0_u16; 8]), 9093)];
         for (address, is) in [
             (":9092", true),
             ("0.0.0.0:9092", true),

@@ -27,8 +27,7 @@ pub(crate) fn half_splits(context: &Context, inspection: &Inspection) -> Option<
     });
     let splits: Vec<&str> = splits.map(|log| log.dir_name.as_str()).collect();
     // The check itself finds what a recovery or a cleanup has left to do.
-    let is_replanned = stored.plan.undoes.is_none()
-        && matches!(stored.plan.act, PlanKind::Recover | PlanKind::CleanUp);
+    let is_replanned = stored.plan.undoes.is_none() && matches!(stored.plan.act, PlanKind::Recover | PlanKind::CleanUp);
     if is_replanned && splits.is_empty() {
         return None;
     }
@@ -42,16 +41,14 @@ pub(crate) fn half_splits(context: &Context, inspection: &Inspection) -> Option<
         return Some(vec![problem.next(format!("Finish the job: {resume}"))]);
     }
     let problems = half.into_iter().map(|(dir, name)| {
-        let text = "An interrupted job left a segment half split. Kafka may then index its aborted transactions differently.";
+        let text =
+            "An interrupted job left a segment half split. Kafka may then index its aborted transactions differently.";
         let problem = Problem::new(FindingCode::OffsetOverflow, StartupEffect::FailsLater, text)
             .severity(Severity::Fatal)
             .dir(dir)
             .partition(name)
             .next(format!("Finish the job: {resume}"));
-        Problem {
-            rule: HALF_SPLIT,
-            ..problem
-        }
+        Problem { rule: HALF_SPLIT, ..problem }
     });
     Some(problems.collect())
 }

@@ -12,9 +12,7 @@ use crate::ops::broker::launch::BrokerService;
 use crate::ops::deleted::removed_before_stop;
 use crate::ops::diagnosis::flapping_before_stop;
 use crate::ops::{Context, OpError};
-use crate::plan::preflight::{
-    Grace, Problem, check_failed_in, check_stop, failed_verdict, judge_stop,
-};
+use crate::plan::preflight::{Grace, Problem, check_failed_in, check_stop, failed_verdict, judge_stop};
 use crate::present::start_verdict::is_unreadable;
 use crate::present::text::first_sentence;
 
@@ -27,21 +25,14 @@ pub(crate) struct Checked {
 }
 
 /// Checks a shutdown. `grace_seconds` replaces the timeout of the broker's unit.
-pub(crate) fn check_shutdown(
-    context: &Context,
-    inspection: &Inspection,
-    grace_seconds: Option<u64>,
-) -> Checked {
+pub(crate) fn check_shutdown(context: &Context, inspection: &Inspection, grace_seconds: Option<u64>) -> Checked {
     let facts = startup_facts(context, inspection, Ports::Leave);
     let mut stop = stop_facts(inspection);
     if let Some(seconds) = grace_seconds {
         let source = "--grace".to_owned();
         stop.grace = Grace::Seconds { seconds, source };
     } else if let Some(BrokerService::Supervisord(program)) = &inspection.launch.service {
-        let (seconds, source) = (
-            program.stop_seconds,
-            "stopwaitsecs of supervisord".to_owned(),
-        );
+        let (seconds, source) = (program.stop_seconds, "stopwaitsecs of supervisord".to_owned());
         stop.grace = Grace::Seconds { seconds, source };
     }
     let mut problems = check_stop(&facts, &stop);
@@ -50,30 +41,21 @@ pub(crate) fn check_shutdown(
         let worse = problems.partition_point(|it| it.finding.severity > Severity::Warning);
         if worse == 0 {
             is_forbidden = true;
-            headline = format!(
-                "DO NOT STOP YET: {}",
-                first_sentence(&flapping.finding.text)
-            );
+            headline = format!("DO NOT STOP YET: {}", first_sentence(&flapping.finding.text));
         }
         problems.insert(worse, flapping);
     }
     if let Some(removed) = removed_before_stop(context, inspection) {
-        "DO NOT STOP: a stop destroys segments that exist only as the broker's open files."
-            .clone_into(&mut headline);
+        "DO NOT STOP: a stop destroys segments that exist only as the broker's open files.".clone_into(&mut headline);
         is_forbidden = true;
         problems.insert(0, removed);
     }
-    for edit in other_log_dirs_in_use(inspection)
-        .into_iter()
-        .chain(edited_retention::problem(context, inspection, &facts))
+    for edit in
+        other_log_dirs_in_use(inspection).into_iter().chain(edited_retention::problem(context, inspection, &facts))
     {
         if edit.finding.severity > Severity::Routine {
             let reason = first_sentence(&edit.finding.text);
-            headline = if is_forbidden {
-                format!("{headline} {reason}")
-            } else {
-                format!("DO NOT STOP YET: {reason}")
-            };
+            headline = if is_forbidden { format!("{headline} {reason}") } else { format!("DO NOT STOP YET: {reason}") };
             is_forbidden = true;
         }
         let worse = problems.partition_point(|it| it.finding.severity > edit.finding.severity);
@@ -82,18 +64,11 @@ pub(crate) fn check_shutdown(
     if !inspection.unreadable_dirs(&facts).is_empty() {
         // The notes hold times that were computed from the readable files only.
         problems.retain(|problem| problem.finding.severity > Severity::Routine);
-        if problems
-            .iter()
-            .all(|it| it.finding.severity < Severity::Loss)
-        {
+        if problems.iter().all(|it| it.finding.severity < Severity::Loss) {
             "UNKNOWN: krescue could not read some files, so it cannot tell whether stopping is safe."
                 .clone_into(&mut headline);
         }
-        problems.extend(
-            startup_problems(inspection, &facts)
-                .into_iter()
-                .filter(is_unreadable),
-        );
+        problems.extend(startup_problems(inspection, &facts).into_iter().filter(is_unreadable));
     }
     Checked { headline, problems }
 }
@@ -103,26 +78,17 @@ pub(crate) fn check_shutdown(
 /// # Errors
 ///
 /// A usage error if `dir` is not one of the broker's log dirs.
-pub(crate) fn check_failed_dir(
-    context: &Context,
-    inspection: &Inspection,
-    dir: &Path,
-) -> Result<Checked, OpError> {
+pub(crate) fn check_failed_dir(context: &Context, inspection: &Inspection, dir: &Path) -> Result<Checked, OpError> {
     let facts = startup_facts(context, inspection, Ports::Leave);
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let mut log_dirs = facts.dirs.iter().map(|log_dir| &log_dir.path);
     let view = inspection.launch.view();
-    let known = log_dirs
-        .clone()
-        .find(|path| **path == absolute || path.as_path() == dir);
+    let known = log_dirs.clone().find(|path| **path == absolute || path.as_path() == dir);
     let known = known.or_else(|| log_dirs.find(|path| view.path(path) == dir));
     let failed = known.unwrap_or(&absolute);
     let problems = check_failed_in(&facts, failed, &view).map_err(|cause| {
         OpError::usage(format!("--failed: {cause}"))
             .hint("Spell the path as in log.dirs, and name server.properties with --config.")
     })?;
-    Ok(Checked {
-        headline: failed_verdict(&facts, failed),
-        problems,
-    })
+    Ok(Checked { headline: failed_verdict(&facts, failed), problems })
 }

@@ -14,13 +14,10 @@ pub(super) fn zookeeper_problem(inspection: &Inspection) -> Option<Problem> {
     let reading = inspection.topics.zookeeper.as_ref()?;
     let why = reading.cluster().err().unwrap_or_default();
     let ours = inspection.identity.cluster_id.as_deref();
-    let unchecked =
-        |text: String| Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
+    let unchecked = |text: String| Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
     let exits = |code, text: String| Problem::new(code, StartupEffect::Exits, text);
     let mismatch = |ours: &str| {
-        let text = format!(
-            "{why}. These log dirs belong to cluster {ours}, so Kafka will exit at startup."
-        );
+        let text = format!("{why}. These log dirs belong to cluster {ours}, so Kafka will exit at startup.");
         exits(FindingCode::ZookeeperClusterId, text).next(
             "Check zookeeper.connect with its chroot, and that ZooKeeper runs on its old dataDir. If its data is \
              lost, restore it from a backup. Do not delete meta.properties: the broker would start without its topics.",
@@ -52,10 +49,7 @@ pub(super) fn zookeeper_problem(inspection: &Inspection) -> Option<Problem> {
             still_registered(inspection, id)
         }
     };
-    Some(Problem {
-        rule: "zookeeper",
-        ..problem
-    })
+    Some(Problem { rule: "zookeeper", ..problem })
 }
 
 fn still_registered(inspection: &Inspection, id: i32) -> Problem {
@@ -67,10 +61,8 @@ fn still_registered(inspection: &Inspection, id: i32) -> Problem {
         "ZooKeeper still has a session of broker {id} (/brokers/ids/{id}). If Kafka finishes loading its \
          partitions before that session expires, it exits with NodeExistsException."
     );
-    Problem::new(FindingCode::ZookeeperSession, StartupEffect::Exits, text)
-        .severity(Severity::Warning)
-        .next(format!(
-            "Wait {seconds} s (zookeeper.session.timeout.ms), then run krescue preflight again. If the \
+    Problem::new(FindingCode::ZookeeperSession, StartupEffect::Exits, text).severity(Severity::Warning).next(format!(
+        "Wait {seconds} s (zookeeper.session.timeout.ms), then run krescue preflight again. If the \
              session is still there, another broker uses this broker.id."
-        ))
+    ))
 }

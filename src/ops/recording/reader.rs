@@ -44,9 +44,7 @@ impl Recording {
     /// The source cannot be read or is not a recording.
     pub fn read(source: impl Read, name: &str) -> Result<Self, OpError> {
         let wrong = |line: usize, why: &str| {
-            OpError::usage(format!("cannot replay {name}, line {line}: {why}"))
-                .code(ErrorCode::FileInvalid)
-                .hint(HINT)
+            OpError::usage(format!("cannot replay {name}, line {line}: {why}")).code(ErrorCode::FileInvalid).hint(HINT)
         };
         let mut source = BufReader::new(source);
         let mut line = Vec::new();
@@ -57,10 +55,7 @@ impl Recording {
         loop {
             line.clear();
             number += 1;
-            let read = source
-                .by_ref()
-                .take(limits::RECORDING_LINE.bytes())
-                .read_until(b'\n', &mut line);
+            let read = source.by_ref().take(limits::RECORDING_LINE.bytes()).read_until(b'\n', &mut line);
             match read {
                 Ok(0) => break,
                 Ok(_) => {}
@@ -68,10 +63,7 @@ impl Recording {
             }
             let is_whole = line.last() == Some(&b'\n');
             if !is_whole && line.len() == limits::RECORDING_LINE.len() {
-                let why = format!(
-                    "the line is longer than the limit of {}",
-                    limits::RECORDING_LINE
-                );
+                let why = format!("the line is longer than the limit of {}", limits::RECORDING_LINE);
                 return Err(wrong(number, &why));
             }
             let text = String::from_utf8_lossy(&line);
@@ -87,20 +79,16 @@ impl Recording {
             }
         }
         let header = header.ok_or_else(|| wrong(1, "the file is empty"))?;
-        Ok(Self {
-            header,
-            facts,
-            is_torn,
-            unknown,
-        })
+        Ok(Self { header, facts, is_torn, unknown })
     }
 
     /// Returns a note with the number of skipped facts; `None` if none were skipped.
     pub fn left_out(&self) -> Option<String> {
         let facts = text::plural(self.unknown, "entry", "entries");
         let maker = &self.header.krescue;
-        (self.unknown > 0)
-            .then(|| format!("skipped {facts} that this release cannot read. The recording was made by krescue {maker}"))
+        (self.unknown > 0).then(|| {
+            format!("skipped {facts} that this release cannot read. The recording was made by krescue {maker}")
+        })
     }
 
     /// Checks whether the recording starts with a sample of a running cluster rather than with a startup.

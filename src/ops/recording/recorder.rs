@@ -36,24 +36,14 @@ impl Recorder {
     /// # Errors
     ///
     /// The file exists, cannot be created, or is inside a log dir, where it could make Kafka's startup fail.
-    pub fn create(
-        path: &Path,
-        host: &str,
-        at: Timestamp,
-        log_dirs: &[PathBuf],
-    ) -> Result<Self, OpError> {
+    pub fn create(path: &Path, host: &str, at: Timestamp, log_dirs: &[PathBuf]) -> Result<Self, OpError> {
         let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
         let parent = path.parent().unwrap_or(&path).to_owned();
         let place = Sourced::new(parent, Source::Flag { name: "--record" });
         if check_state_dir(&place, log_dirs).is_err() {
-            return Err(OpError::usage(format!(
-                "cannot record to {}, because it is inside a log dir",
-                path.display()
-            ))
-            .code(ErrorCode::InsideLogDir)
-            .hint(
-                "Choose a path outside the log dirs. Unexpected files there can make Kafka fail.",
-            ));
+            return Err(OpError::usage(format!("cannot record to {}, because it is inside a log dir", path.display()))
+                .code(ErrorCode::InsideLogDir)
+                .hint("Choose a path outside the log dirs. Unexpected files there can make Kafka fail."));
         }
         let file = files::create_new(&path, files::SHARED);
         let file = file.map_err(|error| {
@@ -62,13 +52,7 @@ impl Recorder {
                 .because(&error)
                 .hint("Choose a file that does not exist yet, in a writable directory.")
         })?;
-        let mut recorder = Self {
-            path,
-            file: BufWriter::new(file),
-            waiting: None,
-            written: None,
-            cluster_due: None,
-        };
+        let mut recorder = Self { path, file: BufWriter::new(file), waiting: None, written: None, cluster_due: None };
         let written = recorder.write(&Header::new(host, at));
         written.map_err(|error| recorder.write_error(&error))?;
         Ok(recorder)
@@ -76,13 +60,10 @@ impl Recorder {
 
     /// Returns the error for a failed write to this recording.
     pub(crate) fn write_error(&self, error: &io::Error) -> OpError {
-        OpError::failed(format!(
-            "cannot write to the recording {}",
-            self.path.display()
-        ))
-        .code(ErrorCode::FileUnwritable)
-        .because(error)
-        .hint("Check that its volume has free space, or record to another file.")
+        OpError::failed(format!("cannot write to the recording {}", self.path.display()))
+            .code(ErrorCode::FileUnwritable)
+            .because(error)
+            .hint("Check that its volume has free space, or record to another file.")
     }
 
     /// Returns the absolute path of the recording.
@@ -110,18 +91,13 @@ impl Recorder {
         if let Some(before) = self.waiting.take() {
             report.absorb(before);
         }
-        let is_due = self
-            .written
-            .is_none_or(|written| at.0 - written.0 >= MIN_INTERVAL_MS);
+        let is_due = self.written.is_none_or(|written| at.0 - written.0 >= MIN_INTERVAL_MS);
         if !is_due && report.end.is_none() {
             self.waiting = Some(*report);
             return Ok(());
         }
         self.written = Some(at);
-        self.write(&Recorded {
-            at,
-            fact: Fact::Boot(report),
-        })
+        self.write(&Recorded { at, fact: Fact::Boot(report) })
     }
 
     fn write(&mut self, line: &impl Serialize) -> io::Result<()> {

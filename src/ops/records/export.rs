@@ -32,38 +32,19 @@ impl PartitionRecords {
     /// Exports the committed records from `from` on, and returns the result as sentences.
     ///
     /// Only the user can read the file. It gets its name once it is complete, and never replaces another one.
-    pub(crate) fn export(
-        &self,
-        from: Offset,
-        file: &Path,
-        log_dirs: &[PathBuf],
-    ) -> Result<String, OpError> {
-        let failed =
-            |error: io::Error| OpError::failed(format!("cannot write {}: {error}", file.display()));
+    pub(crate) fn export(&self, from: Offset, file: &Path, log_dirs: &[PathBuf]) -> Result<String, OpError> {
+        let failed = |error: io::Error| OpError::failed(format!("cannot write {}: {error}", file.display()));
         let file = std::path::absolute(file).map_err(failed)?;
-        let folder = file
-            .parent()
-            .unwrap_or(&file)
-            .canonicalize()
-            .map_err(failed)?;
-        if log_dirs
-            .iter()
-            .flat_map(|it| it.canonicalize())
-            .any(|it| folder.starts_with(it))
-        {
-            return Err(OpError::refused(
-                "an export cannot be written into a log dir",
-            ));
+        let folder = file.parent().unwrap_or(&file).canonicalize().map_err(failed)?;
+        if log_dirs.iter().flat_map(|it| it.canonicalize()).any(|it| folder.starts_with(it)) {
+            return Err(OpError::refused("an export cannot be written into a log dir"));
         }
         if file.symlink_metadata().is_ok() {
             let text = format!("{} already exists. Choose another name", file.display());
             return Err(OpError::refused(text));
         }
         let partial = files::TempFile::beside(&file).map_err(failed)?;
-        let mut sink = Sink {
-            lines: RecordLines::new(&partial.file, false),
-            skipped: 0,
-        };
+        let mut sink = Sink { lines: RecordLines::new(&partial.file, false), skipped: 0 };
         let filter = ExportFilter {
             offsets: from..Offset(i64::MAX),
             times: Timestamp(i64::MIN)..Timestamp(i64::MAX),
@@ -71,9 +52,7 @@ impl PartitionRecords {
             below_log_start: false,
         };
         sink.lines.start(&self.source.partition).map_err(failed)?;
-        let counts = self
-            .source
-            .export(&RealStorage, &self.limiter, &filter, &mut sink);
+        let counts = self.source.export(&RealStorage, &self.limiter, &filter, &mut sink);
         let (counts, skipped) = (counts.map_err(failed)?, sink.skipped);
         sink.lines.flush().map_err(failed)?;
         partial.file.sync_all().map_err(failed)?;
@@ -82,21 +61,11 @@ impl PartitionRecords {
         let left_out = [
             (counts.aborted_records, "aborted record", "aborted records"),
             (counts.below_log_start, "deleted record", "deleted records"),
-            (
-                skipped,
-                "damaged or uncommitted range",
-                "damaged or uncommitted ranges",
-            ),
+            (skipped, "damaged or uncommitted range", "damaged or uncommitted ranges"),
         ];
         let left_out = left_out.into_iter().filter(|it| it.0 > 0);
-        let left_out: Vec<_> = left_out
-            .map(|(count, one, many)| plural(count, one, many))
-            .collect();
+        let left_out: Vec<_> = left_out.map(|(count, one, many)| plural(count, one, many)).collect();
         let done = format!("Exported {records} to {}.", file.display());
-        Ok(if left_out.is_empty() {
-            done
-        } else {
-            format!("{done} Left out: {}.", left_out.join(", "))
-        })
+        Ok(if left_out.is_empty() { done } else { format!("{done} Left out: {}.", left_out.join(", ")) })
     }
 }

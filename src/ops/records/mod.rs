@@ -46,18 +46,13 @@ impl<'a> Fields<'a> {
 
 impl PartitionRecords {
     /// Lists the segments. Unless the broker is known to be stopped, they are read at the limited rate.
-    pub(crate) fn open(
-        context: &Context,
-        (log_dir, name): (&Path, &str),
-        is_stopped: bool,
-    ) -> Result<Self, OpError> {
+    pub(crate) fn open(context: &Context, (log_dir, name): (&Path, &str), is_stopped: bool) -> Result<Self, OpError> {
         if let Some(why) = record_view_ban() {
             return Err(OpError::refused(why));
         }
         let parsed = DirName::parse(name);
         let partition = parsed.partition().cloned();
-        let partition =
-            partition.ok_or_else(|| OpError::usage("this directory is not a partition"))?;
+        let partition = partition.ok_or_else(|| OpError::usage("this directory is not a partition"))?;
         let checkpoints = match parsed {
             DirName::Normal(_) => ExportCheckpoints::read(&RealStorage, log_dir, &mut Vec::new()),
             _ => ExportCheckpoints::default(),
@@ -70,12 +65,7 @@ impl PartitionRecords {
     }
 
     /// Reads the rows around `anchor`. Returns `None` if no record matches it.
-    pub(crate) fn window(
-        &self,
-        anchor: &Anchor,
-        grain: Grain,
-        stop: &AtomicBool,
-    ) -> Option<Window> {
+    pub(crate) fn window(&self, anchor: &Anchor, grain: Grain, stop: &AtomicBool) -> Option<Window> {
         let offset = match anchor {
             Anchor::Offset(offset) => *offset,
             Anchor::Time(time) => {
@@ -94,9 +84,7 @@ impl PartitionRecords {
         let mut segment = self.source.segment_of(offset);
         loop {
             let mut rows = Collector::new(&self.source, offset, grain);
-            self.browse((segment, offset), stop, &mut |base, part| {
-                rows.take(base, &part)
-            });
+            self.browse((segment, offset), stop, &mut |base, part| rows.take(base, &part));
             if segment == 0 || !rows.lacks_earlier() || stop.load(Ordering::Relaxed) {
                 return Some(rows.finish(segment > 0));
             }
@@ -110,49 +98,32 @@ impl PartitionRecords {
         stop: &AtomicBool,
         visit: &mut dyn FnMut(Offset, ExportPart<'_>) -> ControlFlow<()>,
     ) {
-        self.source.browse(
-            (&RealStorage, &self.limiter),
-            start,
-            &mut |segment, part| {
-                if stop.load(Ordering::Relaxed) {
-                    return ControlFlow::Break(());
-                }
-                visit(segment, part)
-            },
-        );
+        self.source.browse((&RealStorage, &self.limiter), start, &mut |segment, part| {
+            if stop.load(Ordering::Relaxed) {
+                return ControlFlow::Break(());
+            }
+            visit(segment, part)
+        });
     }
 
     /// Returns the offset of the first matching record from `from` on.
-    fn find(
-        &self,
-        from: Offset,
-        stop: &AtomicBool,
-        matches: &dyn Fn(&Fields<'_>) -> bool,
-    ) -> Option<Offset> {
+    fn find(&self, from: Offset, stop: &AtomicBool, matches: &dyn Fn(&Fields<'_>) -> bool) -> Option<Offset> {
         let (mut found, topic) = (None, &self.source.partition.topic);
-        self.browse(
-            (self.source.segment_of(from), from),
-            stop,
-            &mut |_, part| {
-                // A batch that cannot be decoded has no match.
-                let _ = each_record(topic, &part, &mut |record| {
-                    if found.is_none() && record.offset >= from && matches(record) {
-                        found = Some(record.offset);
-                    }
-                });
-                found.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(()))
-            },
-        );
+        self.browse((self.source.segment_of(from), from), stop, &mut |_, part| {
+            // A batch that cannot be decoded has no match.
+            let _ = each_record(topic, &part, &mut |record| {
+                if found.is_none() && record.offset >= from && matches(record) {
+                    found = Some(record.offset);
+                }
+            });
+            found.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(()))
+        });
         found
     }
 }
 
 /// Passes each record of a batch to `visit`, or returns why it cannot be decoded.
-fn each_record(
-    topic: &str,
-    part: &ExportPart<'_>,
-    visit: &mut dyn FnMut(&Fields<'_>),
-) -> Result<(), String> {
+fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&Fields<'_>)) -> Result<(), String> {
     let limit = limits::DECOMPRESSED_BATCH.len();
     match *part {
         ExportPart::Batch { header, bytes, .. } => {

@@ -8,9 +8,7 @@ use super::{Fields, each_record};
 use crate::disk::RealStorage;
 use crate::engine::{ExportPart, ExportSource, SkipReason, Skipped};
 use crate::format::control_record::{ControlType, decode_end_txn_marker};
-use crate::present::records::{
-    Batch, Content, Entry, Grain, Outcome, Payload, RecordData, Window, offsets_text,
-};
+use crate::present::records::{Batch, Content, Entry, Grain, Outcome, Payload, RecordData, Window, offsets_text};
 use crate::present::text;
 use crate::terms::Offset;
 
@@ -37,15 +35,7 @@ pub(super) struct Collector<'a> {
 
 impl<'a> Collector<'a> {
     pub(super) fn new(source: &'a ExportSource, anchor: Offset, grain: Grain) -> Self {
-        Self {
-            source,
-            anchor,
-            grain,
-            earlier: VecDeque::new(),
-            window: Window::default(),
-            next: None,
-            bytes: 0,
-        }
+        Self { source, anchor, grain, earlier: VecDeque::new(), window: Window::default(), next: None, bytes: 0 }
     }
 
     /// Checks whether the rows before the anchor must come from an earlier segment.
@@ -61,62 +51,26 @@ impl<'a> Collector<'a> {
             }
             ExportPart::Progress(_) => {}
             ExportPart::Lost { ref skipped, .. } => self.add_damage(segment, skipped),
-            ExportPart::Batch {
-                header,
-                position,
-                bytes,
-            } => {
-                let marker = header
-                    .attributes
-                    .is_control()
-                    .then(|| decode_end_txn_marker(bytes));
+            ExportPart::Batch { header, position, bytes } => {
+                let marker = header.attributes.is_control().then(|| decode_end_txn_marker(bytes));
                 let marker = marker.and_then(|it| match it.ok()??.control_type {
                     ControlType::Commit => Some(Outcome::Committed),
                     ControlType::Abort => Some(Outcome::Aborted),
                     _ => None,
                 });
-                let batch = Batch {
-                    position,
-                    size: bytes.len() as u64,
-                    header: Some(*header),
-                    marker,
-                };
-                self.add_batch(
-                    segment,
-                    (header.base_offset, header.last_offset()),
-                    batch,
-                    part,
-                );
+                let batch = Batch { position, size: bytes.len() as u64, header: Some(*header), marker };
+                self.add_batch(segment, (header.base_offset, header.last_offset()), batch, part);
             }
-            ExportPart::Legacy {
-                header,
-                position,
-                bytes,
-            } => {
-                let batch = Batch {
-                    position,
-                    size: bytes.len() as u64,
-                    header: None,
-                    marker: None,
-                };
+            ExportPart::Legacy { header, position, bytes } => {
+                let batch = Batch { position, size: bytes.len() as u64, header: None, marker: None };
                 let first = self.next.unwrap_or(segment).min(header.offset);
                 self.add_batch(segment, (first, header.offset), batch, part);
             }
         }
-        if self.window.has_later {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
+        if self.window.has_later { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 
-    fn add_batch(
-        &mut self,
-        segment: Offset,
-        offsets: (Offset, Offset),
-        batch: Batch,
-        part: &ExportPart<'_>,
-    ) {
+    fn add_batch(&mut self, segment: Offset, offsets: (Offset, Offset), batch: Batch, part: &ExportPart<'_>) {
         if self.bytes > MAX_BYTES && self.window.entries.len() > 1 {
             self.window.has_later = true;
             return;
@@ -180,21 +134,11 @@ impl<'a> Collector<'a> {
         let cause = skipped.cause.as_ref().map(|it| format!(": {it}"));
         let (size, cause) = (size.unwrap_or_default(), cause.unwrap_or_default());
         let content = Content::Damage(format!("{what} {place}{size}{cause}."));
-        self.add(
-            segment,
-            (first, last.unwrap_or(Offset(i64::MAX)).max(first)),
-            content,
-        );
+        self.add(segment, (first, last.unwrap_or(Offset(i64::MAX)).max(first)), content);
     }
 
     fn add(&mut self, segment: Offset, (first, last): (Offset, Offset), content: Content) {
-        let entry = Entry {
-            first,
-            last,
-            segment,
-            content,
-            outcome: None,
-        };
+        let entry = Entry { first, last, segment, content, outcome: None };
         self.next = last.0.checked_add(1).map(Offset);
         if last < self.anchor && self.window.entries.is_empty() {
             if self.earlier.len() == ROWS {
@@ -211,11 +155,7 @@ impl<'a> Collector<'a> {
 
     pub(super) fn finish(self, has_earlier_segment: bool) -> Window {
         let at = self.earlier.len();
-        let mut entries: Vec<_> = self
-            .earlier
-            .into_iter()
-            .chain(self.window.entries)
-            .collect();
+        let mut entries: Vec<_> = self.earlier.into_iter().chain(self.window.entries).collect();
         mark_outcomes(&mut entries, self.source);
         Window {
             at: at.min(entries.len().saturating_sub(1)),
@@ -231,10 +171,7 @@ impl<'a> Collector<'a> {
 fn mark_outcomes(entries: &mut [Entry], source: &ExportSource) {
     let mut markers = HashMap::new();
     for entry in entries.iter_mut().rev() {
-        match entry
-            .batch()
-            .map(|it| (it.marker, it.producer(), it.transaction()))
-        {
+        match entry.batch().map(|it| (it.marker, it.producer(), it.transaction())) {
             // Damage can hide a marker.
             None => markers.clear(),
             Some((Some(outcome), Some(producer), _)) => _ = markers.insert(producer, outcome),
@@ -250,8 +187,7 @@ fn mark_outcomes(entries: &mut [Entry], source: &ExportSource) {
     let aborted = source.aborted(&RealStorage, offsets);
     for entry in entries {
         if aborted.iter().any(|it| {
-            Some(it.producer_id.0) == producer(entry)
-                && (it.first_offset..=it.last_offset).contains(&entry.first)
+            Some(it.producer_id.0) == producer(entry) && (it.first_offset..=it.last_offset).contains(&entry.first)
         }) {
             entry.outcome = Some(Outcome::Aborted);
         }

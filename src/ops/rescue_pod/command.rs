@@ -49,11 +49,7 @@ impl Setting {
         let statements = statements(&script.join(" "));
         let words = || statements.iter().flatten().map(String::as_str);
         let literal = |value: &str, shown: fn(String) -> Shown| {
-            if value.contains(['$', '`']) {
-                Shown::Hidden
-            } else {
-                shown(value.to_owned())
-            }
+            if value.contains(['$', '`']) { Shown::Hidden } else { shown(value.to_owned()) }
         };
 
         // An override beats every file and variable. Of several different ones, a script may run any.
@@ -62,11 +58,7 @@ impl Setting {
                 "--override" => Some(word),
                 _ => word.strip_prefix("--override="),
             })
-            .chain(
-                words()
-                    .take(1)
-                    .filter_map(|it| it.strip_prefix("--override=")),
-            )
+            .chain(words().take(1).filter_map(|it| it.strip_prefix("--override=")))
             .filter_map(|setting| value_of(setting, self.key))
             .collect();
         overrides.dedup();
@@ -77,20 +69,14 @@ impl Setting {
         }
 
         let is_understood = statements.iter().all(|it| self.is_understood(it));
-        let shown = if is_understood {
-            Shown::Value
-        } else {
-            Shown::Doubtful
-        };
+        let shown = if is_understood { Shown::Value } else { Shown::Doubtful };
         let names = || self.variables.iter().chain([&self.key]);
         let mut assigned = words().filter_map(|word| names().find_map(|name| value_of(word, name)));
         if let Some(value) = assigned.next_back() {
             return literal(value, shown);
         }
         match self.variables.iter().find(|name| pod.sets_variable(name)) {
-            Some(name) => pod
-                .variable(name)
-                .map_or(Shown::Hidden, |value| literal(value, shown)),
+            Some(name) => pod.variable(name).map_or(Shown::Hidden, |value| literal(value, shown)),
             None if is_understood => Shown::Unset,
             None => Shown::UpToCommand,
         }
@@ -104,9 +90,8 @@ impl Setting {
             _ => words.all(|word| {
                 let program = word.rsplit('/').next().unwrap_or(word);
                 // The letters of `sh -exc`. `env -i` and `env -u` remove variables.
-                let is_flag = word
-                    .strip_prefix('-')
-                    .is_some_and(|flags| flags.chars().all(|flag| "-cex".contains(flag)));
+                let is_flag =
+                    word.strip_prefix('-').is_some_and(|flags| flags.chars().all(|flag| "-cex".contains(flag)));
                 // Bash runs the file that `BASH_ENV` names.
                 is_flag
                     || is_assignment(word) && value_of(word, "BASH_ENV").is_none()
@@ -122,9 +107,8 @@ fn value_of<'a>(word: &'a str, name: &str) -> Option<&'a str> {
 }
 
 fn is_assignment(word: &str) -> bool {
-    word.split_once('=').is_some_and(|(name, _)| {
-        !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-    })
+    word.split_once('=')
+        .is_some_and(|(name, _)| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'))
 }
 
 /// Splits a script into statements and words, and removes the quotes. A substitution stays a part of its word.

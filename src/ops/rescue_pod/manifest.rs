@@ -37,11 +37,7 @@ pub(super) fn manifest(
     request: &RescueRequest,
 ) -> Result<Value, OpError> {
     // The broker's image is already on the node. Apache's is based on Alpine.
-    let own_image = if vendor == Some(Vendor::Apache) {
-        PLAIN_IMAGE
-    } else {
-        pod.image
-    };
+    let own_image = if vendor == Some(Vendor::Apache) { PLAIN_IMAGE } else { pod.image };
     let image = request.image.as_deref().unwrap_or(own_image);
     let run_as = request.run_as.or_else(|| broker_user(pod, vendor));
     if run_as.is_none() && image != pod.image {
@@ -91,14 +87,8 @@ pub(super) fn manifest(
     }
     let mut metadata = Map::new();
     metadata.insert("name".to_owned(), pod.rescue_name().into());
-    metadata.extend(
-        pod.namespace
-            .map(|name| ("namespace".to_owned(), name.into())),
-    );
-    metadata.insert(
-        "labels".to_owned(),
-        json!({ "app.kubernetes.io/name": "krescue" }),
-    );
+    metadata.extend(pod.namespace.map(|name| ("namespace".to_owned(), name.into())));
+    metadata.insert("labels".to_owned(), json!({ "app.kubernetes.io/name": "krescue" }));
     Ok(json!({ "apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec }))
 }
 
@@ -107,33 +97,20 @@ fn broker_user(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> Option<RunAs> {
     let mut statuses = items(pod.json, "/status/containerStatuses").iter();
     let status = statuses.find(|status| status.get("name") == pod.container.get("name"));
     let id = |setting: &str, reported: &str| {
-        let of_container = pod
-            .container
-            .pointer(&format!("/securityContext/{setting}"));
-        let of_pod = || {
-            pod.json
-                .pointer(&format!("/spec/securityContext/{setting}"))
-        };
+        let of_container = pod.container.pointer(&format!("/securityContext/{setting}"));
+        let of_pod = || pod.json.pointer(&format!("/spec/securityContext/{setting}"));
         let of_status = || status?.pointer(&format!("/user/linux/{reported}"));
         of_container.or_else(of_pod).or_else(of_status)?.as_u64()
     };
     let of_image = vendor.map(Vendor::image_user);
     let user = id("runAsUser", "uid").or(of_image.map(|it| it.user))?;
     // A user that the image does not know gets group 0, in the rescue pod too.
-    let image_group = of_image
-        .filter(|it| it.user == user)
-        .and_then(|it| it.group);
-    Some(RunAs {
-        user,
-        group: id("runAsGroup", "gid").or(image_group),
-    })
+    let image_group = of_image.filter(|it| it.user == user).and_then(|it| it.group);
+    Some(RunAs { user, group: id("runAsGroup", "gid").or(image_group) })
 }
 
 fn security_context(pod: &BrokerPod<'_>, run_as: Option<RunAs>) -> Map<String, Value> {
-    let own = pod
-        .container
-        .get("securityContext")
-        .and_then(Value::as_object);
+    let own = pod.container.get("securityContext").and_then(Value::as_object);
     let mut context = own.cloned().unwrap_or_default();
     if let Some(RunAs { user, group }) = run_as {
         context.insert("runAsUser".to_owned(), user.into());
@@ -147,11 +124,7 @@ fn security_context(pod: &BrokerPod<'_>, run_as: Option<RunAs>) -> Map<String, V
     context
 }
 
-fn environment(
-    storage: &Storage,
-    version: Option<KafkaVersion>,
-    config: Option<&Path>,
-) -> Vec<Value> {
+fn environment(storage: &Storage, version: Option<KafkaVersion>, config: Option<&Path>) -> Vec<Value> {
     let log_dirs = storage.log_dirs.as_ref().map(|dirs| {
         let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
         dirs.join(",")
@@ -161,15 +134,11 @@ fn environment(
         ("KRESCUE_CONFIG", config.map(|it| it.display().to_string())),
         ("KRESCUE_LOG_DIRS", log_dirs),
         ("KRESCUE_KAFKA_VERSION", version.map(|it| it.to_string())),
-        (
-            "KRESCUE_STATE_DIR",
-            Some(storage.state_dir().display().to_string()),
-        ),
+        ("KRESCUE_STATE_DIR", Some(storage.state_dir().display().to_string())),
         ("PATH", Some(path)),
     ];
     // Kubernetes replaces `$(NAME)` in a value, and reads `$$` as `$`.
-    let variable = |(name, value): (&str, Option<String>)| {
-        Some(json!({ "name": name, "value": value?.replace('$', "$$") }))
-    };
+    let variable =
+        |(name, value): (&str, Option<String>)| Some(json!({ "name": name, "value": value?.replace('$', "$$") }));
     variables.into_iter().filter_map(variable).collect()
 }

@@ -66,25 +66,18 @@ impl RescuePod {
     /// # Errors
     ///
     /// The input is not one pod, its user is unknown, or deleting the pod would delete a log dir.
-    pub(crate) fn make(
-        input: &mut dyn Read,
-        source: &str,
-        request: &RescueRequest,
-    ) -> Result<Self, OpError> {
+    pub(crate) fn make(input: &mut dyn Read, source: &str, request: &RescueRequest) -> Result<Self, OpError> {
         let json = pod::read(input, source)?;
         let pod = BrokerPod::of(&json, request.container.as_deref())?;
         let vendor = Vendor::of(&pod);
         let storage = Storage::of(&pod, vendor, request.log_dirs.as_deref())?;
-        let version = request
-            .kafka_version
-            .or_else(|| vendor?.kafka_version(&pod));
+        let version = request.kafka_version.or_else(|| vendor?.kafka_version(&pod));
         let manifest = manifest::manifest(&pod, vendor, &storage, version, request)?;
         let hold = steps::hold_down(&pod, vendor);
 
         let mut warnings = storage.warnings();
         if version.is_none() {
-            let text =
-                "The Kafka version is unknown. Pass --kafka-version, here or in the rescue pod.";
+            let text = "The Kafka version is unknown. Pass --kafka-version, here or in the rescue pod.";
             warnings.push(text.to_owned());
         }
         if vendor.is_some_and(|it| it == Vendor::Strimzi && it.config(&pod).is_none()) {
@@ -97,10 +90,7 @@ impl RescuePod {
             vendor,
             kafka_version: version.map(|version| version.to_string()),
             warnings,
-            is_complete: storage.log_dirs.is_some()
-                && storage.doubt.is_none()
-                && version.is_some()
-                && hold.is_known,
+            is_complete: storage.log_dirs.is_some() && storage.doubt.is_none() && version.is_some() && hold.is_known,
             steps: steps::steps(&pod, hold, request.image.is_none()),
             log_dirs: storage.log_dirs,
             manifest,
@@ -108,10 +98,6 @@ impl RescuePod {
     }
 
     pub(crate) fn exit(&self) -> Exit {
-        if self.is_complete {
-            Exit::Ok
-        } else {
-            Exit::Findings
-        }
+        if self.is_complete { Exit::Ok } else { Exit::Findings }
     }
 }

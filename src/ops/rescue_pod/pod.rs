@@ -19,42 +19,24 @@ fn invalid(message: String) -> OpError {
 /// Reads one pod. A list with exactly one item counts as that item.
 pub(super) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError> {
     let mut bytes = Vec::new();
-    input
-        .take(limits::POD.bytes() + 1)
-        .read_to_end(&mut bytes)
-        .map_err(|error| {
-            OpError::failed(format!("cannot read {source}"))
-                .code(ErrorCode::FileUnreadable)
-                .because(&error)
-        })?;
+    input.take(limits::POD.bytes() + 1).read_to_end(&mut bytes).map_err(|error| {
+        OpError::failed(format!("cannot read {source}")).code(ErrorCode::FileUnreadable).because(&error)
+    })?;
     if bytes.len() > limits::POD.len() {
         let message = format!("{source} is larger than the limit of {}", limits::POD);
         return Err(invalid(message).hint(HINT));
     }
-    let plain = crate::format::text::decode(&bytes, limits::POD.len()).map_err(|error| {
-        invalid(format!("cannot read {source}"))
-            .because(&error)
-            .hint(HINT)
-    })?;
+    let plain = crate::format::text::decode(&bytes, limits::POD.len())
+        .map_err(|error| invalid(format!("cannot read {source}")).because(&error).hint(HINT))?;
     // kubectl prints its warnings before the JSON.
     let parts = crate::format::text::parts(&plain);
     let objects: Vec<&str> = parts.iter().filter_map(|it| it.object.as_deref()).collect();
     let parsed = serde_json::from_str(&plain).or_else(|error| match objects.as_slice() {
-        [only] if !plain.trim_start().starts_with('{') => {
-            serde_json::from_str(only).map_err(|_| error)
-        }
+        [only] if !plain.trim_start().starts_with('{') => serde_json::from_str(only).map_err(|_| error),
         _ => Err(error),
     });
-    let json: Value = parsed.map_err(|error| {
-        invalid(format!("{source} is not JSON"))
-            .because(&error)
-            .hint(HINT)
-    })?;
-    let pod = match json
-        .get("items")
-        .and_then(Value::as_array)
-        .map(Vec::as_slice)
-    {
+    let json: Value = parsed.map_err(|error| invalid(format!("{source} is not JSON")).because(&error).hint(HINT))?;
+    let pod = match json.get("items").and_then(Value::as_array).map(Vec::as_slice) {
         None => json,
         Some([only]) => only.clone(),
         Some(items) => {
@@ -94,8 +76,7 @@ pub(super) struct BrokerPod<'a> {
 impl<'a> BrokerPod<'a> {
     pub(super) fn of(json: &'a Value, container: Option<&str>) -> Result<Self, OpError> {
         let name = text(json, "/metadata/name").filter(|name| is_object_name(name));
-        let name =
-            name.ok_or_else(|| invalid("the pod has no valid name".to_owned()).hint(HINT))?;
+        let name = name.ok_or_else(|| invalid("the pod has no valid name".to_owned()).hint(HINT))?;
         let container = broker_container(json, container)?;
         let mut pod = Self {
             json,
@@ -207,9 +188,6 @@ fn broker_container<'a>(pod: &'a Value, named: Option<&str>) -> Result<&'a Value
             Some(named) => format!("the pod has no container named {named}"),
             None => "cannot tell which container runs the broker".to_owned(),
         };
-        OpError::usage(message).hint(format!(
-            "Pass --container with one of: {}",
-            choices.join(", ")
-        ))
+        OpError::usage(message).hint(format!("Pass --container with one of: {}", choices.join(", ")))
     })
 }

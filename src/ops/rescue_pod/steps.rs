@@ -32,57 +32,25 @@ pub(super) struct HoldDown {
 /// Returns a command in the pod's namespace.
 fn kubectl(pod: &BrokerPod<'_>, words: &[&str]) -> String {
     let namespace = pod.namespace.into_iter().flat_map(|name| ["-n", name]);
-    shell::join(
-        ["kubectl"]
-            .into_iter()
-            .chain(namespace)
-            .chain(words.iter().copied()),
-    )
+    shell::join(["kubectl"].into_iter().chain(namespace).chain(words.iter().copied()))
 }
 
 pub(super) fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown {
     let run = |words: &[&str]| kubectl(pod, words);
-    let mut hold = HoldDown {
-        is_known: true,
-        ..HoldDown::default()
-    };
-    let strimzi = pod
-        .label("strimzi.io/cluster")
-        .filter(|_| vendor == Some(Vendor::Strimzi));
+    let mut hold = HoldDown { is_known: true, ..HoldDown::default() };
+    let strimzi = pod.label("strimzi.io/cluster").filter(|_| vendor == Some(Vendor::Strimzi));
     let deployment = |replica_set: &str| {
         let hash = pod.label("pod-template-hash")?;
-        Some(
-            replica_set
-                .strip_suffix(hash)?
-                .strip_suffix('-')?
-                .to_owned(),
-        )
+        Some(replica_set.strip_suffix(hash)?.strip_suffix('-')?.to_owned())
     };
     match (pod.owner(), strimzi, pod.label(CONFLUENT_TYPE)) {
         // The pause does not stop the controller of a StrimziPodSet. The operator recreates the set when it resumes.
         (Some((kind @ ("StrimziPodSet" | "StatefulSet"), name)), Some(cluster), _) => {
             let (resource, pause) = ("kafkas.kafka.strimzi.io", "strimzi.io/pause-reconciliation");
             hold.before = vec![
-                run(&[
-                    "annotate",
-                    resource,
-                    cluster,
-                    &format!("{pause}=true"),
-                    "--overwrite",
-                ]),
-                run(&[
-                    "wait",
-                    resource,
-                    cluster,
-                    "--for=condition=ReconciliationPaused",
-                    "--timeout=10m",
-                ]),
-                run(&[
-                    "delete",
-                    &kind.to_ascii_lowercase(),
-                    name,
-                    "--cascade=orphan",
-                ]),
+                run(&["annotate", resource, cluster, &format!("{pause}=true"), "--overwrite"]),
+                run(&["wait", resource, cluster, "--for=condition=ReconciliationPaused", "--timeout=10m"]),
+                run(&["delete", &kind.to_ascii_lowercase(), name, "--cascade=orphan"]),
             ];
             hold.after = vec![run(&["annotate", resource, cluster, &format!("{pause}-")])];
         }
@@ -91,23 +59,14 @@ pub(super) fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown
             if let Some(kind) = confluent {
                 let resource = format!("{kind}s.platform.confluent.io");
                 let block = "platform.confluent.io/block-reconcile";
-                let blocked = run(&[
-                    "annotate",
-                    &resource,
-                    name,
-                    &format!("{block}=true"),
-                    "--overwrite",
-                ]);
+                let blocked = run(&["annotate", &resource, name, &format!("{block}=true"), "--overwrite"]);
                 hold.before.insert(0, blocked);
-                hold.after
-                    .push(run(&["annotate", &resource, name, &format!("{block}-")]));
+                hold.after.push(run(&["annotate", &resource, name, &format!("{block}-")]));
             }
         }
         (Some(("ReplicaSet", name)), ..) => {
             let deployment = deployment(name);
-            let (kind, name) = deployment
-                .as_deref()
-                .map_or(("replicaset", name), |it| ("deployment", it));
+            let (kind, name) = deployment.as_deref().map_or(("replicaset", name), |it| ("deployment", it));
             hold.before = vec![run(&["scale", kind, name, "--replicas=0"])];
             hold.after = vec![run(&["scale", kind, name, "--replicas=1"])];
         }
@@ -121,8 +80,7 @@ pub(super) fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown
         (None, ..) => hold.remove(pod, "pod", pod.name),
     }
     if pod.owner().is_some() {
-        hold.before
-            .push(run(&["delete", "pod", pod.name, "--ignore-not-found"]));
+        hold.before.push(run(&["delete", "pod", pod.name, "--ignore-not-found"]));
     }
     hold
 }
@@ -135,10 +93,7 @@ impl HoldDown {
         let delete = kubectl(pod, &["delete", kind, name, "--cascade=orphan"]);
         // If this line is pasted twice, the first command fails and the saved file is not overwritten.
         let exists = kubectl(pod, &["get", kind, name]);
-        self.before.push(format!(
-            "{exists} && {get} > {} && {delete}",
-            shell::quote(&file)
-        ));
+        self.before.push(format!("{exists} && {get} > {} && {delete}", shell::quote(&file)));
         self.after.push(kubectl(pod, &["create", "-f", &file]));
     }
 }
@@ -148,16 +103,7 @@ pub(super) fn steps(pod: &BrokerPod<'_>, hold: HoldDown, copies_binary: bool) ->
     let name = pod.rescue_name();
     let mut start = vec![
         kubectl(pod, &["create", "-f", "rescue-pod.yaml"]),
-        kubectl(
-            pod,
-            &[
-                "wait",
-                "pod",
-                &name,
-                "--for=condition=Ready",
-                "--timeout=10m",
-            ],
-        ),
+        kubectl(pod, &["wait", "pod", &name, "--for=condition=Ready", "--timeout=10m"]),
     ];
     if copies_binary {
         // `kubectl cp` would need tar in the image.
@@ -165,22 +111,14 @@ pub(super) fn steps(pod: &BrokerPod<'_>, hold: HoldDown, copies_binary: bool) ->
         let copy = kubectl(pod, &["exec", "-i", &name, "--", "sh", "-c", &script]);
         start.push(format!("{copy} < \"$(command -v krescue)\""));
     }
-    let step = |phase, text, commands| Step {
-        phase,
-        text,
-        commands,
-    };
+    let step = |phase, text, commands| Step { phase, text, commands };
     vec![
         step(
             "hold_down",
             "Hold the broker down. The other brokers keep running. First suspend any GitOps tool that would undo this.",
             hold.before,
         ),
-        step(
-            "start",
-            "Start the rescue pod from this manifest, saved as rescue-pod.yaml.",
-            start,
-        ),
+        step("start", "Start the rescue pod from this manifest, saved as rescue-pod.yaml.", start),
         step(
             "repair",
             "Open a shell in it, and start with: krescue preflight",

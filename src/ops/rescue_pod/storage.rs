@@ -11,22 +11,13 @@ use super::vendor::Vendor;
 use crate::ops::{ErrorCode, OpError};
 use crate::terms::shell;
 
-const LOG_DIRS: Setting = Setting {
-    key: "log.dirs",
-    variables: &["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS", "KAFKA_CFG_LOG_DIR"],
-};
-const METADATA_DIR: Setting = Setting {
-    key: "metadata.log.dir",
-    variables: &["KAFKA_METADATA_LOG_DIR", "KAFKA_CFG_METADATA_LOG_DIR"],
-};
+const LOG_DIRS: Setting =
+    Setting { key: "log.dirs", variables: &["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS", "KAFKA_CFG_LOG_DIR"] };
+const METADATA_DIR: Setting =
+    Setting { key: "metadata.log.dir", variables: &["KAFKA_METADATA_LOG_DIR", "KAFKA_CFG_METADATA_LOG_DIR"] };
 /// The dirs from which the images take a `server.properties`.
-const CONFIG_DIRS: [&str; 5] = [
-    "/bitnami/kafka/config",
-    "/etc/kafka",
-    "/mnt/shared/config",
-    "/opt/bitnami/kafka/config",
-    "/opt/kafka/config",
-];
+const CONFIG_DIRS: [&str; 5] =
+    ["/bitnami/kafka/config", "/etc/kafka", "/mnt/shared/config", "/opt/bitnami/kafka/config", "/opt/kafka/config"];
 /// The volume that the images of Confluent and Apache declare.
 const IMAGE_VOLUME: &str = "/var/lib/kafka/data";
 
@@ -46,11 +37,7 @@ pub(super) struct Storage {
 
 impl Storage {
     /// Finds the storage. `given` replaces the log dirs that the pod implies.
-    pub(super) fn of(
-        pod: &BrokerPod<'_>,
-        vendor: Option<Vendor>,
-        given: Option<&[PathBuf]>,
-    ) -> Result<Self, OpError> {
+    pub(super) fn of(pod: &BrokerPod<'_>, vendor: Option<Vendor>, given: Option<&[PathBuf]>) -> Result<Self, OpError> {
         let all_mounts = items(pod.container, "/volumeMounts");
         let volume_of = |mount: &Value| {
             let mut volumes = items(pod.json, "/spec/volumes").iter();
@@ -58,9 +45,7 @@ impl Storage {
         };
         // The innermost mount has the dir. `max_by_key` compares paths, and a longer prefix is greater.
         let mount_of = |dir: &Path| {
-            let around = all_mounts
-                .iter()
-                .filter(|mount| dir.starts_with(mount_path(mount)));
+            let around = all_mounts.iter().filter(|mount| dir.starts_with(mount_path(mount)));
             around.max_by_key(|mount| mount_path(mount))
         };
         let outlives_pod = |dir: &PathBuf| {
@@ -74,15 +59,11 @@ impl Storage {
         let configured = given.map(<[_]>::to_vec).or_else(|| dirs_of(&shown));
         let is_certain = configured.is_some() || is_strimzi;
         let has_default = shown == Shown::Unset || is_strimzi;
-        let dirs = configured
-            .or_else(|| Some(vendor.filter(|_| has_default)?.default_log_dirs(pod)))
-            .unwrap_or_default();
+        let dirs =
+            configured.or_else(|| Some(vendor.filter(|_| has_default)?.default_log_dirs(pod))).unwrap_or_default();
         let log_dirs = match dirs.iter().find(|dir| !outlives_pod(dir)) {
             Some(dir) if is_certain => {
-                return Err(refusal(format!(
-                    "the log dir {} is not on a persistent volume",
-                    dir.display()
-                )));
+                return Err(refusal(format!("the log dir {} is not on a persistent volume", dir.display())));
             }
             None if !dirs.is_empty() => Some(dirs),
             _ => None,
@@ -92,10 +73,7 @@ impl Storage {
         let metadata_dir = dirs_of(&shown_metadata);
         let data_dirs = [known_dirs, metadata_dir.as_deref().unwrap_or_default()].concat();
         if let Some(dir) = data_dirs.iter().find(|dir| !outlives_pod(dir)) {
-            let text = format!(
-                "the metadata log dir {} is not on a persistent volume",
-                dir.display()
-            );
+            let text = format!("the metadata log dir {} is not on a persistent volume", dir.display());
             return Err(refusal(text));
         }
         let data_mounts: Vec<&Value> = data_dirs.iter().filter_map(|dir| mount_of(dir)).collect();
@@ -114,15 +92,10 @@ impl Storage {
             }
         }
         if mounts.is_empty() {
-            return Err(refusal(format!(
-                "the broker in {} mounts no persistent volume claim",
-                pod.name
-            )));
+            return Err(refusal(format!("the broker in {} mounts no persistent volume claim", pod.name)));
         }
         // Kafka does not start with an unknown directory in a log dir, and a mount may itself be one.
-        let writable = mounts
-            .iter()
-            .filter(|mount| mount.get("readOnly") != Some(&Value::Bool(true)));
+        let writable = mounts.iter().filter(|mount| mount.get("readOnly") != Some(&Value::Bool(true)));
         let lasting_state_dir = (data_mounts.iter().copied())
             .chain(writable.filter(|_| log_dirs.is_some()))
             .map(|mount| mount_path(mount).join("krescue"))
@@ -148,10 +121,7 @@ impl Storage {
 
     pub(super) fn warnings(&self) -> Vec<String> {
         if self.log_dirs.is_none() {
-            let paths = self
-                .mounts
-                .iter()
-                .map(|mount| mount_path(mount).display().to_string());
+            let paths = self.mounts.iter().map(|mount| mount_path(mount).display().to_string());
             return vec![format!(
                 "The log dirs are unknown. Look up log.dirs in the broker's configuration, and run this \
                  again with --log-dirs. Deleting the broker's pod deletes any log dir outside {}.",
@@ -221,15 +191,13 @@ fn dirs_of(shown: &Shown) -> Option<Vec<PathBuf>> {
 fn doubt(pod: &BrokerPod<'_>, log_dirs: &Shown, metadata_dir: &Shown) -> Option<&'static str> {
     match (log_dirs, metadata_dir) {
         (Shown::Doubtful(_), _) => Some("The pod's command may change the log dirs."),
-        (_, Shown::Hidden) => {
-            Some("The pod sets metadata.log.dir to a value that it does not show.")
+        (_, Shown::Hidden) => Some("The pod sets metadata.log.dir to a value that it does not show."),
+        (Shown::Unset, _) if !items(pod.container, "/envFrom").is_empty() => {
+            Some("The log dirs are the image's default, but a variable from envFrom may replace it.")
         }
-        (Shown::Unset, _) if !items(pod.container, "/envFrom").is_empty() => Some(
-            "The log dirs are the image's default, but a variable from envFrom may replace it.",
-        ),
-        (Shown::Unset, _) if mounts_config(pod) => Some(
-            "The log dirs are the image's default, but a mounted configuration file may replace it.",
-        ),
+        (Shown::Unset, _) if mounts_config(pod) => {
+            Some("The log dirs are the image's default, but a mounted configuration file may replace it.")
+        }
         _ => None,
     }
 }
@@ -253,11 +221,9 @@ fn rescue_mount(pod: &BrokerPod<'_>, mount: &Value) -> Result<Value, OpError> {
     }
     if let Some(template) = text(mount, "/subPathExpr") {
         let path = pod.expand(template).ok_or_else(|| {
-            OpError::usage(format!(
-                "the subPathExpr {template} depends on a value outside the pod"
-            ))
-            .code(ErrorCode::FileInvalid)
-            .hint("Replace it in the input with a subPath that has the value.")
+            OpError::usage(format!("the subPathExpr {template} depends on a value outside the pod"))
+                .code(ErrorCode::FileInvalid)
+                .hint("Replace it in the input with a subPath that has the value.")
         })?;
         copy.insert("subPath".to_owned(), path.into());
     }

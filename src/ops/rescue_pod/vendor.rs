@@ -56,26 +56,18 @@ impl Vendor {
             Self::Strimzi | Self::Bitnami => (1001, 0),
             Self::Confluent | Self::Apache => (1000, 1000),
         };
-        RunAs {
-            user,
-            group: Some(group),
-        }
+        RunAs { user, group: Some(group) }
     }
 
     /// Returns the log dirs that the vendor uses unless they are configured.
     pub(super) fn default_log_dirs(self, pod: &BrokerPod<'_>) -> Vec<PathBuf> {
         // Each of these mounts a data volume under a name that starts with `data`.
-        let data_mounts = items(pod.container, "/volumeMounts")
-            .iter()
-            .filter_map(|mount| {
-                let number = text(mount, "/name")?
-                    .strip_prefix("data")?
-                    .trim_start_matches('-');
-                let is_data = number.bytes().all(|byte| byte.is_ascii_digit());
-                text(mount, "/mountPath").map(Path::new).filter(|_| is_data)
-            });
-        let below =
-            |name: &str| -> Vec<PathBuf> { data_mounts.map(|mount| mount.join(name)).collect() };
+        let data_mounts = items(pod.container, "/volumeMounts").iter().filter_map(|mount| {
+            let number = text(mount, "/name")?.strip_prefix("data")?.trim_start_matches('-');
+            let is_data = number.bytes().all(|byte| byte.is_ascii_digit());
+            text(mount, "/mountPath").map(Path::new).filter(|_| is_data)
+        });
+        let below = |name: &str| -> Vec<PathBuf> { data_mounts.map(|mount| mount.join(name)).collect() };
         match self {
             Self::Strimzi => {
                 let node_id = pod.name.rsplit('-').next().unwrap_or_default();
@@ -85,11 +77,7 @@ impl Vendor {
                 let dirs = below("data");
                 // The chart mounts its volume above the log dir. Other manifests may mount the log dir itself.
                 let is_chart = pod.label("app.kubernetes.io/managed-by") == Some("Helm");
-                if is_chart && dirs.len() == 1 {
-                    dirs
-                } else {
-                    vec!["/bitnami/kafka/data".into()]
-                }
+                if is_chart && dirs.len() == 1 { dirs } else { vec!["/bitnami/kafka/data".into()] }
             }
             Self::Confluent if pod.label(CONFLUENT_TYPE).is_some() => below("logs"),
             Self::Confluent => vec!["/var/lib/kafka/data".into()],
@@ -100,18 +88,14 @@ impl Vendor {
 
     /// Returns the configuration, if the vendor mounts it complete. The others assemble it when the container starts.
     pub(super) fn config(self, pod: &BrokerPod<'_>) -> Option<MountedConfig> {
-        let mut mounts = items(pod.container, "/volumeMounts")
-            .iter()
-            .filter(|_| self == Self::Strimzi);
+        let mut mounts = items(pod.container, "/volumeMounts").iter().filter(|_| self == Self::Strimzi);
         let dir = mounts.find_map(|mount| {
             let path = Path::new(text(mount, "/mountPath")?);
-            path.ends_with(STRIMZI_CONFIG_DIR)
-                .then_some((mount.get("name")?, path))
+            path.ends_with(STRIMZI_CONFIG_DIR).then_some((mount.get("name")?, path))
         });
         let (name, path) = dir?;
         let mut volumes = items(pod.json, "/spec/volumes").iter();
-        let volume =
-            volumes.find(|it| it.get("name") == Some(name) && it.get("configMap").is_some())?;
+        let volume = volumes.find(|it| it.get("name") == Some(name) && it.get("configMap").is_some())?;
         Some(MountedConfig {
             volume: volume.clone(),
             mount: json!({ "name": name, "mountPath": path, "readOnly": true }),

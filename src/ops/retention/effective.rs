@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::cluster::{
-    ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, EffectiveSetting, InvalidConfig, LogConfig,
-    MetadataImage, ReportedConfig, SettingsTable, misplaced_keys,
+    ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, EffectiveSetting, InvalidConfig, LogConfig, MetadataImage,
+    ReportedConfig, SettingsTable, misplaced_keys,
 };
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::config_edits::ConfigEdits;
@@ -37,12 +37,7 @@ pub type ReportedSettings = BTreeMap<String, BTreeMap<String, ReportedConfig>>;
 
 impl EffectiveConfig {
     /// Collects the levels of a broker.
-    pub fn new(
-        candidate: &Candidate,
-        topics: &TopicSettings,
-        broker_id: Option<i32>,
-        version: KafkaVersion,
-    ) -> Self {
+    pub fn new(candidate: &Candidate, topics: &TopicSettings, broker_id: Option<i32>, version: KafkaVersion) -> Self {
         Self {
             image: topics.image.clone(),
             named: topics.named.clone(),
@@ -59,10 +54,7 @@ impl EffectiveConfig {
     /// Adds the settings that the running broker reports. They take precedence over all other levels.
     #[must_use]
     pub fn with_reported(self, told: ReportedSettings) -> Self {
-        Self {
-            reported: told,
-            ..self
-        }
+        Self { reported: told, ..self }
     }
 
     /// Leaves out the edits of `server.properties` that the running broker has not read.
@@ -91,38 +83,24 @@ impl EffectiveConfig {
     /// log, which may be stale. The other broker's own settings say nothing about this one and are dropped.
     #[must_use]
     pub(crate) fn with_other_brokers(self, answers: &ReportedSettings) -> Self {
-        let local =
-            SettingsTable::new(&self.levels(""), BTreeMap::new(), ReportedSettings::new()).of("");
+        let local = SettingsTable::new(&self.levels(""), BTreeMap::new(), ReportedSettings::new()).of("");
         let mut told = ReportedSettings::new();
         for (topic, answers) in answers {
             // A dynamic config of the other broker hides the cluster-wide default, which only the metadata log then has.
             let hides = |answer: &ReportedConfig| answer.source == ConfigSource::Broker;
             let deciding = ["retention.ms", "retention.bytes", "cleanup.policy"];
-            if self.image.is_none()
-                && deciding
-                    .iter()
-                    .filter_map(|key| answers.get(*key))
-                    .any(hides)
-            {
+            if self.image.is_none() && deciding.iter().filter_map(|key| answers.get(*key)).any(hides) {
                 continue;
             }
             let in_effect = answers.iter().filter_map(|(key, answer)| {
                 let value = value_here(answer, local.iter().find(|setting| setting.name == *key))?;
-                let is_assumed =
-                    !self.has_server_properties && value.source >= ConfigSource::Static;
-                let in_file = self
-                    .named
-                    .get(topic)
-                    .is_some_and(|named| named.contains_key(key));
+                let is_assumed = !self.has_server_properties && value.source >= ConfigSource::Static;
+                let in_file = self.named.get(topic).is_some_and(|named| named.contains_key(key));
                 (!(is_assumed && in_file)).then(|| (key.clone(), value))
             });
             told.insert(topic.clone(), in_effect.collect());
         }
-        Self {
-            reported: told,
-            from_other_brokers: true,
-            ..self
-        }
+        Self { reported: told, from_other_brokers: true, ..self }
     }
 
     /// Returns the values that brokers reported.
@@ -144,11 +122,7 @@ impl EffectiveConfig {
 
     /// Returns the broker's static and dynamic settings whose keys start with `prefix`.
     pub(crate) fn broker_settings_with_prefix(&self, prefix: &str) -> BTreeMap<&str, &str> {
-        let dynamic = |id| {
-            self.image
-                .iter()
-                .flat_map(move |image| image.broker_configs(id))
-        };
+        let dynamic = |id| self.image.iter().flat_map(move |image| image.broker_configs(id));
         pairs(&self.server_properties)
             .chain(dynamic(None))
             .chain(dynamic(self.broker_id))
@@ -157,15 +131,8 @@ impl EffectiveConfig {
     }
 
     /// Returns the settings of a topic whose keys start with `prefix`.
-    pub(crate) fn topic_settings_with_prefix<'a>(
-        &'a self,
-        topic: &'a str,
-        prefix: &str,
-    ) -> BTreeMap<&'a str, &'a str> {
-        let in_image = self
-            .image
-            .iter()
-            .flat_map(|image| image.topic_configs(topic));
+    pub(crate) fn topic_settings_with_prefix<'a>(&'a self, topic: &'a str, prefix: &str) -> BTreeMap<&'a str, &'a str> {
+        let in_image = self.image.iter().flat_map(|image| image.topic_configs(topic));
         let live = self.reported.get(topic).into_iter().flatten();
         in_image
             .chain(self.named.get(topic).into_iter().flat_map(pairs))
@@ -188,9 +155,7 @@ impl EffectiveConfig {
         let image = self.image.as_deref();
         for (topic, _) in image.iter().flat_map(|image| image.topics()) {
             let own = image.iter().flat_map(|image| image.topic_configs(topic));
-            let own: BTreeMap<String, String> = own
-                .map(|(key, value)| (key.to_owned(), value.to_owned()))
-                .collect();
+            let own: BTreeMap<String, String> = own.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
             if !own.is_empty() {
                 overrides.insert(topic.to_owned(), own);
             }
@@ -217,9 +182,7 @@ impl EffectiveConfig {
     /// Returns the broker's own settings that affect retention.
     pub fn broker_rules(&self) -> BrokerRules {
         let text = |key: &str| self.server_properties.get(key).map(String::as_str);
-        let boolean = |key: &str, default: bool| {
-            text(key).map_or(default, |text| text.eq_ignore_ascii_case("true"))
-        };
+        let boolean = |key: &str, default: bool| text(key).map_or(default, |text| text.eq_ignore_ascii_case("true"));
         let defaults = BrokerRules::default();
         BrokerRules {
             cleaner_enabled: boolean("log.cleaner.enable", defaults.cleaner_enabled),
@@ -262,52 +225,38 @@ impl EffectiveConfig {
         image.partition(partition).is_some_and(|of_partition| {
             let one_is_enough = || {
                 let min_isr = self.of(&partition.topic).0.min_insync_replicas;
-                let is_known =
-                    min_isr.source != ConfigSource::Default || self.has_server_properties;
+                let is_known = min_isr.source != ConfigSource::Default || self.has_server_properties;
                 is_known && min_isr.value <= 1
             };
-            of_partition.leader_candidates() == [id]
-                && (of_partition.replicas.len() == 1 || one_is_enough())
+            of_partition.leader_candidates() == [id] && (of_partition.replicas.len() == 1 || one_is_enough())
         })
     }
 
     /// Returns findings about invalid values and misplaced keys, for the broker and these topics.
     pub fn findings<'a>(&self, topics: impl IntoIterator<Item = &'a str>) -> Vec<Finding> {
         let mut findings = Vec::new();
-        let finding =
-            |text: String| Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text);
+        let finding = |text: String| Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text);
         for topic in topics {
             // The check of the `--topic-config` file reports its own mistakes, with line numbers.
             let named = self.named.get(topic);
-            let is_named = |error: &InvalidConfig| {
-                named.is_some_and(|named| named.get(error.key) == Some(&error.value))
-            };
+            let is_named =
+                |error: &InvalidConfig| named.is_some_and(|named| named.get(error.key) == Some(&error.value));
             if let Some(error) = self.of(topic).1.filter(|error| !is_named(error)) {
-                findings.push(
-                    finding(format!(
-                        "topic {topic}: {error}. Kafka's defaults were used instead."
-                    ))
-                    .next(
-                        "Set a valid value, or pass the topic's settings with --topic-config \
+                findings.push(finding(format!("topic {topic}: {error}. Kafka's defaults were used instead.")).next(
+                    "Set a valid value, or pass the topic's settings with --topic-config \
                              FILE.",
-                    ),
-                );
+                ));
             }
             let mut valid = named.cloned().unwrap_or_default();
             valid.retain(|key, _| ConfigKey::why_not_a_topic_key(key).is_none());
-            let levels = ConfigLevels {
-                named: Some(&valid),
-                ..self.levels(topic)
-            };
+            let levels = ConfigLevels { named: Some(&valid), ..self.levels(topic) };
             for text in misplaced_keys(topic, &levels, self.version) {
                 findings.push(finding(format!("topic {topic}: {text}")));
             }
         }
-        for text in crate::cluster::misplaced_broker_keys(
-            self.image.as_deref(),
-            self.broker_id,
-            &self.server_properties,
-        ) {
+        for text in
+            crate::cluster::misplaced_broker_keys(self.image.as_deref(), self.broker_id, &self.server_properties)
+        {
             findings.push(finding(text));
         }
         findings
@@ -315,31 +264,19 @@ impl EffectiveConfig {
 }
 
 fn pairs(map: &BTreeMap<String, String>) -> impl Iterator<Item = (&str, &str)> {
-    map.iter()
-        .map(|(key, value)| (key.as_str(), value.as_str()))
+    map.iter().map(|(key, value)| (key.as_str(), value.as_str()))
 }
 
 /// Returns the value that this broker uses, given another broker's `answer` and this broker's own levels for the key.
 fn value_here(answer: &ReportedConfig, local: Option<&EffectiveSetting>) -> Option<ReportedConfig> {
-    let is_shared = matches!(
-        answer.source,
-        ConfigSource::Topic | ConfigSource::AllBrokers
-    );
+    let is_shared = matches!(answer.source, ConfigSource::Topic | ConfigSource::AllBrokers);
     let hides_cluster_default = answer.source == ConfigSource::Broker;
-    let levels = local
-        .into_iter()
-        .flat_map(|local| std::iter::once(&local.in_force).chain(&local.behind));
+    let levels = local.into_iter().flat_map(|local| std::iter::once(&local.in_force).chain(&local.behind));
     let own = levels
         .filter(|level| level.source != ConfigSource::AllBrokers || hides_cluster_default)
-        .map(|level| ReportedConfig {
-            value: level.value.clone(),
-            source: level.source,
-        });
+        .map(|level| ReportedConfig { value: level.value.clone(), source: level.source });
     let shared = is_shared.then(|| answer.clone());
-    shared
-        .into_iter()
-        .chain(own)
-        .min_by_key(|value| value.source)
+    shared.into_iter().chain(own).min_by_key(|value| value.source)
 }
 
 #[cfg(test)]
@@ -350,20 +287,11 @@ mod tests {
 
     /// Returns which value counts: "theirs" or "ours", with its level.
     fn winner(theirs: ConfigSource, ours: &[ConfigSource]) -> (String, ConfigSource) {
-        let mut levels = ours.iter().map(|source| LeveledValue {
-            value: "ours".to_owned(),
-            source: *source,
-            key: String::new(),
-        });
-        let local = EffectiveSetting {
-            name: String::new(),
-            in_force: levels.next().unwrap(),
-            behind: levels.collect(),
-        };
-        let answer = ReportedConfig {
-            value: "theirs".to_owned(),
-            source: theirs,
-        };
+        let mut levels =
+            ours.iter().map(|source| LeveledValue { value: "ours".to_owned(), source: *source, key: String::new() });
+        let local =
+            EffectiveSetting { name: String::new(), in_force: levels.next().unwrap(), behind: levels.collect() };
+        let answer = ReportedConfig { value: "theirs".to_owned(), source: theirs };
         let value = value_here(&answer, Some(&local)).unwrap();
         (value.value, value.source)
     }
@@ -379,11 +307,7 @@ mod tests {
             // The cluster-wide default was removed after this broker stopped.
             (Static, &[AllBrokers, Static], "ours", Static),
         ] {
-            assert_eq!(
-                winner(theirs, ours),
-                (whose.to_owned(), level),
-                "{theirs:?} {ours:?}"
-            );
+            assert_eq!(winner(theirs, ours), (whose.to_owned(), level), "{theirs:?} {ours:?}");
         }
     }
 }

@@ -56,8 +56,7 @@ pub(crate) fn assess(
     for (topic, logs) in &mut by_topic {
         let sources = Sources::of(topic, topics, config);
         let Some(first) = logs.first() else { continue };
-        let mut evidence =
-            sources.evidence(first, logs.iter().any(|log| looks_compacted(&log.facts)));
+        let mut evidence = sources.evidence(first, logs.iter().any(|log| looks_compacted(&log.facts)));
         let tiering = signs.of_topic(first, config, sources.rules_out_tiering());
         evidence.may_have_remote_data = tiering != Tiering::None;
         for log in logs {
@@ -69,11 +68,7 @@ pub(crate) fn assess(
         }
         if !evidence.is_sufficient() {
             let is_unknown = evidence.policy == PolicyEvidence::Unknown;
-            let unsure = if is_unknown {
-                Unsure::Unknown
-            } else {
-                Unsure::Presumed
-            };
+            let unsure = if is_unknown { Unsure::Unknown } else { Unsure::Presumed };
             assessment.unsure.insert(topic.clone(), unsure);
             missing.server_properties |= !config.has_server_properties();
             missing.overrides |= !sources.overrides_known() || config.has_server_properties();
@@ -82,27 +77,18 @@ pub(crate) fn assess(
     }
     // A deleted topic has no settings, and retention no longer applies to it.
     let log = topics.inspected.iter().flat_map(|it| &it.result);
-    let deleted: BTreeSet<_> = log
-        .flat_map(|it| it.replayed.deleted_topics.values())
-        .collect();
-    let exists = |name: &&String| {
-        !deleted.contains(name) || topics.image.iter().any(|it| it.topic(name).is_some())
-    };
-    let unsure: Vec<_> = assessment
-        .unsure
-        .keys()
-        .filter(exists)
-        .map(String::as_str)
-        .collect();
+    let deleted: BTreeSet<_> = log.flat_map(|it| it.replayed.deleted_topics.values()).collect();
+    let exists = |name: &&String| !deleted.contains(name) || topics.image.iter().any(|it| it.topic(name).is_some());
+    let unsure: Vec<_> = assessment.unsure.keys().filter(exists).map(String::as_str).collect();
     if !unsure.is_empty() {
         let names = topic_list(unsure.iter().copied());
-        let text = format!(
-            "The retention of {names} is unknown, so krescue cannot say which segments Kafka would delete."
-        );
+        let text =
+            format!("The retention of {names} is unknown, so krescue cannot say which segments Kafka would delete.");
         let finding = Finding::new(FindingCode::RetentionUnknown, Severity::Warning, text);
         let next = if config.has_unknown_edits {
             "server.properties was edited after the broker started. Let krescue ask the broker: pass --bootstrap \
-             HOST:PORT, and --command-config FILE if it needs a login.".to_owned()
+             HOST:PORT, and --command-config FILE if it needs a login."
+                .to_owned()
         } else {
             missing.remedy()
         };
@@ -124,19 +110,13 @@ struct MissingInputs {
 impl MissingInputs {
     fn remedy(&self) -> String {
         let steps = [
-            (
-                self.server_properties,
-                "Pass this broker's server.properties with --config FILE.",
-            ),
+            (self.server_properties, "Pass this broker's server.properties with --config FILE."),
             (
                 self.overrides,
                 "Fetch the topic overrides with --bootstrap HOST:PORT, or pass the output of kafka-configs.sh --describe \
                  --entity-type topics with --topic-config FILE.",
             ),
-            (
-                self.policy,
-                "For a topic that was ever compacted, --topic-config must include cleanup.policy.",
-            ),
+            (self.policy, "For a topic that was ever compacted, --topic-config must include cleanup.policy."),
         ];
         let steps = steps.iter().filter(|(applies, _)| *applies);
         steps.map(|(_, text)| *text).collect::<Vec<_>>().join(" ")
@@ -191,8 +171,7 @@ impl<'a> Sources<'a> {
     }
 
     fn in_file(&self, key: &str) -> bool {
-        self.entry
-            .is_some_and(|entry| entry.values.contains_key(key))
+        self.entry.is_some_and(|entry| entry.values.contains_key(key))
     }
 
     /// Checks whether the settings are complete enough to show that a topic is not tiered. A handwritten line is not.
@@ -212,9 +191,7 @@ impl<'a> Sources<'a> {
                     || (self.in_intact_metadata() && !self.listed_by_kafka_tool())
             }
             ConfigSource::AllBrokers if self.is_live() => true,
-            ConfigSource::Broker | ConfigSource::AllBrokers => {
-                self.overrides_known() && self.damage.is_none()
-            }
+            ConfigSource::Broker | ConfigSource::AllBrokers => self.overrides_known() && self.damage.is_none(),
             ConfigSource::Static | ConfigSource::Default => {
                 self.overrides_known() && self.config.has_server_properties()
             }
@@ -225,9 +202,7 @@ impl<'a> Sources<'a> {
         let no_limits_apply = !log.limits.deletes();
         RetentionEvidence {
             time_known: no_limits_apply || self.is_known(log.time_setting()),
-            size_known: no_limits_apply
-                || log.limits.retention_bytes < 0
-                || self.is_known(log.size_setting()),
+            size_known: no_limits_apply || log.limits.retention_bytes < 0 || self.is_known(log.size_setting()),
             policy: self.policy(log, looks_compacted),
             may_have_remote_data: false,
             uploaded_until: None,
@@ -239,11 +214,9 @@ impl<'a> Sources<'a> {
     fn policy(&self, log: &RetainedLog, looks_compacted: bool) -> PolicyEvidence {
         let has_invalid_value = self.config.of(self.topic).1.is_some();
         let may_have_typo = self.entry.is_some() && !self.overrides_known();
-        let lost_with_metadata = self.damage == Some(MetadataDamage::PartLost)
-            && !self.in_metadata
-            && !self.overrides_known();
-        let contradicted =
-            looks_compacted && !self.is_first_hand() && !self.in_file("cleanup.policy");
+        let lost_with_metadata =
+            self.damage == Some(MetadataDamage::PartLost) && !self.in_metadata && !self.overrides_known();
+        let contradicted = looks_compacted && !self.is_first_hand() && !self.in_file("cleanup.policy");
         if has_invalid_value || may_have_typo || lost_with_metadata || contradicted {
             PolicyEvidence::Unknown
         } else if self.is_known(&log.config.cleanup_policy) {

@@ -32,26 +32,18 @@ impl<'a> Extent<'a> {
     ) -> impl Fn(&TopicPartition, &str) -> Option<Frontier<'a>> + Sync {
         let mut scanned = HashMap::new();
         if let Self::NextPass(Some(plan)) = self {
-            let logs = plan.partitions().filter(|it| {
-                matches!(
-                    it.verdict,
-                    Verdict::Nothing | Verdict::Recover | Verdict::Ask(_)
-                )
-            });
+            let logs = plan
+                .partitions()
+                .filter(|it| matches!(it.verdict, Verdict::Nothing | Verdict::Recover | Verdict::Ask(_)));
             scanned.extend(logs.map(|it| (it.dir_name.as_str(), it.segments.as_slice())));
         }
-        let rules = BrokerRules {
-            remote_storage: true,
-            ..config.broker_rules()
-        };
+        let rules = BrokerRules { remote_storage: true, ..config.broker_rules() };
         let by_topic = Mutex::new(HashMap::new());
         move |partition, dir_name| {
             let topic = partition.topic.as_str();
             let what_if = match self {
                 Self::Everything => return None,
-                Self::Cleanup(names, limits)
-                    if names.is_empty() || names.iter().any(|it| it.starts_with(topic)) =>
-                {
+                Self::Cleanup(names, limits) if names.is_empty() || names.iter().any(|it| it.starts_with(topic)) => {
                     limits
                 }
                 _ => WhatIf::default(),
@@ -76,11 +68,7 @@ impl<'a> Extent<'a> {
                 max_bytes: max_bytes.map(i64::unsigned_abs),
                 log_start: log_start.copied().unwrap_or_default(),
                 needs_end: matches!(self, Self::Cleanup(..)),
-                reading: if skips_batches {
-                    Reading::Structure
-                } else {
-                    Reading::AsBoot
-                },
+                reading: if skips_batches { Reading::Structure } else { Reading::AsBoot },
                 scanned: scanned.get(dir_name).copied().unwrap_or_default(),
             })
         }

@@ -42,11 +42,9 @@ pub(super) fn report_hanging(
     let options = kafka_options(context, bootstrap.as_deref().unwrap_or("HOST:PORT"));
     for log in &mut host.logs {
         let facts = &mut log.facts;
-        let is_overdue =
-            |it: &OpenTransaction| observed.0.saturating_sub(it.timestamp.0) > max_timeout;
+        let is_overdue = |it: &OpenTransaction| observed.0.saturating_sub(it.timestamp.0) > max_timeout;
         let open = facts.open_transaction.filter(is_overdue);
-        let is_alive =
-            live.is_some_and(|it| it.transactions.alive.contains(&facts.topic_partition));
+        let is_alive = live.is_some_and(|it| it.transactions.alive.contains(&facts.topic_partition));
         let Some(open) = open.filter(|_| facts.role == LogRole::Current && !is_alive) else {
             continue;
         };
@@ -89,10 +87,9 @@ impl ReportedTransactions {
         let idle: BTreeMap<TopicPartition, Offset> = idle.collect();
         let names: Vec<TopicPartition> = idle.keys().cloned().collect();
         let rows = transactions_of(client, metadata, &names).await.rows;
-        let active = rows.into_iter().filter(|row| {
-            row.state == TransactionState::Active
-                && idle.get(&row.partition) == Some(&row.start_offset)
-        });
+        let active = rows
+            .into_iter()
+            .filter(|row| row.state == TransactionState::Active && idle.get(&row.partition) == Some(&row.start_offset));
         let mut alive: BTreeSet<_> = active.map(|row| row.partition).collect();
         for (partition, open) in ask_oldest(client, id, &names).await {
             if open.map(|it| it.first_offset) != idle.get(&partition).copied() {

@@ -21,8 +21,8 @@ use crate::ops::cluster::ReportedLogs;
 use crate::ops::{Context, OpError};
 use crate::plan::retention::surprise::LateWrite;
 use crate::plan::retention::{
-    BrokerRules, CheckpointTimes, CleanerGaveUp, FactSources, HostRetention, LogFacts, Placement,
-    RetainedLog, RetentionLimits,
+    BrokerRules, CheckpointTimes, CleanerGaveUp, FactSources, HostRetention, LogFacts, Placement, RetainedLog,
+    RetentionLimits,
 };
 use crate::present::text::topic_list;
 use crate::terms::{Timestamp, TopicPartition};
@@ -30,12 +30,8 @@ use crate::terms::{Timestamp, TopicPartition};
 /// Returns the warning that the topic overrides are unknown.
 fn unknown_overrides(zookeeper: Option<&ZooKeeperReading>) -> Finding {
     let why = zookeeper.and_then(|reading| reading.cluster().err());
-    let no_log =
-        "this host has no readable KRaft metadata log. A broker in ZooKeeper mode has none";
-    let text = format!(
-        "Topic overrides are unknown: {}.",
-        why.as_deref().unwrap_or(no_log)
-    );
+    let no_log = "this host has no readable KRaft metadata log. A broker in ZooKeeper mode has none";
+    let text = format!("Topic overrides are unknown: {}.", why.as_deref().unwrap_or(no_log));
     Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text).next(
         "Save the output of kafka-topics.sh --describe or kafka-configs.sh --describe and pass it \
          with --topic-config FILE. If a broker is running, use --bootstrap HOST:PORT.",
@@ -72,8 +68,7 @@ fn dead_cleaner(cause: &str) -> Finding {
         "A log cleaner thread crashed and is not restarted. Its partitions are not compacted, and \
          compact,delete partitions are not trimmed ({cause})."
     );
-    Finding::new(FindingCode::CleanerGaveUp, Severity::Warning, text)
-        .next("Fix the cause, then restart the broker.")
+    Finding::new(FindingCode::CleanerGaveUp, Severity::Warning, text).next("Fix the cause, then restart the broker.")
 }
 
 /// The partitions of a host, with everything that retention depends on.
@@ -108,18 +103,9 @@ fn retained_log(
     RetainedLog {
         config: Arc::clone(config),
         // A broker that holds a tiered topic has tiered storage enabled, whether or not its configuration was read.
-        limits: RetentionLimits::of(
-            topic,
-            config,
-            BrokerRules {
-                remote_storage: true,
-                ..broker
-            },
-        ),
+        limits: RetentionLimits::of(topic, config, BrokerRules { remote_storage: true, ..broker }),
         gave_up: None,
-        leads: in_image
-            .zip(broker_id)
-            .map(|(partition, id)| partition.leader == Some(id)),
+        leads: in_image.zip(broker_id).map(|(partition, id)| partition.leader == Some(id)),
         placement: image.zip(in_image).and_then(|(image, partition)| {
             Some(Placement {
                 partitions: image.topic(topic)?.partitions.numbered().len() as u64,
@@ -135,10 +121,7 @@ fn with_cleaner_error(mut log: RetainedLog, cleaner: &CleanerLog) -> RetainedLog
     let mut given_up = cleaner.given_up.iter();
     let found = given_up.find(|of| of.partition == log.facts.topic_partition);
     log.limits.cleaner_gave_up = found.is_some();
-    log.gave_up = found.map(|of| CleanerGaveUp {
-        at: of.at.clone(),
-        cause: of.cause.clone(),
-    });
+    log.gave_up = found.map(|of| CleanerGaveUp { at: of.at.clone(), cause: of.cause.clone() });
     log
 }
 
@@ -186,8 +169,7 @@ pub(crate) fn ask_and_read(
 
 /// Returns the warning that the brokers could not be queried.
 fn cluster_unreachable(why: &str) -> Finding {
-    let text =
-        format!("The brokers could not be queried, so krescue uses the files on disk: {why}");
+    let text = format!("The brokers could not be queried, so krescue uses the files on disk: {why}");
     Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text).next(
         "High watermarks, log start offsets and settings may be out of date. Pass a running \
          broker with --bootstrap.",
@@ -207,13 +189,7 @@ pub fn read_logs_with_answers(
     (selection, live): (Option<BTreeSet<TopicPartition>>, Option<&ReportedLogs>),
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<HostLogs, OpError> {
-    read_logs(
-        context,
-        inspection,
-        (selection, live),
-        Extent::Everything,
-        is_wanted,
-    )
+    read_logs(context, inspection, (selection, live), Extent::Everything, is_wanted)
 }
 
 /// Works like [`read_logs_with_answers`], but reads only what `extent` needs.
@@ -237,8 +213,7 @@ pub(crate) fn read_logs(
     });
     let spec = retention_spec(context, inspection, &config, selection);
     let frontiers = extent.frontiers(&config, live, context.now, inspection.skips_batches());
-    let (reading, write_times) =
-        read_retention_with_times(inspection.disk(), &spec, &frontiers, is_wanted)?;
+    let (reading, write_times) = read_retention_with_times(inspection.disk(), &spec, &frontiers, is_wanted)?;
     let cleaner = cleaner_log(inspection);
     let broker = config.broker_rules();
     let mut by_topic: BTreeMap<String, Arc<LogConfig>> = BTreeMap::new();
@@ -250,9 +225,7 @@ pub(crate) fn read_logs(
                 live.apply_to(&mut facts);
             }
             let topic = facts.topic_partition.topic.clone();
-            let of_topic = by_topic
-                .entry(topic)
-                .or_insert_with_key(|topic| Arc::new(config.of(topic).0));
+            let of_topic = by_topic.entry(topic).or_insert_with_key(|topic| Arc::new(config.of(topic).0));
             let log = retained_log(facts, of_topic, broker, topics.image.as_deref(), broker_id);
             with_cleaner_error(log, &cleaner)
         })
@@ -272,10 +245,7 @@ pub(crate) fn read_logs(
         .findings
         .into_iter()
         .filter(|finding| !has_no_overrides || finding.code == FindingCode::ConfigInvalid)
-        .chain(
-            (has_no_overrides && !logs.is_empty())
-                .then(|| unknown_overrides(topics.zookeeper.as_ref())),
-        )
+        .chain((has_no_overrides && !logs.is_empty()).then(|| unknown_overrides(topics.zookeeper.as_ref())))
         .chain(settings_refused)
         .chain(overruled)
         .chain(assessment.findings)
@@ -284,18 +254,8 @@ pub(crate) fn read_logs(
         .map(|finding| (None, finding))
         .collect();
     findings.extend(cleaner.died.map(|cause| (None, dead_cleaner(&cause))));
-    findings.extend(
-        reading
-            .findings
-            .into_iter()
-            .map(|(dir, finding)| (Some(dir), finding)),
-    );
-    let mut host = HostRetention {
-        logs,
-        broker,
-        now: context.now,
-        is_served: inspection.presence != Presence::Down,
-    };
+    findings.extend(reading.findings.into_iter().map(|(dir, finding)| (Some(dir), finding)));
+    let mut host = HostRetention { logs, broker, now: context.now, is_served: inspection.presence != Presence::Down };
     report_hanging(context, &config, live, &mut host, reading.newest_write);
     Ok(HostLogs {
         host,
@@ -304,10 +264,7 @@ pub(crate) fn read_logs(
         settings_source: live.map_or(topics.source, ReportedLogs::source),
         unsure: assessment.unsure,
         settings,
-        sources: FactSources {
-            from_zookeeper: topics.is_zookeeper,
-            ..sources(live, reading.checkpoints, metadata)
-        },
+        sources: FactSources { from_zookeeper: topics.is_zookeeper, ..sources(live, reading.checkpoints, metadata) },
     })
 }
 
@@ -346,11 +303,7 @@ fn retention_spec(
             let compacts = || compacted.of(topic).0.cleanup_policy.value.compacts();
             *known.entry(topic.clone()).or_insert_with(compacts)
         }),
-        threads: context
-            .settings
-            .threads
-            .as_ref()
-            .map(|threads| threads.value),
+        threads: context.settings.threads.as_ref().map(|threads| threads.value),
     }
 }
 
@@ -363,12 +316,8 @@ fn sources(
     FactSources {
         asked: live.map(|live| live.at),
         silence: None,
-        log_starts: live
-            .map(ReportedLogs::partitions_with_log_start)
-            .unwrap_or_default(),
-        settings: live
-            .map(ReportedLogs::topics_with_configs)
-            .unwrap_or_default(),
+        log_starts: live.map(ReportedLogs::partitions_with_log_start).unwrap_or_default(),
+        settings: live.map(ReportedLogs::topics_with_configs).unwrap_or_default(),
         checkpoints,
         metadata,
         from_zookeeper: false,
@@ -379,8 +328,8 @@ fn sources(
 fn beside(context: &Context, presence: &Presence) -> BrokerActivity {
     match presence {
         Presence::Down => BrokerActivity::Nobody,
-        Presence::Running { .. } | Presence::Unknown { .. } => BrokerActivity::LiveBroker {
-            bytes_per_second: Some(context.settings.live_read_rate.value),
-        },
+        Presence::Running { .. } | Presence::Unknown { .. } => {
+            BrokerActivity::LiveBroker { bytes_per_second: Some(context.settings.live_read_rate.value) }
+        }
     }
 }

@@ -53,12 +53,8 @@ impl TieringSigns {
             .or_else(|| cache.map(|path| format!("{} exists", path.display())))
             .or_else(|| topic(REMOTE_METADATA_TOPIC));
         let settings = config.broker_settings_with_prefix(CONFLUENT_PREFIX);
-        let is_off = settings
-            .get(CONFLUENT_FEATURE)
-            .is_some_and(|value| is_false(value));
-        let set = settings
-            .iter()
-            .find(|(_, value)| !is_off && !is_false(value));
+        let is_off = settings.get(CONFLUENT_FEATURE).is_some_and(|value| is_false(value));
+        let set = settings.iter().find(|(_, value)| !is_off && !is_false(value));
         let confluent = set
             .map(|(key, _)| format!("the broker sets {}", key.escape_debug()))
             .or_else(|| topic(CONFLUENT_STATE_TOPIC));
@@ -67,12 +63,7 @@ impl TieringSigns {
 
     /// Decides whether the topic of `log` is tiered. `settings_complete` is true if all its overrides and the broker's own
     /// settings were read.
-    pub(crate) fn of_topic(
-        &self,
-        log: &RetainedLog,
-        config: &EffectiveConfig,
-        settings_complete: bool,
-    ) -> Tiering {
+    pub(crate) fn of_topic(&self, log: &RetainedLog, config: &EffectiveConfig, settings_complete: bool) -> Tiering {
         let topic = &log.facts.topic_partition.topic;
         let confluent = config.topic_settings_with_prefix(topic, CONFLUENT_PREFIX);
         let enable = log.config.remote_storage_enable;
@@ -81,8 +72,7 @@ impl TieringSigns {
             && !settings_complete
             && enable.source != ConfigSource::Topic
             && !log.limits.policy.compacts();
-        let may_be_confluent =
-            self.confluent.is_some() && !confluent.contains_key(CONFLUENT_TIER_ENABLE);
+        let may_be_confluent = self.confluent.is_some() && !confluent.contains_key(CONFLUENT_TIER_ENABLE);
         if is_internal(topic) {
             Tiering::None
         } else if enable.value {

@@ -22,9 +22,7 @@ pub(super) fn add_uploads(
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Vec<Finding> {
     let is_tiered = |log: &&mut RetainedLog| {
-        log.limits.tiered
-            && log.config.remote_storage_enable.value
-            && log.facts.role == LogRole::Current
+        log.limits.tiered && log.config.remote_storage_enable.value && log.facts.role == LogRole::Current
     };
     let mut tiered = Vec::new();
     let mut partitions = BTreeMap::new();
@@ -57,8 +55,7 @@ pub(super) fn add_uploads(
         let partition = &log.facts.topic_partition;
         if let Some(lineage) = lineage {
             let known = remote.logs.get(&(lineage.topic_id, partition.partition));
-            log.limits.evidence.uploaded_until =
-                known.map(|known| known.uploaded_until(&lineage, local_start));
+            log.limits.evidence.uploaded_until = known.map(|known| known.uploaded_until(&lineage, local_start));
         }
         // Kafka does not raise the log start offset of a tiered log to its first local segment.
         if !live.is_some_and(|live| live.log_starts.contains_key(partition)) {
@@ -99,8 +96,7 @@ pub(crate) async fn ask_uploads(client: &Client, inspection: &Inspection, logs: 
                 *local = start.min(*local);
             }
         }
-        logs.uploads
-            .extend(uploaded_by(client, leader, &replicas).await);
+        logs.uploads.extend(uploaded_by(client, leader, &replicas).await);
     }
 }
 
@@ -112,10 +108,8 @@ fn local_replicas(
     let mut by_leader: BTreeMap<i32, BTreeMap<_, _>> = BTreeMap::new();
     for (partition, known) in &metadata.partitions {
         let mut dirs = inspection.log_dirs.iter();
-        let local =
-            dirs.find_map(|dir| read_lineage(inspection.disk(), &dir.join(partition.to_string())));
-        let local =
-            local.filter(|it| metadata.topic_ids.get(&partition.topic) == Some(&it.topic_id));
+        let local = dirs.find_map(|dir| read_lineage(inspection.disk(), &dir.join(partition.to_string())));
+        let local = local.filter(|it| metadata.topic_ids.get(&partition.topic) == Some(&it.topic_id));
         if let Some((leader, local)) = known.leader.zip(local) {
             let replicas = by_leader.entry(leader).or_default();
             replicas.insert(partition.clone(), local);
@@ -132,10 +126,7 @@ async fn uploaded_by(
 ) -> Vec<(TopicPartition, Offset)> {
     let partitions: Vec<TopicPartition> = replicas.keys().cloned().collect();
     let latest_epochs = replicas.iter().filter_map(|(partition, local)| {
-        Some(EpochRequest {
-            partition: partition.clone(),
-            epoch: local.epochs.last()?.epoch,
-        })
+        Some(EpochRequest { partition: partition.clone(), epoch: local.epochs.last()?.epoch })
     });
     let latest_epochs: Vec<_> = latest_epochs.collect();
     let uploaded = client.last_tiered_offsets(leader, &partitions).await;

@@ -29,11 +29,7 @@ fn ban(context: &Context) -> Option<String> {
 }
 
 /// Refuses `action` unless it can run now. A refusal by the host's policy is recorded in the audit log.
-pub(crate) fn check(
-    context: &Context,
-    inspection: &Inspection,
-    action: ServiceAction,
-) -> Result<(), OpError> {
+pub(crate) fn check(context: &Context, inspection: &Inspection, action: ServiceAction) -> Result<(), OpError> {
     if let Some(cause) = ban(context)
         && let Some(line) = command_line(inspection, action)
     {
@@ -44,36 +40,26 @@ pub(crate) fn check(
     if action == ServiceAction::Stop {
         return Ok(());
     }
-    if let Some(job) = inspection
-        .last_job(context)
-        .filter(|it| it.state == JobState::Running)
-    {
-        return Err(
-            OpError::refused(format!("job {} is changing the log dirs", job.id))
-                .hint("Wait for its end."),
-        );
+    if let Some(job) = inspection.last_job(context).filter(|it| it.state == JobState::Running) {
+        return Err(OpError::refused(format!("job {} is changing the log dirs", job.id)).hint("Wait for its end."));
     }
     match presence_of(&inspection.candidate, &inspection.guarded) {
         Presence::Down => Ok(()),
-        Presence::Running { how, .. } => {
-            Err(OpError::refused(format!("the log dirs are in use: {how}")))
+        Presence::Running { how, .. } => Err(OpError::refused(format!("the log dirs are in use: {how}"))),
+        Presence::Unknown { why } => {
+            Err(OpError::refused(format!("it is unknown whether the broker is running: {why}")))
         }
-        Presence::Unknown { why } => Err(OpError::refused(format!(
-            "it is unknown whether the broker is running: {why}"
-        ))),
     }
 }
 
 fn check_service(context: &Context, inspection: &Inspection) -> Result<(), OpError> {
     let manager = match &inspection.launch.service {
         _ if context.whose == DataOrigin::Demo => Err("a demo has no broker to start or stop"),
-        None => Err(
-            "krescue has found no systemd unit, supervisord program or Docker container for this broker. \
-                     It ignores a file of supervisord that another user can change",
-        ),
-        _ if !inspection.candidate.has_configured_log_dirs() => Err(
-            "the verdict is about --log-dirs, but the service uses the log dirs of its configuration",
-        ),
+        None => Err("krescue has found no systemd unit, supervisord program or Docker container for this broker. \
+                     It ignores a file of supervisord that another user can change"),
+        _ if !inspection.candidate.has_configured_log_dirs() => {
+            Err("the verdict is about --log-dirs, but the service uses the log dirs of its configuration")
+        }
         // For another user, systemctl may ask for a password on the terminal that shows the dashboard.
         Some(BrokerService::Systemd(_)) if !nix::unistd::geteuid().is_root() => {
             Err("krescue starts and stops a systemd unit only when it runs as root")
@@ -86,23 +72,15 @@ fn check_service(context: &Context, inspection: &Inspection) -> Result<(), OpErr
 }
 
 fn find_program(name: &str) -> Result<PathBuf, OpError> {
-    protected_program(name).ok_or_else(|| {
-        OpError::refused(format!(
-            "the program {name} is not in PATH, or another user can change it"
-        ))
-    })
+    protected_program(name)
+        .ok_or_else(|| OpError::refused(format!("the program {name} is not in PATH, or another user can change it")))
 }
 
 /// Runs a confirmed command to its end, and returns what it has printed. Nothing runs unless the audit log has recorded it.
-pub(crate) fn run(
-    context: &Context,
-    inspection: &Inspection,
-    order: &ServiceOrder,
-) -> Result<String, OpError> {
+pub(crate) fn run(context: &Context, inspection: &Inspection, order: &ServiceOrder) -> Result<String, OpError> {
     check(context, inspection, order.action)?;
     if command(inspection, order.action).as_ref() != Some(&order.command) {
-        return Err(OpError::refused("the service needs another command by now")
-            .hint("Nothing was run. Try again."));
+        return Err(OpError::refused("the service needs another command by now").hint("Nothing was run. Try again."));
     }
     let state_dir = &context.state_dir()?.value;
     let audit = |outcome: String| {
@@ -115,14 +93,8 @@ pub(crate) fn run(
         audit_confirmed(state_dir, (&context.who(), clock::now()), action)
     };
     audit(format!("begun after the verdict {}", order.verdict)).map_err(|error| {
-        OpError::refused(format!(
-            "the audit log cannot be written: {}",
-            error.sentence()
-        ))
-        .hint(format!(
-            "Nothing was run. Run it yourself: {}",
-            order.command
-        ))
+        OpError::refused(format!("the audit log cannot be written: {}", error.sentence()))
+            .hint(format!("Nothing was run. Run it yourself: {}", order.command))
     })?;
     let result = run_calls(inspection, order);
     let audited = audit(match &result {
@@ -133,10 +105,7 @@ pub(crate) fn run(
     let output = result?;
     Ok(match audited {
         Ok(()) => output,
-        Err(error) => format!(
-            "{output} The audit log could not record the result: {}",
-            error.sentence()
-        ),
+        Err(error) => format!("{output} The audit log could not record the result: {}", error.sentence()),
     })
 }
 
@@ -148,10 +117,8 @@ fn run_calls(inspection: &Inspection, order: &ServiceOrder) -> Result<String, Op
     if order.action == ServiceAction::Stop
         && let Some(pid) = presence_of(&inspection.candidate, &inspection.guarded).pid()
     {
-        return Err(OpError::failed(format!(
-            "the service has stopped, but process {pid} still uses the log dirs"
-        ))
-        .hint("It may be shutting down, or may have been started in another way."));
+        return Err(OpError::failed(format!("the service has stopped, but process {pid} still uses the log dirs"))
+            .hint("It may be shutting down, or may have been started in another way."));
     }
     Ok(output)
 }
@@ -171,10 +138,7 @@ fn call(words: &[String]) -> Result<String, OpError> {
         .output()
         .map_err(|error| OpError::failed(format!("cannot run {line}: {error}")))?;
     let bytes = [ran.stdout, ran.stderr].join(&b' ');
-    let text = String::from_utf8_lossy(&bytes)
-        .split_whitespace()
-        .collect::<Vec<_>>()
-        .join(" ");
+    let text = String::from_utf8_lossy(&bytes).split_whitespace().collect::<Vec<_>>().join(" ");
     let output: String = printable(&text).chars().take(MAX_OUTPUT).collect();
     if ran.status.success() {
         Ok(output)

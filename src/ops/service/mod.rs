@@ -16,16 +16,14 @@ pub(crate) fn command(inspection: &Inspection, action: ServiceAction) -> Option<
     use ServiceAction::{Start, Stop};
 
     let call = |words: &[&str]| vec![words.iter().copied().map(str::to_owned).collect::<Vec<_>>()];
-    Some(ServiceCommand(
-        match (inspection.launch.service.as_ref()?, action) {
-            (Systemd(unit), Start) => UnitCommands::start(unit),
-            (Systemd(unit), Stop) => call(&["systemctl", "stop", unit]),
-            (Supervisord(program), Start) => call(&["supervisorctl", "start", &program.name]),
-            (Supervisord(program), Stop) => call(&["supervisorctl", "stop", &program.name]),
-            (Docker(name), Start) => call(&["docker", "start", name]),
-            (Docker(name), Stop) => call(&["docker", "stop", "-t", DOCKER_STOP_SECONDS, name]),
-        },
-    ))
+    Some(ServiceCommand(match (inspection.launch.service.as_ref()?, action) {
+        (Systemd(unit), Start) => UnitCommands::start(unit),
+        (Systemd(unit), Stop) => call(&["systemctl", "stop", unit]),
+        (Supervisord(program), Start) => call(&["supervisorctl", "start", &program.name]),
+        (Supervisord(program), Stop) => call(&["supervisorctl", "stop", &program.name]),
+        (Docker(name), Start) => call(&["docker", "start", name]),
+        (Docker(name), Stop) => call(&["docker", "stop", "-t", DOCKER_STOP_SECONDS, name]),
+    }))
 }
 
 /// Returns [`command`] as a line for a shell.
@@ -36,9 +34,7 @@ pub(crate) fn command_line(inspection: &Inspection, action: ServiceAction) -> Op
 /// Returns the line that stops the broker for a repair. It also keeps other units of systemd from starting it.
 pub(crate) fn hold_line(inspection: &Inspection) -> Option<String> {
     match (&inspection.launch.service, &inspection.candidate.unit) {
-        (Some(BrokerService::Systemd(unit)), _) | (None, Some(unit)) => {
-            Some(UnitCommands::of(unit).hold)
-        }
+        (Some(BrokerService::Systemd(unit)), _) | (None, Some(unit)) => Some(UnitCommands::of(unit).hold),
         _ => command_line(inspection, ServiceAction::Stop),
     }
 }
@@ -46,7 +42,5 @@ pub(crate) fn hold_line(inspection: &Inspection) -> Option<String> {
 /// Checks whether this is the packaged recovery, after which systemd starts the broker by itself.
 pub(crate) fn is_unattended() -> bool {
     let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    groups
-        .lines()
-        .any(|it| std::path::Path::new(it).ends_with("krescue-recover.service"))
+    groups.lines().any(|it| std::path::Path::new(it).ends_with("krescue-recover.service"))
 }

@@ -8,13 +8,10 @@ use std::time::{Duration, Instant};
 use super::catch_up::CatchUpWatch;
 use super::first_pass::FirstPassWatch;
 use super::logs::boot_logs;
-use super::setup::{
-    NoLog, PROC, WatchSetup, dirs_to_load, metrics_agents, open_server_log, start_watch,
-};
+use super::setup::{NoLog, PROC, WatchSetup, dirs_to_load, metrics_agents, open_server_log, start_watch};
 use crate::observe::server_log::{BootEnd, BootPhase, LogSource};
 use crate::observe::{
-    BootReport, BootWatch, CatchUp, Origin, PollInterval, ProcessIdentity, SETTLE, is_broker,
-    is_listening,
+    BootReport, BootWatch, CatchUp, Origin, PollInterval, ProcessIdentity, SETTLE, is_broker, is_listening,
 };
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
@@ -41,11 +38,7 @@ pub(crate) fn broker_process(pid: Option<u32>) -> Option<ProcessIdentity> {
 /// Returns when the process began, unless it has opened a client port.
 pub(crate) fn launched_at(inspection: &Inspection, process: ProcessIdentity) -> Option<Timestamp> {
     let proc = Path::new(PROC);
-    let is_up = is_listening(
-        proc,
-        process.pid,
-        &client_ports(&inspection.candidate.broker),
-    );
+    let is_up = is_listening(proc, process.pid, &client_ports(&inspection.candidate.broker));
     process.began_ms(proc).filter(|_| !is_up).map(Timestamp)
 }
 
@@ -148,20 +141,13 @@ impl BackgroundWatch<'_> {
     fn is_catching_up(&self, watch: Option<&mut CatchUpWatch>, incarnation: Option<&str>) -> bool {
         let began = self.process.began_ms(Path::new(PROC));
         let is_young = began.is_some_and(|began| now().0 - began < MAX_CATCH_UP_AGE_MS);
-        let seen = watch
-            .filter(|_| is_young)
-            .and_then(|watch| watch.poll(incarnation));
+        let seen = watch.filter(|_| is_young).and_then(|watch| watch.poll(incarnation));
         // A node that is only a controller never registers as a broker.
         seen.is_some_and(|seen| seen.partitions > 0 && seen.is_behind())
     }
 
     /// Keeps watching a started broker for late errors in its log, and until all its partitions are in sync.
-    fn follow_catch_up(
-        &self,
-        mut watch: BootWatch,
-        mut last: BootReport,
-        mut catch_up: Option<CatchUpWatch>,
-    ) {
+    fn follow_catch_up(&self, mut watch: BootWatch, mut last: BootReport, mut catch_up: Option<CatchUpWatch>) {
         let begin = Instant::now();
         while last.end == Some(BootEnd::Up)
             && (last.catch_up.as_ref().is_some_and(CatchUp::is_behind)
@@ -187,11 +173,7 @@ impl BackgroundWatch<'_> {
     fn wait_for_log(&self) -> Option<Result<LogSource, NoLog>> {
         // Without a client port, as on a controller, only a log shows the startup.
         let needs_log = client_ports(&self.inspection.candidate.broker).is_empty();
-        let max_retries = if needs_log {
-            MAX_LOG_RETRIES
-        } else {
-            LOG_RETRIES
-        };
+        let max_retries = if needs_log { MAX_LOG_RETRIES } else { LOG_RETRIES };
         let mut retries = 0;
         while !self.is_stopped() && self.process.is_running(Path::new(PROC)) {
             match open_server_log(self.process) {

@@ -26,16 +26,12 @@ impl Broker {
     pub(super) fn find(context: &Context) -> Result<Self, OpError> {
         let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
         let process = process_of(inspection.presence.pid().or(inspection.candidate.pid));
-        Ok(Self {
-            inspection,
-            process,
-        })
+        Ok(Self { inspection, process })
     }
 
     /// Searches for the process again.
     pub(super) fn refresh(&mut self) {
-        self.inspection.presence =
-            presence_of(&self.inspection.candidate, &self.inspection.guarded);
+        self.inspection.presence = presence_of(&self.inspection.candidate, &self.inspection.guarded);
         self.process = process_of(self.inspection.presence.pid());
     }
 
@@ -53,11 +49,7 @@ impl Broker {
     /// Runs the preflight rules, if the broker is stopped.
     pub(super) fn check_if_stopped(&self, context: &Context) -> Option<HostReport> {
         let inspection = Some(&self.inspection).filter(|it| it.presence.is_down())?;
-        Some(check_rules(&HostFacts::read(
-            context,
-            inspection,
-            Ports::Look,
-        )))
+        Some(check_rules(&HostFacts::read(context, inspection, Ports::Look)))
     }
 
     /// Returns the facts that a recording starts with.
@@ -73,9 +65,7 @@ impl Broker {
             let meta = std::fs::metadata(path).ok()?;
             Some((meta.dev(), meta.ino()))
         };
-        let own = self
-            .process
-            .and_then(|it| log_file_of(Path::new(PROC), it.pid).ok()?);
+        let own = self.process.and_then(|it| log_file_of(Path::new(PROC), it.pid).ok()?);
         own.is_some_and(|own| identity(&own).is_some() && identity(&own) == identity(path))
     }
 }

@@ -38,14 +38,7 @@ impl CatchUpWatch {
             .chain(&inspection.log_dirs)
             .map(|dir| dir.join(METADATA))
             .find(|dir| crate::disk::is_answering_dir(dir))?;
-        Some(Self {
-            dir,
-            broker,
-            seen: Vec::new(),
-            followed: FollowedDir::default(),
-            incarnation: None,
-            last: None,
-        })
+        Some(Self { dir, broker, seen: Vec::new(), followed: FollowedDir::default(), incarnation: None, last: None })
     }
 
     /// Reads what was appended since the last poll, and returns how far the broker has caught up.
@@ -78,9 +71,7 @@ fn sizes(dir: &Path) -> Vec<(String, u64)> {
     let mut sizes: Vec<(String, u64)> = entries
         .filter_map(|entry| {
             let name = entry.file_name().into_string().ok()?;
-            let is_metadata = [".log", ".checkpoint"]
-                .iter()
-                .any(|end| name.ends_with(end));
+            let is_metadata = [".log", ".checkpoint"].iter().any(|end| name.ends_with(end));
             is_metadata.then_some((name, entry.metadata().ok()?.len()))
         })
         .collect();
@@ -89,9 +80,9 @@ fn sizes(dir: &Path) -> Vec<(String, u64)> {
 }
 
 pub(crate) fn of_image(image: &MetadataImage, broker: i32, incarnation: Option<&str>) -> CatchUp {
-    let registered = image.broker(broker).filter(|broker| {
-        incarnation.is_none_or(|wanted| broker.incarnation_id.to_string() == wanted)
-    });
+    let registered = image
+        .broker(broker)
+        .filter(|broker| incarnation.is_none_or(|wanted| broker.incarnation_id.to_string() == wanted));
     let mut seen = CatchUp {
         fenced: registered.map(|broker| broker.fenced),
         as_of: (image.timestamp != Timestamp::NONE).then_some(image.timestamp),

@@ -12,9 +12,8 @@ use crate::plan::preflight::Problem;
 /// Returns the fatal preflight problems of `candidate`, if `boot` is a startup of that broker.
 pub(super) fn causes(context: &Context, candidate: &Candidate, boot: &Boot) -> Vec<Problem> {
     let is_same_broker = names_a_log_dir(boot, &candidate.broker.log_dirs.value);
-    let inspection = is_same_broker.then(|| {
-        Inspection::of_any_state(context, candidate.clone(), ReadWhileRunning::StructureOnly)
-    });
+    let inspection =
+        is_same_broker.then(|| Inspection::of_any_state(context, candidate.clone(), ReadWhileRunning::StructureOnly));
     let Some(Ok(inspection)) = inspection else {
         return Vec::new();
     };
@@ -34,8 +33,5 @@ fn names_a_log_dir(boot: &Boot, log_dirs: &[PathBuf]) -> bool {
     let in_cause = |cause: &str| paths().any(|path| cause.contains(path));
     in_progress
         || matches!(&boot.end, Some(BootEnd::Died { cause }) if in_cause(cause))
-        || boot
-            .troubles
-            .iter()
-            .any(|trouble| trouble.cause.as_deref().is_some_and(in_cause))
+        || boot.troubles.iter().any(|trouble| trouble.cause.as_deref().is_some_and(in_cause))
 }

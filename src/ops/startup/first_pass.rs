@@ -45,10 +45,7 @@ impl FirstPassWatch {
             // The receiver is gone once the startup has ended.
             let _ = sender.send(forecast.ok());
         });
-        Self {
-            found: Some(found),
-            last: None,
-        }
+        Self { found: Some(found), last: None }
     }
 
     /// Returns the forecast; `None` until it is ready, or if it failed.
@@ -68,10 +65,7 @@ fn forecast_first_pass(context: &Context, candidate: Candidate) -> Result<FirstP
         host.now = clock::now();
     }
     let judged = host.judge(WhatIf::default(), &WhatIfScope::Host);
-    let mut pass = FirstPass {
-        unknown_topics: read.unsure.into_keys().collect(),
-        ..FirstPass::default()
-    };
+    let mut pass = FirstPass { unknown_topics: read.unsure.into_keys().collect(), ..FirstPass::default() };
     let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
     for (log, judged) in host.logs.iter().zip(&judged) {
         let deleted = judged.totals.delete;
@@ -81,11 +75,8 @@ fn forecast_first_pass(context: &Context, candidate: Candidate) -> Result<FirstP
             *topics.entry(&log.facts.topic_partition.topic).or_default() += deleted.bytes;
         }
     }
-    let topics = topics
-        .into_iter()
-        .map(|(name, bytes)| (name.to_owned(), bytes));
+    let topics = topics.into_iter().map(|(name, bytes)| (name.to_owned(), bytes));
     pass.topics = topics.collect();
-    pass.topics
-        .order_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
+    pass.topics.order_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
     Ok(pass)
 }

@@ -36,16 +36,15 @@ pub(crate) fn problems_and_last_stop(
     let mut problems = startup_problems(inspection, facts);
     if inspection.presence.is_down() {
         problems.splice(0..0, half_splits(context, inspection).unwrap_or_default());
-        let is_reported = problems.iter().any(|it| {
-            it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss
-        });
+        let is_reported = problems
+            .iter()
+            .any(|it| it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss);
         if !is_reported {
             problems.extend(forgotten_topics(context, inspection, facts));
         }
     }
     // Neither a demo nor log dirs that krescue never saw in use have a server log.
-    let is_known =
-        inspection.candidate.broker.path.is_some() || !inspection.launch.server_logs.is_empty();
+    let is_known = inspection.candidate.broker.path.is_some() || !inspection.launch.server_logs.is_empty();
     let has_log = context.whose == DataOrigin::Broker && is_known;
     if !has_log || !inspection.presence.is_down() {
         return (problems, None);
@@ -73,9 +72,7 @@ pub(crate) fn problems_and_last_stop(
     }
     for problem in found.into_iter().rev() {
         let severity = problem.finding.severity;
-        let at = problems
-            .iter()
-            .position(|it| it.finding.severity <= severity);
+        let at = problems.iter().position(|it| it.finding.severity <= severity);
         problems.insert(at.unwrap_or(problems.len()), problem);
     }
     (problems, Some(stop))
@@ -91,11 +88,7 @@ pub(super) struct FailureWatch {
 impl FailureWatch {
     pub(super) fn start(inspection: &Inspection) -> Self {
         let logs = server_logs(inspection).into_iter();
-        Self {
-            logs: logs
-                .map(|file| (file.clone(), modified_at(&file)))
-                .collect(),
-        }
+        Self { logs: logs.map(|file| (file.clone(), modified_at(&file))).collect() }
     }
 
     /// Returns the log in which a startup has failed since the last poll.
@@ -117,9 +110,7 @@ fn server_logs(inspection: &Inspection) -> Vec<PathBuf> {
 }
 
 /// Returns the last run of this broker, and the name of the log that shows it.
-fn last_run(
-    inspection: &Inspection,
-) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+fn last_run(inspection: &Inspection) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let logged = last_logged_run(inspection)?;
     let Some(unit) = &inspection.candidate.unit else {
         return Ok(logged);
@@ -148,14 +139,10 @@ pub(super) fn journal_of(unit: &str) -> String {
 }
 
 /// Returns the last run in the newest log that Kafka wrote to.
-fn last_logged_run(
-    inspection: &Inspection,
-) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+fn last_logged_run(inspection: &Inspection) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let candidate = &inspection.candidate;
     let ours = candidate.broker.log_dirs.value.iter();
-    let ours: Vec<PathBuf> = ours
-        .map(|dir| real_path(&inspection.launch.as_seen_by_broker(dir)))
-        .collect();
+    let ours: Vec<PathBuf> = ours.map(|dir| real_path(&inspection.launch.as_seen_by_broker(dir))).collect();
     let is_ours = |run: &LastRun| {
         let mut named = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
         run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))
@@ -168,9 +155,7 @@ fn last_logged_run(
     for file in files {
         match LastRun::read(&file) {
             Ok(Some(run)) if is_ours(&run) => return Ok(Some((run, file.display().to_string()))),
-            Err(error)
-                if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
-            {
+            Err(error) if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
                 return Err((file, error));
             }
             Ok(_) | Err(_) => {}
@@ -191,11 +176,7 @@ fn written_by_kafka(context: &Context, facts: &StartupFacts, run: &LastRun) -> O
 }
 
 /// Returns the last write of high watermarks that is older than every job since `run`, and so is Kafka's.
-fn written_before_jobs(
-    context: &Context,
-    facts: &StartupFacts,
-    run: &LastRun,
-) -> Option<Timestamp> {
+fn written_before_jobs(context: &Context, facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let jobs = list_jobs(&context.settings.state_dir.as_ref()?.value).ok()?;
     let starts = jobs.iter().map(|it| it.spec.started_at);
     let first = starts.filter(|at| *at >= run.written_at).min()?;
@@ -232,19 +213,8 @@ fn cause_now(
         return error_now(cause, run.written_at, (facts, launch), problems);
     }
     // After an offline recovery, the startup no longer does the work in which it was killed.
-    let is_recovered = |dir: &LogDirFacts| {
-        modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER)) > Some(run.written_at)
-    };
-    if facts
-        .dirs
-        .iter()
-        .filter(|dir| dir.has_logs)
-        .all(is_recovered)
-    {
-        CauseNow::NoFailure
-    } else {
-        CauseNow::Unknown
-    }
+    let is_recovered = |dir: &LogDirFacts| modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER)) > Some(run.written_at);
+    if facts.dirs.iter().filter(|dir| dir.has_logs).all(is_recovered) { CauseNow::NoFailure } else { CauseNow::Unknown }
 }
 
 /// Judges an error that was logged at `since`, given that no rule predicts a failure now.
@@ -262,9 +232,7 @@ fn error_now(
     let is_gone = match CauseKind::of(cause) {
         CauseKind::Heap => {
             let heap = facts.host.heap.as_ref();
-            return heap.map_or(CauseNow::Unknown, |it| {
-                CauseNow::Heap(it.value, it.source.clone())
-            });
+            return heap.map_or(CauseNow::Unknown, |it| CauseNow::Heap(it.value, it.source.clone()));
         }
         CauseKind::Config => {
             let mut files = config.iter().chain(&paths).map(PathBuf::as_path);
@@ -273,9 +241,7 @@ fn error_now(
         // The port of JMX or of a metrics agent is in no listener.
         CauseKind::Port => facts.config.ports.iter().any(|port| {
             let number = port.listener.rsplit(':').next();
-            let is_named = cause
-                .split([':', ' ', '.'])
-                .any(|word| Some(word) == number);
+            let is_named = cause.split([':', ' ', '.']).any(|word| Some(word) == number);
             let is_moved = config.as_deref().is_some_and(is_changed);
             // With JMX or an agent on a listener's port, the broker itself takes the port first.
             let is_own = number.is_some_and(|it| launch.has_in_environment(it));
@@ -285,41 +251,28 @@ fn error_now(
         CauseKind::Volume => {
             let is_short = |it: &Problem| {
                 it.finding.severity > Severity::Routine
-                    && matches!(
-                        it.finding.code,
-                        FindingCode::NoSpace | FindingCode::NoInodes
-                    )
+                    && matches!(it.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
             };
             named().next().is_some() && !problems.iter().any(is_short)
         }
         // The rules miss some causes, such as an ACL, so their silence counts only after a change.
-        CauseKind::Access => {
-            named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed))
-        }
+        CauseKind::Access => named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed)),
         CauseKind::Files => facts.dirs.iter().any(|dir| {
             let mut entries = dir.entries.iter().map(|entry| dir.path.join(&entry.name));
             is_changed(&dir.path) || entries.any(|path| is_changed(&path))
         }),
         _ => false,
     };
-    if is_gone && !problems.iter().any(is_unreadable) {
-        CauseNow::Gone
-    } else {
-        CauseNow::Unknown
-    }
+    if is_gone && !problems.iter().any(is_unreadable) { CauseNow::Gone } else { CauseNow::Unknown }
 }
 
 pub(super) fn modified_at(path: &Path) -> Option<Timestamp> {
     let meta = path.metadata().ok()?;
-    Some(Timestamp(
-        meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000,
-    ))
+    Some(Timestamp(meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000))
 }
 
 /// Returns when the contents, the owner or the mode of a file last changed.
 fn changed_at(path: &Path) -> Option<Timestamp> {
     let meta = path.metadata().ok()?;
-    Some(Timestamp(
-        meta.ctime() * 1000 + meta.ctime_nsec() / 1_000_000,
-    ))
+    Some(Timestamp(meta.ctime() * 1000 + meta.ctime_nsec() / 1_000_000))
 }

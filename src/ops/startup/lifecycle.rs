@@ -52,26 +52,19 @@ impl ShutdownWatch {
         self.polls = self.polls.saturating_add(1);
         // The process opens its log in its first seconds, and a search reads the links of all its files.
         if self.polls.is_power_of_two() {
-            self.log = server_log_of(Path::new(PROC), self.process.pid)
-                .ok()
-                .flatten();
+            self.log = server_log_of(Path::new(PROC), self.process.pid).ok().flatten();
         }
         self.has_shutdown_thread |= self.find_shutdown_thread();
         self.has_shutdown_thread || self.has_logged_signal() == Some(true)
     }
 
     fn find_shutdown_thread(&mut self) -> bool {
-        let tasks = Path::new(PROC)
-            .join(self.process.pid.to_string())
-            .join("task");
+        let tasks = Path::new(PROC).join(self.process.pid.to_string()).join("task");
         let entries = fs::read_dir(&tasks).into_iter().flatten().flatten();
         let now: HashSet<OsString> = entries.map(|it| it.file_name()).collect();
         let (before, named) = std::mem::take(&mut self.threads);
-        let name =
-            |id: &OsString| fs::read_to_string(tasks.join(id).join("comm")).unwrap_or_default();
-        let found = now
-            .difference(&named)
-            .any(|id| name(id).starts_with(SHUTDOWN_THREAD));
+        let name = |id: &OsString| fs::read_to_string(tasks.join(id).join("comm")).unwrap_or_default();
+        let found = now.difference(&named).any(|id| name(id).starts_with(SHUTDOWN_THREAD));
         self.threads = (now, before);
         found
     }
@@ -99,16 +92,10 @@ impl ShutdownWatch {
 
 /// Returns the id of another krescue that has the lock of a log dir. The kernel does not name the holder of such a lock.
 pub(crate) fn locking_krescue(presence: &Presence) -> Option<u32> {
-    let Presence::Running {
-        pid: None, locked, ..
-    } = presence
-    else {
+    let Presence::Running { pid: None, locked, .. } = presence else {
         return None;
     };
-    let locks: Vec<PathBuf> = locked
-        .iter()
-        .filter_map(|dir| dir.join(".lock").canonicalize().ok())
-        .collect();
+    let locks: Vec<PathBuf> = locked.iter().filter_map(|dir| dir.join(".lock").canonicalize().ok()).collect();
     let program = |dir: &Path| Some(fs::read_link(dir.join("exe")).ok()?.file_name()?.to_owned());
     let own = program(&Path::new(PROC).join("self"));
     fs::read_dir(PROC).ok()?.flatten().find_map(|entry| {

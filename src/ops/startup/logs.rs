@@ -40,9 +40,7 @@ pub(crate) fn loaded_dirs(plan: &RecoveryPlan, launch: &Launch) -> Vec<LoadedDir
 
 /// Returns the partitions of all log dirs.
 pub(crate) fn boot_logs(dirs: &[LoadedDir]) -> Vec<LogBytes> {
-    dirs.iter()
-        .flat_map(|dir| dir.logs.iter().cloned())
-        .collect()
+    dirs.iter().flat_map(|dir| dir.logs.iter().cloned()).collect()
 }
 
 fn segments(log: &PartitionPlan) -> Vec<SegmentBytes> {

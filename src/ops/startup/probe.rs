@@ -45,9 +45,7 @@ pub(crate) fn starting_process(inspection: &Inspection) -> Result<ProcessIdentit
     };
     let ports = client_ports(&inspection.candidate.broker);
     let process = pid.and_then(|pid| ProcessIdentity::of(proc, pid));
-    let process = process
-        .filter(|_| !ports.is_empty())
-        .ok_or(StartupProbe::Unknown)?;
+    let process = process.filter(|_| !ports.is_empty()).ok_or(StartupProbe::Unknown)?;
     // Do not read the server log of a broker that is up, because it may be long.
     if is_listening(proc, process.pid, &ports) {
         return Err(StartupProbe::NotStarting);
@@ -57,11 +55,7 @@ pub(crate) fn starting_process(inspection: &Inspection) -> Result<ProcessIdentit
 
 /// Samples the startup of the running broker. `plan` provides the names and sizes of its segments. A startup that
 /// `is_forbidden` gets one poll, because its rate does not matter.
-pub(crate) fn probe_startup(
-    inspection: &Inspection,
-    plan: &RecoveryPlan,
-    is_forbidden: bool,
-) -> StartupProbe {
+pub(crate) fn probe_startup(inspection: &Inspection, plan: &RecoveryPlan, is_forbidden: bool) -> StartupProbe {
     let process = match starting_process(inspection) {
         Ok(process) => process,
         Err(known) => return known,
@@ -100,7 +94,5 @@ pub(crate) fn probe_startup(
             break;
         }
     }
-    last.map_or(StartupProbe::Unknown, |report| {
-        StartupProbe::Starting(Box::new(report))
-    })
+    last.map_or(StartupProbe::Unknown, |report| StartupProbe::Starting(Box::new(report)))
 }

@@ -7,8 +7,8 @@ use super::logs::{boot_logs, loaded_dirs};
 use crate::engine::{Reading, start_plan};
 use crate::observe::server_log::LogSource;
 use crate::observe::{
-    BootSources, BootWatch, EventSource, InferenceSources, InferredBoot, LoadedDir, MetricsAgent,
-    MetricsPoll, Origin, ProcessIdentity, agents_of_process, server_log_of,
+    BootSources, BootWatch, EventSource, InferenceSources, InferredBoot, LoadedDir, MetricsAgent, MetricsPoll, Origin,
+    ProcessIdentity, agents_of_process, server_log_of,
 };
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, OpError};
@@ -85,34 +85,22 @@ pub(super) fn metrics_agents(process: ProcessIdentity) -> Vec<MetricsAgent> {
 }
 
 /// Lists the log dirs by names and sizes, without reading a batch.
-pub(super) fn list_log_dirs(
-    context: &Context,
-    inspection: &Inspection,
-) -> Result<RecoveryPlan, OpError> {
+pub(super) fn list_log_dirs(context: &Context, inspection: &Inspection) -> Result<RecoveryPlan, OpError> {
     let mut spec = inspection.spec(context);
     spec.reading = Reading::Structure;
     Ok(start_plan(spec)?.join()?.plan)
 }
 
 /// Returns what a startup loads from the log dirs.
-pub(super) fn dirs_to_load(
-    context: &Context,
-    inspection: &Inspection,
-) -> Result<Vec<LoadedDir>, OpError> {
-    Ok(loaded_dirs(
-        &list_log_dirs(context, inspection)?,
-        &inspection.launch,
-    ))
+pub(super) fn dirs_to_load(context: &Context, inspection: &Inspection) -> Result<Vec<LoadedDir>, OpError> {
+    Ok(loaded_dirs(&list_log_dirs(context, inspection)?, &inspection.launch))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn without_log(
-        process: Option<ProcessIdentity>,
-        ports: Vec<u16>,
-    ) -> Result<BootWatch, CannotWatch> {
+    fn without_log(process: Option<ProcessIdentity>, ports: Vec<u16>) -> Result<BootWatch, CannotWatch> {
         start_watch(WatchSetup {
             process,
             log: Err(NoLog::NoFile),
@@ -126,14 +114,8 @@ mod tests {
     #[test]
     fn a_watch_without_a_log_needs_a_process_and_a_port() {
         let process = ProcessIdentity::of(Path::new(PROC), std::process::id());
-        assert!(matches!(
-            without_log(process, vec![]),
-            Err(CannotWatch::NoPort(NoLog::NoFile))
-        ));
-        assert!(matches!(
-            without_log(None, vec![9092]),
-            Err(CannotWatch::NoProcess)
-        ));
+        assert!(matches!(without_log(process, vec![]), Err(CannotWatch::NoPort(NoLog::NoFile))));
+        assert!(matches!(without_log(None, vec![9092]), Err(CannotWatch::NoProcess)));
         let watch = without_log(process, vec![9092]).unwrap();
         assert_eq!(watch.no_log(), Some(NoLog::NoFile.to_string().as_str()));
     }

@@ -16,31 +16,22 @@ use crate::terms::Offset;
 pub(super) fn filter(inspection: &Inspection) -> Option<StrayFilter> {
     let (broker, metadata) = (inspection.node_id()?, CatchUpWatch::find(inspection)?.dir);
     let log_dirs = inspection.log_dirs.clone();
-    Some(StrayFilter::new(Box::new(
-        move |mut strays: Vec<String>| {
-            let records = read_valid_records(&RealStorage, &metadata).ok();
-            let Some(known) = records.filter(ReadableRecords::is_whole) else {
-                return BTreeSet::new();
-            };
-            let obsolete = obsolete_strays(&RealStorage, &known, &log_dirs, broker);
-            strays.retain(|it| {
-                it.rsplit('/')
-                    .next()
-                    .is_some_and(|name| obsolete.contains(name))
-                    || is_harmless(it, &log_dirs, &known, broker) == Some(true)
-            });
-            strays.into_iter().collect()
-        },
-    )))
+    Some(StrayFilter::new(Box::new(move |mut strays: Vec<String>| {
+        let records = read_valid_records(&RealStorage, &metadata).ok();
+        let Some(known) = records.filter(ReadableRecords::is_whole) else {
+            return BTreeSet::new();
+        };
+        let obsolete = obsolete_strays(&RealStorage, &known, &log_dirs, broker);
+        strays.retain(|it| {
+            it.rsplit('/').next().is_some_and(|name| obsolete.contains(name))
+                || is_harmless(it, &log_dirs, &known, broker) == Some(true)
+        });
+        strays.into_iter().collect()
+    })))
 }
 
 /// Checks whether the topic was deleted, other brokers serve the partition now, or a kill interrupted the dir's creation.
-fn is_harmless(
-    logged: &str,
-    log_dirs: &[PathBuf],
-    known: &ReadableRecords,
-    broker: i32,
-) -> Option<bool> {
+fn is_harmless(logged: &str, log_dirs: &[PathBuf], known: &ReadableRecords, broker: i32) -> Option<bool> {
     // A broker in a container logs other paths. The name is unique.
     let name = logged.rsplit('/').next()?;
     let DirName::Stray(partition) = DirName::parse(name) else {
@@ -51,17 +42,10 @@ fn is_harmless(
     let Some(id) = topic_id(&RealStorage, &dir) else {
         let first = segment_file_name(Offset::ZERO, FileKind::Log);
         let files = RealStorage.list(&dir).ok()?;
-        let mut segments = files.iter().filter(|it| {
-            Path::new(&it.name)
-                .extension()
-                .is_some_and(|it| it == "log")
-        });
+        let mut segments = files.iter().filter(|it| Path::new(&it.name).extension().is_some_and(|it| it == "log"));
         return Some(segments.all(|it| it.name == first && it.stat.len == 0));
     };
     let is_served = known.image.topic_name(id) == Some(partition.topic.as_str())
-        && known
-            .image
-            .partition(&partition)
-            .is_some_and(|it| it.leader.is_some() && !it.replicas.contains(&broker));
+        && known.image.partition(&partition).is_some_and(|it| it.leader.is_some() && !it.replicas.contains(&broker));
     Some(is_served || known.deleted_topics.contains(&id))
 }

@@ -24,43 +24,26 @@ pub(super) struct UnitFailures {
 impl UnitFailures {
     /// Returns `None` unless a running systemd starts the broker.
     pub(super) fn read(inspection: &Inspection) -> Option<Self> {
-        if matches!(
-            inspection.launch.service,
-            Some(BrokerService::Supervisord(_) | BrokerService::Docker(_))
-        ) {
+        if matches!(inspection.launch.service, Some(BrokerService::Supervisord(_) | BrokerService::Docker(_))) {
             return None;
         }
         // A unit's command is unclear if it comes from a missing environment file. A script is named by its path.
-        let unclear = inspection
-            .launch
-            .unclear_service
-            .as_ref()
-            .filter(|it| !it.contains(['/', ' ']));
+        let unclear = inspection.launch.unclear_service.as_ref().filter(|it| !it.contains(['/', ' ']));
         let state = UnitState::of(inspection.candidate.unit.as_ref().or(unclear)?)?;
-        Some(Self {
-            history: state.history(),
-            state,
-        })
+        Some(Self { history: state.history(), state })
     }
 
     /// Returns what is in the way of the next start, in the order in which systemd meets it.
     pub(super) fn obstacles(&self) -> Vec<Problem> {
         let (state, history, unit) = (&self.state, self.history.as_ref(), self.state.name());
         let broken = state.broken_dependencies().into_iter();
-        let mut problems: Vec<_> = broken
-            .map(|(other, fault)| unit_failure::dependency(unit, &other, fault))
-            .collect();
+        let mut problems: Vec<_> = broken.map(|(other, fault)| unit_failure::dependency(unit, &other, fault)).collect();
         let refused_at = history.and_then(|it| it.refused_at);
-        if state.was_refused(history) && refused_at.is_none_or(|at| state.is_in_limit_interval(at))
-        {
+        if state.was_refused(history) && refused_at.is_none_or(|at| state.is_in_limit_interval(at)) {
             problems.push(unit_failure::start_limit(unit));
         }
         for file in state.missing_files() {
-            problems.push(unit_failure::missing_file(
-                unit,
-                &file,
-                state.possible_provider().as_deref(),
-            ));
+            problems.push(unit_failure::missing_file(unit, &file, state.possible_provider().as_deref()));
         }
         if history.is_none() && state.has_timed_out() {
             problems.push(unit_failure::unexplained_timeout(unit));
@@ -76,17 +59,11 @@ impl UnitFailures {
         logged_at: Option<Timestamp>,
         stop: &mut LastStop,
     ) -> Option<Problem> {
-        let timeout = self
-            .history
-            .as_ref()?
-            .timeout
-            .filter(|it| !has_closed_logs(facts, *it))?;
+        let timeout = self.history.as_ref()?.timeout.filter(|it| !has_closed_logs(facts, *it))?;
         let limit = self.state.timeout_ms(timeout.phase);
         let remains = limit.is_some_and(|ms| ms <= timeout.waited_ms() + u64::from(SLACK_MS));
         let problem = unit_failure::timed_out(self.state.name(), timeout, &TimeZone::system());
-        if stop.problem.is_none()
-            && logged_at.is_none_or(|at| at.0 <= timeout.at.0 + i64::from(SLACK_MS))
-        {
+        if stop.problem.is_none() && logged_at.is_none_or(|at| at.0 <= timeout.at.0 + i64::from(SLACK_MS)) {
             stop.set_timeout(timeout, journal_of(self.state.name()), &problem, remains);
         }
         remains.then_some(problem)

@@ -18,13 +18,8 @@ pub(super) fn ends(inspection: &Inspection, facts: &StartupFacts) -> Option<Vec<
     let image = facts.image.as_ref();
     let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs).into_iter();
     let end = logs.map(|(partition, held)| ReplicaEnd {
-        isr: image
-            .and_then(|image| image.partition(&partition))
-            .map(|known| known.isr.to_vec()),
-        elr: image
-            .and_then(|image| image.partition(&partition))
-            .map(eligible)
-            .unwrap_or_default(),
+        isr: image.and_then(|image| image.partition(&partition)).map(|known| known.isr.to_vec()),
+        elr: image.and_then(|image| image.partition(&partition)).map(eligible).unwrap_or_default(),
         topic: partition.topic,
         partition: partition.partition,
         dir: held.log_dir.display().to_string(),
@@ -37,11 +32,7 @@ pub(super) fn ends(inspection: &Inspection, facts: &StartupFacts) -> Option<Vec<
 
 /// Returns the brokers outside the ISR that the controller may elect once the ISR is empty.
 fn eligible(partition: &PartitionImage) -> Vec<i32> {
-    if partition.isr.is_empty() {
-        partition.leader_candidates().to_vec()
-    } else {
-        partition.elr.to_vec()
-    }
+    if partition.isr.is_empty() { partition.leader_candidates().to_vec() } else { partition.elr.to_vec() }
 }
 
 /// Returns the node's state in the controller quorum. Returns `None` unless the broker is stopped and has a metadata
@@ -58,11 +49,7 @@ pub(super) fn vote(inspection: &Inspection, facts: &StartupFacts) -> Option<Host
     let state = states.next();
     let in_state = state.as_ref().map(|state| state.current_voters.clone());
     let in_file = || {
-        let text = inspection
-            .candidate
-            .broker
-            .properties
-            .get("controller.quorum.voters")?;
+        let text = inspection.candidate.broker.properties.get("controller.quorum.voters")?;
         let id = |voter: &str| voter.split_once('@')?.0.trim().parse().ok();
         text.split(',').map(id).collect::<Option<Vec<i32>>>()
     };

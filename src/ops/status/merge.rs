@@ -67,24 +67,18 @@ impl Fleet {
             .hint("Name a file with the output of `krescue status --json` from each host.")
         })?;
         let output = host_output(&text, "status");
-        let mut gaps: Vec<String> = output
-            .silent
-            .iter()
-            .map(|(host, reason)| fleet::silent_text(host, reason))
-            .collect();
+        let mut gaps: Vec<String> =
+            output.silent.iter().map(|(host, reason)| fleet::silent_text(host, reason)).collect();
         gaps.extend(fleet::error_lines_text(&output.error_lines));
         let mut hosts = Vec::new();
         for json in output.objects {
             match Host::parse(json) {
                 Ok(host) => hosts.push(host),
-                Err(error) => gaps.push(format!(
-                    "Skipped a status that krescue cannot read: {error}."
-                )),
+                Err(error) => gaps.push(format!("Skipped a status that krescue cannot read: {error}.")),
             }
         }
         if hosts.is_empty() {
-            let error =
-                OpError::failed("the input has no status line").code(ErrorCode::FileInvalid);
+            let error = OpError::failed("the input has no status line").code(ErrorCode::FileInvalid);
             return Err(gaps.into_iter().fold(error, OpError::hint).hint(
                 "Run `krescue status --json` on each host, and pass all the lines to `krescue status --merge -`.",
             ));

@@ -17,9 +17,7 @@ use crate::observe::server_log::BootPhase;
 use crate::ops::broker::facts::metadata_lines;
 use crate::ops::broker::inspection::broken_dir;
 use crate::ops::broker::{Inspection, Presence};
-use crate::ops::check::{
-    CheckObserver, Checked, Depth, HostFacts, OpenDecisions, check, exit_of, version_check,
-};
+use crate::ops::check::{CheckObserver, Checked, Depth, HostFacts, OpenDecisions, check, exit_of, version_check};
 use crate::ops::diagnosis::FROZEN;
 use crate::ops::offline::killed_job_advice;
 use crate::ops::preflight::Ports;
@@ -36,8 +34,7 @@ use crate::present::start_verdict::Assessment;
 use crate::present::startup::summary::status_boot;
 use crate::present::status::situation::{failure, state_text};
 use crate::present::status::{
-    KnownDamage, PreflightCounts, ShutdownState, Status, StatusLogDir, StatusMetadata,
-    segment_bytes,
+    KnownDamage, PreflightCounts, ShutdownState, Status, StatusLogDir, StatusMetadata, segment_bytes,
 };
 use crate::present::{account, admin, startup};
 use crate::terms::Timestamp;
@@ -79,20 +76,13 @@ pub(crate) fn inspect(
     let facts = HostFacts::read(context, inspection, Ports::Look);
     let mut checked = check(&facts, Depth::Structure, observer)?;
     let (facts, host) = (facts.startup, &checked.report);
-    let listing = checked
-        .plan
-        .as_deref()
-        .ok_or_else(|| OpError::failed("the log dirs were not listed"))?;
+    let listing = checked.plan.as_deref().ok_or_else(|| OpError::failed("the log dirs were not listed"))?;
     checked.by_rules.retain(|it| !host.is_own_lock(it));
     let is_shown = |it: &&Problem| it.finding.severity > Severity::Routine && !host.is_own_lock(it);
     let shown = host.problems.iter().filter(is_shown).cloned();
     let problems: Vec<_> = shown.chain(version_check(inspection)).collect();
     let is_sick = host.diagnoses.iter().any(|it| it.harm < Harm::Note);
-    let exit = if is_sick {
-        Exit::Findings
-    } else {
-        exit_of(&problems)
-    };
+    let exit = if is_sick { Exit::Findings } else { exit_of(&problems) };
     let assessment = (!inspection.presence.is_running()).then_some(&host.assessment);
     let unreadable = inspection.unreadable_dirs(&facts);
 
@@ -101,41 +91,28 @@ pub(crate) fn inspect(
         (_, Some(pid)) if host.diagnoses.iter().any(|it| it.code == FROZEN) => {
             (format!("The broker is frozen (pid {pid})."), None)
         }
-        _ => (
-            state_text(&inspection.presence.summary(), listing, &unreadable),
-            None,
-        ),
+        _ => (state_text(&inspection.presence.summary(), listing, &unreadable), None),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
-    let ends = reads_ends
-        .then(|| log_ends::ends(inspection, &facts))
-        .flatten();
+    let ends = reads_ends.then(|| log_ends::ends(inspection, &facts)).flatten();
     let total = |sum: u64| unreadable.is_empty().then_some(sum);
     let partitions = || listing.partitions();
     let state_dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
-    let jobs = state_dir
-        .and_then(|dir| list_jobs(dir).ok())
-        .unwrap_or_default();
+    let jobs = state_dir.and_then(|dir| list_jobs(dir).ok()).unwrap_or_default();
     let running = jobs.iter().filter(|job| job.state == JobState::Running);
     let status = Status {
         situation: alarm(inspection, &checked).unwrap_or_else(|| state.clone()),
         verdict: assessment.map(|it| it.verdict),
-        label: host
-            .health
-            .as_ref()
-            .map_or(Label::Start(host.assessment.verdict), |it| it.label),
+        label: host.health.as_ref().map_or(Label::Start(host.assessment.verdict), |it| it.label),
         verdict_text: assessment.map(Assessment::headline),
         damaged: host.problems.iter().filter_map(KnownDamage::of).collect(),
         logs: total(partitions().count() as u64),
         segments: total(partitions().map(|log| log.segments.len() as u64).sum()),
         bytes: total(partitions().map(segment_bytes).sum()),
         scan_bytes: total(partitions().map(|log| log.scan_bytes).sum()),
-        unreadable: unreadable
-            .iter()
-            .map(|it| it.display().to_string())
-            .collect(),
-        findings: (host_problems(inspection, listing).len()
-            + partitions().flat_map(|log| &log.findings).count()) as u64,
+        unreadable: unreadable.iter().map(|it| it.display().to_string()).collect(),
+        findings: (host_problems(inspection, listing).len() + partitions().flat_map(|log| &log.findings).count())
+            as u64,
         preflight: PreflightCounts::of(&checked.by_rules),
         crash_cost_bytes: total(crash_cost(&facts, inspection.presence.is_running())),
         undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
@@ -152,19 +129,10 @@ pub(crate) fn inspect(
         ]
         .concat(),
         ends,
-        vote: reads_ends
-            .then(|| log_ends::vote(inspection, &facts))
-            .flatten(),
+        vote: reads_ends.then(|| log_ends::vote(inspection, &facts)).flatten(),
         exit: exit.code(),
     };
-    Ok(StatusReport {
-        status,
-        state_text: state,
-        problems,
-        exit,
-        host: checked.report,
-        facts,
-    })
+    Ok(StatusReport { status, state_text: state, problems, exit, host: checked.report, facts })
 }
 
 fn starting_text(report: &BootReport) -> String {
@@ -197,18 +165,10 @@ fn killed_job(context: &Context, job: &JobSummary) -> Option<String> {
     })
 }
 
-fn log_dirs(
-    inspection: &Inspection,
-    listing: &RecoveryPlan,
-    unreadable: &[PathBuf],
-) -> Vec<StatusLogDir> {
+fn log_dirs(inspection: &Inspection, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> Vec<StatusLogDir> {
     let usable = listing.log_dirs.iter().map(|dir| {
         let totals = StatusLogDir::of(dir, listing.kafka_version);
-        if unreadable.contains(&dir.path) {
-            totals.without_sizes()
-        } else {
-            totals
-        }
+        if unreadable.contains(&dir.path) { totals.without_sizes() } else { totals }
     });
     let broken = inspection.broken.iter().map(|error| {
         let (dir, cause) = broken_dir(error);
@@ -264,12 +224,7 @@ fn active_changes(state_dir: &Path) -> Vec<String> {
 }
 
 /// Returns a sentence for each thing that this inspection could not check.
-fn not_checked(
-    context: &Context,
-    inspection: &Inspection,
-    facts: &StartupFacts,
-    read_ends: bool,
-) -> Vec<String> {
+fn not_checked(context: &Context, inspection: &Inspection, facts: &StartupFacts, read_ends: bool) -> Vec<String> {
     let read = if read_ends {
         "names, sizes, small files and the last batch headers of each partition"
     } else {
@@ -280,15 +235,10 @@ fn not_checked(
         lines.push("This user may not see the processes and files of other users.".to_owned());
     }
     if let Presence::Unknown { why } = &inspection.presence {
-        lines.push(format!(
-            "It is unknown whether the broker is running: {why}."
-        ));
+        lines.push(format!("It is unknown whether the broker is running: {why}."));
     }
     if inspection.topics.is_zookeeper {
-        lines.push(
-            "ZooKeeper and the other replicas were not checked. krescue preflight checks them."
-                .to_owned(),
-        );
+        lines.push("ZooKeeper and the other replicas were not checked. krescue preflight checks them.".to_owned());
     } else if inspection.presence.is_running() {
         lines.push("The other replicas are unknown: the cluster was not asked.".to_owned());
     } else if facts.image.is_none() {

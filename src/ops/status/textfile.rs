@@ -23,15 +23,9 @@ pub(crate) fn write_metrics(
 ) -> Result<(), OpError> {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let hint = "Name a file in the --collector.textfile.directory of node_exporter.";
-    if inspection
-        .log_dirs
-        .iter()
-        .any(|dir| absolute.starts_with(dir))
-    {
+    if inspection.log_dirs.iter().any(|dir| absolute.starts_with(dir)) {
         let message = format!("--prometheus {} is inside a log dir", path.display());
-        return Err(OpError::usage(message)
-            .code(ErrorCode::InsideLogDir)
-            .hint(hint));
+        return Err(OpError::usage(message).code(ErrorCode::InsideLogDir).hint(hint));
     }
     let subject = Subject {
         node_id: inspection.node_id(),

@@ -31,9 +31,7 @@ pub(super) fn verify_metadata_log(context: &Context, inspection: &Inspection) ->
     let problems = metadata_log_problems(&facts, &metadata).into_iter();
     let findings: Vec<Finding> = problems.map(|problem| problem.finding).collect();
     let Some(log_dir) = facts.config.metadata_dir else {
-        let text = findings
-            .first()
-            .map(|finding| format!("{} {}", finding.text, finding.next));
+        let text = findings.first().map(|finding| format!("{} {}", finding.text, finding.next));
         return text.map_or(MetadataResult::NotApplicable, MetadataResult::NotFound);
     };
     let (segments, snapshot) = match &metadata.contents {

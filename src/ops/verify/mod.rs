@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use self::metadata::{MetadataResult, is_metadata_log, verify_metadata_log};
 use crate::engine::{
-    DraftPlan, EngineError, JobEvent, LogState, PlanHandle, Reading, VerifiedLog, VerifyStore,
-    WrongIndex, is_wrong_index, plan_indexes, verify_stamp,
+    DraftPlan, EngineError, JobEvent, LogState, PlanHandle, Reading, VerifiedLog, VerifyStore, WrongIndex,
+    is_wrong_index, plan_indexes, verify_stamp,
 };
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
@@ -92,9 +92,7 @@ impl<'a> Verification<'a> {
         let (mut logs, mut pending) = (Vec::new(), HashMap::new());
         for (dir, log) in selected_logs(listing, selected) {
             let stamp = verify_stamp(&log.stamps);
-            let saved = store
-                .as_ref()
-                .and_then(|store| store.known(&dir, &log.dir_name, &stamp));
+            let saved = store.as_ref().and_then(|store| store.known(&dir, &log.dir_name, &stamp));
             if let Some(saved) = saved {
                 logs.push(saved.clone());
             } else {
@@ -104,11 +102,7 @@ impl<'a> Verification<'a> {
         let reused = logs.len() as u64;
         logs.extend(metadata);
         let unserved = listing.partitions().filter(|it| {
-            selected.is_empty()
-                && matches!(
-                    DirName::parse(&it.dir_name),
-                    DirName::Delete(_) | DirName::Stray(_)
-                )
+            selected.is_empty() && matches!(DirName::parse(&it.dir_name), DirName::Delete(_) | DirName::Stray(_))
         });
         let result = VerifyResult {
             unserved: unserved.count() as u64,
@@ -119,13 +113,7 @@ impl<'a> Verification<'a> {
             metadata_note,
             is_stopped: false,
         };
-        Ok(Self {
-            context,
-            inspection,
-            store,
-            pending,
-            result,
-        })
+        Ok(Self { context, inspection, store, pending, result })
     }
 
     /// Reads the remaining partitions. `on_tick` is called many times a second, and may cancel the run.
@@ -168,20 +156,10 @@ impl<'a> Verification<'a> {
         let mut findings: HashMap<Key, Vec<Finding>> = HashMap::new();
         loop {
             match handle.events().recv_timeout(TICK) {
-                Ok(JobEvent::Finding {
-                    log_dir,
-                    dir_name: Some(dir_name),
-                    finding,
-                }) => findings
-                    .entry((log_dir, dir_name))
-                    .or_default()
-                    .push(finding),
-                Ok(JobEvent::Log {
-                    log_dir,
-                    dir_name,
-                    state: LogState::Planned | LogState::Left,
-                    ..
-                }) => {
+                Ok(JobEvent::Finding { log_dir, dir_name: Some(dir_name), finding }) => {
+                    findings.entry((log_dir, dir_name)).or_default().push(finding)
+                }
+                Ok(JobEvent::Log { log_dir, dir_name, state: LogState::Planned | LogState::Left, .. }) => {
                     let key = (log_dir, dir_name);
                     if let (Some(store), Some(log)) = (&mut self.store, self.pending.get(&key)) {
                         let found = findings.get(&key).cloned().unwrap_or_default();
@@ -240,10 +218,7 @@ impl VerifyResult {
                 "krescue cannot read {dirs}. It verified {} in the others.",
                 plural(read, "partition", "partitions")
             ),
-            _ => format!(
-                "krescue cannot read {dirs}. {}",
-                summary(problems, read, bytes)
-            ),
+            _ => format!("krescue cannot read {dirs}. {}", summary(problems, read, bytes)),
         }
     }
 
@@ -254,26 +229,17 @@ impl VerifyResult {
             format!("The earlier result was reused for {partitions}.")
         });
         let unserved = (self.unserved > 0).then(|| {
-            let partitions = plural(
-                self.unserved,
-                "deleted or stray partition",
-                "deleted or stray partitions",
-            );
+            let partitions = plural(self.unserved, "deleted or stray partition", "deleted or stray partitions");
             format!("Skipped {partitions}, which Kafka does not serve.")
         });
-        reused
-            .into_iter()
-            .chain(unserved)
-            .chain(self.metadata_note.clone())
-            .collect()
+        reused.into_iter().chain(unserved).chain(self.metadata_note.clone()).collect()
     }
 
     /// Returns the findings of all log dirs and partitions.
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let dirs = self.unread_dirs.iter().map(|(dir, it)| problem_of(it, dir));
         let logs = self.findings();
-        let logs =
-            logs.map(|(log, finding)| problem_of(finding, &log.log_dir).partition(&log.dir_name));
+        let logs = logs.map(|(log, finding)| problem_of(finding, &log.log_dir).partition(&log.dir_name));
         dirs.chain(logs).collect()
     }
 
@@ -335,44 +301,28 @@ fn unread_dirs(inspection: &Inspection, listing: &RecoveryPlan) -> Vec<(PathBuf,
         let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, text);
         (dir.unwrap_or_default(), finding)
     });
-    let empty = listing
-        .log_dirs
-        .iter()
-        .filter(|it| it.partitions.is_empty());
+    let empty = listing.log_dirs.iter().filter(|it| it.partitions.is_empty());
     let failed = empty.filter_map(|dir| {
-        let is_failure =
-            |it: &&Finding| (it.code, it.severity) == (FindingCode::LogDir, Severity::Fatal);
-        Some((
-            dir.path.clone(),
-            dir.findings.iter().find(is_failure)?.clone(),
-        ))
+        let is_failure = |it: &&Finding| (it.code, it.severity) == (FindingCode::LogDir, Severity::Fatal);
+        Some((dir.path.clone(), dir.findings.iter().find(is_failure)?.clone()))
     });
     broken.chain(failed).collect()
 }
 
-fn open_store(
-    context: &Context,
-    inspection: &Inspection,
-    resume: bool,
-) -> Result<Option<VerifyStore>, OpError> {
+fn open_store(context: &Context, inspection: &Inspection, resume: bool) -> Result<Option<VerifyStore>, OpError> {
     let dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
     let may_write = context.forbidden().is_none();
     match dir.filter(|dir| may_write && is_writable(dir)) {
         Some(dir) => Ok(Some(VerifyStore::open(dir, &inspection.log_dirs, resume)?)),
-        None if resume => Err(OpError::refused(
-            "cannot resume, because there is no writable state dir",
-        )
-        .code(ErrorCode::StateDirUnusable)
-        .hint("Name the state dir of the stopped run with --state-dir DIR.")),
+        None if resume => Err(OpError::refused("cannot resume, because there is no writable state dir")
+            .code(ErrorCode::StateDirUnusable)
+            .hint("Name the state dir of the stopped run with --state-dir DIR.")),
         None => Ok(None),
     }
 }
 
 /// Returns the selected partitions that Kafka loads, each with its log dir. An empty selection means all.
-fn selected_logs<'a>(
-    plan: &'a RecoveryPlan,
-    selected: &[TopicPartition],
-) -> Vec<(PathBuf, &'a PartitionPlan)> {
+fn selected_logs<'a>(plan: &'a RecoveryPlan, selected: &[TopicPartition]) -> Vec<(PathBuf, &'a PartitionPlan)> {
     let is_loaded = |log: &PartitionPlan| {
         let parsed = DirName::parse(&log.dir_name);
         matches!(parsed, DirName::Normal(_) | DirName::Future(_)) && !parsed.is_cluster_metadata()

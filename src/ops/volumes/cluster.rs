@@ -26,15 +26,9 @@ impl ClusterVolumes {
             }
             Ok::<_, ClientError>(answers)
         })?;
-        let answered = answers
-            .iter()
-            .filter_map(|(broker, dirs)| Some((*broker, dirs.as_deref().ok()?)));
-        let unanswered = answers
-            .iter()
-            .filter_map(|(broker, dirs)| Some((*broker, dirs.as_ref().err()?.in_one_line())));
-        Ok(Self {
-            dirs: BrokerVolume::worst_first(answered),
-            unanswered: unanswered.collect(),
-        })
+        let answered = answers.iter().filter_map(|(broker, dirs)| Some((*broker, dirs.as_deref().ok()?)));
+        let unanswered =
+            answers.iter().filter_map(|(broker, dirs)| Some((*broker, dirs.as_ref().err()?.in_one_line())));
+        Ok(Self { dirs: BrokerVolume::worst_first(answered), unanswered: unanswered.collect() })
     }
 }

@@ -4,18 +4,14 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use crate::disk::{
-    DiskError, EntryKind, FileStat, Listed, RealStorage, Storage, Volume, VolumeSpace, pool_of,
-};
+use crate::disk::{DiskError, EntryKind, FileStat, Listed, RealStorage, Storage, Volume, VolumeSpace, pool_of};
 use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
 use crate::format::time_index;
 use crate::log::UsageKind;
 use crate::ops::broker::Inspection;
 use crate::ops::clock;
 use crate::plan::volumes::BURST_PERIOD_S;
-use crate::plan::volumes::{
-    Cause, LoadMeter, MIN_MEASURED_MS, Pressure, ReplicaLoad, SegmentTimes, SpaceFacts,
-};
+use crate::plan::volumes::{Cause, LoadMeter, MIN_MEASURED_MS, Pressure, ReplicaLoad, SegmentTimes, SpaceFacts};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// The number of intervals. One that holds a retention pass is left out of the volume's rate.
@@ -71,10 +67,7 @@ impl VolumeLoad {
         let mut by_volume: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
         for dir in &inspection.log_dirs {
             if let Ok(volume) = Volume::of(dir) {
-                by_volume
-                    .entry(volume.identity())
-                    .or_default()
-                    .push(dir.clone());
+                by_volume.entry(volume.identity()).or_default().push(dir.clone());
             }
         }
         let presence = &inspection.presence;
@@ -88,13 +81,9 @@ impl VolumeLoad {
                 other_rate: Some(0),
                 quota,
             };
-            if dirs
-                .iter()
-                .any(|dir| volume.add_dir(inspection.disk(), dir).is_err())
-            {
+            if dirs.iter().any(|dir| volume.add_dir(inspection.disk(), dir).is_err()) {
                 // The unread part may be the cause, so none is named.
-                (volume.places, volume.replicas, volume.other_rate) =
-                    (Vec::new(), Vec::new(), None);
+                (volume.places, volume.replicas, volume.other_rate) = (Vec::new(), Vec::new(), None);
             }
             volume.estimate(inspection.disk(), now);
             Some(volume)
@@ -105,13 +94,10 @@ impl VolumeLoad {
     fn add_dir(&mut self, disk: &dyn Storage, dir: &Path) -> Result<(), DiskError> {
         let device = disk.stat(dir)?.device;
         let is_here = |it: &Listed| {
-            it.stat.kind == EntryKind::Dir
-                && (it.stat.device == device || pool_of(&dir.join(&it.name)) == pool_of(dir))
+            it.stat.kind == EntryKind::Dir && (it.stat.device == device || pool_of(&dir.join(&it.name)) == pool_of(dir))
         };
         let entries = disk.list(dir)?;
-        let checkpoint = entries
-            .iter()
-            .find(|it| !self.is_served && it.name == HIGH_WATERMARK_CHECKPOINT);
+        let checkpoint = entries.iter().find(|it| !self.is_served && it.name == HIGH_WATERMARK_CHECKPOINT);
         let stop = checkpoint.map(|it| Timestamp(modified(it).0.saturating_add(CHECKPOINT_MS)));
         for entry in entries.into_iter().filter(is_here) {
             let (name, path) = (DirName::parse(&entry.name), dir.join(&entry.name));
@@ -129,11 +115,7 @@ impl VolumeLoad {
             let partition = partition.filter(|_| kind != UsageKind::Metadata);
             let mut replica = replica_of(cause, kind, &files);
             replica.segments.retain(|_| partition.is_some());
-            let place = ReplicaDir {
-                path,
-                mtime_ns: entry.stat.mtime_ns,
-                partition,
-            };
+            let place = ReplicaDir { path, mtime_ns: entry.stat.mtime_ns, partition };
             if let Some(stop) = stop {
                 place.date_before_repairs(disk, &mut replica, stop);
             }
@@ -144,12 +126,7 @@ impl VolumeLoad {
     }
 
     fn estimate(&mut self, disk: &dyn Storage, now: Timestamp) {
-        let (until, idle_ms) = match self
-            .replicas
-            .iter()
-            .filter_map(ReplicaLoad::written_at)
-            .max()
-        {
+        let (until, idle_ms) = match self.replicas.iter().filter_map(ReplicaLoad::written_at).max() {
             Some(last) if !self.is_served => (last, STOPPED_IDLE_MS),
             _ => (now, self.quota.map_or(IDLE_MS, |_| THROTTLED_IDLE_MS)),
         };
@@ -164,11 +141,7 @@ impl VolumeLoad {
     }
 
     /// Dates what replicas fetched in their last catch-up by its records, so that only the producers' writes are growth.
-    pub(super) fn date_catch_ups(
-        &mut self,
-        disk: &dyn Storage,
-        is_behind: impl Fn(&TopicPartition) -> bool,
-    ) {
+    pub(super) fn date_catch_ups(&mut self, disk: &dyn Storage, is_behind: impl Fn(&TopicPartition) -> bool) {
         let all = self.places.iter().zip(&mut self.replicas);
         for (place, replica) in all.filter(|it| it.0.partition.as_ref().is_some_and(&is_behind)) {
             let mut copies = 0;
@@ -188,10 +161,7 @@ impl VolumeLoad {
             if copies > 0 {
                 replica.segments.pop();
                 replica.begun = None;
-                replica.bytes_per_s = replica
-                    .recent_rate(u64::MAX)
-                    .unwrap_or(0)
-                    .min(replica.bytes_per_s);
+                replica.bytes_per_s = replica.recent_rate(u64::MAX).unwrap_or(0).min(replica.bytes_per_s);
             }
         }
     }
@@ -199,20 +169,13 @@ impl VolumeLoad {
     pub(super) fn pressure(&self) -> Pressure {
         Pressure {
             is_throttled: self.quota.is_some(),
-            ..Pressure::of(
-                self.dirs.clone(),
-                self.space,
-                &self.replicas,
-                self.other_rate,
-            )
+            ..Pressure::of(self.dirs.clone(), self.space, &self.replicas, self.other_rate)
         }
     }
 
     fn tails(&self) -> Vec<Option<u64>> {
         let replicas = self.places.iter().zip(&self.replicas);
-        replicas
-            .map(|(place, it)| place.bytes_from(it.segments.last()?.base_offset))
-            .collect()
+        replicas.map(|(place, it)| place.bytes_from(it.segments.last()?.base_offset)).collect()
     }
 
     /// Takes the rates from the tails at the start and in the middle of a watch. `total` is the rate of the whole volume.
@@ -221,30 +184,21 @@ impl VolumeLoad {
     /// and the watch can only raise that.
     fn set_rates(&mut self, earlier: &[Vec<Option<u64>>], elapsed: Duration, total: u64) {
         let [start, middle] = earlier else { return };
-        let ms = u64::try_from(elapsed.as_millis())
-            .unwrap_or(u64::MAX)
-            .max(1);
+        let ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX).max(1);
         let tails = start.iter().zip(middle).zip(self.tails());
-        let halves = tails.map(|((start, middle), end)| {
-            Some((
-                (*middle)?.checked_sub((*start)?)?,
-                end?.checked_sub((*middle)?)?,
-            ))
-        });
+        let halves = tails
+            .map(|((start, middle), end)| Some(((*middle)?.checked_sub((*start)?)?, end?.checked_sub((*middle)?)?)));
         let halves: Vec<(u64, u64)> = halves.map(Option::unwrap_or_default).collect();
         let mut by_cause: BTreeMap<Cause, [u64; 3]> = BTreeMap::new();
         for (replica, grown) in self.replicas.iter_mut().zip(&halves) {
-            replica.bytes_per_s = replica
-                .bytes_per_s
-                .max((grown.0 + grown.1) / BURST_PERIOD_S);
+            replica.bytes_per_s = replica.bytes_per_s.max((grown.0 + grown.1) / BURST_PERIOD_S);
             let [first, second, estimate] = by_cause.entry(replica.cause.clone()).or_default();
             *first += grown.0;
             *second += grown.1;
             *estimate += replica.bytes_per_s;
         }
         for (replica, grown) in self.replicas.iter_mut().zip(&halves) {
-            let [first, second, estimate] =
-                by_cause.get(&replica.cause).copied().unwrap_or_default();
+            let [first, second, estimate] = by_cause.get(&replica.cause).copied().unwrap_or_default();
             let quota = self.quota.filter(|_| !replica.cause.is_copy());
             if let Some(quota) = quota.filter(|it| *it < estimate) {
                 replica.bytes_per_s = replica.bytes_per_s.saturating_mul(quota) / estimate;
@@ -255,16 +209,9 @@ impl VolumeLoad {
             }
         }
         // A file system allocates ahead of the writes, so only a clear excess counts.
-        let kafka = halves
-            .iter()
-            .map(|it| it.0 + it.1)
-            .sum::<u64>()
-            .saturating_mul(1000)
-            / ms;
+        let kafka = halves.iter().map(|it| it.0 + it.1).sum::<u64>().saturating_mul(1000) / ms;
         let other = total.saturating_sub(kafka);
-        if other > kafka.max(MIN_OTHER_RATE)
-            && !self.places.iter().any(ReplicaDir::is_being_cleaned)
-        {
+        if other > kafka.max(MIN_OTHER_RATE) && !self.places.iter().any(ReplicaDir::is_being_cleaned) {
             self.other_rate = self.other_rate.map(|_| other);
         }
     }
@@ -278,10 +225,7 @@ impl ReplicaDir {
             return Some(written(&RealStorage.stat(&active).ok()?));
         }
         let files = RealStorage.list(&self.path).ok()?;
-        let later = files
-            .iter()
-            .filter_map(segment_of)
-            .filter(|it| it.base_offset >= base_offset);
+        let later = files.iter().filter_map(segment_of).filter(|it| it.base_offset >= base_offset);
         Some(later.map(|it| it.bytes).sum())
     }
 
@@ -301,10 +245,7 @@ impl ReplicaDir {
             && let Some((oldest, newest)) = self.record_times(disk, first.base_offset)
             && oldest < newest
         {
-            let begun = first
-                .written_at
-                .0
-                .saturating_sub_unsigned(newest.0.abs_diff(oldest.0));
+            let begun = first.written_at.0.saturating_sub_unsigned(newest.0.abs_diff(oldest.0));
             replica.begun = replica.begun.max(Some(Timestamp(begun)));
         }
     }
@@ -333,11 +274,7 @@ impl ReplicaDir {
     /// Reads the first and the last entry of a time index. The last one of an active segment is empty.
     fn record_times(&self, disk: &dyn Storage, base_offset: i64) -> Option<(Timestamp, Timestamp)> {
         let path = self.path.join(format!("{base_offset:020}.timeindex"));
-        let last = disk
-            .stat(&path)
-            .ok()?
-            .len
-            .checked_sub(time_index::ENTRY_LEN as u64)?;
+        let last = disk.stat(&path).ok()?.len.checked_sub(time_index::ENTRY_LEN as u64)?;
         let file = disk.open(&path).ok()?;
         let read = |position| {
             let mut entry = [0; time_index::ENTRY_LEN];
@@ -348,10 +285,7 @@ impl ReplicaDir {
     }
 
     fn is_being_cleaned(&self) -> bool {
-        let names = std::fs::read_dir(&self.path)
-            .into_iter()
-            .flatten()
-            .flatten();
+        let names = std::fs::read_dir(&self.path).into_iter().flatten().flatten();
         let mut files = names.map(|it| PartitionFile::parse(&it.file_name().to_string_lossy()));
         files.any(|it| matches!(it, PartitionFile::Cleaned { .. }))
     }
@@ -361,9 +295,7 @@ impl ReplicaDir {
 pub(super) fn watch(volumes: &mut [VolumeLoad]) {
     let begun = Instant::now();
     let served = volumes.iter_mut().filter(|it| it.is_served);
-    let mut watched: Vec<_> = served
-        .map(|it| (vec![it.tails()], LoadMeter::default(), it))
-        .collect();
+    let mut watched: Vec<_> = served.map(|it| (vec![it.tails()], LoadMeter::default(), it)).collect();
     let pause = Duration::from_millis(MIN_MEASURED_MS.unsigned_abs() + 100) / INTERVALS;
     for round in 0..=INTERVALS {
         std::thread::sleep(if round == 0 { Duration::ZERO } else { pause });
@@ -394,14 +326,9 @@ fn modified(file: &Listed) -> Timestamp {
 
 fn segment_of(file: &Listed) -> Option<SegmentTimes> {
     match PartitionFile::parse(&file.name) {
-        PartitionFile::Segment {
-            offset,
-            kind: FileKind::Log,
-        } => Some(SegmentTimes {
-            base_offset: offset.0,
-            bytes: written(&file.stat),
-            written_at: modified(file),
-        }),
+        PartitionFile::Segment { offset, kind: FileKind::Log } => {
+            Some(SegmentTimes { base_offset: offset.0, bytes: written(&file.stat), written_at: modified(file) })
+        }
         _ => None,
     }
 }
@@ -420,10 +347,7 @@ fn replica_of(cause: Cause, kind: UsageKind, files: &[Listed]) -> ReplicaLoad {
         }
         // Kafka writes a snapshot when it begins a segment, and `partition.metadata` before the first one.
         let precedes = |first: SegmentTimes| match name {
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Snapshot,
-            } => offset.0 == first.base_offset,
+            PartitionFile::Segment { offset, kind: FileKind::Snapshot } => offset.0 == first.base_offset,
             PartitionFile::PartitionMetadata => true,
             _ => false,
         };

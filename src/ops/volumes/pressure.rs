@@ -37,33 +37,20 @@ pub(crate) fn pressures(context: &Context, inspection: &Inspection) -> Vec<Press
 }
 
 /// Returns the state of the volume of a log dir.
-pub(crate) fn pressure_on(
-    context: &Context,
-    inspection: &Inspection,
-    dir: &Path,
-) -> Option<Pressure> {
-    pressures(context, inspection)
-        .into_iter()
-        .find(|it| it.holds(dir))
+pub(crate) fn pressure_on(context: &Context, inspection: &Inspection, dir: &Path) -> Option<Pressure> {
+    pressures(context, inspection).into_iter().find(|it| it.holds(dir))
 }
 
 /// Works like [`pressures`]. The first call for a snapshot decides what is examined.
-pub(crate) fn read_pressures(
-    context: &Context,
-    inspection: &Inspection,
-    examine: Examine,
-) -> Vec<Pressure> {
+pub(crate) fn read_pressures(context: &Context, inspection: &Inspection, examine: Examine) -> Vec<Pressure> {
     inspection.remembered_pressures(|| {
         let quota = quota(context, inspection);
         let mut volumes = VolumeLoad::list(inspection, context.now, quota);
         add_moves(&mut volumes);
-        let is_suspect = |it: &VolumeLoad| {
-            examine == Examine::Always || quota.is_some() || it.pressure().is_tight()
-        };
+        let is_suspect = |it: &VolumeLoad| examine == Examine::Always || quota.is_some() || it.pressure().is_tight();
         if inspection.topics.image.is_some() || volumes.iter().any(is_suspect) {
             // ZooKeeper is asked only by the commands that always do so.
-            let read =
-                (!inspection.topics.is_zookeeper).then(|| inspection.cluster_topics(context));
+            let read = (!inspection.topics.is_zookeeper).then(|| inspection.cluster_topics(context));
             let read = read.and_then(Result::ok);
             let topics = read.as_ref().unwrap_or(&inspection.topics);
             add_limits(&mut volumes, context, inspection, topics);
@@ -85,22 +72,12 @@ pub(crate) fn read_pressures(
 
 /// Returns the quota for all producers of a running broker, if it was set from this host and is still to be restored.
 fn quota(context: &Context, inspection: &Inspection) -> Option<u64> {
-    let state_dir = context
-        .settings
-        .state_dir
-        .as_ref()
-        .filter(|_| !inspection.presence.is_down())?;
+    let state_dir = context.settings.state_dir.as_ref().filter(|_| !inspection.presence.is_down())?;
     let cluster_id = inspection.identity.cluster_id.as_deref();
     let changes = LiveStore::new(&state_dir.value).active_changes();
-    let ours = changes
-        .iter()
-        .filter(|it| !it.plan.is_for_another(cluster_id));
+    let ours = changes.iter().filter(|it| !it.plan.is_for_another(cluster_id));
     let quotas = ours.filter_map(|it| match it.plan.act {
-        LiveAction::ProducerQuota {
-            client_id: None,
-            bytes_per_s,
-            ..
-        } => Some((it.since, bytes_per_s)),
+        LiveAction::ProducerQuota { client_id: None, bytes_per_s, .. } => Some((it.since, bytes_per_s)),
         _ => None,
     });
     quotas.max()?.1
@@ -126,18 +103,12 @@ pub(crate) fn loads(
         let forecast = if is_served {
             it.forecast(it.space.free_below(full_at))
         } else {
-            Forecast {
-                bytes_per_s: 0,
-                full_in: None,
-            }
+            Forecast { bytes_per_s: 0, full_in: None }
         };
         is_live(context).then_some(Load::Measured(forecast))
     };
-    let dirs = volumes
-        .iter()
-        .flat_map(|it| it.dirs.iter().map(move |dir| (dir, it)));
-    dirs.filter_map(|(dir, it)| Some((dir.clone(), load(it)?)))
-        .collect()
+    let dirs = volumes.iter().flat_map(|it| it.dirs.iter().map(move |dir| (dir, it)));
+    dirs.filter_map(|(dir, it)| Some((dir.clone(), load(it)?))).collect()
 }
 
 fn replicas(volume: &mut VolumeLoad) -> impl Iterator<Item = (&TopicPartition, &mut ReplicaLoad)> {
@@ -156,35 +127,19 @@ fn add_moves(volumes: &mut [VolumeLoad]) {
     }
 }
 
-fn add_limits(
-    volumes: &mut [VolumeLoad],
-    context: &Context,
-    inspection: &Inspection,
-    topics: &TopicSettings,
-) {
+fn add_limits(volumes: &mut [VolumeLoad], context: &Context, inspection: &Inspection, topics: &TopicSettings) {
     let version = inspection.version.version;
     let config = EffectiveConfig::new(&inspection.candidate, topics, inspection.node_id(), version)
         .without(inspection.config_edits(context));
-    let broker = BrokerRules {
-        remote_storage: true,
-        ..config.broker_rules()
-    };
+    let broker = BrokerRules { remote_storage: true, ..config.broker_rules() };
     let limits_of = |topic: &str| {
         let (settings, error) = config.of(topic);
-        let has_overrides =
-            topics.named.contains_key(topic) || topics.image.is_some() && topics.damage.is_none();
-        let sources = [
-            settings.retention_ms.source,
-            settings.retention_bytes.source,
-            settings.cleanup_policy.source,
-        ];
-        let is_set =
-            config.has_server_properties() || sources.iter().any(|it| *it != ConfigSource::Default);
+        let has_overrides = topics.named.contains_key(topic) || topics.image.is_some() && topics.damage.is_none();
+        let sources = [settings.retention_ms.source, settings.retention_bytes.source, settings.cleanup_policy.source];
+        let is_set = config.has_server_properties() || sources.iter().any(|it| *it != ConfigSource::Default);
         let limits = RetentionLimits::of(topic, &settings, broker);
         let limit = |value: i64| u64::try_from(value).ok().filter(|_| limits.deletes());
-        let delay_ms = broker
-            .check_interval_ms
-            .saturating_add(settings.file_delete_delay_ms.value);
+        let delay_ms = broker.check_interval_ms.saturating_add(settings.file_delete_delay_ms.value);
         (has_overrides && is_set && error.is_none()).then(|| SizeLimits {
             ms: limit(limits.retention_ms),
             bytes: limit(limits.retention_bytes),
@@ -200,10 +155,7 @@ fn add_limits(
         for (partition, replica) in replicas(volume).filter(|it| it.1.cause != Cause::Move) {
             let topic = partition.topic.as_str();
             replica.limits = *by_topic.entry(topic).or_insert_with(|| limits_of(topic));
-            let is_given_up = || {
-                cleaner.died.is_some()
-                    || cleaner.given_up.iter().any(|it| it.partition == *partition)
-            };
+            let is_given_up = || cleaner.died.is_some() || cleaner.given_up.iter().any(|it| it.partition == *partition);
             if is_at_risk
                 && replica.limits.is_some_and(|it| it.is_compacted)
                 && (!broker.cleaner_enabled || is_given_up())
@@ -216,20 +168,12 @@ fn add_limits(
 }
 
 /// A catch-up ends at the size of the leader's log. The leaders are asked only if its rate would fill the volume.
-fn add_catch_ups(
-    volumes: &mut [VolumeLoad],
-    context: &Context,
-    inspection: &Inspection,
-    image: &Arc<MetadataImage>,
-) {
+fn add_catch_ups(volumes: &mut [VolumeLoad], context: &Context, inspection: &Inspection, image: &Arc<MetadataImage>) {
     let leader_ahead = |partition: &TopicPartition| {
         let (known, id) = (image.partition(partition)?, inspection.node_id()?);
         known.leader.filter(|_| !known.isr.contains(&id))
     };
-    for volume in volumes
-        .iter_mut()
-        .filter(|it| !it.is_served && it.pressure().is_tight())
-    {
+    for volume in volumes.iter_mut().filter(|it| !it.is_served && it.pressure().is_tight()) {
         volume.date_catch_ups(inspection.disk(), |it| leader_ahead(it).is_some());
     }
     let (mut behind, mut leaders) = (Vec::new(), BTreeSet::new());
@@ -249,24 +193,17 @@ fn add_catch_ups(
     }
     let (candidate, mut sizes) = (inspection.candidate.clone(), BTreeMap::new());
     let ask = || {
-        let client = live_client_with(context, Ok(candidate), Some(Arc::clone(image)))
-            .ok()?
-            .client;
+        let client = live_client_with(context, Ok(candidate), Some(Arc::clone(image))).ok()?.client;
         let requests = async {
             client.metadata(Some(&[])).await.ok()?;
             for leader in leaders {
                 let dirs = client.log_dirs(leader).await.unwrap_or_default();
-                let logs = dirs
-                    .into_iter()
-                    .flat_map(|it| it.replicas)
-                    .filter(|it| !it.is_future);
+                let logs = dirs.into_iter().flat_map(|it| it.replicas).filter(|it| !it.is_future);
                 sizes.extend(logs.map(|it| ((leader, it.partition), it.bytes)));
             }
             Some(())
         };
-        runtime()
-            .ok()?
-            .block_on(async { tokio::time::timeout(LEADERS_TIMEOUT, requests).await.ok()? })
+        runtime().ok()?.block_on(async { tokio::time::timeout(LEADERS_TIMEOUT, requests).await.ok()? })
     };
     // The caller may be a task of another runtime. Without an answer, nothing shows that the catch-up will not fit.
     let _ = std::thread::scope(|scope| scope.spawn(ask).join());

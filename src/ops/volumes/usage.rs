@@ -35,25 +35,17 @@ pub(crate) fn inspect_volumes_and_log(
     let problem = log.and_then(|path| {
         let cause = match &known.open {
             None => Tail::open(path).err()?.to_string(),
-            Some(open) if open.reader.is_foreign() => {
-                "no line has a timestamp and a log level".to_owned()
-            }
+            Some(open) if open.reader.is_foreign() => "no line has a timestamp and a log level".to_owned(),
             Some(open) => open.reader.problem()?,
         };
-        Some(format!(
-            "krescue cannot use the server log {}: {cause}.",
-            path.display()
-        ))
+        Some(format!("krescue cannot use the server log {}: {cause}.", path.display()))
     });
     (with_failures(inspection, &known.failures()), problem)
 }
 
 /// Inspects the volumes again, reading only the new lines of `server.log`.
 #[cfg(feature = "tui")]
-pub(crate) fn reinspect_volumes(
-    inspection: &Inspection,
-    known: &mut FailureLog,
-) -> Vec<VolumeFacts> {
+pub(crate) fn reinspect_volumes(inspection: &Inspection, known: &mut FailureLog) -> Vec<VolumeFacts> {
     known.read(inspection, None);
     let volumes = with_failures(inspection, &known.failures());
     log_new_problems(&volumes, &mut known.logged_problems);
@@ -84,18 +76,13 @@ fn log_new_problems(volumes: &[VolumeFacts], logged: &mut Vec<String>) {
     }
 }
 
-pub(crate) fn with_failures(
-    inspection: &Inspection,
-    failures: &[(DirFailure, Timestamp)],
-) -> Vec<VolumeFacts> {
+pub(crate) fn with_failures(inspection: &Inspection, failures: &[(DirFailure, Timestamp)]) -> Vec<VolumeFacts> {
     let errors = kernel_io_errors(Path::new(KMSG));
     let cordoned = cordoned(inspection, inspection.topics.image.as_deref());
     let mut facts = volume_facts(&inspection.log_dirs);
     for of_dir in &mut facts {
         let dir = &of_dir.dir;
-        let failure = failures
-            .iter()
-            .find(|(failure, _)| Path::new(&failure.dir) == dir);
+        let failure = failures.iter().find(|(failure, _)| Path::new(&failure.dir) == dir);
         let given_up = match &inspection.presence {
             Presence::Running { locked, .. } => !locked.is_empty() && !locked.contains(dir),
             _ => false,
@@ -109,10 +96,7 @@ pub(crate) fn with_failures(
         if let Some((errors, last)) = device_errors(dir, &errors) {
             of_dir.problems.push(DirProblem::Failing { errors, last });
         }
-        if cordoned
-            .iter()
-            .any(|name| name == "*" || Path::new(name) == dir)
-        {
+        if cordoned.iter().any(|name| name == "*" || Path::new(name) == dir) {
             of_dir.problems.push(DirProblem::Cordoned);
         }
     }
@@ -120,9 +104,7 @@ pub(crate) fn with_failures(
         let (dir, cause) = broken_dir(error);
         let dirs = [dir.unwrap_or_default()];
         facts.extend(volume_facts(&dirs).into_iter().map(|mut facts| {
-            facts.problems.push(DirProblem::Missing {
-                cause: cause.clone(),
-            });
+            facts.problems.push(DirProblem::Missing { cause: cause.clone() });
             facts.usage.is_whole = true;
             facts
         }));
@@ -134,17 +116,9 @@ pub(crate) fn with_failures(
 
 /// Returns the log dirs that can be listed.
 pub(crate) fn listable(facts: &[VolumeFacts]) -> Vec<PathBuf> {
-    let is_there = |facts: &&VolumeFacts| {
-        !facts
-            .problems
-            .iter()
-            .any(|problem| matches!(problem, DirProblem::Missing { .. }))
-    };
-    facts
-        .iter()
-        .filter(is_there)
-        .map(|facts| facts.dir.clone())
-        .collect()
+    let is_there =
+        |facts: &&VolumeFacts| !facts.problems.iter().any(|problem| matches!(problem, DirProblem::Missing { .. }));
+    facts.iter().filter(is_there).map(|facts| facts.dir.clone()).collect()
 }
 
 /// Returns the usage samples of earlier runs, and stores a new one if the state dir is writable.
@@ -156,11 +130,7 @@ pub(crate) fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) 
     let mut new: BTreeMap<&str, UsedSample> = BTreeMap::new();
     for facts in facts {
         if let (Some(volume), Some(space)) = (&facts.volume, facts.space) {
-            new.entry(volume).or_insert_with(|| UsedSample {
-                at: now,
-                volume: volume.clone(),
-                used: space.used(),
-            });
+            new.entry(volume).or_insert_with(|| UsedSample { at: now, volume: volume.clone(), used: space.used() });
         }
     }
     let new: Vec<UsedSample> = new.into_values().collect();
@@ -177,22 +147,13 @@ pub(crate) fn has_disk_errors(path: &Path) -> bool {
 }
 
 /// Returns the errors of a device, or of one that it is made of, as with LVM and RAID.
-fn errors_of<'a>(
-    name: &str,
-    errors: &'a BTreeMap<String, DeviceErrors>,
-) -> Option<&'a DeviceErrors> {
+fn errors_of<'a>(name: &str, errors: &'a BTreeMap<String, DeviceErrors>) -> Option<&'a DeviceErrors> {
     // A partition's errors are reported under its disk.
     let disk = name.trim_end_matches(|c: char| c.is_ascii_digit());
     let names = [name, disk, disk.trim_end_matches('p')];
     names.into_iter().find_map(|it| errors.get(it)).or_else(|| {
-        let parts = Path::new("/sys/class/block")
-            .join(name)
-            .join("slaves")
-            .read_dir()
-            .ok()?;
-        parts
-            .flatten()
-            .find_map(|it| errors_of(it.file_name().to_str()?, errors))
+        let parts = Path::new("/sys/class/block").join(name).join("slaves").read_dir().ok()?;
+        parts.flatten().find_map(|it| errors_of(it.file_name().to_str()?, errors))
     })
 }
 
@@ -203,31 +164,20 @@ fn device_errors(dir: &Path, errors: &BTreeMap<String, DeviceErrors>) -> Option<
         return Some((reported.count, reported.last.clone()));
     }
     let counted = volume.counted_errors().filter(|errors| *errors > 0)?;
-    Some((
-        counted,
-        "counted by ext4 since the file system was created".to_owned(),
-    ))
+    Some((counted, "counted by ext4 since the file system was created".to_owned()))
 }
 
 /// Returns the entries of `cordoned.log.dirs`.
 pub(crate) fn cordoned(inspection: &Inspection, image: Option<&MetadataImage>) -> Vec<String> {
     let key = "cordoned.log.dirs";
     let broker = &inspection.candidate.broker;
-    let id = broker
-        .node_id
-        .as_ref()
-        .map(|id| id.value)
-        .or(inspection.identity.node_id);
+    let id = broker.node_id.as_ref().map(|id| id.value).or(inspection.identity.node_id);
     let dynamic = image.and_then(|image| {
-        id.and_then(|id| image.broker_config(Some(id), key))
-            .or_else(|| image.broker_config(None, key))
+        id.and_then(|id| image.broker_config(Some(id), key)).or_else(|| image.broker_config(None, key))
     });
     let text = dynamic.or(broker.cordoned_log_dirs.as_deref());
     let names = text.unwrap_or_default().split(',').map(str::trim);
-    names
-        .filter(|name| !name.is_empty())
-        .map(ToOwned::to_owned)
-        .collect()
+    names.filter(|name| !name.is_empty()).map(ToOwned::to_owned).collect()
 }
 
 /// Follows the broker's `server.log` to find the log dirs that it took offline.
@@ -284,9 +234,7 @@ impl FailureLog {
             return Vec::new();
         };
         let last = open.reader.last_time();
-        let zone = last
-            .zip(open.tail.written_at().ok())
-            .map_or(0, |(last, written)| LineTime::zone_of(last, written));
+        let zone = last.zip(open.tail.written_at().ok()).map_or(0, |(last, written)| LineTime::zone_of(last, written));
         dir_failures(&open.boots)
             .into_iter()
             .map(|failure| {

@@ -26,21 +26,11 @@ pub(crate) struct Walk {
 impl Walk {
     /// Prepares a walk over the log dirs of `facts`, and stores a sample of their current usage.
     pub(crate) fn new(context: &Context, facts: Vec<VolumeFacts>) -> Self {
-        Self {
-            samples: usage::samples(context, &facts, context.now),
-            facts,
-            at: context.now,
-            done: 0,
-            total: 0,
-        }
+        Self { samples: usage::samples(context, &facts, context.now), facts, at: context.now, done: 0, total: 0 }
     }
 
     /// Counts all files. `progress` is called after each dir, and can stop the walk.
-    pub(crate) fn run(
-        &mut self,
-        disk: &dyn Storage,
-        mut progress: impl FnMut(&Self) -> ControlFlow<()> + Send,
-    ) {
+    pub(crate) fn run(&mut self, disk: &dyn Storage, mut progress: impl FnMut(&Self) -> ControlFlow<()> + Send) {
         let dirs = usage::listable(&self.facts);
         let stop = AtomicBool::new(false);
         survey(disk, &dirs, self.at, &stop, |event| {
@@ -57,9 +47,7 @@ impl Walk {
     }
 
     fn add(&mut self, dirs: &[PathBuf], event: SurveyEvent) {
-        let (SurveyEvent::Begun { dir, .. }
-        | SurveyEvent::Failed { dir, .. }
-        | SurveyEvent::Log { dir, .. }) = &event;
+        let (SurveyEvent::Begun { dir, .. } | SurveyEvent::Failed { dir, .. } | SurveyEvent::Log { dir, .. }) = &event;
         let dir = dirs.get(*dir);
         let Some(facts) = self.facts.iter_mut().find(|it| Some(&it.dir) == dir) else {
             return;

@@ -64,10 +64,7 @@ impl ClusterRequest {
             Self::Elect(partitions) => ("elect", partitions.iter().map(named).collect()),
             Self::ElectBroker(broker, partitions) => {
                 let option = ["--broker".to_owned(), broker.to_string()];
-                (
-                    "elect",
-                    partitions.iter().map(named).chain(option).collect(),
-                )
+                ("elect", partitions.iter().map(named).chain(option).collect())
             }
             Self::ResetGroups(groups) => {
                 let groups = groups.iter().flat_map(|it| shell::option("--group", it));
@@ -79,14 +76,9 @@ impl ClusterRequest {
                 let only = only.iter().map(|it| shell::name_argument(it));
                 ("groups", only.chain(words).collect())
             }
-            Self::KeepConfigs(topic) => (
-                "retention",
-                vec![shell::name_argument(topic), "--keep".to_owned()],
-            ),
+            Self::KeepConfigs(topic) => ("retention", vec![shell::name_argument(topic), "--keep".to_owned()]),
             Self::KeepQuota(client) => {
-                let client = client
-                    .iter()
-                    .flat_map(|id| shell::option("--client-id", id));
+                let client = client.iter().flat_map(|id| shell::option("--client-id", id));
                 ("quota", client.chain(["--keep".to_owned()]).collect())
             }
             Self::CancelReassignments(partitions) => {

@@ -90,11 +90,7 @@ impl FreeingProgress {
 /// Returns the space that each broker has freed between two samples, ordered by broker id.
 pub fn freed_by_broker(before: &[ReplicaSize], now: &[ReplicaSize]) -> Vec<BrokerFreed> {
     let mut brokers: BTreeMap<i32, BrokerFreed> = BTreeMap::new();
-    let now: BTreeMap<_, _> = now
-        .iter()
-        .rev()
-        .map(|it| ((it.broker, &it.partition), it))
-        .collect();
+    let now: BTreeMap<_, _> = now.iter().rev().map(|it| ((it.broker, &it.partition), it)).collect();
     for before in before {
         let found = now.get(&(before.broker, &before.partition)).copied();
         let sum = brokers.entry(before.broker).or_insert(BrokerFreed {
@@ -112,9 +108,7 @@ pub fn freed_by_broker(before: &[ReplicaSize], now: &[ReplicaSize]) -> Vec<Broke
 
 fn moved(before: &ReplicaSize, now: &ReplicaSize) -> u64 {
     let starts = before.log_start.zip(now.log_start);
-    starts.map_or(0, |(before, now)| {
-        u64::try_from(now.0.saturating_sub(before.0)).unwrap_or(0)
-    })
+    starts.map_or(0, |(before, now)| u64::try_from(now.0.saturating_sub(before.0)).unwrap_or(0))
 }
 
 impl LivePlan {
@@ -122,12 +116,8 @@ impl LivePlan {
     /// only one is affected. Returns `None` if the plan deletes no segments.
     pub fn frees(&self) -> Option<(&str, Option<i32>)> {
         match &self.act {
-            LiveAction::TopicConfigs { topic, .. } if !self.loses_nothing() => {
-                Some((topic.as_str(), None))
-            }
-            LiveAction::DeleteRecords { partition, .. } => {
-                Some((partition.topic.as_str(), Some(partition.partition)))
-            }
+            LiveAction::TopicConfigs { topic, .. } if !self.loses_nothing() => Some((topic.as_str(), None)),
+            LiveAction::DeleteRecords { partition, .. } => Some((partition.topic.as_str(), Some(partition.partition))),
             _ => None,
         }
     }
@@ -138,12 +128,7 @@ mod tests {
     use super::*;
 
     fn size(broker: i32, partition: i32, bytes: u64, log_start: i64) -> ReplicaSize {
-        ReplicaSize {
-            broker,
-            partition,
-            bytes,
-            log_start: Some(Offset(log_start)),
-        }
+        ReplicaSize { broker, partition, bytes, log_start: Some(Offset(log_start)) }
     }
 
     fn so_far(brokers: Vec<BrokerFreed>, at: i64) -> FreeingProgress {
@@ -171,16 +156,8 @@ mod tests {
 
     #[test]
     fn waiting_times_out_without_a_due_time() {
-        let broker = BrokerFreed {
-            broker: 1,
-            before: 100,
-            now: Some(100),
-            records: 0,
-        };
-        let at = |ms: i64| FreeingProgress {
-            every_ms: None,
-            ..so_far(vec![broker], ms)
-        };
+        let broker = BrokerFreed { broker: 1, before: 100, now: Some(100), records: 0 };
+        let at = |ms: i64| FreeingProgress { every_ms: None, ..so_far(vec![broker], ms) };
         assert_eq!(at(0).due(), None);
         let limit = i64::try_from(FALLBACK_TIMEOUT_MS).unwrap();
         assert!(!at(limit).is_over());
@@ -189,12 +166,7 @@ mod tests {
 
     #[test]
     fn waiting_ends_when_all_is_freed_or_due() {
-        let broker = |now| BrokerFreed {
-            broker: 1,
-            before: 100,
-            now: Some(now),
-            records: 0,
-        };
+        let broker = |now| BrokerFreed { broker: 1, before: 100, now: Some(now), records: 0 };
         assert!(!so_far(vec![broker(100)], 2_000).is_over());
         assert!(so_far(vec![broker(60)], 2_000).is_over());
         assert!(!so_far(vec![broker(100)], 365_999).is_over());

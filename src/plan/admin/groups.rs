@@ -58,16 +58,9 @@ impl GroupPositions {
     #[must_use]
     pub fn inverse(&self) -> Self {
         let invert = |change: &GroupPosition| {
-            Some(GroupPosition {
-                to: change.before.clone()?,
-                before: Some(change.to.clone()),
-                ..change.clone()
-            })
+            Some(GroupPosition { to: change.before.clone()?, before: Some(change.to.clone()), ..change.clone() })
         };
-        Self {
-            changes: self.changes.iter().filter_map(invert).collect(),
-            ..self.clone()
-        }
+        Self { changes: self.changes.iter().filter_map(invert).collect(), ..self.clone() }
     }
 
     /// Returns a one-line description of the change.

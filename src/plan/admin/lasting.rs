@@ -15,10 +15,7 @@ impl LivePlan {
     pub(crate) fn limits_size(&self) -> bool {
         let is_limit = |it: &KeyChange| {
             matches!(it.key.as_str(), "retention.bytes" | "local.retention.bytes")
-                && it
-                    .value
-                    .iter()
-                    .any(|it| it.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
+                && it.value.iter().any(|it| it.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
         };
         matches!(&self.act, LiveAction::TopicConfigs { changes, .. }
             if changes.iter().any(is_limit) && changes.iter().all(|it| is_limit(it) || it.key == "segment.bytes"))
@@ -40,12 +37,8 @@ impl LivePlan {
     /// Returns the request that makes this change permanent.
     pub(crate) fn keep_request(&self) -> Option<ClusterRequest> {
         match &self.act {
-            LiveAction::TopicConfigs { topic, .. } => {
-                Some(ClusterRequest::KeepConfigs(topic.clone()))
-            }
-            LiveAction::ProducerQuota { client_id, .. } => {
-                Some(ClusterRequest::KeepQuota(client_id.clone()))
-            }
+            LiveAction::TopicConfigs { topic, .. } => Some(ClusterRequest::KeepConfigs(topic.clone())),
+            LiveAction::ProducerQuota { client_id, .. } => Some(ClusterRequest::KeepQuota(client_id.clone())),
             _ => None,
         }
     }
@@ -62,14 +55,9 @@ fn raises_limit(change: &KeyChange) -> bool {
         let number: i64 = text?.trim().parse().ok()?;
         Some(u64::try_from(number).unwrap_or(u64::MAX))
     };
-    let old = change
-        .before
-        .as_ref()
-        .or(change.in_force.as_ref().map(|it| &it.0));
+    let old = change.before.as_ref().or(change.in_force.as_ref().map(|it| &it.0));
     matches!(change.key.as_str(), "retention.ms" | "retention.bytes")
-        && limit(old)
-            .zip(limit(change.value.as_ref()))
-            .is_some_and(|(old, new)| new > old)
+        && limit(old).zip(limit(change.value.as_ref())).is_some_and(|(old, new)| new > old)
 }
 
 #[cfg(test)]

@@ -11,9 +11,7 @@ mod request;
 mod results;
 mod transaction;
 
-pub(crate) use cluster::{
-    ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment, ReplicaOrder,
-};
+pub(crate) use cluster::{ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment, ReplicaOrder};
 pub use freed::{BrokerFreed, FALLBACK_TIMEOUT_MS, FreeingProgress, ReplicaSize, freed_by_broker};
 pub use groups::{GroupPosition, GroupPositions, SavedCommit};
 pub use mirrors::{LiveMirrors, MirrorBelow};

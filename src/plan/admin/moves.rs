@@ -66,11 +66,7 @@ impl ReplicaMoves {
     pub(super) fn kafka_command(&self, options: &str) -> String {
         let entry = |planned: &ReplicaMove| {
             let dir = |id: &i32| {
-                if *id == self.broker {
-                    planned.to.as_str()
-                } else {
-                    "any"
-                }
+                if *id == self.broker { planned.to.as_str() } else { "any" }
             };
             serde_json::json!({
                 "topic": planned.partition.topic,
@@ -81,9 +77,8 @@ impl ReplicaMoves {
         };
         let entries: Vec<_> = self.moves.iter().map(entry).collect();
         let file = serde_json::json!({ "version": 1, "partitions": entries });
-        let throttle = self.throttle.map_or_else(String::new, |rate| {
-            format!(" --replica-alter-log-dirs-throttle {rate}")
-        });
+        let throttle =
+            self.throttle.map_or_else(String::new, |rate| format!(" --replica-alter-log-dirs-throttle {rate}"));
         format!(
             "printf %s {} > balance.json; kafka-reassign-partitions.sh {options} --execute --reassignment-json-file balance.json{throttle}",
             shell::quote(file.to_string())

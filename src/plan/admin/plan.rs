@@ -166,22 +166,16 @@ impl LivePlan {
             return Class::C;
         }
         match &self.act {
-            LiveAction::TopicConfigs { changes, .. }
-                if changes.iter().any(is_suspiciously_small) =>
-            {
-                Class::C
-            }
+            LiveAction::TopicConfigs { changes, .. } if changes.iter().any(is_suspiciously_small) => Class::C,
             LiveAction::TopicConfigs { .. } if self.loses_nothing() => Class::A,
             LiveAction::TopicConfigs { .. } => Class::B,
             LiveAction::DeleteRecords { .. } if self.loss.records == Some(0) => Class::A,
             LiveAction::DeleteRecords { .. } | LiveAction::AbortTransaction(_) => Class::C,
             LiveAction::GroupPositions(positions) if positions.overwrites() => Class::B,
             // A cluster-wide default can throttle producers that the operator did not think of.
-            LiveAction::ProducerQuota {
-                client_id: None,
-                bytes_per_s: Some(_),
-                ..
-            } if self.restores.is_none() => Class::B,
+            LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. } if self.restores.is_none() => {
+                Class::B
+            }
             LiveAction::MoveReplica { .. }
             | LiveAction::ProducerQuota { .. }
             | LiveAction::Cordon { .. }
@@ -201,9 +195,7 @@ impl LivePlan {
             LiveAction::TopicConfigs { topic, .. } => Some(topic),
             LiveAction::DeleteRecords { partition, .. }
             | LiveAction::MoveReplica { partition, .. }
-            | LiveAction::AbortTransaction(TransactionAbort { partition, .. }) => {
-                Some(&partition.topic)
-            }
+            | LiveAction::AbortTransaction(TransactionAbort { partition, .. }) => Some(&partition.topic),
             LiveAction::ProducerQuota { .. }
             | LiveAction::Cordon { .. }
             | LiveAction::Balance(_)
@@ -217,12 +209,10 @@ impl LivePlan {
             LiveAction::TopicConfigs { topic, .. } => topic.clone(),
             LiveAction::DeleteRecords { partition, .. }
             | LiveAction::MoveReplica { partition, .. }
-            | LiveAction::AbortTransaction(TransactionAbort { partition, .. }) => {
-                partition.to_string()
+            | LiveAction::AbortTransaction(TransactionAbort { partition, .. }) => partition.to_string(),
+            LiveAction::ProducerQuota { client_id, .. } => {
+                client_id.clone().unwrap_or_else(|| "all clients".to_owned())
             }
-            LiveAction::ProducerQuota { client_id, .. } => client_id
-                .clone()
-                .unwrap_or_else(|| "all clients".to_owned()),
             LiveAction::Cordon { dir, .. } => dir.clone(),
             LiveAction::Balance(moves) => format!("broker {}", moves.broker),
             LiveAction::GroupPositions(positions) => positions.flow.clone(),
@@ -249,22 +239,15 @@ impl LivePlan {
             return None;
         }
         match &self.act {
-            LiveAction::TopicConfigs { topic, changes } => Some(LiveAction::TopicConfigs {
-                topic: topic.clone(),
-                changes: changes.iter().map(inverted).collect(),
-            }),
-            LiveAction::ProducerQuota {
-                client_id,
-                bytes_per_s,
-                before,
-            } => Some(LiveAction::ProducerQuota {
+            LiveAction::TopicConfigs { topic, changes } => {
+                Some(LiveAction::TopicConfigs { topic: topic.clone(), changes: changes.iter().map(inverted).collect() })
+            }
+            LiveAction::ProducerQuota { client_id, bytes_per_s, before } => Some(LiveAction::ProducerQuota {
                 client_id: client_id.clone(),
                 bytes_per_s: *before,
                 before: *bytes_per_s,
             }),
-            LiveAction::GroupPositions(positions) => {
-                Some(LiveAction::GroupPositions(positions.inverse()))
-            }
+            LiveAction::GroupPositions(positions) => Some(LiveAction::GroupPositions(positions.inverse())),
             LiveAction::DeleteRecords { .. }
             | LiveAction::MoveReplica { .. }
             | LiveAction::AbortTransaction(_)
@@ -280,49 +263,23 @@ impl LivePlan {
                 let all: Vec<_> = changes.iter().map(key_text).collect();
                 format!("topic {topic}: {}", all.join(", "))
             }
-            LiveAction::DeleteRecords {
-                partition,
-                before,
-                log_start,
-                ..
-            } => format!(
-                "{partition}: delete records from offset {log_start} up to {before} (exclusive)"
-            ),
-            LiveAction::MoveReplica {
-                partition,
-                broker,
-                from,
-                to,
-            } if from == to => {
+            LiveAction::DeleteRecords { partition, before, log_start, .. } => {
+                format!("{partition}: delete records from offset {log_start} up to {before} (exclusive)")
+            }
+            LiveAction::MoveReplica { partition, broker, from, to } if from == to => {
                 format!("{partition} on broker {broker}: cancel the move and keep it in {from}")
             }
-            LiveAction::MoveReplica {
-                partition,
-                broker,
-                from,
-                to,
-            } => format!("{partition} on broker {broker}: move from {from} to {to}"),
-            LiveAction::ProducerQuota {
-                client_id,
-                bytes_per_s,
-                before,
-            } => {
-                let who = client_id.as_ref().map_or_else(
-                    || "all clients without their own quota".to_owned(),
-                    |id| format!("client {id}"),
-                );
-                let rate = |rate: &Option<u64>| {
-                    rate.map_or_else(|| "none".to_owned(), |rate| format!("{rate} B/s"))
-                };
-                format!(
-                    "{who}: producer_byte_rate {} per broker (before: {})",
-                    rate(bytes_per_s),
-                    rate(before)
-                )
+            LiveAction::MoveReplica { partition, broker, from, to } => {
+                format!("{partition} on broker {broker}: move from {from} to {to}")
             }
-            LiveAction::Cordon {
-                broker, dir, on, ..
-            } if *on => format!(
+            LiveAction::ProducerQuota { client_id, bytes_per_s, before } => {
+                let who = client_id
+                    .as_ref()
+                    .map_or_else(|| "all clients without their own quota".to_owned(), |id| format!("client {id}"));
+                let rate = |rate: &Option<u64>| rate.map_or_else(|| "none".to_owned(), |rate| format!("{rate} B/s"));
+                format!("{who}: producer_byte_rate {} per broker (before: {})", rate(bytes_per_s), rate(before))
+            }
+            LiveAction::Cordon { broker, dir, on, .. } if *on => format!(
                 "broker {broker}: cordon {dir}; it gets no new replicas and keeps serving \
                  existing ones"
             ),
@@ -337,9 +294,7 @@ impl LivePlan {
 
     /// Returns the command with which Kafka's own tools make the move that `move.json` describes.
     pub(crate) fn kafka_move_command(options: &str) -> String {
-        format!(
-            "kafka-reassign-partitions.sh {options} --execute --reassignment-json-file move.json"
-        )
+        format!("kafka-reassign-partitions.sh {options} --execute --reassignment-json-file move.json")
     }
 
     /// Returns the equivalent command for Kafka's own tools. `options` are the connection options.
@@ -350,14 +305,9 @@ impl LivePlan {
                     "--alter --entity-type topics {topic}",
                     topic = shell::quote_option("--entity-name", topic)
                 );
-                format!(
-                    "kafka-configs.sh {options} {entity}{}",
-                    config_flags(changes)
-                )
+                format!("kafka-configs.sh {options} {entity}{}", config_flags(changes))
             }
-            LiveAction::DeleteRecords {
-                partition, before, ..
-            } => {
+            LiveAction::DeleteRecords { partition, before, .. } => {
                 let topic = serde_json::Value::from(partition.topic.as_str());
                 let json = format!(
                     "{{\"version\":1,\"partitions\":[{{\"topic\":{topic},\"partition\":{},\"offset\":{before}}}]}}",
@@ -368,31 +318,17 @@ impl LivePlan {
                     shell::quote(json)
                 )
             }
-            LiveAction::MoveReplica {
-                partition,
-                broker,
-                to,
-                ..
-            } => format!(
+            LiveAction::MoveReplica { partition, broker, to, .. } => format!(
                 "{} (with \"topic\":\"{}\", \"partition\":{}, and for broker {broker} in \"log_dirs\" \"{to}\", \
                  for the others \"any\")",
                 Self::kafka_move_command(options),
                 partition.topic,
                 partition.partition
             ),
-            LiveAction::ProducerQuota {
-                client_id,
-                bytes_per_s,
-                ..
-            } => {
+            LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
                 let entity = client_id.as_ref().map_or_else(
                     || "--entity-type clients --entity-default".to_owned(),
-                    |id| {
-                        format!(
-                            "--entity-type clients {id}",
-                            id = shell::quote_option("--entity-name", id)
-                        )
-                    },
+                    |id| format!("--entity-type clients {id}", id = shell::quote_option("--entity-name", id)),
                 );
                 let change = bytes_per_s.map_or_else(
                     || "--delete-config producer_byte_rate".to_owned(),
@@ -400,18 +336,14 @@ impl LivePlan {
                 );
                 format!("kafka-configs.sh {options} --alter {entity} {change}")
             }
-            LiveAction::AbortTransaction(it) => {
-                kafka_abort_command(options, &it.partition, it.start_offset)
-            }
+            LiveAction::AbortTransaction(it) => kafka_abort_command(options, &it.partition, it.start_offset),
             LiveAction::Balance(moves) => moves.kafka_command(options),
             LiveAction::Cordon { broker, value, .. } => {
                 let change = value.as_ref().map_or_else(
                     || format!("--delete-config {CORDONED_LOG_DIRS}"),
                     |list| shell::join(["--add-config", &format!("{CORDONED_LOG_DIRS}=[{list}]")]),
                 );
-                format!(
-                    "kafka-configs.sh {options} --alter --entity-type brokers --entity-name {broker} {change}"
-                )
+                format!("kafka-configs.sh {options} --alter --entity-type brokers --entity-name {broker} {change}")
             }
             LiveAction::GroupPositions(positions) => format!(
                 "kafka-consumer-groups.sh {options} --group GROUP --reset-offsets --from-file positions/GROUP.csv --execute, for each \
@@ -427,10 +359,7 @@ fn inverted(change: &KeyChange) -> KeyChange {
         key: change.key.clone(),
         value: change.before.clone(),
         before: change.value.clone(),
-        in_force: change
-            .value
-            .clone()
-            .map(|value| (value, "topic".to_owned())),
+        in_force: change.value.clone().map(|value| (value, "topic".to_owned())),
     }
 }
 
@@ -451,11 +380,7 @@ fn config_flags(changes: &[KeyChange]) -> String {
         .iter()
         .filter_map(|change| {
             let value = change.value.as_ref()?;
-            let value = if value.contains(',') {
-                format!("[{value}]")
-            } else {
-                value.clone()
-            };
+            let value = if value.contains(',') { format!("[{value}]") } else { value.clone() };
             Some(format!("{}={value}", change.key))
         })
         .collect();
@@ -466,10 +391,7 @@ fn config_flags(changes: &[KeyChange]) -> String {
         flags = format!(" --add-config {}", shell::quote(added.join(",")));
     }
     if !removed.is_empty() {
-        flags = format!(
-            "{flags} --delete-config {}",
-            shell::quote(removed.join(","))
-        );
+        flags = format!("{flags} --delete-config {}", shell::quote(removed.join(",")));
     }
     flags
 }
@@ -481,10 +403,7 @@ fn is_suspiciously_small(change: &KeyChange) -> bool {
         "retention.bytes" | "local.retention.bytes" => MIN_RETENTION_BYTES,
         _ => return false,
     };
-    let value = change
-        .value
-        .as_ref()
-        .and_then(|value| value.trim().parse::<i64>().ok());
+    let value = change.value.as_ref().and_then(|value| value.trim().parse::<i64>().ok());
     value.is_some_and(|value| (0..minimum).contains(&value))
 }
 
@@ -509,10 +428,7 @@ mod tests {
                 }],
             },
             restores: None,
-            loss: LiveLoss {
-                bytes: Some(bytes),
-                records: None,
-            },
+            loss: LiveLoss { bytes: Some(bytes), records: None },
             groups: Vec::new(),
             groups_unasked: Vec::new(),
             notes: Vec::new(),
@@ -522,29 +438,12 @@ mod tests {
 
     #[test]
     fn the_class_rises_with_the_data_loss() {
-        assert_eq!(
-            configs("retention.ms", Some("86400000"), None, 0).class(),
-            Class::A
-        );
-        assert_eq!(
-            configs("retention.ms", Some("3600000"), None, 5).class(),
-            Class::B
-        );
-        for (key, value) in [
-            ("retention.ms", "1"),
-            ("retention.ms", "0"),
-            ("retention.bytes", "0"),
-        ] {
-            assert_eq!(
-                configs(key, Some(value), None, 0).class(),
-                Class::C,
-                "{key}={value}"
-            );
+        assert_eq!(configs("retention.ms", Some("86400000"), None, 0).class(), Class::A);
+        assert_eq!(configs("retention.ms", Some("3600000"), None, 5).class(), Class::B);
+        for (key, value) in [("retention.ms", "1"), ("retention.ms", "0"), ("retention.bytes", "0")] {
+            assert_eq!(configs(key, Some(value), None, 0).class(), Class::C, "{key}={value}");
         }
-        assert_eq!(
-            configs("retention.ms", Some("-1"), None, 0).class(),
-            Class::A
-        );
+        assert_eq!(configs("retention.ms", Some("-1"), None, 0).class(), Class::A);
         let mut unknown = configs("retention.ms", Some("3600000"), None, 0);
         unknown.loss.bytes = None;
         assert_eq!(unknown.class(), Class::B);
@@ -566,18 +465,11 @@ mod tests {
     #[test]
     fn a_default_quota_needs_a_typed_confirmation() {
         let quota = |client: Option<&str>, bytes_per_s| LivePlan {
-            act: LiveAction::ProducerQuota {
-                client_id: client.map(str::to_owned),
-                bytes_per_s,
-                before: None,
-            },
+            act: LiveAction::ProducerQuota { client_id: client.map(str::to_owned), bytes_per_s, before: None },
             ..configs("", None, None, 0)
         };
         let all = quota(None, Some(1));
-        assert_eq!(
-            (all.class(), all.object().as_str()),
-            (Class::B, "all clients")
-        );
+        assert_eq!((all.class(), all.object().as_str()), (Class::B, "all clients"));
         assert_eq!(quota(Some("loud"), Some(1)).class(), Class::A);
         assert_eq!(quota(None, None).class(), Class::A);
     }
@@ -603,15 +495,9 @@ mod tests {
     #[test]
     fn undo_removes_a_key_that_was_unset() {
         let plan = configs("retention.ms", Some("3600000"), None, 5);
-        let Some(LiveAction::TopicConfigs { changes, .. }) = plan.inverse() else {
-            panic!("no inverse")
-        };
+        let Some(LiveAction::TopicConfigs { changes, .. }) = plan.inverse() else { panic!("no inverse") };
         assert_eq!(changes[0].value, None);
-        let back = LivePlan {
-            act: plan.inverse().unwrap(),
-            restores: Some(plan.hash()),
-            ..plan.clone()
-        };
+        let back = LivePlan { act: plan.inverse().unwrap(), restores: Some(plan.hash()), ..plan.clone() };
         assert_eq!(back.inverse(), None, "a restore is not restored");
         assert_ne!(back.hash(), plan.hash());
     }
@@ -624,9 +510,6 @@ mod tests {
             "kafka-configs.sh --bootstrap-server h:1 --alter --entity-type topics --entity-name orders --add-config 'cleanup.policy=[compact,delete]'"
         );
         let plan = configs("retention.ms", None, Some("5"), 0);
-        assert!(
-            plan.kafka_command("")
-                .ends_with("--delete-config retention.ms")
-        );
+        assert!(plan.kafka_command("").ends_with("--delete-config retention.ms"));
     }
 }

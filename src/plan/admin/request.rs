@@ -102,49 +102,22 @@ impl AdminRequest {
     pub fn is_met_by(&self, plan: &LivePlan) -> bool {
         let restores = plan.restores.is_some();
         match (self, &plan.act) {
-            (
-                Self::Configs { topic, set, reset },
-                LiveAction::TopicConfigs { topic: of, changes },
-            ) => {
+            (Self::Configs { topic, set, reset }, LiveAction::TopicConfigs { topic: of, changes }) => {
                 let set = set.iter().map(|(key, value)| (key, Some(value)));
-                let requested: BTreeSet<_> =
-                    set.chain(reset.iter().map(|key| (key, None))).collect();
+                let requested: BTreeSet<_> = set.chain(reset.iter().map(|key| (key, None))).collect();
                 let planned = changes.iter().map(|it| (&it.key, it.value.as_ref()));
                 topic == of && (requested.is_empty() || requested == planned.collect())
             }
-            (Self::Restore { topic }, LiveAction::TopicConfigs { topic: of, .. }) => {
-                topic == of && restores
-            }
+            (Self::Restore { topic }, LiveAction::TopicConfigs { topic: of, .. }) => topic == of && restores,
             (
                 Self::DeleteRecords { partition, to },
-                LiveAction::DeleteRecords {
-                    partition: of,
-                    before,
-                    found_by,
-                    ..
-                },
+                LiveAction::DeleteRecords { partition: of, before, found_by, .. },
             ) => partition == of && (*to == RecordsTo::Offset(*before) || Some(*to) == *found_by),
             (
-                Self::Move {
-                    partition,
-                    broker,
-                    to,
-                },
-                LiveAction::MoveReplica {
-                    partition: of,
-                    broker: on,
-                    from,
-                    to: dir,
-                },
+                Self::Move { partition, broker, to },
+                LiveAction::MoveReplica { partition: of, broker: on, from, to: dir },
             ) => (partition, broker, to.as_ref().unwrap_or(from)) == (of, on, dir),
-            (
-                Self::Quota { client_id, cap },
-                LiveAction::ProducerQuota {
-                    client_id: of,
-                    bytes_per_s,
-                    ..
-                },
-            ) => {
+            (Self::Quota { client_id, cap }, LiveAction::ProducerQuota { client_id: of, bytes_per_s, .. }) => {
                 let is_its_cap = match cap {
                     QuotaLimit::Rate(rate) => *bytes_per_s == Some(*rate),
                     QuotaLimit::None => bytes_per_s.is_none(),
@@ -152,22 +125,13 @@ impl AdminRequest {
                 };
                 client_id == of && is_its_cap
             }
-            (
-                Self::Cordon { .. },
-                LiveAction::Cordon {
-                    broker, dir, on, ..
-                },
-            ) => {
+            (Self::Cordon { .. }, LiveAction::Cordon { broker, dir, on, .. }) => {
                 let (broker, dir, on) = (*broker, dir.clone(), *on);
                 *self == Self::Cordon { broker, dir, on }
             }
-            (
-                Self::AbortTransaction {
-                    partition,
-                    start_offset,
-                },
-                LiveAction::AbortTransaction(it),
-            ) => (partition, start_offset) == (&it.partition, &it.start_offset),
+            (Self::AbortTransaction { partition, start_offset }, LiveAction::AbortTransaction(it)) => {
+                (partition, start_offset) == (&it.partition, &it.start_offset)
+            }
             (Self::Balance { broker, .. }, LiveAction::Balance(moves)) => *broker == moves.broker,
             _ => false,
         }
@@ -185,19 +149,11 @@ impl AdminRequest {
         let option = |name: &str, value: &dyn Display| shell::option(name, value);
         let parts = match self {
             Self::Configs { topic, set, reset } => {
-                let set = set
-                    .iter()
-                    .flat_map(|(key, value)| option("--set", &format!("{key}={value}")));
+                let set = set.iter().flat_map(|(key, value)| option("--set", &format!("{key}={value}")));
                 let reset = reset.iter().flat_map(|key| option("--reset", key));
-                vec![
-                    on("retention", &shell::name_argument(topic)),
-                    set.chain(reset).collect(),
-                ]
+                vec![on("retention", &shell::name_argument(topic)), set.chain(reset).collect()]
             }
-            Self::Restore { topic } => vec![
-                on("retention", &shell::name_argument(topic)),
-                switch("--restore"),
-            ],
+            Self::Restore { topic } => vec![on("retention", &shell::name_argument(topic)), switch("--restore")],
             Self::DeleteRecords { partition, to } => {
                 let to = match to {
                     RecordsTo::Offset(offset) => option("--delete-before", offset),
@@ -206,11 +162,7 @@ impl AdminRequest {
                 };
                 vec![on("delete-records", partition), to]
             }
-            Self::Move {
-                partition,
-                broker,
-                to,
-            } => {
+            Self::Move { partition, broker, to } => {
                 let to = to.as_ref();
                 let to = to.map_or_else(|| switch("--cancel"), |dir| option("--to", dir));
                 vec![on("move", partition), to, option("--broker", broker)]
@@ -224,24 +176,13 @@ impl AdminRequest {
                 let client = client_id.iter().flat_map(|id| option("--client-id", id));
                 vec![switch("quota"), limit, client.collect()]
             }
-            Self::AbortTransaction {
-                partition,
-                start_offset,
-            } => vec![
-                switch("transactions"),
-                option("--abort", partition),
-                option("--start-offset", start_offset),
-            ],
-            Self::Balance { broker, tolerance } => vec![
-                switch("balance"),
-                option("--broker", broker),
-                option("--tolerance", tolerance),
-            ],
-            Self::Cordon {
-                broker,
-                dir,
-                on: is_on,
-            } => {
+            Self::AbortTransaction { partition, start_offset } => {
+                vec![switch("transactions"), option("--abort", partition), option("--start-offset", start_offset)]
+            }
+            Self::Balance { broker, tolerance } => {
+                vec![switch("balance"), option("--broker", broker), option("--tolerance", tolerance)]
+            }
+            Self::Cordon { broker, dir, on: is_on } => {
                 let lift = if *is_on { Vec::new() } else { switch("--lift") };
                 vec![on("cordon", dir), option("--broker", broker), lift]
             }
@@ -254,13 +195,10 @@ impl LivePlan {
     /// Returns the request that restores the topic settings or the quota from before this plan.
     pub(crate) fn restore_request(&self) -> Option<AdminRequest> {
         match &self.act {
-            LiveAction::TopicConfigs { topic, .. } => Some(AdminRequest::Restore {
-                topic: topic.clone(),
-            }),
-            LiveAction::ProducerQuota { client_id, .. } => Some(AdminRequest::Quota {
-                client_id: client_id.clone(),
-                cap: QuotaLimit::Restore,
-            }),
+            LiveAction::TopicConfigs { topic, .. } => Some(AdminRequest::Restore { topic: topic.clone() }),
+            LiveAction::ProducerQuota { client_id, .. } => {
+                Some(AdminRequest::Quota { client_id: client_id.clone(), cap: QuotaLimit::Restore })
+            }
             _ => None,
         }
     }
@@ -275,9 +213,7 @@ pub fn parse_topic_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("not of the form KEY=VALUE")?;
     let (key, value) = (key.trim(), value.trim());
     if let Some(topic_key) = key.strip_prefix("log.") {
-        return Err(format!(
-            "log.* settings are for brokers; the topic setting is {topic_key}"
-        ));
+        return Err(format!("log.* settings are for brokers; the topic setting is {topic_key}"));
     }
     if key.is_empty() || value.is_empty() {
         return Err("not of the form KEY=VALUE".to_owned());
@@ -303,18 +239,8 @@ mod tests {
         assert_eq!(pair("retention.ms=-1"), "-1");
         assert_eq!(pair("retention.bytes=1GiB"), "1073741824");
         assert_eq!(pair("cleanup.policy=compact,delete"), "compact,delete");
-        assert!(
-            parse_topic_setting("log.retention.ms=5")
-                .unwrap_err()
-                .ends_with("retention.ms")
-        );
-        for text in [
-            "",
-            "retention.ms",
-            "=5",
-            "retention.ms=",
-            "retention.ms=soon",
-        ] {
+        assert!(parse_topic_setting("log.retention.ms=5").unwrap_err().ends_with("retention.ms"));
+        for text in ["", "retention.ms", "=5", "retention.ms=", "retention.ms=soon"] {
             assert!(parse_topic_setting(text).is_err(), "{text}");
         }
     }

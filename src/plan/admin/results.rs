@@ -111,17 +111,12 @@ impl DeletionTimes {
             Some(_) => {}
         }
         let gone_at = |at: Timestamp| sample.delay_ms.map(|ms| after(at, ms));
-        let is_gone =
-            |entry: &&(Timestamp, u64)| gone_at(entry.0).is_some_and(|it| it <= sample.at);
-        let freed = times
-            .iter()
-            .rfind(is_gone)
-            .map_or(0, |entry| entry.1.min(deleted));
+        let is_gone = |entry: &&(Timestamp, u64)| gone_at(entry.0).is_some_and(|it| it <= sample.at);
+        let freed = times.iter().rfind(is_gone).map_or(0, |entry| entry.1.min(deleted));
         let last = times.iter().find(|entry| entry.1 >= deleted);
-        let pending = last.filter(|_| deleted > freed).map(|entry| PendingBytes {
-            bytes: deleted - freed,
-            until: gone_at(entry.0),
-        });
+        let pending = last
+            .filter(|_| deleted > freed)
+            .map(|entry| PendingBytes { bytes: deleted - freed, until: gone_at(entry.0) });
         let reason = if of.records > 0 && of.now > Some(of.before) {
             NothingFreed::Refilled
         } else if checked_by.is_none_or(|it| sample.at < it) {
@@ -153,12 +148,7 @@ mod tests {
             every_ms: Some(300_000),
             delay_ms: Some(60_000),
             promised: None,
-            brokers: vec![BrokerFreed {
-                broker: 1,
-                before: 100,
-                now,
-                records,
-            }],
+            brokers: vec![BrokerFreed { broker: 1, before: 100, now, records }],
         }
     }
 
@@ -167,9 +157,7 @@ mod tests {
         let mut times = DeletionTimes::default();
         let mut at = |second, now| {
             let result = times.results(&sample(second, Some(now), 1), &BTreeMap::new())[0];
-            let pending = result
-                .pending
-                .map(|it| (it.bytes, it.until.unwrap().0 / 1000));
+            let pending = result.pending.map(|it| (it.bytes, it.until.unwrap().0 / 1000));
             (result.freed.unwrap(), pending)
         };
         assert_eq!(at(2, 100), (0, None));
@@ -182,21 +170,14 @@ mod tests {
     #[test]
     fn a_single_late_sample_needs_no_further_wait() {
         let freed = |second| BrokerResult::all(&sample(second, Some(60), 1))[0].freed;
-        assert_eq!(
-            [freed(200), freed(359), freed(360)],
-            [Some(0), Some(0), Some(40)]
-        );
+        assert_eq!([freed(200), freed(359), freed(360)], [Some(0), Some(0), Some(40)]);
     }
 
     #[test]
     fn each_broker_that_freed_nothing_has_its_reason() {
-        let reason =
-            |second, now, records| BrokerResult::all(&sample(second, now, records))[0].reason;
+        let reason = |second, now, records| BrokerResult::all(&sample(second, now, records))[0].reason;
         assert_eq!(reason(10, Some(100), 0), Some(NothingFreed::CheckPending));
-        assert_eq!(
-            reason(300, Some(100), 0),
-            Some(NothingFreed::NoWholeSegment)
-        );
+        assert_eq!(reason(300, Some(100), 0), Some(NothingFreed::NoWholeSegment));
         assert_eq!(reason(300, Some(120), 7), Some(NothingFreed::Refilled));
         assert_eq!(reason(300, None, 0), Some(NothingFreed::NoAnswer));
         let down = Some(NothingFreed::BrokerDown);

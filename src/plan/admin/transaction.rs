@@ -30,19 +30,12 @@ impl TransactionAbort {
 
 /// Returns the krescue subcommand that plans the abort of the transaction at `start_offset`.
 pub(crate) fn abort_arguments(partition: &TopicPartition, start_offset: Offset) -> String {
-    let request = AdminRequest::AbortTransaction {
-        partition: partition.clone(),
-        start_offset,
-    };
+    let request = AdminRequest::AbortTransaction { partition: partition.clone(), start_offset };
     request.command_text()
 }
 
 /// Returns the command with which Kafka's own tools abort it. `options` are the connection options.
-pub(crate) fn kafka_abort_command(
-    options: &str,
-    partition: &TopicPartition,
-    start_offset: Offset,
-) -> String {
+pub(crate) fn kafka_abort_command(options: &str, partition: &TopicPartition, start_offset: Offset) -> String {
     format!(
         "kafka-transactions.sh {options} abort {} --partition {} --start-offset {start_offset}",
         shell::quote_option("--topic", &partition.topic),

@@ -97,19 +97,14 @@ impl Balance {
                 continue;
             }
             for (partition, bytes) in load.movable.iter().filter(|(_, bytes)| *bytes > 0) {
-                items.push(Item {
-                    source: sources.len(),
-                    bytes: *bytes,
-                });
+                items.push(Item { source: sources.len(), bytes: *bytes });
                 origins.push((index, partition, *bytes));
             }
             sources.push(Side::new(gap, slack, u64::MAX));
         }
         let mut moves = Vec::new();
         for (item, target) in fewest_moves(&sources, &targets, &items) {
-            let (Some(&(from, partition, bytes)), Some(&to)) =
-                (origins.get(item), target_dirs.get(target))
-            else {
+            let (Some(&(from, partition, bytes)), Some(&to)) = (origins.get(item), target_dirs.get(target)) else {
                 continue;
             };
             if let Ok([from, to]) = dirs.get_disjoint_mut([from, to]) {
@@ -123,11 +118,7 @@ impl Balance {
                 });
             }
         }
-        Self {
-            dirs,
-            moves,
-            tolerance,
-        }
+        Self { dirs, moves, tolerance }
     }
 
     /// Checks whether every dir is within the tolerance after the moves.
@@ -161,8 +152,7 @@ fn exceeds_share(report: &VolumeReport, dir: &Path) -> bool {
 fn shares(loads: &[DirLoad]) -> Vec<DirShare> {
     // The free bytes and the whole space of a dir, as its part of the volume.
     let space = |load: &DirLoad| {
-        let is_on_volume =
-            |it: &&DirLoad| it.dir == load.dir || it.volume.is_some() && it.volume == load.volume;
+        let is_on_volume = |it: &&DirLoad| it.dir == load.dir || it.volume.is_some() && it.volume == load.volume;
         let same = loads.iter().filter(is_on_volume);
         let (count, used) = (same.clone().count() as u64, same.map(|it| it.bytes).sum());
         let free = load.free?;
@@ -171,9 +161,7 @@ fn shares(loads: &[DirLoad]) -> Vec<DirShare> {
     let spaces: Vec<Option<(u64, u64)>> = loads.iter().map(space).collect();
     let weights: Option<Vec<u64>> = spaces.iter().map(|it| it.map(|it| it.1.max(1))).collect();
     let weights = weights.unwrap_or_else(|| vec![1; loads.len()]);
-    let all_weights = weights
-        .iter()
-        .fold(0, |sum: u64, it| sum.saturating_add(*it));
+    let all_weights = weights.iter().fold(0, |sum: u64, it| sum.saturating_add(*it));
     let all_bytes = loads.iter().map(|it| it.bytes).sum();
     let dirs = loads.iter().zip(weights).zip(spaces);
     dirs.map(|((load, weight), space)| DirShare {
@@ -249,11 +237,7 @@ mod tests {
     #[test]
     fn a_new_disk_is_filled_from_twenty_thousand_partitions() {
         let sizes: Vec<u64> = (0..10_000).map(|number| 1000 + number % 977).collect();
-        let loads = [
-            load("a", None, &sizes),
-            load("b", None, &sizes),
-            load("c", None, &[]),
-        ];
+        let loads = [load("a", None, &sizes), load("b", None, &sizes), load("c", None, &[])];
         assert!(Balance::plan(&loads, DEFAULT_TOLERANCE).ends_even());
     }
 }

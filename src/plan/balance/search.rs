@@ -26,12 +26,7 @@ pub(super) struct Side {
 
 impl Side {
     pub(super) fn new(gap: u64, slack: u64, room: u64) -> Self {
-        Self {
-            gap,
-            slack,
-            room,
-            moved: 0,
-        }
+        Self { gap, slack, room, moved: 0 }
     }
 
     /// Returns its distance from its share after `bytes` more are moved.
@@ -84,18 +79,11 @@ impl Sides {
 
 /// Returns the moves, or the most useful ones if the tolerance cannot be reached.
 pub(super) fn fewest_moves(sources: &[Side], targets: &[Side], items: &[Item]) -> Vec<Move> {
-    let start = Sides {
-        sources: sources.to_vec(),
-        targets: targets.to_vec(),
-    };
+    let start = Sides { sources: sources.to_vec(), targets: targets.to_vec() };
     let mut end = start.clone();
     let mut moves = greedy(&mut end, items);
     let is_even = end.missing() == 0;
-    let max_moves = if is_even {
-        moves.len().saturating_sub(1)
-    } else {
-        items.len()
-    };
+    let max_moves = if is_even { moves.len().saturating_sub(1) } else { items.len() };
     if let Some(shorter) = Exhaustive::new(start, items).run(max_moves.min(MAX_DEPTH)) {
         return shorter;
     }
@@ -126,9 +114,7 @@ fn greedy(sides: &mut Sides, items: &[Item]) -> Vec<Move> {
             for (target, to) in sides.targets.iter().enumerate() {
                 for (bytes, item) in candidates(from, to, sizes) {
                     let gain = |measure: fn(&Side, u64) -> u64| {
-                        let total = |bytes| {
-                            i128::from(measure(from, bytes)) + i128::from(measure(to, bytes))
-                        };
+                        let total = |bytes| i128::from(measure(from, bytes)) + i128::from(measure(to, bytes));
                         total(0) - total(bytes)
                     };
                     let rank = (gain(Side::excess), gain(Side::distance), Reverse(bytes));
@@ -150,20 +136,13 @@ fn greedy(sides: &mut Sides, items: &[Item]) -> Vec<Move> {
 }
 
 /// Returns the items of `sizes` that are nearest to the ideal move and to the largest tolerated one, and that fit.
-fn candidates(
-    from: &Side,
-    to: &Side,
-    sizes: &BTreeSet<(u64, usize)>,
-) -> impl Iterator<Item = (u64, usize)> {
+fn candidates(from: &Side, to: &Side, sizes: &BTreeSet<(u64, usize)>) -> impl Iterator<Item = (u64, usize)> {
     let gap = |side: &Side| side.gap.saturating_sub(side.moved);
     let room = to.room.saturating_sub(to.moved);
     let bounds = [gap(from).min(gap(to)), from.limit().min(to.limit())];
     let nearest = bounds.into_iter().flat_map(move |bytes| {
         let bound = (bytes, usize::MAX);
-        [
-            sizes.range(..bound).next_back(),
-            sizes.range(bound..).next(),
-        ]
+        [sizes.range(..bound).next_back(), sizes.range(bound..).next()]
     });
     nearest.flatten().copied().filter(move |it| it.0 <= room)
 }
@@ -187,13 +166,7 @@ impl Exhaustive {
             *sum = sum.saturating_add(item.bytes);
             Some(*sum)
         });
-        Self {
-            sides,
-            sums: [0].into_iter().chain(sums).collect(),
-            items,
-            steps_left: MAX_STEPS,
-            moves: Vec::new(),
-        }
+        Self { sides, sums: [0].into_iter().chain(sums).collect(), items, steps_left: MAX_STEPS, moves: Vec::new() }
     }
 
     /// Returns a shortest solution, if it has at most `max_moves` moves and is found in time.

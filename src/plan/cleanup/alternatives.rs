@@ -46,19 +46,12 @@ pub enum AlternativeAction {
 ///
 /// For each topic, `retention.ms` is halved until it frees `target` bytes in the log dirs `on`. If no value does, the
 /// one that frees the most is suggested.
-pub fn retention_alternatives(
-    logs: &[RetainedLog],
-    on: &[PathBuf],
-    now: Timestamp,
-    target: u64,
-) -> Vec<Alternative> {
+pub fn retention_alternatives(logs: &[RetainedLog], on: &[PathBuf], now: Timestamp, target: u64) -> Vec<Alternative> {
     let mut logs: Vec<&RetainedLog> = logs.iter().filter(|it| can_shorten(it, on)).collect();
     let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();
     logs.order_by_key(|log| topic(log));
     let by_topic = logs.chunk_by(|a, b| topic(a) == topic(b));
-    let mut ways: Vec<Alternative> = by_topic
-        .filter_map(|logs| shorten(logs, now, target))
-        .collect();
+    let mut ways: Vec<Alternative> = by_topic.filter_map(|logs| shorten(logs, now, target)).collect();
     ways.order_by_key(|way| std::cmp::Reverse(way.freed.min(target)));
     ways.truncate(MAX_SUGGESTIONS);
     ways
@@ -82,9 +75,7 @@ fn shorten(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Alterna
             let limits = log.limits.what_if(overrides);
             let judged = plan_retention(&log.facts, &limits, now);
             let expired = past_retention(&log.facts, &judged, true);
-            expired.map_or(0, |expired| {
-                expired.segments.iter().map(|of| of.freed).sum()
-            })
+            expired.map_or(0, |expired| expired.segments.iter().map(|of| of.freed).sum())
         };
         logs.iter().map(of_log).sum()
     };
@@ -99,15 +90,8 @@ fn shorten(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Alterna
     let (mut ms, mut best) = (current_ms.min(oldest), None);
     while ms > MINUTE_MS {
         ms /= 2;
-        let unit = if ms >= 2 * HOUR_MS {
-            HOUR_MS
-        } else {
-            MINUTE_MS
-        };
-        let limits = WhatIf {
-            retention_ms: Some((ms / unit).max(1) * unit),
-            retention_bytes: None,
-        };
+        let unit = if ms >= 2 * HOUR_MS { HOUR_MS } else { MINUTE_MS };
+        let limits = WhatIf { retention_ms: Some((ms / unit).max(1) * unit), retention_bytes: None };
         let more = freed(limits).saturating_sub(already);
         if best.is_none_or(|(known, _)| more > known) {
             best = Some((more, limits));
@@ -118,11 +102,7 @@ fn shorten(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Alterna
     }
     let (freed, limits) = best.filter(|(freed, _)| *freed > 0)?;
     let topic = logs.first()?.facts.topic_partition.topic.clone();
-    Some(Alternative {
-        class: Class::C,
-        freed,
-        act: AlternativeAction::Shorten { topic, limits },
-    })
+    Some(Alternative { class: Class::C, freed, act: AlternativeAction::Shorten { topic, limits } })
 }
 
 /// A partition and its disk usage.
@@ -154,21 +134,14 @@ pub fn move_alternatives(
     target: u64,
     class: impl Fn(&TopicPartition) -> Option<Class>,
 ) -> Vec<Alternative> {
-    let Some(destination) = destinations
-        .iter()
-        .max_by_key(|destination| destination.bytes)
-    else {
+    let Some(destination) = destinations.iter().max_by_key(|destination| destination.bytes) else {
         return Vec::new();
     };
     let fits = |of: &&PartitionBytes| of.allocated > 0 && of.allocated <= destination.bytes;
     let mut fitting: Vec<&PartitionBytes> = partitions.iter().filter(fits).collect();
     fitting.order_by_key(|of| {
         let enough = of.allocated >= target;
-        let rank = if enough {
-            of.allocated
-        } else {
-            u64::MAX - of.allocated
-        };
+        let rank = if enough { of.allocated } else { u64::MAX - of.allocated };
         (!enough, rank, of.partition.clone())
     });
     let to: &Path = &destination.dir;
@@ -178,10 +151,7 @@ pub fn move_alternatives(
             Some(Alternative {
                 class: class(&of.partition)?,
                 freed: of.allocated,
-                act: AlternativeAction::Move {
-                    partition: of.partition.clone(),
-                    to: to.to_owned(),
-                },
+                act: AlternativeAction::Move { partition: of.partition.clone(), to: to.to_owned() },
             })
         })
         .take(MAX_SUGGESTIONS)
@@ -194,21 +164,9 @@ mod tests {
 
     #[test]
     fn the_smallest_sufficient_partition_that_fits_comes_first() {
-        let of = |name: &str, allocated| PartitionBytes {
-            partition: TopicPartition::new(name, 0),
-            allocated,
-        };
-        let partitions = [
-            of("a", 10),
-            of("b", 90),
-            of("c", 60),
-            of("d", 30),
-            of("e", 500),
-        ];
-        let destination = |dir: &str, bytes| MoveDestination {
-            dir: dir.into(),
-            bytes,
-        };
+        let of = |name: &str, allocated| PartitionBytes { partition: TopicPartition::new(name, 0), allocated };
+        let partitions = [of("a", 10), of("b", 90), of("c", 60), of("d", 30), of("e", 500)];
+        let destination = |dir: &str, bytes| MoveDestination { dir: dir.into(), bytes };
         let destinations = [destination("/d2", 20), destination("/d3", 100)];
         let names = |ways: Vec<Alternative>| -> Vec<String> {
             let name = |way: Alternative| match way.act {
@@ -219,14 +177,7 @@ mod tests {
             };
             ways.into_iter().map(name).collect()
         };
-        let ways = |target| {
-            names(move_alternatives(
-                &partitions,
-                &destinations,
-                target,
-                |_| Some(Class::B),
-            ))
-        };
+        let ways = |target| names(move_alternatives(&partitions, &destinations, target, |_| Some(Class::B)));
         assert_eq!(ways(50), ["c-0 /d3", "b-0 /d3", "d-0 /d3"]);
         assert_eq!(ways(95), ["b-0 /d3", "c-0 /d3", "d-0 /d3"]);
         assert!(move_alternatives(&partitions, &[], 1, |_| Some(Class::B)).is_empty());

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    Candidates, Choices, CleanupGoal, DeletionCost, FreeableLog, GroupCommits, Marks, OtherWays,
-    Selection, StaleFiles, StaleProof,
+    Candidates, Choices, CleanupGoal, DeletionCost, FreeableLog, GroupCommits, Marks, OtherWays, Selection, StaleFiles,
+    StaleProof,
 };
 use crate::log::UsageKind;
 
@@ -44,10 +44,7 @@ impl CleanupPlan {
     pub fn segments(&self) -> BTreeMap<usize, (usize, DeletionCost)> {
         let mut by_log: BTreeMap<usize, (usize, DeletionCost)> = BTreeMap::new();
         for choice in &self.choices {
-            if let CleanupChoice::Segments {
-                log, count, cost, ..
-            } = choice
-            {
+            if let CleanupChoice::Segments { log, count, cost, .. } = choice {
                 let of_log = by_log.entry(*log).or_insert((0, *cost));
                 *of_log = (of_log.0.max(*count), of_log.1.max(*cost));
             }
@@ -58,11 +55,7 @@ impl CleanupPlan {
 
 /// Selects items until the request is met, least risky first. Among items of equal risk, the largest stale files and
 /// the oldest segments come first.
-pub fn plan_cleanup(
-    request: CleanupGoal,
-    leftovers: &[StaleFiles],
-    logs: &[FreeableLog],
-) -> CleanupPlan {
+pub fn plan_cleanup(request: CleanupGoal, leftovers: &[StaleFiles], logs: &[FreeableLog]) -> CleanupPlan {
     let candidates = Candidates {
         stale: leftovers,
         logs,
@@ -88,9 +81,7 @@ impl Candidates<'_> {
                 u64::MAX
             }
             CleanupGoal::Strays => {
-                let is_stray = |it: &StaleFiles| {
-                    it.kind == UsageKind::StrayDirs && it.proof == StaleProof::Proved
-                };
+                let is_stray = |it: &StaleFiles| it.kind == UsageKind::StrayDirs && it.proof == StaleProof::Proved;
                 let strays = self.stale.iter().enumerate().filter(|(_, it)| is_stray(it));
                 marks.stale = strays.map(|(at, _)| at).collect();
                 0
@@ -111,18 +102,14 @@ mod tests {
     use crate::terms::{Offset, Timestamp, TopicPartition};
 
     fn log(name: &str, segments: &[(i64, u64, bool)]) -> FreeableLog {
-        let segments =
-            segments
-                .iter()
-                .zip(0..)
-                .map(|((time, freed, past), base)| FreeableSegment {
-                    base_offset: Offset(base * 10),
-                    next_offset: Offset(base * 10 + 10),
-                    bytes: *freed,
-                    freed: *freed,
-                    largest_timestamp: Timestamp(*time),
-                    past_retention: *past,
-                });
+        let segments = segments.iter().zip(0..).map(|((time, freed, past), base)| FreeableSegment {
+            base_offset: Offset(base * 10),
+            next_offset: Offset(base * 10 + 10),
+            bytes: *freed,
+            freed: *freed,
+            largest_timestamp: Timestamp(*time),
+            past_retention: *past,
+        });
         FreeableLog {
             log_dir: "/d1".into(),
             dir_name: format!("{name}-0"),
@@ -154,11 +141,7 @@ mod tests {
         let leftovers = [
             leftover(UsageKind::DeleteDirs, 10, StaleProof::Proved),
             leftover(UsageKind::DeleteDirs, 30, StaleProof::Proved),
-            leftover(
-                UsageKind::FutureDirs,
-                99,
-                StaleProof::Missing("?".to_owned()),
-            ),
+            leftover(UsageKind::FutureDirs, 99, StaleProof::Missing("?".to_owned())),
             leftover(UsageKind::StrayDirs, 50, StaleProof::Proved),
         ];
         let logs = [log("a", &[(1, 5, false)])];
@@ -202,20 +185,12 @@ mod tests {
     #[test]
     fn deleting_unmirrored_segments_is_data_loss() {
         let past = || log("a", &[(10, 10, true), (20, 10, true), (55, 10, false)]);
-        let west = |copied: Option<i64>| MirrorCopy {
-            mirror: "west".to_owned(),
-            copied: copied.map(Offset),
-            last_sync: None,
-        };
+        let west =
+            |copied: Option<i64>| MirrorCopy { mirror: "west".to_owned(), copied: copied.map(Offset), last_sync: None };
         // Segments of ten offsets each.
-        for (copied, count, uncopied) in [
-            (Some(29), 2, 0),
-            (Some(19), 2, 0),
-            (Some(18), 1, 1),
-            (Some(9), 1, 10),
-            (Some(8), 0, 11),
-            (None, 0, 20),
-        ] {
+        for (copied, count, uncopied) in
+            [(Some(29), 2, 0), (Some(19), 2, 0), (Some(18), 1, 1), (Some(9), 1, 10), (Some(8), 0, 11), (None, 0, 20)]
+        {
             let log = past().mirrored_by(vec![west(copied)], vec![]);
             let cheap = log.segments.iter().take_while(|of| of.past_retention);
             assert_eq!(cheap.count(), count, "{copied:?}");
@@ -223,11 +198,7 @@ mod tests {
             let plan = plan_cleanup(CleanupGoal::Free(20), &[], &[log]);
             let (taken, cost) = plan.segments()[&0];
             assert_eq!(taken, 2);
-            let want = if count == 2 {
-                DeletionCost::PastRetention
-            } else {
-                DeletionCost::Records
-            };
+            let want = if count == 2 { DeletionCost::PastRetention } else { DeletionCost::Records };
             assert_eq!(cost, want, "{copied:?}");
         }
         let unknown = past().mirrored_by(vec![west(Some(29))], vec!["?".to_owned()]);

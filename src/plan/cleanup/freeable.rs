@@ -10,11 +10,7 @@ use crate::terms::Offset;
 ///
 /// Compacted, tiered, internal and future logs have none. The active segment and segments that extend past the high
 /// watermark are excluded.
-pub fn freeable(
-    facts: &LogFacts,
-    limits: &RetentionLimits,
-    judged: &LogRetention,
-) -> Option<FreeableLog> {
+pub fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogRetention) -> Option<FreeableLog> {
     let topic = &facts.topic_partition.topic;
     let is_kept = facts.role != LogRole::Current
         || is_internal(topic)
@@ -45,11 +41,7 @@ pub fn freeable(
 ///
 /// If the verdicts are not `certain` (what-if limits, or a clock that may be wrong), deleting the segments counts as
 /// data loss.
-pub fn past_retention(
-    facts: &LogFacts,
-    judged: &LogRetention,
-    certain: bool,
-) -> Option<FreeableLog> {
+pub fn past_retention(facts: &LogFacts, judged: &LogRetention, certain: bool) -> Option<FreeableLog> {
     let last = facts.segments.len().checked_sub(1)?;
     let expired = facts
         .segments
@@ -59,18 +51,12 @@ pub fn past_retention(
     let segments: Vec<FreeableSegment> = expired
         .take(last)
         .enumerate()
-        .filter_map(|(index, (segment, _))| {
-            Some(freed(segment, facts.next_offset(index)?, certain))
-        })
+        .filter_map(|(index, (segment, _))| Some(freed(segment, facts.next_offset(index)?, certain)))
         .collect();
     log_of(facts, segments)
 }
 
-pub(super) fn freed(
-    segment: &SegmentFacts,
-    next_offset: Offset,
-    past_retention: bool,
-) -> FreeableSegment {
+pub(super) fn freed(segment: &SegmentFacts, next_offset: Offset, past_retention: bool) -> FreeableSegment {
     FreeableSegment {
         base_offset: segment.base_offset,
         next_offset,

@@ -43,10 +43,7 @@ impl GroupCommits {
 
     /// Returns the placeholder for a cleanup that deletes no segments and so needs no commits.
     pub fn skipped() -> Self {
-        Self {
-            is_unasked: true,
-            ..Self::default()
-        }
+        Self { is_unasked: true, ..Self::default() }
     }
 
     /// Describes which groups' commits are unknown. Returns `None` if all are known or if the commits were skipped.
@@ -54,14 +51,11 @@ impl GroupCommits {
         if self.is_unasked {
             return None;
         }
-        let missing: Vec<i32> = (0..self.partitions.unwrap_or(0))
-            .filter(|number| !self.read.contains(number))
-            .collect();
+        let missing: Vec<i32> =
+            (0..self.partitions.unwrap_or(0)).filter(|number| !self.read.contains(number)).collect();
         let why = self.unread.join("; ");
         let of = match (self.read.is_empty(), self.partitions) {
-            (true, _) if why.is_empty() => {
-                "no partition of __consumer_offsets is on this broker".to_owned()
-            }
+            (true, _) if why.is_empty() => "no partition of __consumer_offsets is on this broker".to_owned(),
             (true, _) => "no partition of __consumer_offsets was read".to_owned(),
             (false, None) => format!(
                 "only partitions {} of __consumer_offsets are on this broker, and the total is \
@@ -69,19 +63,10 @@ impl GroupCommits {
                 ranges(&self.read.iter().copied().collect::<Vec<_>>())
             ),
             (false, Some(_)) if missing.is_empty() && why.is_empty() => return None,
-            (false, Some(_)) if missing.is_empty() => {
-                "__consumer_offsets was not read in full".to_owned()
-            }
-            (false, Some(_)) => format!(
-                "partitions {} of __consumer_offsets are not on this broker",
-                ranges(&missing)
-            ),
+            (false, Some(_)) if missing.is_empty() => "__consumer_offsets was not read in full".to_owned(),
+            (false, Some(_)) => format!("partitions {} of __consumer_offsets are not on this broker", ranges(&missing)),
         };
-        let why = if why.is_empty() {
-            String::new()
-        } else {
-            format!(" ({why})")
-        };
+        let why = if why.is_empty() { String::new() } else { format!(" ({why})") };
         Some(format!(
             "{of}{why}, so groups coordinated by other brokers may also have offsets below the \
              new log start"
@@ -103,9 +88,7 @@ fn ranges(numbers: &[i32]) -> String {
 /// Formats a short list of groups: `billing (at 120), audit (at 4) and 2 more`.
 pub fn groups_text(groups: &[GroupBelow]) -> String {
     const MAX_LISTED: usize = 6;
-    let named = groups
-        .iter()
-        .map(|of| format!("{} (at {})", of.group, of.committed));
+    let named = groups.iter().map(|of| format!("{} (at {})", of.group, of.committed));
     short_list(named, MAX_LISTED)
 }
 
@@ -114,10 +97,7 @@ mod tests {
     use super::*;
 
     fn commits(read: &[i32], partitions: Option<i32>) -> GroupCommits {
-        let orders = BTreeMap::from([
-            ("audit".to_owned(), Offset(7)),
-            ("billing".to_owned(), Offset(20)),
-        ]);
+        let orders = BTreeMap::from([("audit".to_owned(), Offset(7)), ("billing".to_owned(), Offset(20))]);
         GroupCommits {
             committed: BTreeMap::from([(TopicPartition::new("orders", 0), orders)]),
             read: read.iter().copied().collect(),

@@ -40,17 +40,12 @@ pub(crate) struct Flood {
 
 impl Inflow {
     pub(crate) fn of(pressure: &Pressure) -> Self {
-        let other = pressure
-            .shares
-            .iter()
-            .find(|it| it.cause == Cause::OtherFiles);
+        let other = pressure.shares.iter().find(|it| it.cause == Cause::OtherFiles);
         Self {
             total: pressure.space.used().saturating_add(pressure.space.free),
             free: pressure.space.free,
             startup: 0,
-            bytes_per_second: pressure
-                .bytes_per_s
-                .saturating_sub(other.map_or(0, |it| it.bytes_per_s)),
+            bytes_per_second: pressure.bytes_per_s.saturating_sub(other.map_or(0, |it| it.bytes_per_s)),
             growers: pressure.growers(),
             least_share: None,
             flood: pressure.flood().map(|(topic, share)| Flood {
@@ -66,10 +61,7 @@ impl Inflow {
     pub(crate) fn among(mut self, volumes: &[Pressure]) -> Self {
         let cause = self.topic().map(|it| Cause::Topic(it.to_owned()));
         let shares = volumes.iter().filter_map(|volume| {
-            let it = volume
-                .shares
-                .iter()
-                .find(|it| Some(&it.cause) == cause.as_ref())?;
+            let it = volume.shares.iter().find(|it| Some(&it.cause) == cause.as_ref())?;
             Self::of(volume).share(it.bytes, it.partitions)
         });
         self.least_share = shares.min();
@@ -86,11 +78,7 @@ impl Inflow {
     /// Returns how much to free if `most` is possible. If even that is short, the hour is one of slowed producers.
     pub(crate) fn wanted_of(&self, most: u64) -> u64 {
         let reserve = (self.total / RESERVE_DIVISOR).saturating_add(self.startup);
-        let limit = if self.is_short(most) {
-            reserve.saturating_sub(self.free)
-        } else {
-            most
-        };
+        let limit = if self.is_short(most) { reserve.saturating_sub(self.free) } else { most };
         self.wanted().min(most).min(limit)
     }
 
@@ -117,8 +105,7 @@ impl Inflow {
 
     /// Returns that topic if it was still being written to.
     pub(crate) fn growing_topic(&self) -> Option<&str> {
-        self.topic()
-            .filter(|_| self.flood.iter().any(|it| it.is_growing))
+        self.topic().filter(|_| self.flood.iter().any(|it| it.is_growing))
     }
 
     /// Returns the rate at which one client needs an hour for the reserve, or for the free space if that is more.
@@ -140,19 +127,14 @@ impl Inflow {
 
     /// Returns the request for the quota. Kafka has no quota for a topic, so it is the default of all clients.
     pub(crate) fn quota(&self) -> AdminRequest {
-        AdminRequest::Quota {
-            client_id: None,
-            cap: QuotaLimit::Rate(self.quota_rate()),
-        }
+        AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(self.quota_rate()) }
     }
 
     /// Returns the `retention.bytes` with which the flooding topic fits for good. A partition exceeds that limit by up
     /// to one segment, of `segment_bytes`.
     pub(crate) fn retention_bytes(&self, segment_bytes: u64) -> Option<u64> {
         let flood = self.flood.as_ref()?;
-        let share = self
-            .share(flood.bytes, flood.partitions)?
-            .min(self.least_share.unwrap_or(u64::MAX));
+        let share = self.share(flood.bytes, flood.partitions)?.min(self.least_share.unwrap_or(u64::MAX));
         Some(rounded(share - segment_bytes.min(share / 2)))
     }
 
@@ -186,21 +168,13 @@ mod tests {
             bytes_per_second: 128 * MIB,
             growers: Vec::new(),
             least_share: None,
-            flood: Some(Flood {
-                topic: "bulk".to_owned(),
-                bytes: 800 * GIB,
-                partitions: 10,
-                is_growing: true,
-            }),
+            flood: Some(Flood { topic: "bulk".to_owned(), bytes: 800 * GIB, partitions: 10, is_growing: true }),
         }
     }
 
     #[test]
     fn the_amount_lasts_an_hour_after_the_catch_up() {
-        let inflow = Inflow {
-            startup: 60 * GIB,
-            ..flooded()
-        };
+        let inflow = Inflow { startup: 60 * GIB, ..flooded() };
         assert_eq!(inflow.wanted(), 460 * GIB);
         assert_eq!(inflow.lasts(460 * GIB), Some(3600));
         assert!(inflow.is_short(100 * GIB) && !inflow.is_short(200 * GIB));
@@ -211,24 +185,14 @@ mod tests {
     #[test]
     fn a_quota_slows_the_flood_and_is_not_lowered_by_its_own_effect() {
         assert_eq!(flooded().quota_rate(), 32 * MIB);
-        let slowed = Inflow {
-            bytes_per_second: MIB,
-            ..flooded()
-        };
+        let slowed = Inflow { bytes_per_second: MIB, ..flooded() };
         assert!(slowed.is_slowed_by(32 * MIB) && !slowed.is_slowed_by(GIB));
         assert!(slowed.is_held_back_by(2 * MIB) && !slowed.is_held_back_by(32 * MIB));
     }
 
     #[test]
     fn a_volume_refills_only_if_it_lasts_less_than_an_hour() {
-        let fills = |free, startup| {
-            Inflow {
-                free,
-                startup,
-                ..flooded()
-            }
-            .fills_within_goal()
-        };
+        let fills = |free, startup| Inflow { free, startup, ..flooded() }.fills_within_goal();
         // An hour at 128 MiB/s takes 450 GiB.
         assert!(fills(450 * GIB - 1, 0));
         assert!(!fills(450 * GIB, 0));
@@ -244,19 +208,11 @@ mod tests {
     #[test]
     fn the_size_limit_fits_the_tightest_volume() {
         use crate::plan::volumes::{ReplicaLoad, SpaceFacts};
-        let space = SpaceFacts {
-            total: 100 * GIB,
-            free: 30 * GIB,
-            free_root: 30 * GIB,
-            inodes: None,
-            free_inodes: None,
-        };
+        let space =
+            SpaceFacts { total: 100 * GIB, free: 30 * GIB, free_root: 30 * GIB, inodes: None, free_inodes: None };
         let mut replica = ReplicaLoad::new(Cause::Topic("bulk".to_owned()));
         replica.bytes = 20 * GIB;
         let other = Pressure::of(Vec::new(), space, &[replica], Some(0));
-        assert_eq!(
-            flooded().among(&[other]).retention_bytes(GIB),
-            Some(24 * GIB)
-        );
+        assert_eq!(flooded().among(&[other]).retention_bytes(GIB), Some(24 * GIB));
     }
 }

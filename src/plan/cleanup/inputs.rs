@@ -105,9 +105,7 @@ pub struct MirrorCopy {
 impl MirrorCopy {
     /// Returns how many offsets from `start` to `end` (exclusive) the mirror is not known to have copied.
     pub fn uncopied(&self, start: Offset, end: Offset) -> u64 {
-        let first = self
-            .copied
-            .map_or(start, |copied| copied.plus(1).max(start));
+        let first = self.copied.map_or(start, |copied| copied.plus(1).max(start));
         u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
     }
 }

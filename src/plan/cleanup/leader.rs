@@ -31,14 +31,10 @@ impl LeaderCopy {
         }
         let ends = segments.iter().skip(1).map(|it| it.base_offset);
         // The end of the active segment is not known without reading it, and is at least the recovery point.
-        let last = segments
-            .last()
-            .map(|it| flushed.max(it.base_offset.plus(1)));
+        let last = segments.last().map(|it| flushed.max(it.base_offset.plus(1)));
         let shared = segments.iter().zip(ends.chain(last));
         let shared = shared.filter(|(_, end)| *end > self.local_start);
-        self.bytes_from_start_of(segments)
-            .unwrap_or(self.bytes)
-            .saturating_sub(shared.map(|(it, _)| it.bytes).sum())
+        self.bytes_from_start_of(segments).unwrap_or(self.bytes).saturating_sub(shared.map(|(it, _)| it.bytes).sum())
     }
 
     /// Estimates the leader's bytes from the first of `segments` on, if it has older ones. A follower never fetches those.
@@ -51,14 +47,9 @@ impl LeaderCopy {
             return None;
         }
         let count = |from: Offset, to: Offset| u128::from(to.0.abs_diff(from.0));
-        let scaled = |bytes: u64, offsets: u128| {
-            (u128::from(bytes) * count(start, self.log_end)).checked_div(offsets)
-        };
+        let scaled = |bytes: u64, offsets: u128| (u128::from(bytes) * count(start, self.log_end)).checked_div(offsets);
         let theirs = scaled(self.bytes, count(self.local_start, self.log_end));
-        let ours = scaled(
-            closed.iter().map(|it| it.bytes).sum(),
-            count(start, active.base_offset),
-        );
+        let ours = scaled(closed.iter().map(|it| it.bytes).sum(), count(start, active.base_offset));
         Some(u64::try_from(theirs.max(ours)?).ok()?.min(self.bytes))
     }
 
@@ -75,9 +66,7 @@ impl LeaderCopy {
         }
         let closed = facts.segments.iter().zip(facts.segments.iter().skip(1));
         let deleted = closed.take_while(|(_, next)| next.base_offset <= self.log_start);
-        let mut segments: Vec<_> = deleted
-            .map(|(segment, next)| freed(segment, next.base_offset, true))
-            .collect();
+        let mut segments: Vec<_> = deleted.map(|(segment, next)| freed(segment, next.base_offset, true)).collect();
         let before = known.map_or(&[][..], |it| &it.segments);
         if segments.len() <= before.iter().take_while(|it| it.past_retention).count() {
             return None;
@@ -86,10 +75,7 @@ impl LeaderCopy {
         segments.extend(before.iter().skip(count));
         match known {
             // No mirror can still copy what the leader has deleted.
-            Some(known) => Some(FreeableLog {
-                segments,
-                ..known.clone()
-            }),
+            Some(known) => Some(FreeableLog { segments, ..known.clone() }),
             None => log_of(facts, segments),
         }
     }
@@ -102,12 +88,8 @@ mod tests {
     #[test]
     fn a_follower_fetches_what_the_leader_has_beyond_their_shared_segments() {
         // Three segments of 100 offsets and 1,000 bytes.
-        let segments = [0, 100, 200].map(|base| SegmentFacts {
-            base_offset: Offset(base),
-            bytes: 1000,
-            index: None,
-            mtime_ns: 0,
-        });
+        let segments =
+            [0, 100, 200].map(|base| SegmentFacts { base_offset: Offset(base), bytes: 1000, index: None, mtime_ns: 0 });
         let fetched = |segments: &[SegmentFacts], start: i64, end: i64| {
             let leader = LeaderCopy {
                 leader: 2,

@@ -7,8 +7,7 @@ use std::path::Path;
 use super::row_name::RowName;
 use super::ways::{Also, OtherWays, Way, WayAction};
 use super::{
-    CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, MoveDestination,
-    StaleFiles, StaleProof,
+    CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, MoveDestination, StaleFiles, StaleProof,
 };
 use crate::log::UsageKind;
 use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -40,11 +39,7 @@ pub(crate) struct Choices {
 impl Choices {
     /// Returns the choices that allow every automatic way.
     pub(crate) fn all(is_lossless: bool) -> Self {
-        Self {
-            also: Also::ALL.into(),
-            is_lossless,
-            ..Self::default()
-        }
+        Self { also: Also::ALL.into(), is_lossless, ..Self::default() }
     }
 }
 
@@ -102,10 +97,7 @@ impl Candidates<'_> {
     pub(crate) fn risk(&self, partition: &TopicPartition, end: Offset) -> RecordRisk {
         let commits = self.groups.committed.get(partition);
         let slowest = commits.and_then(|groups| groups.values().min());
-        match (
-            self.others.sole.contains(partition),
-            slowest.is_some_and(|it| *it >= end),
-        ) {
+        match (self.others.sole.contains(partition), slowest.is_some_and(|it| *it >= end)) {
             (false, true) => RecordRisk::Read,
             (false, false) => RecordRisk::Unread,
             (true, true) => RecordRisk::SoleCopyRead,
@@ -261,9 +253,7 @@ impl<'a> Selector<'a> {
         let Some(more) = more.filter(|it| !it.is_empty()) else {
             return;
         };
-        let freed = more
-            .iter()
-            .fold(0_u64, |sum, it| sum.saturating_add(it.freed));
+        let freed = more.iter().fold(0_u64, |sum, it| sum.saturating_add(it.freed));
         if self.add_part(&log.log_dir, &log.dir_name, freed) {
             self.segments.insert(at, before + more.len());
         }
@@ -276,8 +266,7 @@ impl<'a> Selector<'a> {
         let taken = taken.map(|(dir, partition)| self.taken(dir, partition.to_string()));
         let taken = taken.unwrap_or_default();
         let fits = !way.is_move() || self.rooms.iter().any(|it| it.bytes >= way.gain());
-        (fits && !taken.is_whole && !self.ways.get(at)?.is_marked)
-            .then(|| way.gain().saturating_sub(taken.gain))
+        (fits && !taken.is_whole && !self.ways.get(at)?.is_marked).then(|| way.gain().saturating_sub(taken.gain))
     }
 
     fn take_way(&mut self, at: usize) {
@@ -286,10 +275,7 @@ impl<'a> Selector<'a> {
         };
         let gain = way.gain();
         if let Some((dir, partition)) = way.partition() {
-            let whole = Taken {
-                gain,
-                is_whole: true,
-            };
+            let whole = Taken { gain, is_whole: true };
             let replaced = self.dirs.insert((dir, partition.to_string()), whole);
             self.gain = self.gain.saturating_sub(replaced.map_or(0, |it| it.gain));
         }
@@ -310,9 +296,7 @@ impl<'a> Selector<'a> {
         let marked: BTreeSet<usize> = self.stale.iter().copied().collect();
         let offered = self.all.stale.iter().enumerate();
         let offered = offered.filter(|(at, it)| is_offered(it) && !marked.contains(at));
-        let mut by_size: Vec<_> = offered
-            .map(|(at, it)| (Reverse(it.allocated), at))
-            .collect();
+        let mut by_size: Vec<_> = offered.map(|(at, it)| (Reverse(it.allocated), at)).collect();
         by_size.sort_unstable();
         for (_, at) in by_size {
             if self.is_done() {
@@ -347,9 +331,7 @@ impl<'a> Selector<'a> {
     fn fill_with_ways(&mut self, kind: Also) {
         let of_kind = self.all.others.ways.iter().enumerate();
         let of_kind = of_kind.filter(|(_, it)| it.also() == Some(kind));
-        let mut order: Vec<_> = of_kind
-            .filter_map(|(at, _)| Some((Reverse(self.added_by(at)?), at)))
-            .collect();
+        let mut order: Vec<_> = of_kind.filter_map(|(at, _)| Some((Reverse(self.added_by(at)?), at))).collect();
         order.sort_unstable();
         for (Reverse(added), at) in &order {
             if self.is_done() || *added == 0 {
@@ -360,8 +342,7 @@ impl<'a> Selector<'a> {
             }
             let missing = self.target - self.gain;
             let is_enough = |at: &usize| self.added_by(*at).is_some_and(|it| it >= missing);
-            let smallest =
-                (*added >= missing).then(|| order.iter().rev().map(|(_, at)| *at).find(is_enough));
+            let smallest = (*added >= missing).then(|| order.iter().rev().map(|(_, at)| *at).find(is_enough));
             self.take_way(smallest.flatten().unwrap_or(*at));
         }
     }
@@ -395,10 +376,7 @@ impl<'a> Selector<'a> {
 
     fn finish(self) -> Selection {
         let all = self.all;
-        let mut plan = CleanupPlan {
-            missing: self.target.saturating_sub(self.gain),
-            ..CleanupPlan::default()
-        };
+        let mut plan = CleanupPlan { missing: self.target.saturating_sub(self.gain), ..CleanupPlan::default() };
         let logs = all.logs.iter().enumerate();
         let uploaded = logs.filter(|(_, it)| all.uploaded.contains(&it.topic_partition));
         plan.uploaded = uploaded.map(|(at, _)| at).collect();
@@ -413,8 +391,7 @@ impl<'a> Selector<'a> {
         }
         let mut parts = Vec::new();
         for (at, count) in &self.segments {
-            let is_open =
-                |it: &&'a FreeableLog| !self.taken(&it.log_dir, it.dir_name.clone()).is_whole;
+            let is_open = |it: &&'a FreeableLog| !self.taken(&it.log_dir, it.dir_name.clone()).is_whole;
             let Some(log) = all.logs.get(*at).filter(is_open) else {
                 continue;
             };
@@ -426,21 +403,12 @@ impl<'a> Selector<'a> {
             sizes.push(whole);
         }
         parts.sort_unstable();
-        let segments = |(cost, log, count, freed)| CleanupChoice::Segments {
-            log,
-            count,
-            cost,
-            freed,
-        };
+        let segments = |(cost, log, count, freed)| CleanupChoice::Segments { log, count, cost, freed };
         plan.choices.extend(parts.into_iter().map(segments));
         let marked = self.ways.iter().filter(|it| it.is_marked);
         sizes.extend(marked.map(|it| it.freed));
         plan.freed = sizes.into_iter().fold(0, u64::saturating_add);
-        Selection {
-            plan,
-            ways: self.ways,
-            gain: self.gain,
-        }
+        Selection { plan, ways: self.ways, gain: self.gain }
     }
 }
 
@@ -479,12 +447,7 @@ mod tests {
     }
 
     fn moved(topic: &str, freed: u64, catch_up: u64) -> Way {
-        let action = WayAction::Move {
-            partition: partition(topic),
-            from: "/d1".into(),
-            to: "/d2".into(),
-            catch_up,
-        };
+        let action = WayAction::Move { partition: partition(topic), from: "/d1".into(), to: "/d2".into(), catch_up };
         Way::new(action, freed)
     }
 
@@ -494,12 +457,7 @@ mod tests {
     }
 
     fn file(name: &str, kind: OtherFileKind, freed: u64) -> Way {
-        let action = WayAction::Files {
-            dir: "/".into(),
-            names: vec![name.to_owned()],
-            kind,
-            modified: Timestamp(0),
-        };
+        let action = WayAction::Files { dir: "/".into(), names: vec![name.to_owned()], kind, modified: Timestamp(0) };
         Way::new(action, freed)
     }
 
@@ -527,8 +485,7 @@ mod tests {
             let marks = self.candidates().marks(&choices.rows).unwrap();
             let selected = self.candidates().select(target, choices, &marks);
             let segments = selected.plan.segments().into_iter();
-            let segments =
-                segments.map(|(at, (count, _))| format!("{}:{count}", self.logs[at].dir_name));
+            let segments = segments.map(|(at, (count, _))| format!("{}:{count}", self.logs[at].dir_name));
             let ways = selected.marked().map(|it| it.name().to_string());
             segments.chain(ways).collect::<Vec<_>>().join(" ")
         }
@@ -536,15 +493,10 @@ mod tests {
 
     #[test]
     fn read_records_go_first_and_sole_copies_last_whatever_their_age() {
-        let mut volume = Volume {
-            logs: vec![log("audit", 0, 0), log("unread", 50, 0), log("read", 90, 0)],
-            ..Volume::default()
-        };
+        let mut volume =
+            Volume { logs: vec![log("audit", 0, 0), log("unread", 50, 0), log("read", 90, 0)], ..Volume::default() };
         volume.others.sole.insert(partition("audit"));
-        let commits = [
-            ("fast".to_owned(), Offset(30)),
-            ("slow".to_owned(), Offset(25)),
-        ];
+        let commits = [("fast".to_owned(), Offset(30)), ("slow".to_owned(), Offset(25))];
         (volume.groups.committed).insert(partition("read"), commits.into());
         let select = |target| volume.select(target, &Choices::default());
         assert_eq!(select(20), "read-0:2");
@@ -555,21 +507,10 @@ mod tests {
 
     #[test]
     fn each_kind_is_used_up_before_the_next_and_files_are_never_selected() {
-        let backup = WayAction::Backup {
-            plan: "0123abcd99".to_owned(),
-            dir: "/q".into(),
-            at: Timestamp(0),
-        };
-        let replica = WayAction::Replica {
-            partition: partition("follower"),
-            log_dir: "/d1".into(),
-            leader: 2,
-            refetch: 25,
-        };
-        let mut volume = Volume {
-            logs: vec![log("a", 0, 1)],
-            ..Volume::default()
-        };
+        let backup = WayAction::Backup { plan: "0123abcd99".to_owned(), dir: "/q".into(), at: Timestamp(0) };
+        let replica =
+            WayAction::Replica { partition: partition("follower"), log_dir: "/d1".into(), leader: 2, refetch: 25 };
+        let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
         volume.others.ways = vec![
             Way::new(backup, 5),
             file("dump", OtherFileKind::HeapDump, 1000),
@@ -585,30 +526,17 @@ mod tests {
         assert_eq!(select(40), format!("a-0:1 {ways}"));
         // The replica counts with only the 5 bytes that do not come back.
         assert_eq!(select(41), format!("a-0:2 {ways}"));
-        assert_eq!(
-            volume.select(999, &Choices::all(true)),
-            format!("a-0:1 {ways}")
-        );
+        assert_eq!(volume.select(999, &Choices::all(true)), format!("a-0:1 {ways}"));
         assert_eq!(volume.select(15, &Choices::default()), "a-0:2");
-        let by_hand = Choices {
-            rows: vec!["file:/dump".parse().unwrap()],
-            ..Choices::all(false)
-        };
+        let by_hand = Choices { rows: vec!["file:/dump".parse().unwrap()], ..Choices::all(false) };
         assert_eq!(volume.select(41, &by_hand), "file:/dump");
     }
 
     #[test]
     fn moves_copy_little_and_fit_their_destinations() {
-        let mut volume = Volume {
-            logs: vec![log("a", 0, 1)],
-            ..Volume::default()
-        };
-        volume.others.ways = vec![
-            moved("huge", 500, 0),
-            moved("lagging", 10, 80),
-            moved("a", 40, 0),
-            moved("small", 8, 0),
-        ];
+        let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
+        volume.others.ways =
+            vec![moved("huge", 500, 0), moved("lagging", 10, 80), moved("a", 40, 0), moved("small", 8, 0)];
         volume.others.rooms = vec![room("/d2", 50), room("/d3", 100)];
         let select = |target| volume.select(target, &Choices::all(true));
         assert_eq!(select(15), "a-0:1 move:small-0");
@@ -626,25 +554,15 @@ mod tests {
 
     #[test]
     fn a_flood_gives_up_its_own_records_even_if_that_is_not_enough() {
-        let mut volume = Volume {
-            logs: vec![log("orders", 0, 0), log("bulk", 50, 0)],
-            ..Volume::default()
-        };
+        let mut volume = Volume { logs: vec![log("orders", 0, 0), log("bulk", 50, 0)], ..Volume::default() };
         volume.others.inflow = Inflow {
             total: 100,
             bytes_per_second: 1,
-            flood: Some(Flood {
-                topic: "bulk".to_owned(),
-                bytes: 30,
-                partitions: 1,
-                is_growing: true,
-            }),
+            flood: Some(Flood { topic: "bulk".to_owned(), bytes: 30, partitions: 1, is_growing: true }),
             ..Inflow::default()
         };
         for (needed, more, rows) in [(5, 5, "bulk-0:2"), (50, 5, "bulk-0:3"), (5, 0, "bulk-0:1")] {
-            let it = volume
-                .candidates()
-                .propose(needed, more, &Choices::all(true));
+            let it = volume.candidates().propose(needed, more, &Choices::all(true));
             assert_eq!(volume.select(it.target, &it.choices), rows);
         }
         volume.others.inflow.flood = None;
@@ -658,10 +576,7 @@ mod tests {
     #[test]
     fn a_dump_goes_before_a_move_that_would_fill_its_destination() {
         let mut volume = Volume::default();
-        volume.others.ways = vec![
-            file("core.1", OtherFileKind::CoreDump, 186),
-            moved("a", 20, 0),
-        ];
+        volume.others.ways = vec![file("core.1", OtherFileKind::CoreDump, 186), moved("a", 20, 0)];
         for (free, files) in [(24, 1), (500, 0)] {
             volume.others.rooms = vec![room("/d2", free)];
             let it = volume.candidates().propose(2, 15, &Choices::all(true));
@@ -671,16 +586,11 @@ mod tests {
 
     #[test]
     fn the_operator_is_asked_about_files_before_a_record_is_proposed() {
-        let mut volume = Volume {
-            logs: vec![log("a", 0, 1)],
-            ..Volume::default()
-        };
+        let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
         let unknown = file("data.tar", OtherFileKind::Unknown, 15);
         volume.others.ways = vec![unknown.clone()];
         let propose = |volume: &Volume, needed| {
-            let it = volume
-                .candidates()
-                .propose(needed, 100, &Choices::all(false));
+            let it = volume.candidates().propose(needed, 100, &Choices::all(false));
             (it.target, it.choices.is_lossless, it.files)
         };
         assert_eq!(propose(&volume, 4), (10, true, vec![]));

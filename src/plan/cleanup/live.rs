@@ -18,18 +18,29 @@ pub(crate) enum LiveStep {
     /// Deletes closed files that are not Kafka's, or a backup of krescue.
     Files(Way),
     /// Moves several partitions, where no single one frees enough.
-    Balance { broker: i32, moves: u64 },
+    Balance {
+        broker: i32,
+        moves: u64,
+    },
     Move {
         partition: TopicPartition,
         broker: i32,
         to: PathBuf,
     },
     /// Sets `local.retention.bytes` of a tiered topic.
-    LocalRetention { topic: String, bytes: u64 },
+    LocalRetention {
+        topic: String,
+        bytes: u64,
+    },
     /// Closes the active segments, so that compaction and retention reach them.
-    Roll { topic: String },
+    Roll {
+        topic: String,
+    },
     /// Sets `retention.bytes`.
-    Retention { topic: String, bytes: u64 },
+    Retention {
+        topic: String,
+        bytes: u64,
+    },
     DeleteRecords {
         partition: TopicPartition,
         before: Offset,
@@ -84,49 +95,30 @@ impl LiveWay {
         };
         Some(match self.action.clone() {
             LiveStep::Files(_) => return None,
-            LiveStep::Balance { broker, .. } => AdminRequest::Balance {
-                broker,
-                tolerance: DEFAULT_TOLERANCE,
-            },
-            LiveStep::Move {
-                partition,
-                broker,
-                to,
-            } => AdminRequest::Move {
-                partition,
-                broker,
-                to: Some(to.display().to_string()),
-            },
-            LiveStep::LocalRetention { topic, bytes } => {
-                set(topic, "local.retention.bytes", bytes.to_string())
+            LiveStep::Balance { broker, .. } => AdminRequest::Balance { broker, tolerance: DEFAULT_TOLERANCE },
+            LiveStep::Move { partition, broker, to } => {
+                AdminRequest::Move { partition, broker, to: Some(to.display().to_string()) }
             }
+            LiveStep::LocalRetention { topic, bytes } => set(topic, "local.retention.bytes", bytes.to_string()),
             LiveStep::Roll { topic } => set(topic, "segment.ms", ROLL_MS.to_string()),
-            LiveStep::Retention { topic, bytes } => {
-                set(topic, "retention.bytes", bytes.to_string())
+            LiveStep::Retention { topic, bytes } => set(topic, "retention.bytes", bytes.to_string()),
+            LiveStep::DeleteRecords { partition, before } => {
+                AdminRequest::DeleteRecords { partition, to: RecordsTo::Offset(before) }
             }
-            LiveStep::DeleteRecords { partition, before } => AdminRequest::DeleteRecords {
-                partition,
-                to: RecordsTo::Offset(before),
-            },
         })
     }
 
     pub(crate) fn loses_records(&self) -> bool {
-        matches!(
-            self.action,
-            LiveStep::Retention { .. } | LiveStep::DeleteRecords { .. }
-        )
+        matches!(self.action, LiveStep::Retention { .. } | LiveStep::DeleteRecords { .. })
     }
 
     pub(crate) fn topic(&self) -> Option<&str> {
         match &self.action {
             LiveStep::Files(_) | LiveStep::Balance { .. } => None,
-            LiveStep::Move { partition, .. } | LiveStep::DeleteRecords { partition, .. } => {
-                Some(&partition.topic)
+            LiveStep::Move { partition, .. } | LiveStep::DeleteRecords { partition, .. } => Some(&partition.topic),
+            LiveStep::LocalRetention { topic, .. } | LiveStep::Roll { topic } | LiveStep::Retention { topic, .. } => {
+                Some(topic)
             }
-            LiveStep::LocalRetention { topic, .. }
-            | LiveStep::Roll { topic }
-            | LiveStep::Retention { topic, .. } => Some(topic),
         }
     }
 
@@ -152,8 +144,7 @@ pub(super) fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
         limits.cleaner_enabled && !limits.cleaner_gave_up
     } else {
         let is_over_size = u64::try_from(limits.retention_bytes).is_ok_and(|it| it < active.bytes);
-        limits.deletes()
-            && (floods || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
+        limits.deletes() && (floods || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
     };
     (shrinks && active.bytes > log.facts.bytes() / 2).then_some(active.allocated.min(active.freed))
 }

@@ -30,8 +30,7 @@ mod uploaded;
 mod ways;
 
 pub use alternatives::{
-    Alternative, AlternativeAction, MoveDestination, PartitionBytes, move_alternatives,
-    retention_alternatives,
+    Alternative, AlternativeAction, MoveDestination, PartitionBytes, move_alternatives, retention_alternatives,
 };
 pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};

@@ -50,12 +50,7 @@ impl LogDirPlan {
     /// Returns the part of the plan that is outside the partitions, which depends on none of Kafka's files.
     pub(crate) fn outside_part(&self) -> Self {
         Self {
-            partitions: self
-                .partitions
-                .iter()
-                .filter(|it| it.is_outside())
-                .cloned()
-                .collect(),
+            partitions: self.partitions.iter().filter(|it| it.is_outside()).cloned().collect(),
             ..Self::empty(self.path.clone())
         }
     }
@@ -71,8 +66,7 @@ impl RecoveryPlan {
 
     /// Checks whether the plan moves a partition to another log dir.
     pub(crate) fn has_move(&self) -> bool {
-        self.partitions()
-            .any(|log| matches!(log.verdict, Verdict::Move(_)))
+        self.partitions().any(|log| matches!(log.verdict, Verdict::Move(_)))
     }
 
     /// Checks whether a cleanup deletes something that only a backup can bring back and that Kafka would have kept.

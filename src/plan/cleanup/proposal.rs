@@ -20,16 +20,9 @@ impl Candidates<'_> {
     pub(crate) fn propose(&self, needed: u64, more: u64, allowed: &Choices) -> Proposal {
         let select = |target, choices: &Choices| self.select(target, choices, &Marks::default());
         let (inflow, roomy) = (&self.others.inflow, needed.saturating_add(more));
-        let hour = if more == 0 {
-            needed
-        } else {
-            inflow.wanted().max(needed)
-        };
+        let hour = if more == 0 { needed } else { inflow.wanted().max(needed) };
         let flood = inflow.topic().or_else(|| self.grower());
-        let mut choices = Choices {
-            is_lossless: true,
-            ..allowed.clone()
-        };
+        let mut choices = Choices { is_lossless: true, ..allowed.clone() };
         let mut lossless = select(needed, &choices);
         // No backup or replica is given up only for the space that is not needed.
         choices.also = lossless.also();
@@ -42,17 +35,12 @@ impl Candidates<'_> {
             let files = self.files_for(if is_tight { needed } else { u64::MAX });
             if (is_tight || hour > wanted) && files.iter().map(Way::gain).sum::<u64>() >= needed {
                 choices.also.clear();
-                return Proposal {
-                    target: needed,
-                    choices,
-                    files,
-                };
+                return Proposal { target: needed, choices, files };
             }
         }
         let gain = select(wanted, &choices).gain.min(wanted);
         // A quota cannot stretch so little space until the flooding topic has a limit.
-        let is_futile =
-            more > 0 && needed > 0 && flood.is_some() && gain < roomy && inflow.is_short(gain);
+        let is_futile = more > 0 && needed > 0 && flood.is_some() && gain < roomy && inflow.is_short(gain);
         if is_futile {
             choices.also.clone_from(&allowed.also);
             lossless = select(roomy, &choices);
@@ -67,9 +55,7 @@ impl Candidates<'_> {
                 choices.topic = flood.map(str::to_owned);
                 let wanted = match flood {
                     Some(topic) if more > 0 => {
-                        let most = select(u64::MAX, &choices)
-                            .gain
-                            .saturating_sub(self.newest_bytes(topic));
+                        let most = select(u64::MAX, &choices).gain.saturating_sub(self.newest_bytes(topic));
                         inflow.wanted_of(most).max(roomy)
                     }
                     _ => hour.min(roomy),
@@ -77,11 +63,7 @@ impl Candidates<'_> {
                 target = select(wanted, &choices).gain.min(wanted).max(needed);
             }
         }
-        Proposal {
-            target,
-            choices,
-            files,
-        }
+        Proposal { target, choices, files }
     }
 
     /// Returns the topic to take from if no single user topic floods the volume. One without a deletable segment is still
@@ -94,13 +76,8 @@ impl Candidates<'_> {
 
     /// Returns the size of the newest deletable segments of a topic. They stay, as their times show its rate.
     fn newest_bytes(&self, topic: &str) -> u64 {
-        let logs = self
-            .logs
-            .iter()
-            .filter(|it| it.topic_partition.topic == topic);
-        logs.filter_map(|it| it.segments.last())
-            .map(|it| it.freed)
-            .sum()
+        let logs = self.logs.iter().filter(|it| it.topic_partition.topic == topic);
+        logs.filter_map(|it| it.segments.last()).map(|it| it.freed).sum()
     }
 
     /// Returns the files that are not Kafka's. One of an unknown kind may be needed, so it is worth a question only if
@@ -108,18 +85,7 @@ impl Candidates<'_> {
     fn files_for(&self, missing: u64) -> Vec<Way> {
         let files = self.others.ways.iter().filter(|it| it.also().is_none());
         let is_enough = files.clone().map(Way::gain).sum::<u64>() >= missing;
-        let is_unknown = |it: &Way| {
-            matches!(
-                it.action,
-                WayAction::Files {
-                    kind: OtherFileKind::Unknown,
-                    ..
-                }
-            )
-        };
-        files
-            .filter(|it| is_enough || !is_unknown(it))
-            .cloned()
-            .collect()
+        let is_unknown = |it: &Way| matches!(it.action, WayAction::Files { kind: OtherFileKind::Unknown, .. });
+        files.filter(|it| is_enough || !is_unknown(it)).cloned().collect()
     }
 }

@@ -30,12 +30,8 @@ impl Way {
     /// Returns the name that selects it.
     pub(crate) fn name(&self) -> RowName {
         match &self.action {
-            WayAction::Backup { plan, .. } => {
-                RowName::Backup(plan.chars().take(HASH_DIGITS).collect())
-            }
-            WayAction::Files {
-                dir, names, kind, ..
-            } => match (kind, names.first()) {
+            WayAction::Backup { plan, .. } => RowName::Backup(plan.chars().take(HASH_DIGITS).collect()),
+            WayAction::Files { dir, names, kind, .. } => match (kind, names.first()) {
                 (OtherFileKind::OldLogs, _) | (_, None) => RowName::Logs(dir.display().to_string()),
                 (_, Some(name)) => RowName::File(dir.join(name).display().to_string()),
             },

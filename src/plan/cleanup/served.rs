@@ -7,9 +7,7 @@ use std::path::{Path, PathBuf};
 use super::live::{LiveStep, LiveWay, LiveWays, ROLL_MS, freed_by_roll};
 use super::{Choices, Inflow, Way, can_shorten, freeable};
 use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad};
-use crate::plan::retention::{
-    HostRetention, LogRole, RetainedLog, StaleSegmentKind, WhatIf, plan_retention,
-};
+use crate::plan::retention::{HostRetention, LogRole, RetainedLog, StaleSegmentKind, WhatIf, plan_retention};
 use crate::plan::volumes::{Cause, NEARLY_FULL, Pressure, SpaceFacts};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
@@ -62,25 +60,14 @@ impl Pressure {
 impl ServedVolume<'_> {
     /// Returns the rows for the `asked` bytes. Without an amount, it proposes one.
     pub(crate) fn ways(&self, dir: &Path, asked: Option<u64>, choices: &Choices) -> LiveWays {
-        let (space, inflow) = (
-            self.pressure.space,
-            Inflow::of(self.pressure).among(self.volumes),
-        );
-        let for_growth = if self.pressure.is_soon_full() {
-            inflow.wanted()
-        } else {
-            0
-        };
+        let (space, inflow) = (self.pressure.space, Inflow::of(self.pressure).among(self.volumes));
+        let for_growth = if self.pressure.is_soon_full() { inflow.wanted() } else { 0 };
         let least = space.total / TARGET_DIVISOR;
         let target = asked.unwrap_or_else(|| above(space, GOAL_PERCENT).max(for_growth).max(least));
         let needed = asked.unwrap_or_else(|| above(space, NEARLY_FULL - 1).max(for_growth));
         let (leaving, staying) = self.replicas();
         let (pending, pending_ms) = self.pending(&leaving, &staying);
-        let amount = if pending < target {
-            target - pending
-        } else {
-            target
-        };
+        let amount = if pending < target { target - pending } else { target };
         let source = choices.topic.as_deref().or(inflow.topic());
         let topics = by_topic(&staying, source);
 
@@ -89,11 +76,7 @@ impl ServedVolume<'_> {
         let lasting = self.moves(&topics, amount, HOUR_SECONDS);
         // A move whose destination fills within the hour is listed, but taken only for an amount that was asked for.
         let may_move = asked.is_some() || !lasting.is_empty();
-        ways.extend(if lasting.is_empty() {
-            self.moves(&topics, amount, 0)
-        } else {
-            lasting
-        });
+        ways.extend(if lasting.is_empty() { self.moves(&topics, amount, 0) } else { lasting });
         let mut add = |row: &dyn Fn(&TopicLogs<'_>) -> Option<LiveWay>| {
             ways.extend(topics.iter().filter_map(row).take(MAX_TOPICS));
         };
@@ -108,20 +91,15 @@ impl ServedVolume<'_> {
         let waits = pending >= least || (1..=pending).contains(&needed);
         let worth = (space.total / STEP_DIVISOR).min(missing);
         let find = |test: &dyn Fn(&LiveWay) -> bool| ways.iter().position(test);
-        let is_move =
-            |it: &LiveWay| matches!(it.action, LiveStep::Move { .. } | LiveStep::Balance { .. });
+        let is_move = |it: &LiveWay| matches!(it.action, LiveStep::Move { .. } | LiveStep::Balance { .. });
         // A deletion does not end the growth, so it is taken only for an amount that the operator has asked for.
-        let is_allowed = |it: &LiveWay| {
-            it.loses_records()
-                && (asked.is_some() || matches!(it.action, LiveStep::Retention { .. }))
-        };
+        let is_allowed =
+            |it: &LiveWay| it.loses_records() && (asked.is_some() || matches!(it.action, LiveStep::Retention { .. }));
         let is_roll = |it: &LiveWay| matches!(it.action, LiveStep::Roll { .. });
         let costly = || {
-            find(&|it| {
-                it.may_be_needed() && it.freed >= missing.min(space.total / QUESTION_DIVISOR)
-            })
-            .or_else(|| find(&|it| is_allowed(it) && it.topic() == source && it.freed >= worth))
-            .or_else(|| find(&|it| is_roll(it) && it.topic() == inflow.topic()))
+            find(&|it| it.may_be_needed() && it.freed >= missing.min(space.total / QUESTION_DIVISOR))
+                .or_else(|| find(&|it| is_allowed(it) && it.topic() == source && it.freed >= worth))
+                .or_else(|| find(&|it| is_roll(it) && it.topic() == inflow.topic()))
         };
         let best = find(&|it| it.is_harmless() && it.freed >= worth && (may_move || !is_move(it)))
             .or_else(|| costly().filter(|_| !waits));
@@ -142,10 +120,7 @@ impl ServedVolume<'_> {
     }
 
     fn logs(&self, role: LogRole) -> impl Iterator<Item = &RetainedLog> {
-        self.host
-            .logs
-            .iter()
-            .filter(move |it| it.facts.role == role)
+        self.host.logs.iter().filter(move |it| it.facts.role == role)
     }
 
     /// Returns the replicas that Kafka is moving off the volume, and the others on it.
@@ -163,20 +138,11 @@ impl ServedVolume<'_> {
         let since = (self.host.now.0).saturating_sub_unsigned(delay.saturating_add(OVERDUE_MS));
         let files = staying.iter().flat_map(|it| &it.facts.leftovers);
         let files = files.filter(|it| it.kind == StaleSegmentKind::Deleted);
-        let renamed = files
-            .map(|it| (it.allocated, it.changed_at))
-            .chain(self.deleted_dirs.iter().copied());
-        let renamed: u64 = renamed
-            .filter(|(_, at)| at.0 >= since)
-            .map(|(bytes, _)| bytes)
-            .sum();
+        let renamed = files.map(|it| (it.allocated, it.changed_at)).chain(self.deleted_dirs.iter().copied());
+        let renamed: u64 = renamed.filter(|(_, at)| at.0 >= since).map(|(bytes, _)| bytes).sum();
         let moved: u64 = leaving.iter().map(|it| it.facts.bytes()).sum();
         let expired = self.deleted_by(staying, None);
-        let check = if expired > 0 {
-            self.check_interval()
-        } else {
-            0
-        };
+        let check = if expired > 0 { self.check_interval() } else { 0 };
         (renamed + moved + expired, delay.saturating_add(check))
     }
 
@@ -190,30 +156,14 @@ impl ServedVolume<'_> {
 
     /// Returns what the next retention check frees, with `limit` in place of the size limit.
     fn deleted_by(&self, logs: &[&RetainedLog], limit: Option<u64>) -> u64 {
-        let limits = WhatIf {
-            retention_ms: None,
-            retention_bytes: limit.and_then(|it| i64::try_from(it).ok()),
-        };
-        let judged = logs
-            .iter()
-            .map(|it| plan_retention(&it.facts, &it.limits.what_if(limits), self.host.now));
-        judged
-            .zip(logs)
-            .map(|(it, log)| {
-                it.totals
-                    .delete
-                    .bytes
-                    .saturating_sub((self.held)(log, it.deleted()))
-            })
-            .sum()
+        let limits = WhatIf { retention_ms: None, retention_bytes: limit.and_then(|it| i64::try_from(it).ok()) };
+        let judged = logs.iter().map(|it| plan_retention(&it.facts, &it.limits.what_if(limits), self.host.now));
+        judged.zip(logs).map(|(it, log)| it.totals.delete.bytes.saturating_sub((self.held)(log, it.deleted()))).sum()
     }
 
     /// Returns the highest size limit, in whole MiB, that frees `amount` more bytes, or else as many as any limit does.
     fn limit_for(&self, logs: &[&RetainedLog], amount: u64) -> u64 {
-        let goal = self
-            .deleted_by(logs, None)
-            .saturating_add(amount)
-            .min(self.deleted_by(logs, Some(MIB)));
+        let goal = self.deleted_by(logs, None).saturating_add(amount).min(self.deleted_by(logs, Some(MIB)));
         let largest = logs.iter().map(|it| it.facts.bytes()).max().unwrap_or(0);
         let (mut enough, mut too_high) = (1, largest / MIB + 1);
         while enough + 1 < too_high {
@@ -228,19 +178,12 @@ impl ServedVolume<'_> {
     }
 
     fn local(&self, action: LiveStep, freed: u64, delay: u64) -> LiveWay {
-        LiveWay {
-            action,
-            freed,
-            within_ms: Some(delay),
-            brokers: self.broker.into_iter().collect(),
-        }
+        LiveWay { action, freed, within_ms: Some(delay), brokers: self.broker.into_iter().collect() }
     }
 
     /// Returns the row of a size limit, if that frees anything.
     fn limited(&self, topic: &TopicLogs<'_>, limit: u64, action: LiveStep) -> Option<LiveWay> {
-        let freed = self
-            .deleted_by(&topic.logs, Some(limit))
-            .saturating_sub(self.deleted_by(&topic.logs, None));
+        let freed = self.deleted_by(&topic.logs, Some(limit)).saturating_sub(self.deleted_by(&topic.logs, None));
         let delay = delete_delay(topic.logs.first()?).saturating_add(self.check_interval());
         (freed > 0).then(|| LiveWay {
             action,
@@ -257,20 +200,10 @@ impl ServedVolume<'_> {
     }
 
     /// With `inflow`, the topic that floods the volume gets the limit with which it fits for good.
-    fn retention(
-        &self,
-        of: &TopicLogs<'_>,
-        amount: u64,
-        inflow: Option<&Inflow>,
-    ) -> Option<LiveWay> {
-        let log = of
-            .logs
-            .first()
-            .filter(|it| can_shorten(it, &self.pressure.dirs))?;
+    fn retention(&self, of: &TopicLogs<'_>, amount: u64, inflow: Option<&Inflow>) -> Option<LiveWay> {
+        let log = of.logs.first().filter(|it| can_shorten(it, &self.pressure.dirs))?;
         let segment = u64::try_from(log.config.segment_bytes.value).unwrap_or(0);
-        let lasting = inflow
-            .filter(|it| it.topic() == Some(of.name))
-            .and_then(|it| it.retention_bytes(segment));
+        let lasting = inflow.filter(|it| it.topic() == Some(of.name)).and_then(|it| it.retention_bytes(segment));
         let bytes = lasting.unwrap_or_else(|| self.limit_for(&of.logs, amount));
         let topic = of.name.to_owned();
         self.limited(of, bytes, LiveStep::Retention { topic, bytes })
@@ -278,10 +211,7 @@ impl ServedVolume<'_> {
 
     /// Returns the deletion of the oldest whole segments of the topic's largest replica.
     fn deleted_records(&self, of: &TopicLogs<'_>, amount: u64) -> Option<LiveWay> {
-        let logs = of
-            .logs
-            .iter()
-            .filter(|it| can_shorten(it, &self.pressure.dirs));
+        let logs = of.logs.iter().filter(|it| can_shorten(it, &self.pressure.dirs));
         let log = logs.max_by_key(|it| it.facts.bytes())?;
         let judged = plan_retention(&log.facts, &log.limits, self.host.now);
         let closed = freeable(&log.facts, &log.limits, &judged)?;
@@ -296,10 +226,7 @@ impl ServedVolume<'_> {
         let partition = closed.topic_partition;
         Some(LiveWay {
             brokers: (self.holders)(of.name, Some(&partition)),
-            action: LiveStep::DeleteRecords {
-                partition,
-                before: before.filter(|_| freed > 0)?,
-            },
+            action: LiveStep::DeleteRecords { partition, before: before.filter(|_| freed > 0)? },
             freed,
             within_ms: Some(delete_delay(log).saturating_add(self.check_interval())),
         })
@@ -311,9 +238,7 @@ impl ServedVolume<'_> {
         let freed: u64 = logs.filter_map(|it| freed_by_roll(it, floods)).sum();
         let least = (self.pressure.space.total / STEP_DIVISOR).min(amount);
         (freed >= least.max(MIB)).then(|| LiveWay {
-            action: LiveStep::Roll {
-                topic: of.name.to_owned(),
-            },
+            action: LiveStep::Roll { topic: of.name.to_owned() },
             freed,
             within_ms: None,
             brokers: (self.holders)(of.name, None),
@@ -322,120 +247,62 @@ impl ServedVolume<'_> {
 
     /// Returns the bytes that another volume can take, beside the moves to it that have begun and `seconds` of writes.
     fn room(&self, volume: &Pressure, seconds: u64) -> u64 {
-        let future_logs = self
-            .logs(LogRole::Future)
-            .filter(|it| volume.holds(&it.facts.log_dir));
-        let copied: BTreeMap<_, _> = future_logs
-            .map(|it| (&it.facts.topic_partition, it.facts.bytes()))
-            .collect();
-        let left = |it: &RetainedLog| {
-            Some(
-                it.facts
-                    .bytes()
-                    .saturating_sub(*copied.get(&it.facts.topic_partition)?),
-            )
-        };
+        let future_logs = self.logs(LogRole::Future).filter(|it| volume.holds(&it.facts.log_dir));
+        let copied: BTreeMap<_, _> = future_logs.map(|it| (&it.facts.topic_partition, it.facts.bytes())).collect();
+        let left = |it: &RetainedLog| Some(it.facts.bytes().saturating_sub(*copied.get(&it.facts.topic_partition)?));
         let arriving: u64 = self.logs(LogRole::Current).filter_map(left).sum();
-        let growth = volume
-            .full_in
-            .map_or(0, |_| volume.bytes_per_s.saturating_mul(seconds));
-        volume
-            .space
-            .free_below(DESTINATION_PERCENT)
-            .saturating_sub(arriving.saturating_add(growth))
+        let growth = volume.full_in.map_or(0, |_| volume.bytes_per_s.saturating_mul(seconds));
+        volume.space.free_below(DESTINATION_PERCENT).saturating_sub(arriving.saturating_add(growth))
     }
 
     /// Returns by how much one replica of a topic grows in `seconds`.
     fn growth(&self, topic: &TopicLogs<'_>, seconds: u64) -> u64 {
-        let mut shares = self
-            .pressure
-            .shares
-            .iter()
-            .take_while(|it| it.bytes_per_s > 0 && self.pressure.full_in.is_some());
-        let share = shares.find(|it| matches!(&it.cause, Cause::Topic(name) | Cause::DeadCleaner(name) if name == topic.name));
-        share.map_or(0, |it| {
-            it.bytes_per_s.saturating_mul(seconds) / topic.logs.len().max(1) as u64
-        })
+        let mut shares =
+            self.pressure.shares.iter().take_while(|it| it.bytes_per_s > 0 && self.pressure.full_in.is_some());
+        let share =
+            shares.find(|it| matches!(&it.cause, Cause::Topic(name) | Cause::DeadCleaner(name) if name == topic.name));
+        share.map_or(0, |it| it.bytes_per_s.saturating_mul(seconds) / topic.logs.len().max(1) as u64)
     }
 
     /// Returns the smallest moves that free `amount`. If there is none, it returns a balance and the largest moves.
     /// Each destination keeps room for `seconds` of writes.
     fn moves(&self, topics: &[TopicLogs<'_>], amount: u64, seconds: u64) -> Vec<LiveWay> {
-        let others = self
-            .volumes
-            .iter()
-            .filter(|it| it.dirs != self.pressure.dirs);
-        let rooms = others.filter_map(|it| {
-            Some((
-                self.room(it, seconds),
-                self.open_dirs.iter().find(|dir| it.holds(dir))?,
-            ))
-        });
+        let others = self.volumes.iter().filter(|it| it.dirs != self.pressure.dirs);
+        let rooms =
+            others.filter_map(|it| Some((self.room(it, seconds), self.open_dirs.iter().find(|dir| it.holds(dir))?)));
         let (Some((room, to)), Some(broker)) = (rooms.max(), self.broker) else {
             return Vec::new();
         };
-        let growth: BTreeMap<&str, u64> = topics
-            .iter()
-            .map(|it| (it.name, self.growth(it, seconds)))
-            .collect();
-        let need = |of: &TopicPartition, bytes: u64| {
-            bytes.saturating_add(growth.get(of.topic.as_str()).copied().unwrap_or(0))
-        };
+        let growth: BTreeMap<&str, u64> = topics.iter().map(|it| (it.name, self.growth(it, seconds))).collect();
+        let need =
+            |of: &TopicPartition, bytes: u64| bytes.saturating_add(growth.get(of.topic.as_str()).copied().unwrap_or(0));
         let logs = topics.iter().flat_map(|it| &it.logs);
         let mut logs: Vec<_> = logs
             .map(|it| (self.unheld(it), *it))
-            .filter(|(bytes, it)| {
-                *bytes > 0 && need(&it.facts.topic_partition, it.facts.bytes()) <= room
-            })
+            .filter(|(bytes, it)| *bytes > 0 && need(&it.facts.topic_partition, it.facts.bytes()) <= room)
             .collect();
         logs.order_by_key(|(bytes, _)| (*bytes < amount, bytes.abs_diff(amount)));
         let too_small = logs.first().filter(|(bytes, _)| *bytes < amount);
         let balance = too_small.and_then(|(largest, log)| {
-            let (moves, freed) = self
-                .balance(&need, seconds)
-                .filter(|(_, freed)| freed > largest)?;
-            Some(self.local(
-                LiveStep::Balance { broker, moves },
-                freed,
-                delete_delay(log),
-            ))
+            let (moves, freed) = self.balance(&need, seconds).filter(|(_, freed)| freed > largest)?;
+            Some(self.local(LiveStep::Balance { broker, moves }, freed, delete_delay(log)))
         });
         let single = logs.iter().take(MAX_MOVES).map(|(bytes, log)| {
             let (partition, to) = (log.facts.topic_partition.clone(), to.clone());
-            self.local(
-                LiveStep::Move {
-                    partition,
-                    broker,
-                    to,
-                },
-                *bytes,
-                delete_delay(log),
-            )
+            self.local(LiveStep::Move { partition, broker, to }, *bytes, delete_delay(log))
         });
         balance.into_iter().chain(single).collect()
     }
 
     /// Returns the number of moves of a balance and what they free here, if each destination has room for their `need`.
-    fn balance(
-        &self,
-        need: &dyn Fn(&TopicPartition, u64) -> u64,
-        seconds: u64,
-    ) -> Option<(u64, u64)> {
+    fn balance(&self, need: &dyn Fn(&TopicPartition, u64) -> u64, seconds: u64) -> Option<(u64, u64)> {
         if self.logs(LogRole::Future).next().is_some() {
             return None;
         }
         let load = |dir: &PathBuf| {
-            let (number, volume) = self
-                .volumes
-                .iter()
-                .enumerate()
-                .find(|(_, it)| it.holds(dir))?;
-            let logs = self
-                .logs(LogRole::Current)
-                .filter(|it| it.facts.log_dir == *dir);
-            let mut movable: Vec<_> = logs
-                .map(|it| (it.facts.topic_partition.clone(), it.facts.bytes()))
-                .collect();
+            let (number, volume) = self.volumes.iter().enumerate().find(|(_, it)| it.holds(dir))?;
+            let logs = self.logs(LogRole::Current).filter(|it| it.facts.log_dir == *dir);
+            let mut movable: Vec<_> = logs.map(|it| (it.facts.topic_partition.clone(), it.facts.bytes())).collect();
             movable.sort();
             Some(DirLoad {
                 dir: dir.clone(),
@@ -449,14 +316,9 @@ impl ServedVolume<'_> {
         let moves = Balance::plan(&loads, DEFAULT_TOLERANCE).moves;
         let fits = self.volumes.iter().all(|volume| {
             let arriving = moves.iter().filter(|it| volume.holds(&it.to));
-            arriving
-                .map(|it| need(&it.partition, it.bytes))
-                .sum::<u64>()
-                <= self.room(volume, seconds)
+            arriving.map(|it| need(&it.partition, it.bytes)).sum::<u64>() <= self.room(volume, seconds)
         });
-        let leaving = moves
-            .iter()
-            .filter(|it| self.pressure.holds(&it.from) && !self.pressure.holds(&it.to));
+        let leaving = moves.iter().filter(|it| self.pressure.holds(&it.from) && !self.pressure.holds(&it.to));
         let leaving: BTreeSet<_> = leaving.map(|it| &it.partition).collect();
         let logs = self.logs(LogRole::Current);
         let logs = logs.filter(|it| leaving.contains(&it.facts.topic_partition));
@@ -484,8 +346,5 @@ fn by_topic<'a>(logs: &[&'a RetainedLog], flood: Option<&str>) -> Vec<TopicLogs<
     }
     let mut topics: Vec<_> = topics.into_iter().collect();
     topics.order_by_key(|(name, (bytes, _))| (Some(*name) != flood, Reverse(*bytes)));
-    topics
-        .into_iter()
-        .map(|(name, (_, logs))| TopicLogs { name, logs })
-        .collect()
+    topics.into_iter().map(|(name, (_, logs))| TopicLogs { name, logs }).collect()
 }

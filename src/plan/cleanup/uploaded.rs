@@ -25,10 +25,6 @@ pub(crate) fn uploaded_segments(
 impl CleanupPlan {
     /// Returns the cost of the segments of log `index` that are marked as past retention.
     pub(crate) fn harmless_cost(&self, index: usize) -> DeletionCost {
-        if self.uploaded.contains(&index) {
-            DeletionCost::Uploaded
-        } else {
-            DeletionCost::PastRetention
-        }
+        if self.uploaded.contains(&index) { DeletionCost::Uploaded } else { DeletionCost::PastRetention }
     }
 }

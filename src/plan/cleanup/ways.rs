@@ -40,11 +40,7 @@ pub(crate) struct Way {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum WayAction {
     /// Deletes the backup of an applied plan.
-    Backup {
-        plan: String,
-        dir: PathBuf,
-        at: Timestamp,
-    },
+    Backup { plan: String, dir: PathBuf, at: Timestamp },
     /// Deletes files that are not Kafka's, or moves them to the quarantine.
     Files {
         dir: PathBuf,
@@ -74,11 +70,7 @@ pub(crate) enum WayAction {
 
 impl Way {
     pub(crate) fn new(action: WayAction, freed: u64) -> Self {
-        Self {
-            action,
-            freed,
-            is_marked: false,
-        }
+        Self { action, freed, is_marked: false }
     }
 
     /// Returns by how much the volume has more space once the broker has caught up.
@@ -103,20 +95,15 @@ impl Way {
     /// Returns the log dir and the partition that it takes whole. Nothing else of that partition can be selected with it.
     pub(crate) fn partition(&self) -> Option<(&Path, &TopicPartition)> {
         match &self.action {
-            WayAction::Move {
-                partition, from, ..
-            } => Some((from, partition)),
-            WayAction::Replica {
-                partition, log_dir, ..
-            } => Some((log_dir, partition)),
+            WayAction::Move { partition, from, .. } => Some((from, partition)),
+            WayAction::Replica { partition, log_dir, .. } => Some((log_dir, partition)),
             WayAction::Backup { .. } | WayAction::Files { .. } => None,
         }
     }
 
     /// Checks whether it takes the directory `dir_name` of `log_dir` whole.
     pub(crate) fn takes(&self, log_dir: &Path, dir_name: &str) -> bool {
-        self.partition()
-            .is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
+        self.partition().is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
     }
 
     pub(crate) fn is_heap_dump(&self) -> bool {

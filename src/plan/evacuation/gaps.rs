@@ -20,11 +20,7 @@ pub(crate) enum GapState {
 }
 
 impl GapState {
-    const NAMES: [(Self, &str); 3] = [
-        (Self::Skipped, "skipped"),
-        (Self::Postponed, "postponed"),
-        (Self::Bad, "bad"),
-    ];
+    const NAMES: [(Self, &str); 3] = [(Self::Skipped, "skipped"), (Self::Postponed, "postponed"), (Self::Bad, "bad")];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

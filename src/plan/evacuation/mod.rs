@@ -56,8 +56,7 @@ pub(crate) fn is_copy(source: &[FileStamp], copy: &[FileStamp]) -> bool {
     let is_copied = |file: &FileStamp| {
         let map = || find(copy, &format!("{}{MAP_SUFFIX}", file.name));
         find(copy, &file.name).is_some_and(|it| {
-            (it.len, it.mtime_ns) == (file.len, file.mtime_ns)
-                || map().is_some_and(|map| map.mtime_ns == file.mtime_ns)
+            (it.len, it.mtime_ns) == (file.len, file.mtime_ns) || map().is_some_and(|map| map.mtime_ns == file.mtime_ns)
         })
     };
     segments(source).count() == segments(copy).count() && segments(source).all(is_copied)
@@ -65,8 +64,7 @@ pub(crate) fn is_copy(source: &[FileStamp], copy: &[FileStamp]) -> bool {
 
 /// Checks whether `copy` has every segment of `source` as it was copied, and lacks bytes of one.
 pub(crate) fn can_gain_bytes(source: &[FileStamp], copy: &[FileStamp]) -> bool {
-    let is_same =
-        |file: &FileStamp| find(copy, &file.name).is_some_and(|it| it.mtime_ns == file.mtime_ns);
+    let is_same = |file: &FileStamp| find(copy, &file.name).is_some_and(|it| it.mtime_ns == file.mtime_ns);
     unsalvaged(copy).next().is_some() && segments(source).all(is_same)
 }
 
@@ -79,10 +77,7 @@ pub(crate) fn unsalvaged(files: &[FileStamp]) -> impl Iterator<Item = &FileStamp
 }
 
 /// Returns the arguments after `krescue` that evacuate `source`.
-pub(crate) fn command_words<'a>(
-    source: &Path,
-    targets: impl IntoIterator<Item = &'a Path>,
-) -> Vec<String> {
+pub(crate) fn command_words<'a>(source: &Path, targets: impl IntoIterator<Item = &'a Path>) -> Vec<String> {
     let mut words = vec!["evacuate".to_owned(), source.display().to_string()];
     let targets = targets.into_iter();
     words.extend(targets.flat_map(|it| shell::option("--to", it.display())));
@@ -121,11 +116,7 @@ impl RecoveryPlan {
     pub(crate) fn evacuation(&self) -> Option<Evacuation<'_>> {
         let (source, others) = self.log_dirs.split_first()?;
         let config = self.config_change()?;
-        (self.act == PlanKind::Move).then_some(Evacuation {
-            source,
-            others,
-            config,
-        })
+        (self.act == PlanKind::Move).then_some(Evacuation { source, others, config })
     }
 
     /// Returns the instruction that takes an evacuated log dir out of the broker's configuration.
@@ -136,8 +127,7 @@ impl RecoveryPlan {
 
     /// Checks whether this plan salvages a copy that an evacuation made.
     pub(crate) fn salvages_copy(&self) -> bool {
-        self.act == PlanKind::Salvage
-            && (self.partitions()).any(|log| unsalvaged(&log.stamps).next().is_some())
+        self.act == PlanKind::Salvage && (self.partitions()).any(|log| unsalvaged(&log.stamps).next().is_some())
     }
 }
 

@@ -46,9 +46,7 @@ pub(crate) fn place(arrivals: &[Arrival], targets: &[Space]) -> Vec<Option<usize
             places.insert(number, index);
         }
     }
-    (0..arrivals.len())
-        .map(|number| places.get(&number).copied())
-        .collect()
+    (0..arrivals.len()).map(|number| places.get(&number).copied()).collect()
 }
 
 #[cfg(test)]
@@ -56,35 +54,21 @@ mod tests {
     use super::*;
 
     fn placed(arrivals: &[(u64, bool)], targets: &[(u64, u64)]) -> Vec<Option<usize>> {
-        let arrivals = arrivals.iter().map(|&(bytes, is_sole)| Arrival {
-            bytes,
-            is_sole,
-            allowed: (0..targets.len()).collect(),
-        });
-        let spaces = targets
-            .iter()
-            .map(|&(device, free_bytes)| Space { device, free_bytes });
+        let arrivals =
+            arrivals.iter().map(|&(bytes, is_sole)| Arrival { bytes, is_sole, allowed: (0..targets.len()).collect() });
+        let spaces = targets.iter().map(|&(device, free_bytes)| Space { device, free_bytes });
         place(&arrivals.collect::<Vec<_>>(), &spaces.collect::<Vec<_>>())
     }
 
     #[test]
     fn a_sole_replica_gets_scarce_space_first() {
-        assert_eq!(
-            placed(&[(90, false), (20, true)], &[(1, 100)]),
-            [None, Some(0)]
-        );
+        assert_eq!(placed(&[(90, false), (20, true)], &[(1, 100)]), [None, Some(0)]);
     }
 
     #[test]
     fn targets_on_one_volume_share_its_space() {
         let arrivals = [(40, true); 3];
-        assert_eq!(
-            placed(&arrivals, &[(1, 100), (1, 100)]),
-            [Some(0), Some(1), None]
-        );
-        assert_eq!(
-            placed(&arrivals, &[(1, 100), (2, 100)]),
-            [Some(0), Some(1), Some(0)]
-        );
+        assert_eq!(placed(&arrivals, &[(1, 100), (1, 100)]), [Some(0), Some(1), None]);
+        assert_eq!(placed(&arrivals, &[(1, 100), (2, 100)]), [Some(0), Some(1), Some(0)]);
     }
 }

@@ -31,11 +31,7 @@ pub(crate) enum AcceptedKind {
 }
 
 impl AcceptedKind {
-    const NAMES: [(Self, &str); 3] = [
-        (Self::Tail, "tail"),
-        (Self::Segment, "segment"),
-        (Self::Partition, "partition"),
-    ];
+    const NAMES: [(Self, &str); 3] = [(Self::Tail, "tail"), (Self::Segment, "segment"), (Self::Partition, "partition")];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -117,8 +113,7 @@ impl RecoveryPlan {
     /// Checks whether this plan records that losses are accepted.
     pub(crate) fn accepts_losses(&self) -> bool {
         let mut repairs = self.log_dirs.iter().flat_map(|dir| &dir.mends);
-        self.undoes.is_none()
-            && repairs.any(|it| matches!(it, Repair::Write { file, .. } if file == ACCEPTED_LOSSES))
+        self.undoes.is_none() && repairs.any(|it| matches!(it, Repair::Write { file, .. } if file == ACCEPTED_LOSSES))
     }
 }
 
@@ -139,11 +134,7 @@ mod tests {
 
     #[test]
     fn a_damaged_or_newer_file_accepts_nothing() {
-        for text in [
-            "",
-            "2\ntail orders-0 300 17\n",
-            "1\ntail orders-0 300\n\0\0",
-        ] {
+        for text in ["", "2\ntail orders-0 300 17\n", "1\ntail orders-0 300\n\0\0"] {
             assert!(AcceptedLosses::parse(text.as_bytes()).0.is_empty());
         }
     }

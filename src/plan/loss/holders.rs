@@ -47,10 +47,6 @@ impl Holders {
 
     /// Returns whether other brokers keep a range that no log end offset can prove.
     pub(crate) fn copies_of_range(&self) -> Copies {
-        if self.is_sole_replica() {
-            Copies::None
-        } else {
-            Copies::Unknown
-        }
+        if self.is_sole_replica() { Copies::None } else { Copies::Unknown }
     }
 }

@@ -116,10 +116,7 @@ impl From<Count> for CountFields {
             Count::AtMost(_) => Certainty::AtMost,
             Count::Unknown => Certainty::Unknown,
         };
-        Self {
-            records: count.number(),
-            count: certainty,
-        }
+        Self { records: count.number(), count: certainty }
     }
 }
 
@@ -293,9 +290,7 @@ impl LossEntry {
 
     /// Checks whether the cluster may lose records that Kafka was meant to keep.
     pub(crate) fn is_data_loss(&self) -> bool {
-        self.state != RecordState::Expired
-            && self.other_copies != Copies::Proved
-            && self.cause != Cause::OtherBrokers
+        self.state != RecordState::Expired && self.other_copies != Copies::Proved && self.cause != Cause::OtherBrokers
     }
 
     /// Names the groups of `commits` that notice this loss. `new_end` is the log end offset after the loss, if it is lower.
@@ -308,11 +303,7 @@ impl LossEntry {
                 (_, Some(last)) if *at > last => return None,
                 _ => GroupEffect::Unread,
             };
-            Some(AffectedGroup {
-                group: group.clone(),
-                committed: *at,
-                effect,
-            })
+            Some(AffectedGroup { group: group.clone(), committed: *at, effect })
         });
         self.groups = affected.collect();
     }
@@ -321,9 +312,7 @@ impl LossEntry {
 impl LossAccount {
     /// Returns the partitions that are damaged or that Kafka's recovery truncates, and that lose no record all the same.
     pub(crate) fn refetched_partitions(&self) -> BTreeSet<String> {
-        let cut = self
-            .of_cause(Cause::StartupRecovery)
-            .chain(self.of_cause(Cause::AlreadyLost));
+        let cut = self.of_cause(Cause::StartupRecovery).chain(self.of_cause(Cause::AlreadyLost));
         let mut names: BTreeSet<_> = cut.map(|it| it.partition.clone()).collect();
         for lost in self.entries.iter().filter(|it| it.is_data_loss()) {
             names.remove(&lost.partition);
@@ -351,23 +340,19 @@ impl LossAccount {
         let is_listed = |new: &LossEntry| {
             let from = (self.entries).partition_point(|it| it.partition < new.partition);
             let same = self.entries.iter().skip(from);
-            same.take_while(|it| it.partition == new.partition)
-                .any(|it| {
-                    // Records that are past retention are no data loss, so their entry must not hide one.
-                    (it.state != RecordState::Expired || new.state == RecordState::Expired)
-                        && (new.cause != Cause::OtherBrokers || it.cause == new.cause)
-                        && it.first_offset.is_some()
-                        && it.first_offset <= new.first_offset
-                        && it.last_offset.is_none_or(|last| {
-                            new.last_offset.is_some_and(|new_last| new_last <= last)
-                        })
-                })
+            same.take_while(|it| it.partition == new.partition).any(|it| {
+                // Records that are past retention are no data loss, so their entry must not hide one.
+                (it.state != RecordState::Expired || new.state == RecordState::Expired)
+                    && (new.cause != Cause::OtherBrokers || it.cause == new.cause)
+                    && it.first_offset.is_some()
+                    && it.first_offset <= new.first_offset
+                    && it.last_offset.is_none_or(|last| new.last_offset.is_some_and(|new_last| new_last <= last))
+            })
         };
         let more: Vec<_> = more.into_iter().filter(|it| !is_listed(it)).collect();
         self.entries.extend(more);
-        self.entries.order_by(|a, b| {
-            (a.cause, &a.partition, a.first_offset).cmp(&(b.cause, &b.partition, b.first_offset))
-        });
+        self.entries
+            .order_by(|a, b| (a.cause, &a.partition, a.first_offset).cmp(&(b.cause, &b.partition, b.first_offset)));
     }
 
     /// Names the affected groups in every entry. `end_of` returns the log end offset that a partition will have.
@@ -411,11 +396,7 @@ impl LossAccount {
 /// Checks whether every offset of a log holds a record, as far as the settings and the scanned segments show.
 pub(crate) fn is_dense(log: &PartitionPlan) -> bool {
     let mut segments = log.segments.iter();
-    !log.config.compact
-        && segments.all(|it| {
-            it.next_offset
-                .is_none_or(|end| span(it.base_offset, end) == it.records)
-        })
+    !log.config.compact && segments.all(|it| it.next_offset.is_none_or(|end| span(it.base_offset, end) == it.records))
 }
 
 /// Returns the number of offsets in `first..end`.
@@ -432,10 +413,7 @@ mod tests {
 
     fn entry(first: i64, end: Option<i64>, count: Count) -> LossEntry {
         let range = (Some(Offset(first)), end.map(Offset));
-        LossEntry {
-            count,
-            ..LossEntry::new("orders-0", range, Cause::Plan, RecordState::Valid)
-        }
+        LossEntry { count, ..LossEntry::new("orders-0", range, Cause::Plan, RecordState::Valid) }
     }
 
     #[test]
@@ -479,10 +457,7 @@ mod tests {
     fn a_range_inside_a_listed_one_is_not_counted_twice() {
         let mut account = LossAccount::default();
         account.merge([entry(10, None, Count::Unknown)]);
-        account.merge([
-            entry(20, Some(30), Count::AtMost(10)),
-            entry(0, Some(5), Count::AtMost(5)),
-        ]);
+        account.merge([entry(20, Some(30), Count::AtMost(10)), entry(0, Some(5), Count::AtMost(5))]);
         let firsts: Vec<_> = account.entries.iter().map(|it| it.first_offset).collect();
         assert_eq!(firsts, [Some(Offset(0)), Some(Offset(10))]);
     }
@@ -504,18 +479,12 @@ mod tests {
     #[test]
     fn an_account_is_stored_whole() {
         let mut account = LossAccount::default();
-        account.merge([
-            entry(0, Some(5), Count::Exact(5)),
-            entry(9, None, Count::Unknown),
-        ]);
+        account.merge([entry(0, Some(5), Count::Exact(5)), entry(9, None, Count::Unknown)]);
         account.unchecked.insert(Unchecked::LostWrites);
         let json = serde_json::to_value(&account).unwrap();
         assert_eq!(json["entries"][0]["count"], "exact");
         assert_eq!(json["entries"][0]["records"], 5);
         assert!(json["entries"][1]["records"].is_null());
-        assert_eq!(
-            serde_json::from_value::<LossAccount>(json).unwrap(),
-            account
-        );
+        assert_eq!(serde_json::from_value::<LossAccount>(json).unwrap(), account);
     }
 }

@@ -1,9 +1,6 @@
 //! Derives the loss account of a plan for the running cluster.
 
-use super::{
-    AffectedGroup, Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState,
-    Unchecked,
-};
+use super::{AffectedGroup, Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::plan::{LiveAction, LivePlan};
 use crate::terms::{Offset, TopicPartition};
 
@@ -22,12 +19,7 @@ impl LossAccount {
     pub(crate) fn of_admin_plan(plan: &LivePlan) -> Self {
         let mut account = Self::default();
         match &plan.act {
-            LiveAction::DeleteRecords {
-                partition,
-                before,
-                log_start,
-                ..
-            } => {
+            LiveAction::DeleteRecords { partition, before, log_start, .. } => {
                 let head = DeletedHead {
                     partition: partition.clone(),
                     range: Some((*log_start, *before)),
@@ -35,8 +27,7 @@ impl LossAccount {
                 };
                 return Self::of_heads(plan, &[head]);
             }
-            LiveAction::TopicConfigs { .. }
-                if plan.loses_nothing() && plan.loss.records.unwrap_or(0) == 0 => {}
+            LiveAction::TopicConfigs { .. } if plan.loses_nothing() && plan.loss.records.unwrap_or(0) == 0 => {}
             LiveAction::TopicConfigs { topic, .. } => {
                 let records = plan.loss.records.filter(|records| *records > 0);
                 let entry = everywhere(&format!("{topic}-*"), (None, None), RecordState::Valid);
@@ -45,9 +36,7 @@ impl LossAccount {
                     bytes: plan.loss.bytes.unwrap_or(0),
                     ..with_groups(entry, plan, |_| true)
                 });
-                account
-                    .unchecked
-                    .extend(records.is_none().then_some(Unchecked::Config));
+                account.unchecked.extend(records.is_none().then_some(Unchecked::Config));
             }
             LiveAction::AbortTransaction(abort) => account.entries.push(everywhere(
                 &abort.partition.to_string(),
@@ -66,16 +55,11 @@ impl LossAccount {
     /// Returns the account of a plan that deletes `heads`.
     pub(crate) fn of_heads(plan: &LivePlan, heads: &[DeletedHead]) -> Self {
         let mut account = Self::default();
-        let deleted = heads
-            .iter()
-            .filter(|it| it.range.is_none_or(|(first, end)| first < end));
+        let deleted = heads.iter().filter(|it| it.range.is_none_or(|(first, end)| first < end));
         account.merge(deleted.map(|head| {
             let name = head.partition.to_string();
             let entry = everywhere(&name, head.range.unzip(), RecordState::Valid);
-            LossEntry {
-                bytes: head.bytes.unwrap_or(0),
-                ..with_groups(entry, plan, |of| *of == head.partition)
-            }
+            LossEntry { bytes: head.bytes.unwrap_or(0), ..with_groups(entry, plan, |of| *of == head.partition) }
         }));
         if heads.iter().any(|it| it.range.is_none()) {
             account.unchecked.insert(Unchecked::Config);
@@ -84,11 +68,7 @@ impl LossAccount {
     }
 }
 
-fn everywhere(
-    partition: &str,
-    range: (Option<Offset>, Option<Offset>),
-    state: RecordState,
-) -> LossEntry {
+fn everywhere(partition: &str, range: (Option<Offset>, Option<Offset>), state: RecordState) -> LossEntry {
     LossEntry {
         other_copies: Copies::None,
         on_all_replicas: true,
@@ -96,20 +76,12 @@ fn everywhere(
     }
 }
 
-fn with_groups(
-    entry: LossEntry,
-    plan: &LivePlan,
-    covers: impl Fn(&TopicPartition) -> bool,
-) -> LossEntry {
+fn with_groups(entry: LossEntry, plan: &LivePlan, covers: impl Fn(&TopicPartition) -> bool) -> LossEntry {
     let groups = plan.groups.iter().filter(|it| covers(&it.partition));
     let groups = groups.map(|it| AffectedGroup {
         group: it.group.clone(),
         committed: it.committed,
         effect: GroupEffect::Unread,
     });
-    LossEntry {
-        groups: groups.collect(),
-        groups_complete: plan.groups_unasked.is_empty(),
-        ..entry
-    }
+    LossEntry { groups: groups.collect(), groups_complete: plan.groups_unasked.is_empty(), ..entry }
 }

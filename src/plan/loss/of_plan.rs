@@ -2,15 +2,13 @@
 
 use super::of_replica::set_aside;
 use super::{
-    Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail,
-    signs_of_lost_writes, span,
+    Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail, signs_of_lost_writes,
+    span,
 };
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
-use crate::plan::{
-    LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Truncation, Verdict,
-};
+use crate::plan::{LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Truncation, Verdict};
 use crate::terms::{Offset, TopicPartition};
 
 /// The future that an account describes.
@@ -24,11 +22,7 @@ pub(crate) enum Outlook {
 
 impl LossAccount {
     /// Returns what the partitions of `plan` show. It names no consumer groups, and knows nothing about retention.
-    pub(crate) fn of_plan(
-        plan: &RecoveryPlan,
-        outlook: Outlook,
-        holders: &dyn Fn(&TopicPartition) -> Holders,
-    ) -> Self {
+    pub(crate) fn of_plan(plan: &RecoveryPlan, outlook: Outlook, holders: &dyn Fn(&TopicPartition) -> Holders) -> Self {
         let mut account = Self::default();
         if !plan.act.always_needs_kafka_version() || plan.undoes.is_some() {
             account.unchecked.insert(Unchecked::Batches);
@@ -51,24 +45,16 @@ impl LossAccount {
     }
 
     /// Returns what one partition loses.
-    pub(crate) fn of_log(
-        log: &PartitionPlan,
-        holders: &dyn Fn(&TopicPartition) -> Holders,
-    ) -> Self {
+    pub(crate) fn of_log(log: &PartitionPlan, holders: &dyn Fn(&TopicPartition) -> Holders) -> Self {
         let losses = LogLosses::of(log, Outlook::AfterPlan, holders);
-        Self {
-            entries: losses.iter().flat_map(LogLosses::entries).collect(),
-            ..Self::default()
-        }
+        Self { entries: losses.iter().flat_map(LogLosses::entries).collect(), ..Self::default() }
     }
 }
 
 /// Checks whether startup reads batches of a partition that the plan did not read.
 fn is_unread(log: &PartitionPlan) -> bool {
-    let was_read = !matches!(
-        log.verdict,
-        Verdict::Refused { .. } | Verdict::Unreadable { .. } | Verdict::Skipped { .. }
-    );
+    let was_read =
+        !matches!(log.verdict, Verdict::Refused { .. } | Verdict::Unreadable { .. } | Verdict::Skipped { .. });
     let name = || DirName::parse(&log.dir_name);
     !was_read && matches!(name(), DirName::Normal(_)) && !name().is_cluster_metadata()
 }
@@ -82,11 +68,7 @@ struct LogLosses<'a> {
 
 impl<'a> LogLosses<'a> {
     /// Returns `None` for a partition that cannot have an entry, so that its replicas need not be looked up.
-    fn of(
-        log: &'a PartitionPlan,
-        outlook: Outlook,
-        holders: &dyn Fn(&TopicPartition) -> Holders,
-    ) -> Option<Self> {
+    fn of(log: &'a PartitionPlan, outlook: Outlook, holders: &dyn Fn(&TopicPartition) -> Holders) -> Option<Self> {
         let is_ordinary = match log.verdict {
             Verdict::Delete(_) => false,
             _ if !matches!(DirName::parse(&log.dir_name), DirName::Normal(_)) => return None,
@@ -105,11 +87,7 @@ impl<'a> LogLosses<'a> {
         if let (None, Verdict::Ask(ask)) = (&holders.evidence, &log.verdict) {
             holders.evidence = ask.replicas.as_deref().cloned();
         }
-        Some(Self {
-            log,
-            outlook,
-            holders,
-        })
+        Some(Self { log, outlook, holders })
     }
 
     fn entries(&self) -> Vec<LossEntry> {
@@ -117,15 +95,12 @@ impl<'a> LogLosses<'a> {
             Verdict::Ask(ask) => match ask.decided {
                 OnLoss::SetAside => {
                     // Without a checkpoint, any record may have been acknowledged.
-                    let end =
-                        (self.log.high_watermark).or_else(|| self.end_on_disk(Offset::ZERO, None));
+                    let end = (self.log.high_watermark).or_else(|| self.end_on_disk(Offset::ZERO, None));
                     return set_aside(self.log, &self.holders, ask.lost_bytes, end);
                 }
                 OnLoss::Leave => return self.damaged(|_| true).collect(),
                 OnLoss::CutHere => self.segment_cuts(),
-                OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => {
-                    self.tail(Some(ask)).into_iter().collect()
-                }
+                OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => self.tail(Some(ask)).into_iter().collect(),
             },
             Verdict::Truncate(cut) => self.truncation(cut).into_iter().collect(),
             Verdict::Delete(deletion) => self.deletion(deletion).into_iter().collect(),
@@ -133,12 +108,9 @@ impl<'a> LogLosses<'a> {
                 let dropped = salvage.lost_offsets().into_iter().map(|[first, last]| {
                     let entry = self.range(first, last.plus(1), Cause::Plan, RecordState::Damaged);
                     let ranges = salvage.ranges.iter();
-                    let mut ranges =
-                        ranges.filter(|it| it.offsets.is_some_and(|[at, _]| at == first));
-                    let entry = LossEntry {
-                        bytes: ranges.next().map_or(0, |it| it.len),
-                        ..exact_if(salvage.is_exact, entry)
-                    };
+                    let mut ranges = ranges.filter(|it| it.offsets.is_some_and(|[at, _]| at == first));
+                    let entry =
+                        LossEntry { bytes: ranges.next().map_or(0, |it| it.len), ..exact_if(salvage.is_exact, entry) };
                     self.open_at_log_end(entry)
                 });
                 dropped.chain(self.tail(None)).collect()
@@ -173,11 +145,7 @@ impl<'a> LogLosses<'a> {
             return entry;
         }
         let records = entry.count.number().filter(|_| !self.log.config.compact);
-        LossEntry {
-            last_offset: None,
-            count: Count::at_least(records.unwrap_or(0)),
-            ..entry
-        }
+        LossEntry { last_offset: None, count: Count::at_least(records.unwrap_or(0)), ..entry }
     }
 
     fn range(&self, first: Offset, end: Offset, cause: Cause, state: RecordState) -> LossEntry {
@@ -217,16 +185,8 @@ impl<'a> LogLosses<'a> {
     /// Returns what startup cuts at damage that an earlier scan recorded. Only a new scan can count that.
     fn recorded_cut(&self) -> Option<LossEntry> {
         let first = self.cuts().filter_map(|it| it.offset).min()?;
-        let entry = LossEntry::new(
-            &self.log.dir_name,
-            (Some(first), None),
-            Cause::StartupRecovery,
-            RecordState::Valid,
-        );
-        Some(LossEntry {
-            other_copies: self.holders.copies_of_range(),
-            ..entry
-        })
+        let entry = LossEntry::new(&self.log.dir_name, (Some(first), None), Cause::StartupRecovery, RecordState::Valid);
+        Some(LossEntry { other_copies: self.holders.copies_of_range(), ..entry })
     }
 
     /// Returns the entry for everything from `first` on. `cuts` are its findings, and `valid` its intact records.
@@ -253,8 +213,7 @@ impl<'a> LogLosses<'a> {
             bytes: cuts.map(|it| it.lost_bytes).sum(),
             count: Count::at_least(valid.unwrap_or(0)),
             other_copies: self.holders.copies_of_range(),
-            accepted: (log.findings.iter())
-                .any(|it| has_lost_tail(it) && it.severity == Severity::Routine),
+            accepted: (log.findings.iter()).any(|it| has_lost_tail(it) && it.severity == Severity::Routine),
             ..LossEntry::new(&log.dir_name, (first, None), cause, state)
         };
         let Some(first) = first else { return entry };
@@ -263,13 +222,11 @@ impl<'a> LogLosses<'a> {
         let on_disk = self.end_on_disk(first, valid);
         // Only the first header of a damaged range was read. Where no valid batch follows, more can have been in it.
         let mut places = log.findings.iter().filter_map(|it| it.damage);
-        let ends_in_damage =
-            places.any(|it| it.first_offset >= first && it.resume_offset.is_none());
+        let ends_in_damage = places.any(|it| it.first_offset >= first && it.resume_offset.is_none());
         let known_end = on_disk.filter(|end| *end >= acknowledged && !ends_in_damage);
         let reached = on_disk.unwrap_or(first).max(acknowledged);
         // An emptied replica ends at offset 0, long before the records that retention has left.
-        let refill = (self.holders.proof)
-            .filter(|it| state == RecordState::Missing && it.refills(first, acknowledged));
+        let refill = (self.holders.proof).filter(|it| state == RecordState::Missing && it.refills(first, acknowledged));
         let kept = refill.map_or(first, |it| it.leader_start.clamp(first, reached));
         let count = match known_end {
             Some(end) if self.is_dense() => Count::Exact(span(first, end)),
@@ -282,9 +239,9 @@ impl<'a> LogLosses<'a> {
             // What the leader lacks beyond the acknowledged records, this replica would truncate anyway.
             other_copies: match state {
                 RecordState::Missing => self.holders.copies_of_lost_tail(first, acknowledged),
-                RecordState::Valid if acknowledged == first => self
-                    .holders
-                    .copies_of_tail(first, reached.max(first.plus(1))),
+                RecordState::Valid if acknowledged == first => {
+                    self.holders.copies_of_tail(first, reached.max(first.plus(1)))
+                }
                 _ => self.holders.copies_of_tail(first, acknowledged),
             },
             ..entry
@@ -306,19 +263,13 @@ impl<'a> LogLosses<'a> {
         for place in places.filter(|it| it.first_offset >= first) {
             records += span(place.first_offset, place.last_offset?.plus(1));
         }
-        Some(first.plus(i64::try_from(records).ok()?))
-            .filter(|end| *end > last.base_offset.max(first))
+        Some(first.plus(i64::try_from(records).ok()?)).filter(|end| *end > last.base_offset.max(first))
     }
 
     /// Returns the ends of the segments that [`OnLoss::CutHere`] truncates.
     fn segment_cuts(&self) -> Vec<LossEntry> {
         let log = self.log;
-        let next_base = |at| {
-            log.segments
-                .iter()
-                .map(|it| it.base_offset)
-                .find(|base| *base > at)
-        };
+        let next_base = |at| log.segments.iter().map(|it| it.base_offset).find(|base| *base > at);
         let cuts = self.cuts().filter_map(|cut| Some((cut.offset?, cut)));
         let (inner, last): (Vec<_>, Vec<_>) = cuts.partition(|(at, _)| next_base(*at).is_some());
         let inner = inner.into_iter().filter_map(|(first, cut)| {
@@ -336,8 +287,7 @@ impl<'a> LogLosses<'a> {
         let is_short = log.log_end_offset.is_some() && log.log_end_offset < log.high_watermark;
         let last = last.into_iter().map(|(_, cut)| cut);
         let valid = last.clone().filter_map(|it| it.lost_records).sum();
-        let tail = (is_short || last.len() > 0)
-            .then(|| self.cut_from(log.log_end_offset, Some(valid), last));
+        let tail = (is_short || last.len() > 0).then(|| self.cut_from(log.log_end_offset, Some(valid), last));
         inner.chain(tail).collect()
     }
 
@@ -354,16 +304,8 @@ impl<'a> LogLosses<'a> {
         // Records after a corrupt batch, or in a lost tail, are beyond `end_before`.
         let entry = if self.cuts().next().is_some() || acknowledged > cut.end_before {
             let reached = acknowledged.max(cut.end_before);
-            let offsets = if self.is_dense() {
-                span(first, reached)
-            } else {
-                0
-            };
-            LossEntry {
-                last_offset: None,
-                count: Count::at_least(offsets.max(cut.lost_records.unwrap_or(0))),
-                ..entry
-            }
+            let offsets = if self.is_dense() { span(first, reached) } else { 0 };
+            LossEntry { last_offset: None, count: Count::at_least(offsets.max(cut.lost_records.unwrap_or(0))), ..entry }
         } else {
             let count = cut.lost_records.map_or(entry.count, Count::Exact);
             LossEntry { count, ..entry }
@@ -391,11 +333,7 @@ impl<'a> LogLosses<'a> {
             // The other replicas adopt the new log start offset.
             _ => (deletion.lost_bytes, Copies::None),
         };
-        Some(LossEntry {
-            bytes,
-            other_copies,
-            ..LossEntry::new(&self.log.dir_name, range, Cause::Plan, state)
-        })
+        Some(LossEntry { bytes, other_copies, ..LossEntry::new(&self.log.dir_name, range, Cause::Plan, state) })
     }
 
     /// Returns the entry for the other replicas, if they follow the plan's change once this broker leads.
@@ -409,10 +347,7 @@ impl<'a> LogLosses<'a> {
             && matches!(entry.state, RecordState::Valid | RecordState::Damaged)
             && entry.other_copies != Copies::Proved
             && !self.holders.is_sole_replica();
-        (moves_an_end && spreads).then(|| LossEntry {
-            cause: Cause::OtherBrokers,
-            ..entry.clone()
-        })
+        (moves_an_end && spreads).then(|| LossEntry { cause: Cause::OtherBrokers, ..entry.clone() })
     }
 
     /// Returns the corrupt ranges that stay in the log. Consumers cannot read them, unless a salvage repairs them.
@@ -427,12 +362,7 @@ impl<'a> LogLosses<'a> {
             Some(LossEntry {
                 bytes: if has_valid { 0 } else { finding.lost_bytes },
                 other_copies: self.holders.copies_of_range(),
-                ..LossEntry::new(
-                    &self.log.dir_name,
-                    range,
-                    Cause::AlreadyLost,
-                    RecordState::Damaged,
-                )
+                ..LossEntry::new(&self.log.dir_name, range, Cause::AlreadyLost, RecordState::Damaged)
             })
         })
     }
@@ -452,10 +382,7 @@ impl<'a> LogLosses<'a> {
 
 fn exact_if(is_exact: bool, entry: LossEntry) -> LossEntry {
     match entry.count {
-        Count::AtMost(records) if is_exact => LossEntry {
-            count: Count::Exact(records),
-            ..entry
-        },
+        Count::AtMost(records) if is_exact => LossEntry { count: Count::Exact(records), ..entry },
         _ => entry,
     }
 }

@@ -8,19 +8,9 @@ use crate::terms::Offset;
 /// Returns the entry of a replica that is set aside, and a second one for the records that its leader lacks.
 ///
 /// `end` is the offset after its acknowledged records, if that is known.
-pub(super) fn set_aside(
-    log: &PartitionPlan,
-    holders: &Holders,
-    bytes: u64,
-    end: Option<Offset>,
-) -> Vec<LossEntry> {
+pub(super) fn set_aside(log: &PartitionPlan, holders: &Holders, bytes: u64, end: Option<Offset>) -> Vec<LossEntry> {
     let first = log.segments.first().map(|it| it.base_offset);
-    let entry = LossEntry::new(
-        &log.dir_name,
-        (first, None),
-        Cause::Plan,
-        RecordState::Replica,
-    );
+    let entry = LossEntry::new(&log.dir_name, (first, None), Cause::Plan, RecordState::Replica);
     let first = first.unwrap_or_default();
     let mut entry = LossEntry {
         bytes,
@@ -35,18 +25,11 @@ pub(super) fn set_aside(
         return vec![entry];
     };
     (entry.last_offset, entry.other_copies) = (Some(cut.plus(-1)), Copies::Proved);
-    let offsets = end
-        .filter(|_| is_dense(log))
-        .map_or(0, |end| span(cut, end));
+    let offsets = end.filter(|_| is_dense(log)).map_or(0, |end| span(cut, end));
     let only_here = LossEntry {
         count: Count::at_least(offsets),
         other_copies: Copies::None,
-        ..LossEntry::new(
-            &log.dir_name,
-            (Some(cut), None),
-            Cause::Plan,
-            RecordState::Valid,
-        )
+        ..LossEntry::new(&log.dir_name, (Some(cut), None), Cause::Plan, RecordState::Valid)
     };
     vec![entry, only_here]
 }

@@ -18,9 +18,7 @@ enum WithoutAcl {
 
 impl WithoutAcl {
     fn of(node: &NodeFacts) -> Self {
-        let allows = node
-            .property("allow.everyone.if.no.acl.found")
-            .map(str::to_ascii_lowercase);
+        let allows = node.property("allow.everyone.if.no.acl.found").map(str::to_ascii_lowercase);
         match (node.property("authorizer.class.name"), allows.as_deref()) {
             _ if node.setup.is_none() => Self::Unknown,
             (None, _) => Self::HasNoAuthorizer,
@@ -36,10 +34,7 @@ impl WithoutAcl {
 pub(super) fn access(inputs: &MergeInputs<'_>, acls: u64) -> Finding {
     let mut brokers: BTreeMap<WithoutAcl, BTreeSet<i32>> = BTreeMap::new();
     for broker in inputs.brokers() {
-        brokers
-            .entry(WithoutAcl::of(broker))
-            .or_default()
-            .insert(broker.node_id);
+        brokers.entry(WithoutAcl::of(broker)).or_default().insert(broker.node_id);
     }
     let describe = |(rule, ids): (&WithoutAcl, &BTreeSet<i32>)| {
         let nodes = nodes_text(ids);
@@ -64,17 +59,11 @@ pub(super) fn access(inputs: &MergeInputs<'_>, acls: u64) -> Finding {
     let mut sentences: Vec<String> = brokers.iter().map(describe).collect();
     let mut controllers = inputs.nodes().filter(|it| it.has_role("controller"));
     if acls == 0 && controllers.any(|it| WithoutAcl::of(it) == WithoutAcl::Denies) {
-        sentences.push("Brokers whose principal is not in the controllers' super.users cannot join the cluster.".to_owned());
+        sentences
+            .push("Brokers whose principal is not in the controllers' super.users cannot join the cluster.".to_owned());
     }
-    if inputs
-        .nodes()
-        .any(|it| it.setup.as_ref().is_some_and(|it| it.uses_scram))
-    {
+    if inputs.nodes().any(|it| it.setup.as_ref().is_some_and(|it| it.uses_scram)) {
         sentences.push("Users whose SCRAM credentials are lost cannot log in, and that includes brokers. Create them again over a listener without SCRAM, or with kafka-configs.sh --bootstrap-controller.".to_owned());
     }
-    Finding::new(
-        FindingCode::MetadataLost,
-        Severity::Warning,
-        sentences.join(" "),
-    )
+    Finding::new(FindingCode::MetadataLost, Severity::Warning, sentences.join(" "))
 }

@@ -32,15 +32,11 @@ pub(super) struct Strays {
 
 impl Assignment {
     pub(crate) fn of(image: &MetadataImage, deleted: BTreeSet<Uuid>) -> Self {
-        let mut this = Self {
-            deleted,
-            ..Self::default()
-        };
+        let mut this = Self { deleted, ..Self::default() };
         for (name, topic) in image.topics() {
             this.topics.insert(topic.topic_id, name.to_owned());
             for (number, partition) in topic.partitions.numbered() {
-                this.replicas
-                    .insert((topic.topic_id, *number), partition.replicas.to_vec());
+                this.replicas.insert((topic.topic_id, *number), partition.replicas.to_vec());
             }
         }
         this
@@ -53,18 +49,12 @@ impl Assignment {
 
     /// Returns whether the partition is neither known nor known to be deleted.
     pub(super) fn lacks(&self, replica: &ReplicaFacts) -> bool {
-        !self
-            .replicas
-            .contains_key(&(replica.topic_id, replica.partition))
-            && !self.deleted.contains(&replica.topic_id)
+        !self.replicas.contains_key(&(replica.topic_id, replica.partition)) && !self.deleted.contains(&replica.topic_id)
     }
 
     /// Returns the names of the node's partitions that this metadata lacks, without the strays.
     pub(super) fn lacking<'a>(&self, node: &'a LocalNode) -> Vec<&'a str> {
-        let lacking = node
-            .replicas
-            .iter()
-            .filter(|it| !it.facts.is_stray && self.lacks(&it.facts));
+        let lacking = node.replicas.iter().filter(|it| !it.facts.is_stray && self.lacks(&it.facts));
         lacking.map(|it| it.dir_name.as_str()).collect()
     }
 
@@ -99,31 +89,18 @@ impl Assignment {
                     continue;
                 }
             };
-            by_partition
-                .entry((topic.as_str(), facts.partition))
-                .or_default()
-                .push(replica);
+            by_partition.entry((topic.as_str(), facts.partition)).or_default().push(replica);
         }
         let mut strays = Strays::default();
         for ((topic, number), dirs) in by_partition {
             let Some(stray) = dirs.iter().find(|dir| dir.facts.is_stray) else {
                 continue;
             };
-            if let Some(other) = dirs
-                .iter()
-                .find(|dir| dir.facts.topic_id != stray.facts.topic_id)
-            {
-                return Err(two_ids(
-                    topic,
-                    (node.id(), &stray.facts),
-                    (node.id(), &other.facts),
-                ));
+            if let Some(other) = dirs.iter().find(|dir| dir.facts.topic_id != stray.facts.topic_id) {
+                return Err(two_ids(topic, (node.id(), &stray.facts), (node.id(), &other.facts)));
             }
-            let chosen =
-                choose_dir(node.id(), &dirs, |dir| &dir.facts)?.filter(|dir| dir.facts.is_stray);
-            let others = dirs
-                .iter()
-                .filter(|dir| chosen.is_none_or(|chosen| !std::ptr::eq(chosen, **dir)));
+            let chosen = choose_dir(node.id(), &dirs, |dir| &dir.facts)?.filter(|dir| dir.facts.is_stray);
+            let others = dirs.iter().filter(|dir| chosen.is_none_or(|chosen| !std::ptr::eq(chosen, **dir)));
             let (unused, live): (Vec<&LocalReplica>, Vec<&LocalReplica>) =
                 others.copied().partition(|dir| dir.facts.is_stray);
             left.extend(unused.iter().map(|dir| dir.dir_name.as_str()));
@@ -131,28 +108,16 @@ impl Assignment {
             let partition = TopicPartition::new(topic, number);
             for empty in live {
                 let to = delete_dir_name(&partition, &hex(&empty.facts.topic_id.0));
-                strays.rename(
-                    empty,
-                    to,
-                    "Kafka created this empty directory in place of the stray one",
-                );
+                strays.rename(empty, to, "Kafka created this empty directory in place of the stray one");
             }
-            strays.rename(
-                chosen,
-                partition.to_string(),
-                "the repaired metadata assigns this partition to the node",
-            );
+            strays.rename(chosen, partition.to_string(), "the repaired metadata assigns this partition to the node");
         }
         if !left.is_empty() {
             let text = format!(
                 "These directories stay stray, because the metadata does not assign them to this node or a newer replica exists: {}.",
                 listed(left)
             );
-            strays.findings.push(Finding::new(
-                FindingCode::StrayPartition,
-                Severity::Warning,
-                text,
-            ));
+            strays.findings.push(Finding::new(FindingCode::StrayPartition, Severity::Warning, text));
         }
         Ok(strays)
     }
@@ -160,37 +125,17 @@ impl Assignment {
 
 impl Strays {
     fn rename(&mut self, replica: &LocalReplica, to: String, reason: &str) {
-        let repair = Repair::RenameDir {
-            name: replica.dir_name.clone(),
-            to,
-            reason: reason.to_owned(),
-        };
+        let repair = Repair::RenameDir { name: replica.dir_name.clone(), to, reason: reason.to_owned() };
         self.renames.push((replica.log_dir.clone(), repair));
     }
 }
 
 /// Refuses two directories, each with its node's id, that give one topic two ids.
-pub(super) fn two_ids(
-    topic: &str,
-    one: (i32, &ReplicaFacts),
-    other: (i32, &ReplicaFacts),
-) -> Refusal {
+pub(super) fn two_ids(topic: &str, one: (i32, &ReplicaFacts), other: (i32, &ReplicaFacts)) -> Refusal {
     let place = |(node, replica): (i32, &ReplicaFacts)| {
-        let kind = if replica.is_stray {
-            "the stray dir of "
-        } else {
-            ""
-        };
-        let empty = if replica.is_empty() {
-            " (it has no record)"
-        } else {
-            ""
-        };
-        format!(
-            "{} in {kind}{} on node {node}{empty}",
-            replica.topic_id,
-            replica.name()
-        )
+        let kind = if replica.is_stray { "the stray dir of " } else { "" };
+        let empty = if replica.is_empty() { " (it has no record)" } else { "" };
+        format!("{} in {kind}{} on node {node}{empty}", replica.topic_id, replica.name())
     };
     let unwanted = match [one.1, other.1].map(|it| (it.is_empty(), it.topic_id)) {
         [(true, id), (false, _)] | [(false, _), (true, id)] => {

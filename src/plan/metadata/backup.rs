@@ -94,11 +94,7 @@ impl Backup {
         }
         let files = joined(files, Offset(i64::MAX));
         let records = ReadableRecords::of_files(&files);
-        (records.is_whole() && records.applied == all.applied).then_some(Self {
-            origin,
-            records,
-            files,
-        })
+        (records.is_whole() && records.applied == all.applied).then_some(Self { origin, records, files })
     }
 
     /// Returns the backup without the records from `high_watermark` on, or `None` if too few remain.
@@ -108,16 +104,11 @@ impl Backup {
 
     /// Returns the time of the last record, or else of the backup.
     pub(crate) fn as_of(&self) -> Timestamp {
-        Some(self.records.timestamp())
-            .filter(|it| it.0 > 0)
-            .unwrap_or(self.origin.created)
+        Some(self.records.timestamp()).filter(|it| it.0 > 0).unwrap_or(self.origin.created)
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let entry = |(name, bytes): &(String, Vec<u8>)| FileEntry {
-            name: name.clone(),
-            bytes: bytes.len(),
-        };
+        let entry = |(name, bytes): &(String, Vec<u8>)| FileEntry { name: name.clone(), bytes: bytes.len() };
         let header = Header {
             kind: KIND.to_owned(),
             schema: SCHEMA,
@@ -141,13 +132,8 @@ impl Backup {
             kind: String,
             schema: u32,
         }
-        let line = bytes
-            .split(|byte| *byte == b'\n')
-            .next()
-            .unwrap_or_default();
-        let format = serde_json::from_slice::<Format>(line)
-            .ok()
-            .filter(|it| it.kind == KIND);
+        let line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let format = serde_json::from_slice::<Format>(line).ok().filter(|it| it.kind == KIND);
         match format.ok_or(BackupError::NoHeader)?.schema {
             SCHEMA => {}
             other => return Err(BackupError::Schema(other)),
@@ -160,9 +146,7 @@ impl Backup {
         let mut rest = covered.get(line.len() + 1..).unwrap_or_default();
         let mut files = Vec::new();
         for entry in header.files {
-            let (file, after) = rest
-                .split_at_checked(entry.bytes)
-                .ok_or(BackupError::Incomplete)?;
+            let (file, after) = rest.split_at_checked(entry.bytes).ok_or(BackupError::Incomplete)?;
             files.push((entry.name, file.to_vec()));
             rest = after;
         }
@@ -170,26 +154,15 @@ impl Backup {
         if !rest.is_empty() || !records.is_whole() {
             return Err(BackupError::Incomplete);
         }
-        Ok(Self {
-            origin: header.origin,
-            records,
-            files,
-        })
+        Ok(Self { origin: header.origin, records, files })
     }
 
     /// Returns the name of the file, such as `metadata-CLUSTER-20261227T120000Z-7-81234.backup` for epoch 7.
     pub(crate) fn file_name(&self) -> String {
         let time = self.origin.created.rfc3339();
-        let time = time
-            .split('.')
-            .next()
-            .unwrap_or_default()
-            .replace(['-', ':'], "");
+        let time = time.split('.').next().unwrap_or_default().replace(['-', ':'], "");
         let LogEnd { epoch, offset } = self.records.end;
-        format!(
-            "{}{time}Z-{epoch}-{offset}{SUFFIX}",
-            Self::name_prefix(&self.origin.cluster_id)
-        )
+        format!("{}{time}Z-{epoch}-{offset}{SUFFIX}", Self::name_prefix(&self.origin.cluster_id))
     }
 
     fn name_prefix(cluster_id: &str) -> String {
@@ -200,16 +173,11 @@ impl Backup {
     /// Returns the end of the records in the file `name`, if that is a backup of this cluster. Unlike the time in the
     /// name, it orders the backups also after the clock was wrong.
     pub(crate) fn end_in_name(cluster_id: &str, name: &str) -> Option<LogEnd> {
-        let rest = name
-            .strip_prefix(&Self::name_prefix(cluster_id))?
-            .strip_suffix(SUFFIX)?;
+        let rest = name.strip_prefix(&Self::name_prefix(cluster_id))?.strip_suffix(SUFFIX)?;
         let [_, epoch, offset] = rest.split('-').collect::<Vec<_>>()[..] else {
             return None;
         };
-        Some(LogEnd {
-            epoch: epoch.parse().ok()?,
-            offset: Offset(offset.parse().ok()?),
-        })
+        Some(LogEnd { epoch: epoch.parse().ok()?, offset: Offset(offset.parse().ok()?) })
     }
 
     /// Refuses metadata that does not continue the backup `newest`, in the file `name`. Otherwise a timer would replace
@@ -235,8 +203,7 @@ impl Backup {
     /// Checks whether the backup has topics, and `records` know none of them.
     pub(crate) fn is_forgotten_by(&self, records: &ReadableRecords) -> bool {
         let mut topics = self.records.image.topics().peekable();
-        let is_known =
-            |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);
+        let is_known = |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);
         topics.peek().is_some() && !topics.any(|(_, topic)| is_known(topic.topic_id))
     }
 
@@ -250,8 +217,7 @@ impl Backup {
             let after = new.image.topic(name)?.partitions.get(0)?.leader_epoch.0;
             Some(after.saturating_sub(topic.partitions.get(0)?.leader_epoch.0))
         });
-        old.end.epoch / EPOCH_MARGIN != new.end.epoch / EPOCH_MARGIN
-            || rises.any(|it| it > EPOCH_MARGIN / 2)
+        old.end.epoch / EPOCH_MARGIN != new.end.epoch / EPOCH_MARGIN || rises.any(|it| it > EPOCH_MARGIN / 2)
     }
 
     /// Checks whether a rebuild on `node` can use the backup. An earlier cluster may have had the same id.
@@ -271,9 +237,7 @@ impl Backup {
         let drops_nothing = own.last_change <= end;
         match advice {
             Advice::Rebuild => {
-                drops_nothing
-                    || own.image.feature(METADATA_VERSION).is_none()
-                    || self.is_forgotten_by(own)
+                drops_nothing || own.image.feature(METADATA_VERSION).is_none() || self.is_forgotten_by(own)
             }
             Advice::Merge => drops_nothing && own.losses.iter().any(|it| *it < end.offset),
             _ => false,
@@ -287,15 +251,12 @@ fn checksum(bytes: &[u8]) -> String {
 
 /// Joins the segments into one that has only the whole batches between the snapshot and `end`.
 fn joined(files: LogFiles, end: Offset) -> LogFiles {
-    let (segments, mut kept): (LogFiles, LogFiles) = files
-        .into_iter()
-        .partition(|(name, _)| PartitionFile::parse(name).is_log());
-    let ends = kept
-        .iter()
-        .filter_map(|(name, _)| match PartitionFile::parse(name) {
-            PartitionFile::MetadataSnapshot { end_offset, .. } => Some(end_offset),
-            _ => None,
-        });
+    let (segments, mut kept): (LogFiles, LogFiles) =
+        files.into_iter().partition(|(name, _)| PartitionFile::parse(name).is_log());
+    let ends = kept.iter().filter_map(|(name, _)| match PartitionFile::parse(name) {
+        PartitionFile::MetadataSnapshot { end_offset, .. } => Some(end_offset),
+        _ => None,
+    });
     let covered = ends.max().unwrap_or(Offset::ZERO);
     let (mut start, mut log) = (None, Vec::new());
     for (_, bytes) in &segments {

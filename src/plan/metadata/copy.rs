@@ -61,22 +61,14 @@ impl LogCopy {
         let (path, ours) = (self.path.display(), node.cluster_id());
         if self.cluster_id != ours {
             return Err(RefusalKind::OtherCluster
-                .because(format!(
-                    "{path} belongs to cluster {}, but this node belongs to {ours}",
-                    self.cluster_id
-                ))
+                .because(format!("{path} belongs to cluster {}, but this node belongs to {ours}", self.cluster_id))
                 .hint("Take a copy or a backup of this cluster."));
         }
         Ok(())
     }
 
     /// Refuses a copy that is damaged or older than what this node or `others` hold.
-    fn check_current(
-        &self,
-        node: &LocalNode,
-        others: &[NodeFacts],
-        known: &Assignment,
-    ) -> Result<(), Refusal> {
+    fn check_current(&self, node: &LocalNode, others: &[NodeFacts], known: &Assignment) -> Result<(), Refusal> {
         let path = self.path.display();
         let refused = |kind: RefusalKind, text: String| {
             Err(kind.because(text).hint("Take the copy from the node with the newest intact log. To compare the nodes: krescue metadata quorum --facts FILE...").hint(format!(
@@ -85,15 +77,10 @@ impl LogCopy {
             )))
         };
         if !self.is_complete || self.records.image.feature(METADATA_VERSION).is_none() {
-            return refused(
-                RefusalKind::Incomplete,
-                format!("the metadata log in {path} is damaged or empty"),
-            );
+            return refused(RefusalKind::Incomplete, format!("the metadata log in {path} is damaged or empty"));
         }
         let end = self.records.end;
-        let theirs = others
-            .iter()
-            .map(|other| (other.node_id, other.log.last_change));
+        let theirs = others.iter().map(|other| (other.node_id, other.log.last_change));
         let mut changes = theirs.chain([(node.id(), node.records.last_change)]);
         if let Some((id, change)) = changes.find(|(_, change)| *change > end) {
             let text = format!(
@@ -112,22 +99,12 @@ impl LogCopy {
             return refused(RefusalKind::Incomplete, text);
         }
         let is_ahead = |facts: &&ReplicaFacts| {
-            let topic = self
-                .records
-                .image
-                .topic(&facts.topic)
-                .filter(|it| it.topic_id == facts.topic_id);
+            let topic = self.records.image.topic(&facts.topic).filter(|it| it.topic_id == facts.topic_id);
             let partition = topic.and_then(|topic| topic.partitions.get(facts.partition));
             partition.is_some_and(|it| it.leader_epoch.0 < facts.end.highest_epoch)
         };
         let theirs = others.iter().flat_map(|it| &it.replicas);
-        match node
-            .replicas
-            .iter()
-            .map(|it| &it.facts)
-            .chain(theirs)
-            .find(is_ahead)
-        {
+        match node.replicas.iter().map(|it| &it.facts).chain(theirs).find(is_ahead) {
             Some(replica) => {
                 let text = format!(
                     "the copy in {path} is outdated: {} has a newer leader epoch than the copy knows",
@@ -142,9 +119,7 @@ impl LogCopy {
     /// Refuses a copy from long before the node stopped. Its old retention settings could delete records.
     fn check_recent(&self, node: &LocalNode) -> Result<(), Refusal> {
         let end = self.records.timestamp();
-        let written = node
-            .last_write()
-            .filter(|it| it.0.saturating_sub(end.0) > MAX_AGE_MS);
+        let written = node.last_write().filter(|it| it.0.saturating_sub(end.0) > MAX_AGE_MS);
         written.map_or(Ok(()), |written| {
             Err(RefusalKind::Incomplete
                 .because(format!(
@@ -173,17 +148,9 @@ pub(crate) fn plan_copy(
     let records = &copy.records;
     let known = Assignment::of(&records.image, records.deleted_topics.clone());
     copy.check_current(node, others, &known)?;
-    let voters = records
-        .voters
-        .as_ref()
-        .map(|voters| voters.iter().map(|it| it.id).collect());
-    let voters: Vec<i32> = voters.unwrap_or_else(|| {
-        node.log
-            .quorum
-            .iter()
-            .flat_map(|it| it.static_voters.clone())
-            .collect()
-    });
+    let voters = records.voters.as_ref().map(|voters| voters.iter().map(|it| it.id).collect());
+    let voters: Vec<i32> =
+        voters.unwrap_or_else(|| node.log.quorum.iter().flat_map(|it| it.static_voters.clone()).collect());
     let mut findings = Vec::new();
     let nodes = || others.iter().chain([own]);
     let ends = nodes().map(|it| it.log.highest).chain([records.end]);
@@ -198,25 +165,17 @@ pub(crate) fn plan_copy(
         values.push(producer_ids_after(records, nodes(), 0)?);
         // A controller that was formatted again has a new directory id.
         let voter = own_voter(node, records)?;
-        vec![new_snapshot(
-            node,
-            ends,
-            voter.as_ref().map(std::slice::from_ref),
-            &values,
-        )?]
+        vec![new_snapshot(node, ends, voter.as_ref().map(std::slice::from_ref), &values)?]
     } else {
         if voters.contains(&node.id()) {
             let text = "This copy must be the newest of all voters. If a voter with a newer log is down when the others \
                         elect a leader, its committed records are lost.";
             findings.push(
-                Finding::new(FindingCode::ManualStep, Severity::Warning, text)
-                    .next("Start all voters together."),
+                Finding::new(FindingCode::ManualStep, Severity::Warning, text).next("Start all voters together."),
             );
         }
         let highest = ends.map(|it| it.epoch).max().unwrap_or(0);
-        let vote = node
-            .next_vote(records, highest)
-            .map(|bytes| (QUORUM_STATE.to_owned(), bytes));
+        let vote = node.next_vote(records, highest).map(|bytes| (QUORUM_STATE.to_owned(), bytes));
         copy.files.into_iter().chain(vote).collect()
     };
     Ok(Draft {

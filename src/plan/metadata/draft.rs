@@ -8,14 +8,12 @@ use super::node::LocalNode;
 use super::refusal::{Refusal, RefusalKind};
 use crate::cluster::inspection::BatchLocation;
 use crate::format::file_name::{
-    DELETED_SUFFIX, FileKind, LEADER_EPOCH_CHECKPOINT, METADATA_TOPIC, QUORUM_STATE,
-    segment_file_name,
+    DELETED_SUFFIX, FileKind, LEADER_EPOCH_CHECKPOINT, METADATA_TOPIC, QUORUM_STATE, segment_file_name,
 };
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{DirState, EntryFacts, FixInputs, METADATA_LOG_DIR, dir_plan, stamp};
 use crate::plan::{
-    Content, EntryKind, HandOver, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step,
-    StepAction, Verdict,
+    Content, EntryKind, HandOver, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step, StepAction, Verdict,
 };
 use crate::terms::{Order, TopicPartition};
 
@@ -23,10 +21,7 @@ use crate::terms::{Order, TopicPartition};
 #[derive(Debug)]
 pub(super) enum FileChange {
     /// These files are removed. The batches from `keep_from` on become a new segment first.
-    Remove {
-        files: BTreeSet<String>,
-        keep_from: Option<BatchLocation>,
-    },
+    Remove { files: BTreeSet<String>, keep_from: Option<BatchLocation> },
     /// These files replace all others.
     Replace(Vec<(String, Vec<u8>)>),
 }
@@ -67,56 +62,28 @@ impl Draft {
     }
 
     /// Returns the plan. Its steps need no order, because the engine keeps Kafka from starting until all are durable.
-    pub(crate) fn into_plan(
-        mut self,
-        node: &LocalNode,
-        inputs: FixInputs,
-    ) -> Result<RecoveryPlan, Refusal> {
+    pub(crate) fn into_plan(mut self, node: &LocalNode, inputs: FixInputs) -> Result<RecoveryPlan, Refusal> {
         let entries = node.dir().map_or(&[][..], |dir| dir.entries.as_slice());
         if let Some(entry) = entries.iter().find(|entry| entry.kind != EntryKind::File) {
             return Err(RefusalKind::NotApplicable
-                .because(format!(
-                    "{METADATA_LOG_DIR}/{} is not a regular file, so it cannot be backed up",
-                    entry.name
-                ))
+                .because(format!("{METADATA_LOG_DIR}/{} is not a regular file, so it cannot be backed up", entry.name))
                 .hint("Move it out of the log dirs."));
         }
         let is_idle = self.strays.renames.is_empty()
             && matches!(&self.change, FileChange::Remove { files, .. } if files.is_empty());
-        let steps = if is_idle {
-            Vec::new()
-        } else {
-            self.steps(entries, node)
-        };
-        let verdict = if steps.is_empty() {
-            Verdict::Nothing
-        } else {
-            Verdict::Mend
-        };
+        let steps = if is_idle { Vec::new() } else { self.steps(entries, node) };
+        let verdict = if steps.is_empty() { Verdict::Nothing } else { Verdict::Mend };
         self.findings.append(&mut self.strays.findings);
         let mut log = Some(PartitionPlan {
             steps,
             findings: self.findings,
             stamps: entries.iter().map(stamp).collect(),
-            ..PartitionPlan::of(
-                METADATA_LOG_DIR.to_owned(),
-                Some(TopicPartition::new(METADATA_TOPIC, 0)),
-                verdict,
-            )
+            ..PartitionPlan::of(METADATA_LOG_DIR.to_owned(), Some(TopicPartition::new(METADATA_TOPIC, 0)), verdict)
         });
         let mut log_dirs = Vec::new();
-        for dir in node
-            .startup
-            .dirs
-            .iter()
-            .filter(|dir| dir.state == DirState::Listed)
-        {
+        for dir in node.startup.dirs.iter().filter(|dir| dir.state == DirState::Listed) {
             let mut plan = dir_plan(dir, &[]);
-            let renames = self
-                .strays
-                .renames
-                .iter()
-                .filter(|(path, _)| *path == dir.path);
+            let renames = self.strays.renames.iter().filter(|(path, _)| *path == dir.path);
             plan.mends = renames.map(|(_, repair)| repair.clone()).collect();
             if node.startup.config.metadata_dir.as_ref() == Some(&dir.path) {
                 plan.partitions.retain(|it| it.dir_name != METADATA_LOG_DIR);
@@ -142,19 +109,10 @@ impl Draft {
     /// A start that the guard file stops still creates an empty `leader-epoch-checkpoint` and deletes the `.deleted`
     /// files. The steps do the same, so that such a start leaves a state from which the plan can be resumed or undone.
     fn steps(&mut self, entries: &[EntryFacts], node: &LocalNode) -> Vec<Step> {
-        let len = |name: &str| {
-            entries
-                .iter()
-                .find(|entry| entry.name == name)
-                .map(|entry| entry.len)
-        };
+        let len = |name: &str| entries.iter().find(|entry| entry.name == name).map(|entry| entry.len);
         let mut reason = reason(self.method).to_owned();
         // The hash does not cover findings, and a plan that was made without this assumption must not stand in.
-        if self
-            .findings
-            .iter()
-            .any(|it| it.code == FindingCode::ControllerAway)
-        {
+        if self.findings.iter().any(|it| it.code == FindingCode::ControllerAway) {
             reason.push_str(", and silent controllers count as stopped");
         }
         let step = |file: &str, action| Step {
@@ -169,9 +127,7 @@ impl Draft {
             step(file, StepAction::Write { content, replaces })
         };
         let mut steps = Vec::new();
-        if len(LEADER_EPOCH_CHECKPOINT)
-            .is_none_or(|len| len > 0 && self.removes(LEADER_EPOCH_CHECKPOINT))
-        {
+        if len(LEADER_EPOCH_CHECKPOINT).is_none_or(|len| len > 0 && self.removes(LEADER_EPOCH_CHECKPOINT)) {
             steps.push(write(LEADER_EPOCH_CHECKPOINT, Vec::new()));
         }
         if self.method == MetadataMethod::RemoveFiles && self.removes(QUORUM_STATE) {
@@ -182,10 +138,7 @@ impl Draft {
             FileChange::Replace(files) => {
                 steps.extend(files.drain(..).map(|(name, bytes)| write(&name, bytes)));
             }
-            FileChange::Remove {
-                keep_from: Some(place),
-                ..
-            } => {
+            FileChange::Remove { keep_from: Some(place), .. } => {
                 let name = segment_file_name(place.offset, FileKind::Log);
                 let action = StepAction::CopyPart {
                     source: place.file.clone(),

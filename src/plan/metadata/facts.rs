@@ -157,9 +157,9 @@ pub(super) fn choose_dir<T: Copy>(
         ([] | [_], []) => Ok(live.first().or(strays.first()).map(|dir| **dir)),
         ([one, ..], _) | (_, [one, ..]) => {
             let name = facts(one).name();
-            Err(RefusalKind::Conflict
-                .because(format!("node {node_id} has two directories for {name}"))
-                .hint(format!("Keep the directory of {name} with the newest records, and move the other out of the log dirs.")))
+            Err(RefusalKind::Conflict.because(format!("node {node_id} has two directories for {name}")).hint(format!(
+                "Keep the directory of {name} with the newest records, and move the other out of the log dirs."
+            )))
         }
     }
 }

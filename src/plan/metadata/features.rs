@@ -29,31 +29,22 @@ pub(super) fn choose_levels(
     records: &ReadableRecords,
 ) -> Result<(Levels, Vec<Finding>), Refusal> {
     // Every node must support the levels, so the oldest release decides.
-    let releases = inputs
-        .nodes()
-        .filter_map(|it| it.setup.as_ref()?.kafka_version);
+    let releases = inputs.nodes().filter_map(|it| it.setup.as_ref()?.kafka_version);
     let release = releases.min();
     let (mut levels, source) = base_levels(node, inputs, records, release)?;
     let had_elr = levels.get(ELR_VERSION).is_some_and(|it| *it > 0);
-    let mut sentences = Vec::from_iter(
-        source.map(|it| format!("The feature levels are lost, so the plan uses {it}.")),
-    );
+    let mut sentences = Vec::from_iter(source.map(|it| format!("The feature levels are lost, so the plan uses {it}.")));
     levels.extend(inputs.features.clone());
     for (name, needed, reason) in needs(node, inputs, records, release) {
-        let is_possible =
-            supported_levels(release.unwrap_or(node.startup.version), name).contains(&needed);
+        let is_possible = supported_levels(release.unwrap_or(node.startup.version), name).contains(&needed);
         let level = levels.get(name).copied().unwrap_or(0);
         if !is_possible || level >= needed {
             continue;
         }
         if inputs.features.contains_key(name) {
             return Err(RefusalKind::Conflict
-                .because(format!(
-                    "{name} cannot be {level}: {reason}, which needs level {needed}"
-                ))
-                .hint(format!(
-                    "Pass --feature {name}={needed} or higher, or leave it out."
-                )));
+                .because(format!("{name} cannot be {level}: {reason}, which needs level {needed}"))
+                .hint(format!("Pass --feature {name}={needed} or higher, or leave it out.")));
         }
         levels.insert(name.to_owned(), needed);
         sentences.push(format!("{name} is raised to {needed}, because {reason}."));
@@ -62,9 +53,7 @@ pub(super) fn choose_levels(
     let turns_on = |name: &str| inputs.features.get(name).is_some_and(|it| *it > 0);
     if turns_on(KRAFT_VERSION) || turns_on(ELR_VERSION) && !had_elr {
         return Err(RefusalKind::NotApplicable
-            .because(format!(
-                "only a running controller can turn on {KRAFT_VERSION} or {ELR_VERSION}"
-            ))
+            .because(format!("only a running controller can turn on {KRAFT_VERSION} or {ELR_VERSION}"))
             .hint("Leave it out, and run kafka-features.sh upgrade after the startup."));
     }
     check_supported(&levels, inputs, release, node.startup.version)?;
@@ -73,12 +62,8 @@ pub(super) fn choose_levels(
     }
     let all = listed(levels.iter().map(|(name, level)| format!("{name} {level}")));
     sentences.push(format!("The new log has {all}."));
-    let finding = Finding::new(
-        FindingCode::MetadataLost,
-        Severity::Warning,
-        sentences.join(" "),
-    )
-    .next("Kafka cannot lower most levels again. To choose others, add --feature NAME=LEVEL.");
+    let finding = Finding::new(FindingCode::MetadataLost, Severity::Warning, sentences.join(" "))
+        .next("Kafka cannot lower most levels again. To choose others, add --feature NAME=LEVEL.");
     Ok((levels, vec![finding]))
 }
 
@@ -90,31 +75,15 @@ fn base_levels(
     release: Option<KafkaVersion>,
 ) -> Result<(Levels, Option<String>), Refusal> {
     let has_topics = records.image.topics().next().is_some();
-    let logs = inputs.nodes().map(|it| {
-        (
-            !it.log.topic_ids.is_empty(),
-            it.log.end,
-            it.log.features.clone(),
-        )
-    });
+    let logs = inputs.nodes().map(|it| (!it.log.topic_ids.is_empty(), it.log.end, it.log.features.clone()));
     let logs = logs.chain([(has_topics, records.end, features(&records.image))]);
     // A log without topics is what a startup on an empty directory writes, from the levels of the formatting.
-    let formatted = match logs
-        .filter(|(.., levels)| levels.contains_key(METADATA_VERSION))
-        .max()
-    {
+    let formatted = match logs.filter(|(.., levels)| levels.contains_key(METADATA_VERSION)).max() {
         Some((true, _, levels)) => return Ok((levels, None)),
         Some((false, _, levels)) => Some(levels),
-        None => node
-            .log
-            .bootstrap
-            .bytes()
-            .and_then(|bytes| Bootstrap::parse("", bytes).features.ok()),
+        None => node.log.bootstrap.bytes().and_then(|bytes| Bootstrap::parse("", bytes).features.ok()),
     };
-    let given = inputs
-        .features
-        .get(METADATA_VERSION)
-        .map(|level| release_of_level(*level));
+    let given = inputs.features.get(METADATA_VERSION).map(|level| release_of_level(*level));
     match (given.or(release), formatted.filter(|it| it.contains_key(METADATA_VERSION))) {
         (Some(version), _) => {
             let levels = default_features(version).map(|(name, level)| (name.to_owned(), level));
@@ -143,51 +112,21 @@ fn needs(
         let first = ids.next();
         ids.any(|id| Some(id) != first) || broker.setup.as_ref().is_some_and(|it| it.log_dirs > 1)
     });
-    let is_dynamic =
-        records.voters.is_some() || node.property("controller.quorum.voters").is_none();
+    let is_dynamic = records.voters.is_some() || node.property("controller.quorum.voters").is_none();
     let has = |kind| records.state.count(kind) > 0;
-    let uses_scram = inputs
-        .nodes()
-        .any(|it| it.setup.as_ref().is_some_and(|it| it.uses_scram));
+    let uses_scram = inputs.nodes().any(|it| it.setup.as_ref().is_some_and(|it| it.uses_scram));
     let mut replicas = inputs.nodes().flat_map(|it| &it.replicas);
     let has_share_groups = replicas.any(|it| it.topic == "__share_group_state");
     let all = [
         (is_dynamic, METADATA_VERSION, 21, "the quorum is dynamic"),
-        (
-            has_several_dirs,
-            METADATA_VERSION,
-            FIRST_WITH_DIRECTORIES,
-            "a broker has several log dirs",
-        ),
-        (
-            has(AccessKind::DelegationToken),
-            METADATA_VERSION,
-            14,
-            "the cluster has delegation tokens",
-        ),
-        (
-            uses_scram || has(AccessKind::ScramCredential),
-            METADATA_VERSION,
-            11,
-            "the cluster uses SCRAM",
-        ),
-        (
-            release.is_some_and(|it| it.major >= 4),
-            METADATA_VERSION,
-            7,
-            "the cluster runs Kafka 4",
-        ),
-        (
-            has_share_groups,
-            "share.version",
-            1,
-            "the disks hold share groups",
-        ),
+        (has_several_dirs, METADATA_VERSION, FIRST_WITH_DIRECTORIES, "a broker has several log dirs"),
+        (has(AccessKind::DelegationToken), METADATA_VERSION, 14, "the cluster has delegation tokens"),
+        (uses_scram || has(AccessKind::ScramCredential), METADATA_VERSION, 11, "the cluster uses SCRAM"),
+        (release.is_some_and(|it| it.major >= 4), METADATA_VERSION, 7, "the cluster runs Kafka 4"),
+        (has_share_groups, "share.version", 1, "the disks hold share groups"),
     ];
     let needed = all.into_iter().filter(|(applies, ..)| *applies);
-    needed
-        .map(|(_, name, level, reason)| (name, level, reason))
-        .collect()
+    needed.map(|(_, name, level, reason)| (name, level, reason)).collect()
 }
 
 /// Refuses a level that the release cannot load. If the release is only `assumed`, just the operator's levels are checked.

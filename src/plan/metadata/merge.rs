@@ -64,11 +64,7 @@ impl<'a> MergeInputs<'a> {
     }
 
     /// Returns which settings of `records` are right. `is_located` is set if no record is missing after the last loss.
-    pub(super) fn known(
-        &self,
-        records: &ReadableRecords,
-        is_located: bool,
-    ) -> Result<Known, Refusal> {
+    pub(super) fn known(&self, records: &ReadableRecords, is_located: bool) -> Result<Known, Refusal> {
         match (self.trust_settings, records.is_whole()) {
             (true, true) => Ok(Known::All),
             (true, false) => Err(RefusalKind::NotApplicable
@@ -85,14 +81,9 @@ impl<'a> MergeInputs<'a> {
 
     /// Returns for how many milliseconds the partitions were written after the backup.
     pub(super) fn time_after_backup(&self) -> i64 {
-        let written = self
-            .nodes()
-            .filter_map(|it| it.setup.as_ref()?.last_write)
-            .max();
+        let written = self.nodes().filter_map(|it| it.setup.as_ref()?.last_write).max();
         let times = written.zip(self.backup_time());
-        times.map_or(0, |(written, saved)| {
-            written.0.saturating_sub(saved.0).max(0)
-        })
+        times.map_or(0, |(written, saved)| written.0.saturating_sub(saved.0).max(0))
     }
 
     /// Returns the highest position of every known log. After a backup, the lost log may have grown by a record each
@@ -128,9 +119,7 @@ pub(crate) fn plan_merge<'a>(
     let mut replicas = inputs.nodes().flat_map(|it| &it.replicas);
     let lacks_dirs = replicas.any(|it| known.lacks(it) && (is_rebuild || !it.is_stray));
     let lacks_end = node.may_lack_end();
-    let is_exact = records.losses.is_empty()
-        && !lacks_dirs
-        && records.image.feature(METADATA_VERSION).is_some();
+    let is_exact = records.losses.is_empty() && !lacks_dirs && records.image.feature(METADATA_VERSION).is_some();
     let sees_partitions = inputs.nodes().any(|it| it.has_role("broker"));
     let is_own_exact = if inputs.copy.is_some() {
         let own = Assignment::local(node);
@@ -146,12 +135,14 @@ pub(crate) fn plan_merge<'a>(
         && (!lacks_end || node.diagnosis.remedy == LogRemedy::None)
     {
         return Err(RefusalKind::NotApplicable
-            .because("the metadata log has lost no record and knows every partition, so a rebuild would only lose settings")
+            .because(
+                "the metadata log has lost no record and knows every partition, so a rebuild would only lose settings",
+            )
             .hint("See whether it needs another repair: krescue metadata check"));
     }
-    let has_fault = node.inspection().is_some_and(|log| {
-        log.damage.is_empty() && log.snapshot_damage.is_none() && log.replayed.fault.is_some()
-    });
+    let has_fault = node
+        .inspection()
+        .is_some_and(|log| log.damage.is_empty() && log.snapshot_damage.is_none() && log.replayed.fault.is_some());
     if is_exact && !is_rebuild && !lacks_end && !has_fault {
         let mut values = records.state.snapshot_values(&records.image);
         let next_id = records.state.next_producer_id;
@@ -178,27 +169,15 @@ pub(crate) fn plan_merge<'a>(
     };
     let result = rebuild.run()?;
     let voters = own_voter(node, records)?;
-    let snapshot = new_snapshot(
-        node,
-        inputs.ends(),
-        voters.as_ref().map(std::slice::from_ref),
-        &result.values,
-    )?;
+    let snapshot = new_snapshot(node, inputs.ends(), voters.as_ref().map(std::slice::from_ref), &result.values)?;
     let mut findings = notes::losses(inputs, records);
     if inputs.copy.is_some() && node.records.last_change > records.end {
-        findings.push(notes::newer_records_dropped(
-            records.end,
-            node.records.last_change,
-        ));
+        findings.push(notes::newer_records_dropped(records.end, node.records.last_change));
     }
     findings.extend(result.findings);
     findings.extend(notes::other_nodes(node, inputs, voters.is_some()));
     Ok(Draft {
-        method: if is_rebuild {
-            method
-        } else {
-            MetadataMethod::MergeWithLoss
-        },
+        method: if is_rebuild { method } else { MetadataMethod::MergeWithLoss },
         change: FileChange::Replace(vec![snapshot]),
         strays: result.assignment.restore_strays(node)?,
         findings,
@@ -214,11 +193,7 @@ fn check_no_copy(inputs: &MergeInputs<'_>) -> Result<(), Refusal> {
             && topic_ids.is_subset(&other.log.topic_ids)
             && inputs.nodes().all(|it| it.log.last_change <= other.log.end)
     };
-    let best = inputs
-        .others
-        .iter()
-        .filter(is_enough)
-        .max_by_key(|it| it.log.end);
+    let best = inputs.others.iter().filter(is_enough).max_by_key(|it| it.log.end);
     match best.filter(|it| inputs.copy.is_none_or(|copy| it.log.last_change > copy.records.end)) {
         Some(other) => Err(RefusalKind::NotApplicable
             .because(format!("node {} on {} has an intact copy of the metadata log", other.node_id, other.host))
@@ -234,26 +209,16 @@ pub(super) fn new_snapshot(
     voters: Option<&[Voter]>,
     values: &[Vec<u8>],
 ) -> Result<(String, Vec<u8>), Refusal> {
-    let (epoch, offset) = ends.fold((0, 0), |(epoch, offset), end| {
-        (end.epoch.max(epoch), end.offset.0.max(offset))
-    });
-    let (Some(new_epoch), Some(new_offset)) = (
-        epoch.checked_add(EPOCH_MARGIN),
-        offset.checked_add(OFFSET_MARGIN),
-    ) else {
+    let (epoch, offset) = ends.fold((0, 0), |(epoch, offset), end| (end.epoch.max(epoch), end.offset.0.max(offset)));
+    let (Some(new_epoch), Some(new_offset)) = (epoch.checked_add(EPOCH_MARGIN), offset.checked_add(OFFSET_MARGIN))
+    else {
         return Err(RefusalKind::Conflict
-            .because(format!(
-                "a metadata log claims epoch {epoch} and offset {offset}, and no higher ones exist"
-            ))
+            .because(format!("a metadata log claims epoch {epoch} and offset {offset}, and no higher ones exist"))
             .hint("Move the file with that number out of the log dirs."));
     };
     // The time comes from the files, so that the same files give the same plan.
     let formatted = node.home().and_then(|home| home.entry(META_PROPERTIES));
-    let timestamp =
-        Timestamp(formatted.map_or(0, |it| it.mtime_ns / 1_000_000)).max(node.records.timestamp());
+    let timestamp = Timestamp(formatted.map_or(0, |it| it.mtime_ns / 1_000_000)).max(node.records.timestamp());
     let epoch = LeaderEpoch(new_epoch);
-    Ok((
-        metadata_snapshot_name(Offset(new_offset), epoch),
-        encode::snapshot(epoch, timestamp, voters, values),
-    ))
+    Ok((metadata_snapshot_name(Offset(new_offset), epoch), encode::snapshot(epoch, timestamp, voters, values)))
 }

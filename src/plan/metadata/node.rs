@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::facts::{
-    EXPORTED_SETTINGS, FACTS_KIND, FACTS_SCHEMA, LogFacts, NodeFacts, NodeSetup, ReplicaEnd,
-    ReplicaFacts,
+    EXPORTED_SETTINGS, FACTS_KIND, FACTS_SCHEMA, LogFacts, NodeFacts, NodeSetup, ReplicaEnd, ReplicaFacts,
 };
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::features;
@@ -17,8 +16,7 @@ use crate::format::meta_properties::MetaProperties;
 use crate::format::metadata_record::Voter;
 use crate::format::quorum_state::QuorumState;
 use crate::plan::preflight::{
-    Diagnosis, DirState, LogContents, LogDirFacts, MetadataLogFacts, PartitionFacts, StartupFacts,
-    diagnose,
+    Diagnosis, DirState, LogContents, LogDirFacts, MetadataLogFacts, PartitionFacts, StartupFacts, diagnose,
 };
 use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, Uuid};
 
@@ -58,8 +56,7 @@ impl LocalNode {
     ) -> Self {
         let replicas = startup.dirs.iter().flat_map(|dir| {
             let directory_id = meta(dir).and_then(|meta| meta.directory_id);
-            dir.logs()
-                .filter_map(move |log| replica(&dir.path, directory_id, log))
+            dir.logs().filter_map(move |log| replica(&dir.path, directory_id, log))
         });
         Self {
             diagnosis: diagnose(&startup, &log),
@@ -80,10 +77,7 @@ impl LocalNode {
 
     /// Returns the directory `__cluster_metadata-0`.
     pub(crate) fn dir(&self) -> Option<&PartitionFacts> {
-        self.home()?
-            .partitions
-            .iter()
-            .find(|dir| dir.is_metadata_log())
+        self.home()?.partitions.iter().find(|dir| dir.is_metadata_log())
     }
 
     pub(crate) fn inspection(&self) -> Option<&LogInspection> {
@@ -102,16 +96,11 @@ impl LocalNode {
     }
 
     pub(crate) fn cluster_id(&self) -> String {
-        self.meta()
-            .and_then(|meta| meta.cluster_id)
-            .unwrap_or_default()
+        self.meta().and_then(|meta| meta.cluster_id).unwrap_or_default()
     }
 
     pub(crate) fn property(&self, key: &str) -> Option<&str> {
-        self.properties
-            .get(key)
-            .map(|value| value.trim())
-            .filter(|value| !value.is_empty())
+        self.properties.get(key).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
     /// Returns the entries of a comma-separated setting.
@@ -143,23 +132,17 @@ impl LocalNode {
         let directory_id = self.meta().and_then(|meta| meta.directory_id);
         let is_voter = match (&records.voters, &self.log.quorum) {
             (Some(voters), _) => {
-                let is_ours =
-                    |it: &Voter| it.id == self.id() && Some(it.directory_id) == directory_id;
+                let is_ours = |it: &Voter| it.id == self.id() && Some(it.directory_id) == directory_id;
                 voters.len() > 1 && voters.iter().any(is_ours)
             }
-            (None, Some(config)) => {
-                config.static_voters.len() > 1 && config.static_voters.contains(&self.id())
-            }
+            (None, Some(config)) => config.static_voters.len() > 1 && config.static_voters.contains(&self.id()),
             (None, None) => false,
         };
         let epoch = match self.quorum_state() {
             Some(state) => highest.max(state.leader_epoch.0).checked_add(1),
             None => highest.checked_add(LOST_VOTE_MARGIN),
         };
-        Some(QuorumState::encode_without_vote(
-            LeaderEpoch(epoch.filter(|_| is_voter)?),
-            None,
-        ))
+        Some(QuorumState::encode_without_vote(LeaderEpoch(epoch.filter(|_| is_voter)?), None))
     }
 
     /// Counts the `-stray` dirs.
@@ -170,19 +153,14 @@ impl LocalNode {
     /// Returns when a segment of a partition on this host was last written.
     pub(super) fn last_write(&self) -> Option<Timestamp> {
         let logs = self.startup.dirs.iter().flat_map(LogDirFacts::logs);
-        let entries = logs
-            .filter(|log| !log.is_metadata_log())
-            .flat_map(|log| &log.entries);
+        let entries = logs.filter(|log| !log.is_metadata_log()).flat_map(|log| &log.entries);
         let segments = entries.filter(|it| it.len > 0 && PartitionFile::parse(&it.name).is_log());
         segments.map(|it| Timestamp(it.mtime_ns / 1_000_000)).max()
     }
 
     /// Returns whether records may be missing at the end of the log.
     pub(super) fn may_lack_end(&self) -> bool {
-        self.records.has_torn_tail
-            || self
-                .inspection()
-                .is_some_and(|log| log.file_beyond_end.is_some())
+        self.records.has_torn_tail || self.inspection().is_some_and(|log| log.file_beyond_end.is_some())
     }
 
     /// Returns the other brokers that the readable records name.
@@ -199,46 +177,28 @@ impl LocalNode {
                 .because("the node's role is unknown, and the repair depends on it")
                 .hint("Name the node's server.properties with --config."));
         };
-        let (Some(cluster_id), Some(node_id)) =
-            meta(home).map_or((None, None), |it| (it.cluster_id, it.node_id))
+        let (Some(cluster_id), Some(node_id)) = meta(home).map_or((None, None), |it| (it.cluster_id, it.node_id))
         else {
             return Err(RefusalKind::Incomplete
                 .because(format!("{} has no meta.properties with a cluster id and a node id", home.path.display()))
                 .hint("Check that the volume is mounted. If the disk was replaced, format it with kafka-storage.sh and the cluster's old id."));
         };
-        for (dir, other) in self
-            .startup
-            .dirs
-            .iter()
-            .filter_map(|dir| Some((dir, meta(dir)?)))
-        {
+        for (dir, other) in self.startup.dirs.iter().filter_map(|dir| Some((dir, meta(dir)?))) {
             let (path, home) = (dir.path.display(), home.path.display());
             let hint = "Find out which node each disk belongs to. Do not edit the ids.";
             if let Some(theirs) = other.cluster_id.filter(|it| *it != cluster_id) {
-                let text = format!(
-                    "{path} belongs to cluster {theirs}, but {home} belongs to {cluster_id}"
-                );
+                let text = format!("{path} belongs to cluster {theirs}, but {home} belongs to {cluster_id}");
                 return Err(RefusalKind::OtherCluster.because(text).hint(hint));
             }
-            if let Some(theirs) = other
-                .node_id
-                .filter(|it| *it != self.id() || *it != node_id)
-            {
-                let text = format!(
-                    "{path} belongs to node {theirs}, but this is node {}",
-                    self.id()
-                );
+            if let Some(theirs) = other.node_id.filter(|it| *it != self.id() || *it != node_id) {
+                let text = format!("{path} belongs to node {theirs}, but this is node {}", self.id());
                 return Err(RefusalKind::Conflict.because(text).hint(hint));
             }
         }
         if let Some(problem) = &self.diagnosis.obstacle {
-            let text = format!(
-                "the metadata log cannot be repaired yet. {}",
-                problem.finding.text.trim_end_matches('.')
-            );
-            return Err(RefusalKind::NotApplicable
-                .because(text)
-                .hint(&problem.finding.next));
+            let text =
+                format!("the metadata log cannot be repaired yet. {}", problem.finding.text.trim_end_matches('.'));
+            return Err(RefusalKind::NotApplicable.because(text).hint(&problem.finding.next));
         }
         Ok(())
     }
@@ -251,19 +211,9 @@ impl LocalNode {
 
     /// Refuses unless every partition on this host is among [`Self::replicas`].
     pub(crate) fn check_partitions_known(&self) -> Result<(), Refusal> {
-        let is_broker = self
-            .log
-            .quorum
-            .as_ref()
-            .is_some_and(|config| config.is_broker);
+        let is_broker = self.log.quorum.as_ref().is_some_and(|config| config.is_broker);
         let is_absent = |dir: &&LogDirFacts| dir.state != DirState::Listed || meta(dir).is_none();
-        if let Some(dir) = self
-            .startup
-            .dirs
-            .iter()
-            .find(is_absent)
-            .filter(|_| is_broker)
-        {
+        if let Some(dir) = self.startup.dirs.iter().find(is_absent).filter(|_| is_broker) {
             return Err(RefusalKind::Incomplete
                 .because(format!(
                     "the log dir {} cannot be listed or has no valid meta.properties, so its partitions are unknown",
@@ -277,17 +227,12 @@ impl LocalNode {
             .filter_map(|log| log.parsed.partition())
             .collect();
         let is_unusable = |log: &&PartitionFacts| match &log.parsed {
-            DirName::Normal(_) => {
-                log.unreadable.is_some() || log.bytes() > 0 && log.topic_id().is_none()
-            }
+            DirName::Normal(_) => log.unreadable.is_some() || log.bytes() > 0 && log.topic_id().is_none(),
             DirName::Stray(_) => log.unreadable.is_some(),
             DirName::Future(partition) => !live.contains(partition),
             _ => false,
         };
-        let unusable: Vec<&str> = logs()
-            .filter(is_unusable)
-            .map(|log| log.dir_name.as_str())
-            .collect();
+        let unusable: Vec<&str> = logs().filter(is_unusable).map(|log| log.dir_name.as_str()).collect();
         if unusable.is_empty() {
             return Ok(());
         }
@@ -304,9 +249,7 @@ impl LocalNode {
         let is_complete = self.inspection().is_some_and(LogInspection::is_complete);
         let mut log = log_facts(&self.records, is_complete && self.diagnosis.has_records);
         let entries = self.dir().into_iter().flat_map(|dir| &dir.entries);
-        let named = entries
-            .filter_map(|entry| leading_offset(&entry.name))
-            .max();
+        let named = entries.filter_map(|entry| leading_offset(&entry.name)).max();
         let voted = self.quorum_state().map(|state| state.leader_epoch.0);
         log.highest = LogEnd {
             epoch: log.end.epoch.max(voted.unwrap_or(0)),
@@ -328,17 +271,14 @@ impl LocalNode {
     fn setup(&self) -> NodeSetup {
         let (version, dirs) = (self.startup.version, &self.startup.dirs);
         let setting = |key: &str| Some((key.to_owned(), self.property(key)?.to_owned()));
-        let mut mechanisms = (self.properties.iter())
-            .filter(|(key, _)| key.contains("sasl.") && key.contains("mechanism"));
+        let mut mechanisms =
+            (self.properties.iter()).filter(|(key, _)| key.contains("sasl.") && key.contains("mechanism"));
         NodeSetup {
-            kafka_version: (self.log.is_release_certain || is_newer_than_known(version))
-                .then_some(version),
+            kafka_version: (self.log.is_release_certain || is_newer_than_known(version)).then_some(version),
             properties: EXPORTED_SETTINGS.into_iter().filter_map(setting).collect(),
             log_dirs: dirs.iter().filter(|it| it.has_logs).count(),
             uses_scram: mechanisms.any(|(_, value)| value.to_ascii_uppercase().contains("SCRAM")),
-            has_remote_index_cache: dirs
-                .iter()
-                .any(|it| it.entry(REMOTE_LOG_INDEX_CACHE).is_some()),
+            has_remote_index_cache: dirs.iter().any(|it| it.entry(REMOTE_LOG_INDEX_CACHE).is_some()),
             last_write: self.last_write(),
         }
     }
@@ -360,9 +300,9 @@ pub(super) fn check_release(id: i32, version: KafkaVersion) -> Result<(), Refusa
 /// Refuses records that krescue cannot copy. `place` names their log.
 pub(super) fn check_known(records: &ReadableRecords, place: &str) -> Result<(), Refusal> {
     records.unknown_record.as_ref().map_or(Ok(()), |what| {
-        Err(RefusalKind::Conflict
-            .because(format!("in {place}, {what}"))
-            .hint("A newer Kafka release or another distribution wrote this log. Use a version of krescue that supports it."))
+        Err(RefusalKind::Conflict.because(format!("in {place}, {what}")).hint(
+            "A newer Kafka release or another distribution wrote this log. Use a version of krescue that supports it.",
+        ))
     })
 }
 
@@ -373,11 +313,7 @@ fn log_facts(records: &ReadableRecords, is_intact: bool) -> LogFacts {
         last_change: records.last_change,
         highest: records.end,
         features: features(&records.image),
-        topic_ids: records
-            .image
-            .topics()
-            .map(|(_, topic)| topic.topic_id)
-            .collect(),
+        topic_ids: records.image.topics().map(|(_, topic)| topic.topic_id).collect(),
         brokers: recorded_brokers(records),
         next_producer_id: records.state.next_producer_id,
     }
@@ -385,38 +321,23 @@ fn log_facts(records: &ReadableRecords, is_intact: bool) -> LogFacts {
 
 /// Returns the brokers that are registered or have a replica.
 pub(super) fn recorded_brokers(records: &ReadableRecords) -> BTreeSet<i32> {
-    let partitions = records
-        .image
-        .topics()
-        .flat_map(|(_, topic)| topic.partitions.values());
+    let partitions = records.image.topics().flat_map(|(_, topic)| topic.partitions.values());
     let assigned = partitions.flat_map(|partition| partition.replicas.iter().copied());
-    assigned
-        .chain(records.image.brokers().map(|(id, _)| id))
-        .collect()
+    assigned.chain(records.image.brokers().map(|(id, _)| id)).collect()
 }
 
 fn meta(dir: &LogDirFacts) -> Option<MetaProperties> {
     MetaProperties::parse(dir.meta.bytes()?).ok()
 }
 
-fn replica(
-    log_dir: &Path,
-    directory_id: Option<Uuid>,
-    log: &PartitionFacts,
-) -> Option<LocalReplica> {
+fn replica(log_dir: &Path, directory_id: Option<Uuid>, log: &PartitionFacts) -> Option<LocalReplica> {
     let (DirName::Normal(partition) | DirName::Stray(partition)) = &log.parsed else {
         return None;
     };
-    let checkpointed = log
-        .epochs
-        .bytes()
-        .and_then(|bytes| leader_epoch_checkpoint::parse(bytes).ok());
+    let checkpointed = log.epochs.bytes().and_then(|bytes| leader_epoch_checkpoint::parse(bytes).ok());
     let epochs = checkpointed.iter().chain(&log.epochs_in_log).flatten();
     let highest_epoch = epochs.map(|entry| entry.epoch.0).max().unwrap_or(-1);
-    let end_offset = log
-        .segments()
-        .last()
-        .map_or(Offset::ZERO, |last| last.base_offset);
+    let end_offset = log.segments().last().map_or(Offset::ZERO, |last| last.base_offset);
     Some(LocalReplica {
         log_dir: log_dir.to_owned(),
         dir_name: log.dir_name.clone(),
@@ -428,11 +349,7 @@ fn replica(
             is_stray: matches!(log.parsed, DirName::Stray(_)),
             bytes: log.bytes(),
             end: ReplicaEnd {
-                last_epoch: if end_offset > Offset::ZERO {
-                    highest_epoch
-                } else {
-                    -1
-                },
+                last_epoch: if end_offset > Offset::ZERO { highest_epoch } else { -1 },
                 end_offset,
                 highest_epoch,
                 highest_producer_id: -1,

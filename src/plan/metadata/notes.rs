@@ -13,7 +13,8 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{METADATA_LOG_DIR, Role};
 use crate::terms::Timestamp;
 
-pub(super) const PREFER_COPY: &str = "If another node has an intact metadata log, its copy loses nothing: krescue metadata repair --from DIR";
+pub(super) const PREFER_COPY: &str =
+    "If another node has an intact metadata log, its copy loses nothing: krescue metadata repair --from DIR";
 const ADD_CONTROLLERS: &str = "The other controllers start as observers. Once one has caught up, make it a voter with kafka-metadata-quorum.sh add-controller.";
 
 fn warning(code: FindingCode, text: impl Into<String>) -> Finding {
@@ -26,10 +27,7 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
     let kept = format!(
         "{}, {} and {}",
         counted(acls, "ACL"),
-        counted(
-            records.state.count(AccessKind::ScramCredential),
-            "SCRAM credential"
-        ),
+        counted(records.state.count(AccessKind::ScramCredential), "SCRAM credential"),
         counted(records.image.quotas().len(), "quota"),
     );
     let unrecoverable = "Topic and broker settings, ACLs, SCRAM credentials, quotas and delegation tokens in the lost records cannot be rebuilt.";
@@ -48,9 +46,9 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
         _ if records.applied == 0 => {
             format!("No record of the old metadata log can be read. {unrecoverable}")
         }
-        (None, Some(first)) => with_kept(&format!(
-            "Records of the metadata log are lost, the first at offset {first}."
-        )),
+        (None, Some(first)) => {
+            with_kept(&format!("Records of the metadata log are lost, the first at offset {first}."))
+        }
         (None, None) => with_kept("The metadata log lacks records, at an unknown offset."),
     };
     let lost = Finding::new(FindingCode::MetadataLost, Severity::Loss, text)
@@ -60,11 +58,7 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
 
 /// Names each topic that the log creates twice, and says what becomes of the first one's directories.
 pub(super) fn created_twice(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Vec<Finding> {
-    let on_disk: BTreeSet<_> = inputs
-        .nodes()
-        .flat_map(|it| &it.replicas)
-        .map(|it| it.topic_id)
-        .collect();
+    let on_disk: BTreeSet<_> = inputs.nodes().flat_map(|it| &it.replicas).map(|it| it.topic_id).collect();
     let findings = records.created_twice.iter().map(|topic| {
         let (name, first, second) = (&topic.name, topic.first, topic.second);
         let text = format!(
@@ -103,30 +97,22 @@ pub(super) fn brokers_included(brokers: &BTreeSet<i32>) -> Finding {
         "Partitions that the records lack come from the directories of {}. A lost last partition of such a topic cannot be noticed.",
         nodes_text(brokers)
     );
-    warning(FindingCode::FactsMissing, text).next("If the cluster has other brokers, pass their facts with --facts before you apply this plan.")
+    warning(FindingCode::FactsMissing, text)
+        .next("If the cluster has other brokers, pass their facts with --facts before you apply this plan.")
 }
 
 /// Names the partitions that wait for a missing broker, and those that start empty.
 pub(super) fn partitions(offline: &[String], emptied: &[String]) -> Vec<Finding> {
     let mut findings = Vec::new();
     if !offline.is_empty() {
-        let text = format!(
-            "These partitions stay offline, because only missing brokers were in sync: {}.",
-            listed(offline)
-        );
+        let text =
+            format!("These partitions stay offline, because only missing brokers were in sync: {}.", listed(offline));
         let next = "To give up the records that only those brokers had, reassign the partitions and run kafka-leader-election.sh --election-type unclean.";
         findings.push(warning(FindingCode::FactsMissing, text).next(next));
     }
     if !emptied.is_empty() {
-        let text = format!(
-            "These partitions have no directory, and Kafka creates them empty: {}.",
-            listed(emptied)
-        );
-        findings.push(Finding::new(
-            FindingCode::FactsMissing,
-            Severity::Loss,
-            text,
-        ));
+        let text = format!("These partitions have no directory, and Kafka creates them empty: {}.", listed(emptied));
+        findings.push(Finding::new(FindingCode::FactsMissing, Severity::Loss, text));
     }
     findings
 }
@@ -139,7 +125,9 @@ pub(super) fn end_of_copy(end: Timestamp, sees_partitions: bool) -> Finding {
         end.rfc3339()
     );
     if !sees_partitions {
-        text.push_str(" The copy was not compared with any partition. Pass the brokers' facts with --facts to do that.");
+        text.push_str(
+            " The copy was not compared with any partition. Pass the brokers' facts with --facts to do that.",
+        );
     }
     warning(FindingCode::ManualStep, text)
         .next("If the cluster ran after that time, use krescue metadata rebuild --from, which turns retention off.")
@@ -157,12 +145,8 @@ pub(super) fn newer_records_dropped(copy_end: LogEnd, own_change: LogEnd) -> Fin
 
 /// Names the topics of `--topic-config` that the new log does not have.
 pub(super) fn unused_settings(topics: &[&String]) -> Option<Finding> {
-    let text = format!(
-        "--topic-config has settings for topics that no node has: {}.",
-        listed(topics)
-    );
-    (!topics.is_empty())
-        .then(|| warning(FindingCode::TopicConfigUnused, text).next("Check the spelling."))
+    let text = format!("--topic-config has settings for topics that no node has: {}.", listed(topics));
+    (!topics.is_empty()).then(|| warning(FindingCode::TopicConfigUnused, text).next("Check the spelling."))
 }
 
 pub(super) fn restart_brokers() -> Finding {
@@ -172,57 +156,33 @@ pub(super) fn restart_brokers() -> Finding {
 
 /// Returns the step that gives the new log to the other nodes.
 fn distribute(node: &LocalNode) -> Finding {
-    let home = node
-        .home()
-        .map(|home| home.path.display().to_string())
-        .unwrap_or_default();
+    let home = node.home().map(|home| home.path.display().to_string()).unwrap_or_default();
     let text = format!(
         "Every other node needs the new log before it starts. After the apply, and before you start this node, copy \
          {METADATA_LOG_DIR} and meta.properties from {home} into a folder DIR on each of them, outside its log dirs."
     );
-    warning(FindingCode::ManualStep, text)
-        .next("On each of them, run: krescue metadata repair --from DIR")
+    warning(FindingCode::ManualStep, text).next("On each of them, run: krescue metadata repair --from DIR")
 }
 
 /// Returns the steps for the other nodes after a rebuild.
-pub(super) fn other_nodes(
-    node: &LocalNode,
-    inputs: &MergeInputs<'_>,
-    is_dynamic: bool,
-) -> Vec<Finding> {
+pub(super) fn other_nodes(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
     let has_voters = node.diagnosis.role == Role::Voter || node.voters().len() > 1;
     if !inputs.others.is_empty() || has_voters {
         findings.push(distribute(node));
     }
     if is_dynamic && (has_voters || inputs.others.iter().any(|it| it.has_role("controller"))) {
-        findings.push(
-            warning(FindingCode::ManualStep, "This node becomes the only voter.")
-                .next(ADD_CONTROLLERS),
-        );
+        findings.push(warning(FindingCode::ManualStep, "This node becomes the only voter.").next(ADD_CONTROLLERS));
     }
     findings
 }
 
 /// Returns the steps that complete a quorum of one voter.
-pub(super) fn single_voter(
-    node: &LocalNode,
-    inputs: &MergeInputs<'_>,
-    is_dynamic: bool,
-) -> Vec<Finding> {
+pub(super) fn single_voter(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic: bool) -> Vec<Finding> {
     let own = format!("{}@", node.id());
-    let configured = node
-        .list("controller.quorum.voters")
-        .find_map(|voter| voter.strip_prefix(&own));
-    let listener = || {
-        configured_endpoints(node)
-            .first()
-            .map(|(_, host, port)| format!("{host}:{port}"))
-    };
-    let address = configured
-        .map(str::to_owned)
-        .or_else(listener)
-        .unwrap_or_else(|| "HOST:PORT".to_owned());
+    let configured = node.list("controller.quorum.voters").find_map(|voter| voter.strip_prefix(&own));
+    let listener = || configured_endpoints(node).first().map(|(_, host, port)| format!("{host}:{port}"));
+    let address = configured.map(str::to_owned).or_else(listener).unwrap_or_else(|| "HOST:PORT".to_owned());
     let configure = if is_dynamic {
         warning(
             FindingCode::ManualStep,
@@ -234,19 +194,19 @@ pub(super) fn single_voter(
             .next("On the other former voters, also set process.roles=broker and remove the controller listener from listeners. Leave other controller-only nodes off.")
     };
     let mut findings = vec![configure];
-    if !is_dynamic
-        && node
-            .list("config.providers")
-            .any(|it| it.starts_with("strimzi"))
-    {
+    if !is_dynamic && node.list("config.providers").any(|it| it.starts_with("strimzi")) {
         let text = "Strimzi generates controller.quorum.voters from the node pools, and overwrites any edit.";
-        let next = "Keep the voters instead, and give each of them the new log with krescue metadata repair --from DIR.";
+        let next =
+            "Keep the voters instead, and give each of them the new log with krescue metadata repair --from DIR.";
         findings.push(warning(FindingCode::ManualStep, text).next(next));
     }
     findings.extend((!inputs.others.is_empty()).then(|| distribute(node)));
     findings.push(
-        warning(FindingCode::ManualStep, "Never start a lost voter on its old metadata log: the old voters could elect a second leader.")
-            .next("If one comes back, configure it as above, and run there: krescue metadata repair --refetch"),
+        warning(
+            FindingCode::ManualStep,
+            "Never start a lost voter on its old metadata log: the old voters could elect a second leader.",
+        )
+        .next("If one comes back, configure it as above, and run there: krescue metadata repair --refetch"),
     );
     findings
 }

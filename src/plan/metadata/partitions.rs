@@ -48,28 +48,19 @@ pub(super) fn topics<'a>(
         topic.partitions.get(replica.partition)
     };
     let is_assigned = |(node, replica): &Holder<'_>| {
-        !replica.is_stray
-            || recorded_partition(replica).is_some_and(|it| it.replicas.contains(node))
+        !replica.is_stray || recorded_partition(replica).is_some_and(|it| it.replicas.contains(node))
     };
-    let all = nodes
-        .iter()
-        .flat_map(|&node| node.replicas.iter().map(move |it| (node.node_id, it)));
+    let all = nodes.iter().flat_map(|&node| node.replicas.iter().map(move |it| (node.node_id, it)));
     let key = |replica: &ReplicaFacts| (replica.topic_id, replica.partition);
-    let assigned: BTreeSet<_> = all
-        .clone()
-        .filter(is_assigned)
-        .map(|(_, it)| key(it))
-        .collect();
+    let assigned: BTreeSet<_> = all.clone().filter(is_assigned).map(|(_, it)| key(it)).collect();
     // A lost record may have moved a partition to the node that now holds it as a stray.
     let may_have_moved = |replica: &ReplicaFacts| {
         authority == Authority::Dirs
-            && recorded_partition(replica).is_none_or(|it| {
-                replica.end.highest_epoch > it.leader_epoch.0 || !assigned.contains(&key(replica))
-            })
+            && recorded_partition(replica)
+                .is_none_or(|it| replica.end.highest_epoch > it.leader_epoch.0 || !assigned.contains(&key(replica)))
     };
     let is_wanted = |holder: &Holder<'_>| {
-        !records.deleted_topics.contains(&holder.1.topic_id)
-            && (is_assigned(holder) || may_have_moved(holder.1))
+        !records.deleted_topics.contains(&holder.1.topic_id) && (is_assigned(holder) || may_have_moved(holder.1))
     };
     let all: Vec<Holder<'a>> = all.filter(is_wanted).collect();
     let names = names(records, &all)?;
@@ -88,74 +79,46 @@ pub(super) fn topics<'a>(
         if other.1.topic_id != replica.topic_id {
             return Err(two_ids(name, other, (node, replica)));
         }
-        dirs.entry((name, replica.partition, node))
-            .or_default()
-            .push(replica);
+        dirs.entry((name, replica.partition, node)).or_default().push(replica);
     }
-    let recorded = |topic: &'a TopicImage| Topic {
-        id: topic.topic_id,
-        recorded: Some(topic),
-        holders: BTreeMap::new(),
-    };
-    let mut topics: BTreeMap<&str, Topic<'a>> = image
-        .topics()
-        .map(|(name, it)| (name, recorded(it)))
-        .collect();
+    let recorded =
+        |topic: &'a TopicImage| Topic { id: topic.topic_id, recorded: Some(topic), holders: BTreeMap::new() };
+    let mut topics: BTreeMap<&str, Topic<'a>> = image.topics().map(|(name, it)| (name, recorded(it))).collect();
     for ((name, number, node), dirs) in dirs {
         let Some(replica) = choose_dir(node, &dirs, |dir| *dir)? else {
             continue;
         };
-        let unrecorded = || Topic {
-            id: replica.topic_id,
-            recorded: None,
-            holders: BTreeMap::new(),
-        };
+        let unrecorded = || Topic { id: replica.topic_id, recorded: None, holders: BTreeMap::new() };
         let topic = topics.entry(name).or_insert_with(unrecorded);
         if topic.id != replica.topic_id {
             if authority == Authority::Records {
                 return Err(RefusalKind::Conflict
                     .because(format!(
                         "topic {name} has two ids: {} in the metadata log, and {} in {} on node {node}",
-                        topic.id, replica.topic_id, replica.name()
+                        topic.id,
+                        replica.topic_id,
+                        replica.name()
                     ))
-                    .hint("If the topic was created again, move the directories with the old id out of the log dirs."));
+                    .hint(
+                        "If the topic was created again, move the directories with the old id out of the log dirs.",
+                    ));
             }
             *topic = unrecorded();
         }
-        topic
-            .holders
-            .entry(number)
-            .or_default()
-            .push((node, replica));
+        topic.holders.entry(number).or_default().push((node, replica));
     }
     Ok(topics)
 }
 
 /// Returns the name of each topic id. It has none if only shortened names are known.
-fn names<'a>(
-    records: &'a ReadableRecords,
-    all: &[Holder<'a>],
-) -> Result<BTreeMap<Uuid, &'a str>, Refusal> {
-    let mut names: BTreeMap<Uuid, &str> = records
-        .image
-        .topics()
-        .map(|(name, it)| (it.topic_id, name))
-        .collect();
-    for &(node, replica) in all
-        .iter()
-        .filter(|(_, replica)| !replica.may_have_short_name())
-    {
+fn names<'a>(records: &'a ReadableRecords, all: &[Holder<'a>]) -> Result<BTreeMap<Uuid, &'a str>, Refusal> {
+    let mut names: BTreeMap<Uuid, &str> = records.image.topics().map(|(name, it)| (it.topic_id, name)).collect();
+    for &(node, replica) in all.iter().filter(|(_, replica)| !replica.may_have_short_name()) {
         let name = *names.entry(replica.topic_id).or_insert(&replica.topic);
         if name != replica.topic {
             return Err(RefusalKind::Conflict
-                .because(format!(
-                    "{} on node {node} has the id {} of topic {name}",
-                    replica.name(),
-                    replica.topic_id
-                ))
-                .hint(
-                    "Correct its partition.metadata, or move the directory out of the log dirs.",
-                ));
+                .because(format!("{} on node {node} has the id {} of topic {name}", replica.name(), replica.topic_id))
+                .hint("Correct its partition.metadata, or move the directory out of the log dirs."));
         }
     }
     Ok(names)
@@ -175,13 +138,8 @@ impl Topic<'_> {
 
     /// Returns the highest partition number that is known.
     pub(super) fn last_partition(&self) -> i32 {
-        let recorded = self
-            .recorded
-            .and_then(|it| it.partitions.numbered().last())
-            .map(|(number, _)| *number);
-        recorded
-            .max(self.holders.keys().next_back().copied())
-            .unwrap_or(0)
+        let recorded = self.recorded.and_then(|it| it.partitions.numbered().last()).map(|(number, _)| *number);
+        recorded.max(self.holders.keys().next_back().copied()).unwrap_or(0)
     }
 
     /// Returns the record of partition `number`. `reported` are the brokers whose directories are known.
@@ -194,8 +152,7 @@ impl Topic<'_> {
         // Each replica on a new node takes the place of one whose directory is gone.
         let mut moves = self.newcomers(number).count();
         replicas.retain(|node| {
-            let has_left =
-                moves > 0 && reported.contains(node) && !holders.iter().any(|(id, _)| id == node);
+            let has_left = moves > 0 && reported.contains(node) && !holders.iter().any(|(id, _)| id == node);
             moves -= usize::from(has_left);
             !has_left
         });
@@ -208,44 +165,25 @@ impl Topic<'_> {
             replicas.extend(reported.first().copied());
         } else if recorded.is_none() {
             // Spread the preferred leaders.
-            let turn = (usize::try_from(number).unwrap_or(0) + usize::from(self.id.0[15]))
-                % replicas.len();
+            let turn = (usize::try_from(number).unwrap_or(0) + usize::from(self.id.0[15])) % replicas.len();
             replicas.rotate_left(turn);
         }
-        let holder = |node: &i32| {
-            holders
-                .iter()
-                .find(|(id, _)| id == node)
-                .map(|(_, replica)| *replica)
-        };
+        let holder = |node: &i32| holders.iter().find(|(id, _)| id == node).map(|(_, replica)| *replica);
         // The recorded ISR is outdated once a new node has records of a later epoch.
         let is_current = |it: &&PartitionImage| {
-            self.newcomers(number)
-                .all(|(_, replica)| replica.end.last_epoch <= it.leader_epoch.0)
+            self.newcomers(number).all(|(_, replica)| replica.end.last_epoch <= it.leader_epoch.0)
         };
-        let in_sync = recorded
-            .filter(is_current)
-            .map_or(&[][..], PartitionImage::leader_candidates);
+        let in_sync = recorded.filter(is_current).map_or(&[][..], PartitionImage::leader_candidates);
         // A replica that was out of sync does not lead while one that was in sync may come back.
         let awaited = in_sync.iter().find(|node| !reported.contains(*node));
         let awaited = awaited.filter(|_| !in_sync.iter().any(|node| holder(node).is_some()));
         // The last of equal maxima wins, which is the first replica here.
-        let newest = replicas
-            .iter()
-            .rev()
-            .max_by_key(|node| holder(node).map(|it| (it.end.last_epoch, it.end.end_offset)));
+        let newest =
+            replicas.iter().rev().max_by_key(|node| holder(node).map(|it| (it.end.last_epoch, it.end.end_offset)));
         let leader = awaited.or(newest).copied().unwrap_or(-1);
         let epochs = holders.iter().map(|(_, replica)| replica.end.highest_epoch);
-        let epoch = epochs
-            .chain(recorded.map(|it| it.leader_epoch.0))
-            .max()
-            .unwrap_or(0)
-            .max(0);
-        let directory = |node| {
-            holder(node)
-                .and_then(|it| it.directory_id)
-                .unwrap_or(UNASSIGNED_DIRECTORY)
-        };
+        let epoch = epochs.chain(recorded.map(|it| it.leader_epoch.0)).max().unwrap_or(0).max(0);
+        let directory = |node| holder(node).and_then(|it| it.directory_id).unwrap_or(UNASSIGNED_DIRECTORY);
         PartitionRecord {
             topic_id: self.id,
             partition: number,
@@ -253,9 +191,7 @@ impl Topic<'_> {
             isr: BrokerIds::from_slice(&[leader]),
             leader,
             leader_epoch: LeaderEpoch(epoch.saturating_add(EPOCH_MARGIN)),
-            partition_epoch: recorded
-                .map_or(0, |it| it.partition_epoch)
-                .saturating_add(EPOCH_MARGIN),
+            partition_epoch: recorded.map_or(0, |it| it.partition_epoch).saturating_add(EPOCH_MARGIN),
             replicas,
             elr: BrokerIds::new(),
             last_known_elr: BrokerIds::new(),

@@ -25,12 +25,8 @@ const MAX_LAG: &str = ConfigKey::MAX_COMPACTION_LAG_MS.topic;
 const TIERED: &str = ConfigKey::REMOTE_STORAGE_ENABLE.topic;
 const CONFLUENT_TIERED: &str = "confluent.tier.enable";
 /// The settings that decide what the cleaner removes.
-const COMPACTION_KEYS: [&str; 4] = [
-    POLICY,
-    MIN_LAG,
-    ConfigKey::DELETE_RETENTION_MS.topic,
-    ConfigKey::MIN_CLEANABLE_DIRTY_RATIO.topic,
-];
+const COMPACTION_KEYS: [&str; 4] =
+    [POLICY, MIN_LAG, ConfigKey::DELETE_RETENTION_MS.topic, ConfigKey::MIN_CLEANABLE_DIRTY_RATIO.topic];
 /// Kafka's own topics, each with the policy that Kafka gives it. It gives the last two an unlimited retention.
 const KAFKA_TOPICS: [(&str, &str); 4] = [
     ("__consumer_offsets", "compact"),
@@ -87,11 +83,7 @@ pub(super) struct Protection<'a> {
 }
 
 impl<'a> Protection<'a> {
-    pub(super) fn new(
-        records: &'a ReadableRecords,
-        inputs: &'a MergeInputs<'a>,
-        known: Known,
-    ) -> Self {
+    pub(super) fn new(records: &'a ReadableRecords, inputs: &'a MergeInputs<'a>, known: Known) -> Self {
         let defaults = inputs.brokers().map(|broker| {
             let levels = ConfigLevels {
                 told: None,
@@ -119,9 +111,7 @@ impl<'a> Protection<'a> {
 
     /// Returns whether `test` may hold for the defaults of some broker.
     fn any_default(&self, test: impl Fn(&LogConfig) -> bool) -> bool {
-        self.defaults
-            .as_ref()
-            .is_none_or(|all| all.iter().any(test))
+        self.defaults.as_ref().is_none_or(|all| all.iter().any(test))
     }
 
     /// Returns the overrides that the new snapshot gives a topic.
@@ -129,18 +119,9 @@ impl<'a> Protection<'a> {
         let records = self.records;
         // The configs of a topic can outlive its own record. Those of an older topic with the same name do not apply.
         let is_replaced = topic.recorded.is_none() && records.image.topic(name).is_some();
-        let mut configs: Configs<'a> = records
-            .image
-            .topic_configs(name)
-            .filter(|_| !is_replaced)
-            .collect();
+        let mut configs: Configs<'a> = records.image.topic_configs(name).filter(|_| !is_replaced).collect();
         let given = self.inputs.topic_configs.get(name);
-        configs.extend(
-            given
-                .into_iter()
-                .flatten()
-                .map(|(key, value)| (key.as_str(), value.as_str())),
-        );
+        configs.extend(given.into_iter().flatten().map(|(key, value)| (key.as_str(), value.as_str())));
         let known = if topic.recorded.is_some() {
             self.known
         } else {
@@ -159,26 +140,17 @@ impl<'a> Protection<'a> {
             return configs;
         }
         let is_given = |key: &str| given.is_some_and(|it| it.contains_key(key));
-        let is_recent =
-            |key: &str| known == Known::AfterLastLoss && records.is_set_after_loss(name, key);
-        let has_all_overrides =
-            known == Known::AfterLastLoss && records.complete_topics.contains(&topic.id);
-        let known_keys: BTreeSet<&str> = configs
-            .keys()
-            .copied()
-            .filter(|key| is_given(key) || is_recent(key))
-            .collect();
+        let is_recent = |key: &str| known == Known::AfterLastLoss && records.is_set_after_loss(name, key);
+        let has_all_overrides = known == Known::AfterLastLoss && records.complete_topics.contains(&topic.id);
+        let known_keys: BTreeSet<&str> =
+            configs.keys().copied().filter(|key| is_given(key) || is_recent(key)).collect();
 
         let mut changes = Changes::new();
         let (deletes, compacts) = self.policy(&mut configs, has_all_overrides, &mut changes);
         if let Some((key, _)) = self.tiering {
             // Apache Kafka does not tier compacted topics, and Confluent can tier by a default of the brokers.
-            let is_ruled_out =
-                key == TIERED && (has_all_overrides || compacts && known_keys.contains(POLICY));
-            if !is_ruled_out
-                && !known_keys.contains(key)
-                && !configs.get(key).is_some_and(|it| is_true(it))
-            {
+            let is_ruled_out = key == TIERED && (has_all_overrides || compacts && known_keys.contains(POLICY));
+            if !is_ruled_out && !known_keys.contains(key) && !configs.get(key).is_some_and(|it| is_true(it)) {
                 self.may_be_tiered.push(name);
             }
         }
@@ -189,30 +161,17 @@ impl<'a> Protection<'a> {
                 wanted.push((key, UNLIMITED));
             }
         }
-        if compacts
-            && !is_given(MIN_LAG)
-            && !COMPACTION_KEYS.iter().all(|key| known_keys.contains(key))
-        {
+        if compacts && !is_given(MIN_LAG) && !COMPACTION_KEYS.iter().all(|key| known_keys.contains(key)) {
             wanted.push((MIN_LAG, FOREVER));
             // Kafka rejects every later change to a topic whose minimum lag exceeds its maximum lag.
-            if configs.contains_key(MAX_LAG)
-                || self.any_default(|it| it.max_compaction_lag_ms.value < i64::MAX)
-            {
+            if configs.contains_key(MAX_LAG) || self.any_default(|it| it.max_compaction_lag_ms.value < i64::MAX) {
                 wanted.push((MAX_LAG, FOREVER));
             }
         }
         // Without uploads, Kafka accepts a local limit only if it equals the topic's limit.
-        if deletes
-            && configs
-                .get(ConfigKey::REMOTE_LOG_COPY_DISABLE.topic)
-                .is_some_and(|it| is_true(it))
-        {
+        if deletes && configs.get(ConfigKey::REMOTE_LOG_COPY_DISABLE.topic).is_some_and(|it| is_true(it)) {
             wanted.extend(
-                [
-                    ConfigKey::LOCAL_RETENTION_MS,
-                    ConfigKey::LOCAL_RETENTION_BYTES,
-                ]
-                .map(|it| (it.topic, it.default)),
+                [ConfigKey::LOCAL_RETENTION_MS, ConfigKey::LOCAL_RETENTION_BYTES].map(|it| (it.topic, it.default)),
             );
         }
         wanted.retain(|(key, _)| !is_given(key));
@@ -235,26 +194,14 @@ impl<'a> Protection<'a> {
 
     /// Returns whether a topic may delete and whether it may compact. A topic that may have lost its policy, on brokers
     /// that do not compact by default, gets `delete`: with retention off, that keeps every record.
-    fn policy(
-        &self,
-        configs: &mut Configs<'a>,
-        has_all_overrides: bool,
-        changes: &mut Changes<'a>,
-    ) -> (bool, bool) {
+    fn policy(&self, configs: &mut Configs<'a>, has_all_overrides: bool, changes: &mut Changes<'a>) -> (bool, bool) {
         if let Some(policy) = configs.get(POLICY) {
-            let has = |word: &str| {
-                policy
-                    .split(',')
-                    .any(|it| it.trim().eq_ignore_ascii_case(word))
-            };
+            let has = |word: &str| policy.split(',').any(|it| it.trim().eq_ignore_ascii_case(word));
             return (has("delete"), has("compact"));
         }
         let has_defaults = self.defaults.is_some();
         if has_defaults && self.any_default(|it| it.cleanup_policy.value.compacts()) {
-            return (
-                self.any_default(|it| it.cleanup_policy.value.deletes()),
-                true,
-            );
+            return (self.any_default(|it| it.cleanup_policy.value.deletes()), true);
         }
         if !(has_defaults && has_all_overrides) {
             configs.insert(POLICY, "delete");
@@ -267,9 +214,7 @@ impl<'a> Protection<'a> {
     fn suspends(&self, key: &str, before: Option<&str>) -> bool {
         match key {
             RETENTION_MS => before.is_some() || self.any_default(|it| it.retention_ms.value >= 0),
-            RETENTION_BYTES => {
-                before.is_some() || self.any_default(|it| it.retention_bytes.value >= 0)
-            }
+            RETENTION_BYTES => before.is_some() || self.any_default(|it| it.retention_bytes.value >= 0),
             _ => key == MIN_LAG,
         }
     }
@@ -277,11 +222,7 @@ impl<'a> Protection<'a> {
     /// Refuses if a topic may be tiered. Kafka raises the log start offset of a topic that is not tiered to its first
     /// local segment, and later deletes the remote segments below it.
     pub(super) fn check_tiering(&self) -> Result<(), Refusal> {
-        let Some((key, sign)) = self
-            .tiering
-            .as_ref()
-            .filter(|_| !self.may_be_tiered.is_empty())
-        else {
+        let Some((key, sign)) = self.tiering.as_ref().filter(|_| !self.may_be_tiered.is_empty()) else {
             return Ok(());
         };
         let mut refusal = RefusalKind::Incomplete
@@ -294,7 +235,9 @@ impl<'a> Protection<'a> {
                 "For each topic, write the line \"TOPIC {key}=true\" or \"TOPIC {key}=false\" into a file, and add --topic-config FILE. If in doubt, write true."
             ));
         if self.known == Known::Nothing && self.records.is_whole() {
-            refusal = refusal.hint("If no setting changed after the records end, --trust-settings settles the topics that they have.");
+            refusal = refusal.hint(
+                "If no setting changed after the records end, --trust-settings settles the topics that they have.",
+            );
         }
         Err(refusal)
     }
@@ -315,9 +258,8 @@ impl<'a> Protection<'a> {
         }
         for (name, changes) in &self.changed {
             if changes.is_empty() {
-                let text = format!(
-                    "Topic {name} keeps every record by its last known settings, which may be outdated."
-                );
+                let text =
+                    format!("Topic {name} keeps every record by its last known settings, which may be outdated.");
                 findings.push(Finding::new(code, Severity::Routine, text));
                 continue;
             }
@@ -349,26 +291,11 @@ impl<'a> Protection<'a> {
 }
 
 fn restore_command(topic: &str, changes: &Changes<'_>) -> String {
-    let set = changes
-        .iter()
-        .filter_map(|(key, before)| Some(format!("{key}={}", (*before)?)));
-    let unset = changes
-        .iter()
-        .filter(|(_, before)| before.is_none())
-        .map(|(key, _)| (*key).to_owned());
-    let mut words = [
-        "kafka-configs.sh",
-        "--bootstrap-server",
-        "HOST:PORT",
-        "--alter",
-    ]
-    .map(str::to_owned)
-    .to_vec();
+    let set = changes.iter().filter_map(|(key, before)| Some(format!("{key}={}", (*before)?)));
+    let unset = changes.iter().filter(|(_, before)| before.is_none()).map(|(key, _)| (*key).to_owned());
+    let mut words = ["kafka-configs.sh", "--bootstrap-server", "HOST:PORT", "--alter"].map(str::to_owned).to_vec();
     words.extend(shell::option("--topic", topic));
-    for (option, list) in [
-        ("--add-config", set.collect::<Vec<_>>()),
-        ("--delete-config", unset.collect()),
-    ] {
+    for (option, list) in [("--add-config", set.collect::<Vec<_>>()), ("--delete-config", unset.collect())] {
         if !list.is_empty() {
             words.extend(shell::option(option, list.join(",")));
         }
@@ -377,42 +304,17 @@ fn restore_command(topic: &str, changes: &Changes<'_>) -> String {
 }
 
 /// Returns the topic key that turns tiering on, and a sign that the cluster uses it.
-fn tiering_sign(
-    records: &ReadableRecords,
-    inputs: &MergeInputs<'_>,
-) -> Option<(&'static str, String)> {
+fn tiering_sign(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Option<(&'static str, String)> {
     let of_node = inputs.nodes().find_map(|node| {
         let id = node.node_id;
-        let is_on = |key: &str| {
-            node.property(key)
-                .is_some_and(|it| !it.eq_ignore_ascii_case("false"))
-        };
+        let is_on = |key: &str| node.property(key).is_some_and(|it| !it.eq_ignore_ascii_case("false"));
         let holds = |topic: &str| node.replicas.iter().any(|it| it.topic == topic);
-        let has_cache = node
-            .setup
-            .as_ref()
-            .is_some_and(|it| it.has_remote_index_cache);
+        let has_cache = node.setup.as_ref().is_some_and(|it| it.has_remote_index_cache);
         let signs = [
-            (
-                CONFLUENT_TIERED,
-                is_on("confluent.tier.feature"),
-                "sets confluent.tier.feature",
-            ),
-            (
-                CONFLUENT_TIERED,
-                holds("_confluent-tier-state"),
-                "holds _confluent-tier-state",
-            ),
-            (
-                TIERED,
-                is_on("remote.log.storage.system.enable"),
-                "sets remote.log.storage.system.enable",
-            ),
-            (
-                TIERED,
-                holds(REMOTE_METADATA_TOPIC),
-                "holds __remote_log_metadata",
-            ),
+            (CONFLUENT_TIERED, is_on("confluent.tier.feature"), "sets confluent.tier.feature"),
+            (CONFLUENT_TIERED, holds("_confluent-tier-state"), "holds _confluent-tier-state"),
+            (TIERED, is_on("remote.log.storage.system.enable"), "sets remote.log.storage.system.enable"),
+            (TIERED, holds(REMOTE_METADATA_TOPIC), "holds __remote_log_metadata"),
             (TIERED, has_cache, "has a remote-log-index-cache"),
         ];
         let (key, _, sign) = signs.into_iter().find(|(_, is_seen, _)| *is_seen)?;

@@ -30,14 +30,8 @@ const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The topics that map keys to partitions, each with the setting for its number of partitions, 50 by default.
 const INTERNAL_TOPICS: [(&str, &str); 3] = [
     (OFFSETS_TOPIC, "offsets.topic.num.partitions"),
-    (
-        "__transaction_state",
-        "transaction.state.log.num.partitions",
-    ),
-    (
-        "__share_group_state",
-        "share.coordinator.state.topic.num.partitions",
-    ),
+    ("__transaction_state", "transaction.state.log.num.partitions"),
+    ("__share_group_state", "share.coordinator.state.topic.num.partitions"),
 ];
 
 /// The records of the new snapshot.
@@ -70,13 +64,11 @@ pub(super) fn producer_ids_after<'a>(
         on_disk.chain([node.log.next_producer_id])
     });
     let highest = ids.fold(records.state.next_producer_id, i64::max);
-    let next = highest
-        .checked_add(PRODUCER_ID_MARGIN.saturating_add(more))
-        .ok_or_else(|| {
-            RefusalKind::Conflict
-                .because(format!("no producer ids are left after {highest}"))
-                .hint("Find the partition with that id: krescue verify")
-        })?;
+    let next = highest.checked_add(PRODUCER_ID_MARGIN.saturating_add(more)).ok_or_else(|| {
+        RefusalKind::Conflict
+            .because(format!("no producer ids are left after {highest}"))
+            .hint("Find the partition with that id: krescue verify")
+    })?;
     Ok(encode::producer_ids(ProducerId(next)))
 }
 
@@ -94,12 +86,8 @@ impl Rebuild<'_> {
         let (features, about_levels) = choose_levels(self.node, inputs, records)?;
         findings.extend(about_levels);
         let level = |name: &str| features.get(name).copied().unwrap_or(0);
-        let mut values =
-            feature_values(features.iter().map(|(name, level)| (name.as_str(), *level)));
-        let mut assignment = Assignment {
-            deleted: records.deleted_topics.clone(),
-            ..Assignment::default()
-        };
+        let mut values = feature_values(features.iter().map(|(name, level)| (name.as_str(), *level)));
+        let mut assignment = Assignment { deleted: records.deleted_topics.clone(), ..Assignment::default() };
         let mut protection = Protection::new(records, inputs, self.known);
         let (mut offline, mut emptied) = (Vec::new(), Vec::new());
         for (name, topic) in &topics {
@@ -122,57 +110,34 @@ impl Rebuild<'_> {
                     record.directories.clear();
                 }
                 values.push(encode::partition(&record, &Transition::default()));
-                assignment
-                    .replicas
-                    .insert((topic.id, number), record.replicas.to_vec());
+                assignment.replicas.insert((topic.id, number), record.replicas.to_vec());
             }
             let configs = protection.configs(name, topic);
-            values.extend(
-                configs
-                    .iter()
-                    .map(|(key, value)| encode::topic_config(name, key, value)),
-            );
+            values.extend(configs.iter().map(|(key, value)| encode::topic_config(name, key, value)));
         }
         protection.check_tiering()?;
         values.extend(records.state.settings(|key| !is_marker(key)));
         values.extend(protection.suspensions.values());
-        values.push(producer_ids_after(
-            records,
-            inputs.nodes(),
-            inputs.time_after_backup(),
-        )?);
+        values.push(producer_ids_after(records, inputs.nodes(), inputs.time_after_backup())?);
         findings.extend(notes::partitions(&offline, &emptied));
         findings.extend(protection.findings());
         let given = inputs.topic_configs.keys();
-        let unused: Vec<_> = given
-            .filter(|it| !topics.contains_key(it.as_str()))
-            .collect();
+        let unused: Vec<_> = given.filter(|it| !topics.contains_key(it.as_str())).collect();
         findings.extend(notes::unused_settings(&unused));
-        Ok(Rebuilt {
-            values,
-            assignment,
-            findings,
-        })
+        Ok(Rebuilt { values, assignment, findings })
     }
 
     /// Raises the epochs of `record` above those in this node's own log, which may be newer than a copy.
     fn pass_own_epochs(&self, topic: &str, record: &mut PartitionRecord) {
         let own = self.node.records.image.topic(topic);
         if let Some(own) = own.and_then(|it| it.partitions.get(record.partition)) {
-            record.leader_epoch.0 = record
-                .leader_epoch
-                .0
-                .max(own.leader_epoch.0.saturating_add(EPOCH_MARGIN));
-            record.partition_epoch = record
-                .partition_epoch
-                .max(own.partition_epoch.saturating_add(EPOCH_MARGIN));
+            record.leader_epoch.0 = record.leader_epoch.0.max(own.leader_epoch.0.saturating_add(EPOCH_MARGIN));
+            record.partition_epoch = record.partition_epoch.max(own.partition_epoch.saturating_add(EPOCH_MARGIN));
         }
     }
 
     fn partition_count(&self, name: &str, topic: &Topic<'_>) -> i32 {
-        let internal = INTERNAL_TOPICS
-            .iter()
-            .find(|(it, _)| *it == name && topic.recorded.is_none());
+        let internal = INTERNAL_TOPICS.iter().find(|(it, _)| *it == name && topic.recorded.is_none());
         let configured = internal.map_or(0, |(_, key)| self.number(key, 50));
         topic.last_partition().saturating_add(1).max(configured)
     }
@@ -180,9 +145,7 @@ impl Rebuild<'_> {
     /// Returns a setting of the brokers, which create the internal topics. This node's own stands in if none sets it.
     fn number(&self, key: &str, default: i32) -> i32 {
         let mut nodes = self.inputs.brokers().chain([self.inputs.own]);
-        nodes
-            .find_map(|it| it.property(key)?.parse().ok())
-            .unwrap_or(default)
+        nodes.find_map(|it| it.property(key)?.parse().ok()).unwrap_or(default)
     }
 
     /// Refuses missing nodes and partitions unless the operator accepts them. Returns what the plan says about them.
@@ -191,12 +154,9 @@ impl Rebuild<'_> {
         topics: &BTreeMap<&str, Topic<'_>>,
         brokers: &BTreeSet<i32>,
     ) -> Result<Vec<Finding>, Refusal> {
-        let export = "Run krescue metadata export > FILE on every other node, stopped, and pass the files with --facts.";
-        let mut nodes: BTreeSet<i32> = self
-            .inputs
-            .nodes()
-            .flat_map(|it| it.log.brokers.iter().copied())
-            .collect();
+        let export =
+            "Run krescue metadata export > FILE on every other node, stopped, and pass the files with --facts.";
+        let mut nodes: BTreeSet<i32> = self.inputs.nodes().flat_map(|it| it.log.brokers.iter().copied()).collect();
         nodes.extend(self.node.voters());
         nodes.extend(self.records.voters.iter().flatten().map(|it| it.id));
         nodes.extend(recorded_brokers(self.records));
@@ -212,30 +172,18 @@ impl Rebuild<'_> {
         let has_unknown_voters = self.node.diagnosis.role == Role::Voter
             && self.node.voters().is_empty()
             && self.records.voters.is_none()
-            && !self
-                .inputs
-                .others
-                .iter()
-                .any(|it| it.has_role("controller"));
+            && !self.inputs.others.iter().any(|it| it.has_role("controller"));
         if has_unknown_voters && self.authority == Authority::Dirs {
             gaps.push("there are no facts of the other controllers".to_owned());
         }
         if brokers.is_empty() {
-            let text = gaps
-                .pop()
-                .unwrap_or_else(|| "there are no facts of any broker".to_owned());
-            return Err(RefusalKind::Incomplete
-                .because(text)
-                .hint(export)
-                .hint(notes::PREFER_COPY));
+            let text = gaps.pop().unwrap_or_else(|| "there are no facts of any broker".to_owned());
+            return Err(RefusalKind::Incomplete.because(text).hint(export).hint(notes::PREFER_COPY));
         }
         let missing = topics.iter().flat_map(|(name, topic)| {
-            let is_missing = move |number: &i32| {
-                !topic.holders.contains_key(number) && topic.recorded_partition(*number).is_none()
-            };
-            (0..self.partition_count(name, topic))
-                .filter(is_missing)
-                .map(move |number| format!("{name}-{number}"))
+            let is_missing =
+                move |number: &i32| !topic.holders.contains_key(number) && topic.recorded_partition(*number).is_none();
+            (0..self.partition_count(name, topic)).filter(is_missing).map(move |number| format!("{name}-{number}"))
         });
         let missing: Vec<String> = missing.take(MAX_MISSING_PARTITIONS + 1).collect();
         if let Some(last) = missing.get(MAX_MISSING_PARTITIONS) {
@@ -246,8 +194,7 @@ impl Rebuild<'_> {
         if !missing.is_empty() {
             gaps.push(format!("no node has a directory for {}", listed(&missing)));
         }
-        let wanted =
-            usize::try_from(self.number("offsets.topic.replication.factor", 3)).unwrap_or(0);
+        let wanted = usize::try_from(self.number("offsets.topic.replication.factor", 3)).unwrap_or(0);
         let offsets = topics.get(OFFSETS_TOPIC).filter(|it| it.recorded.is_none());
         let found = offsets.and_then(|it| it.holders.values().map(Vec::len).min());
         if let Some(found) = found.filter(|found| *found < wanted) {
@@ -260,9 +207,7 @@ impl Rebuild<'_> {
             }
             return Ok(findings);
         }
-        let mut refusal = RefusalKind::Incomplete
-            .because(gaps.join(", and "))
-            .hint(export);
+        let mut refusal = RefusalKind::Incomplete.because(gaps.join(", and ")).hint(export);
         if self.authority == Authority::Dirs {
             refusal = refusal.hint(notes::PREFER_COPY);
         }

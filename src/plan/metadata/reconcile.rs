@@ -20,25 +20,11 @@ pub(super) fn reconcile(
     inputs: &MergeInputs<'_>,
     brokers: &BTreeSet<i32>,
 ) -> Vec<Finding> {
-    let on_disk: BTreeSet<Uuid> = inputs
-        .nodes()
-        .flat_map(|it| &it.replicas)
-        .map(|it| it.topic_id)
-        .collect();
-    let [
-        mut created,
-        mut recreated,
-        mut deleted,
-        mut grown,
-        mut moved,
-    ] = [const { Vec::<String>::new() }; 5];
+    let on_disk: BTreeSet<Uuid> = inputs.nodes().flat_map(|it| &it.replicas).map(|it| it.topic_id).collect();
+    let [mut created, mut recreated, mut deleted, mut grown, mut moved] = [const { Vec::<String>::new() }; 5];
     topics.retain(|name, topic| {
         let Some(recorded) = topic.recorded else {
-            let list = if records.image.topic(name).is_some() {
-                &mut recreated
-            } else {
-                &mut created
-            };
+            let list = if records.image.topic(name).is_some() { &mut recreated } else { &mut created };
             list.push((*name).to_owned());
             return true;
         };
@@ -51,47 +37,26 @@ pub(super) fn reconcile(
             deleted.push((*name).to_owned());
             return false;
         }
-        let (before, now) = (
-            recorded.partitions.numbered().len(),
-            i64::from(topic.last_partition()) + 1,
-        );
+        let (before, now) = (recorded.partitions.numbered().len(), i64::from(topic.last_partition()) + 1);
         if usize::try_from(now).is_ok_and(|now| now > before) {
             grown.push(format!("{name} ({before} to {now} partitions)"));
         }
-        let numbers = recorded
-            .partitions
-            .numbered()
-            .iter()
-            .map(|(number, _)| *number);
+        let numbers = recorded.partitions.numbered().iter().map(|(number, _)| *number);
         let numbers = numbers.filter(|number| topic.newcomers(*number).next().is_some());
         moved.extend(numbers.map(|number| format!("{name}-{number}")));
         true
     });
     let changes = [
-        (
-            "Created since the backup, and taken from the disks without settings",
-            created,
-        ),
-        (
-            "Deleted and created again since the backup, and taken from the disks without settings",
-            recreated,
-        ),
-        (
-            "Left out as deleted since the backup, because no broker has a directory",
-            deleted,
-        ),
+        ("Created since the backup, and taken from the disks without settings", created),
+        ("Deleted and created again since the backup, and taken from the disks without settings", recreated),
+        ("Left out as deleted since the backup, because no broker has a directory", deleted),
         ("Grown since the backup", grown),
         ("Moved to other brokers since the backup", moved),
     ];
     let mut findings = Vec::new();
     for (what, names) in changes.iter().filter(|(_, names)| !names.is_empty()) {
-        let finding = |severity, names: &str| {
-            Finding::new(
-                FindingCode::MetadataLost,
-                severity,
-                format!("{what}: {names}."),
-            )
-        };
+        let finding =
+            |severity, names: &str| Finding::new(FindingCode::MetadataLost, severity, format!("{what}: {names}."));
         let (short, all) = (listed(names), names.join(", "));
         findings.push(finding(Severity::Warning, &short));
         findings.extend((short != all).then(|| finding(Severity::Routine, &all)));

@@ -38,11 +38,7 @@ pub(crate) struct Refusal {
 
 impl RefusalKind {
     pub(crate) fn because(self, message: impl Into<String>) -> Refusal {
-        Refusal {
-            kind: self,
-            message: message.into(),
-            hints: Vec::new(),
-        }
+        Refusal { kind: self, message: message.into(), hints: Vec::new() }
     }
 }
 
@@ -60,9 +56,7 @@ pub(super) fn listed(items: impl IntoIterator<Item = impl Display>) -> String {
 }
 
 /// Names nodes by their ids: `node 2`, or `nodes 2, 3`.
-pub(super) fn nodes_text<'a>(
-    ids: impl IntoIterator<Item = &'a i32, IntoIter: ExactSizeIterator>,
-) -> String {
+pub(super) fn nodes_text<'a>(ids: impl IntoIterator<Item = &'a i32, IntoIter: ExactSizeIterator>) -> String {
     let ids = ids.into_iter();
     let noun = if ids.len() == 1 { "node" } else { "nodes" };
     format!("{noun} {}", listed(ids))

@@ -36,45 +36,29 @@ pub(crate) fn advise(node: &LocalNode) -> Advice {
     let known = Assignment::local(node);
     // A record that krescue cannot read may hold any partition.
     let is_understood = node.records.unknown_record.is_none();
-    let wanted = || {
-        node.replicas
-            .iter()
-            .filter(|it| !node.obsolete_strays.contains(&it.dir_name))
-    };
-    let lacks_strays =
-        is_understood && wanted().any(|it| it.facts.is_stray && known.lacks(&it.facts));
+    let wanted = || node.replicas.iter().filter(|it| !node.obsolete_strays.contains(&it.dir_name));
+    let lacks_strays = is_understood && wanted().any(|it| it.facts.is_stray && known.lacks(&it.facts));
     let small = if !diagnosis.bad_files.is_empty() {
         Advice::RemoveFiles
-    } else if known
-        .restore_among(node, wanted())
-        .is_ok_and(|strays| strays.renames.is_empty())
-    {
+    } else if known.restore_among(node, wanted()).is_ok_and(|strays| strays.renames.is_empty()) {
         Advice::None
     } else {
         Advice::RestoreStrays
     };
     if matches!(diagnosis.role, Role::Voter | Role::Observer) {
         // Only the leader can tell whether a stray still belongs here.
-        let needs_leader =
-            diagnosis.remedy != LogRemedy::None || lacks_strays && small == Advice::None;
+        let needs_leader = diagnosis.remedy != LogRemedy::None || lacks_strays && small == Advice::None;
         return if needs_leader { Advice::Refetch } else { small };
     }
     let lacks_partitions = is_understood && !known.lacking(node).is_empty();
-    let is_broker = node
-        .log
-        .quorum
-        .as_ref()
-        .is_none_or(|config| config.is_broker);
+    let is_broker = node.log.quorum.as_ref().is_none_or(|config| config.is_broker);
     let has_other_copies = !is_broker || !node.other_brokers().is_empty();
-    let is_lossless =
-        node.records.losses.is_empty() && node.records.applied > 0 && !node.may_lack_end();
+    let is_lossless = node.records.losses.is_empty() && node.records.applied > 0 && !node.may_lack_end();
     match diagnosis.remedy {
         // A startup has truncated the log, and Kafka has not deleted the segments yet.
         _ if node.records.with_truncated.is_some() && !has_other_copies => Advice::Merge,
         LogRemedy::Remove { .. } if !lacks_partitions => Advice::RemoveFiles,
-        LogRemedy::None if !lacks_partitions && small == Advice::None && lacks_strays => {
-            Advice::Rebuild
-        }
+        LogRemedy::None if !lacks_partitions && small == Advice::None && lacks_strays => Advice::Rebuild,
         LogRemedy::None if !lacks_partitions => small,
         _ if is_lossless && !lacks_partitions => Advice::Merge,
         _ if has_other_copies => Advice::Copy,
@@ -87,11 +71,7 @@ pub(crate) fn advise(node: &LocalNode) -> Advice {
 pub(crate) fn plan_in_place(node: &LocalNode) -> Result<Draft, Refusal> {
     let mut files: BTreeSet<String> = node.diagnosis.bad_files.iter().cloned().collect();
     let mut keep_from = None;
-    if let LogRemedy::Remove {
-        files: damaged,
-        keep_from: place,
-    } = &node.diagnosis.remedy
-    {
+    if let LogRemedy::Remove { files: damaged, keep_from: place } = &node.diagnosis.remedy {
         files.extend(damaged.iter().cloned());
         keep_from.clone_from(place);
     }
@@ -100,20 +80,11 @@ pub(crate) fn plan_in_place(node: &LocalNode) -> Result<Draft, Refusal> {
         && files.is_empty()
         && strays.renames.is_empty()
     {
-        let text = format!(
-            "no repair of the metadata log helps. {}",
-            problem.finding.text.trim_end_matches('.')
-        );
-        return Err(RefusalKind::NotApplicable
-            .because(text)
-            .hint(&problem.finding.next));
+        let text = format!("no repair of the metadata log helps. {}", problem.finding.text.trim_end_matches('.'));
+        return Err(RefusalKind::NotApplicable.because(text).hint(&problem.finding.next));
     }
     Ok(Draft {
-        method: if files.is_empty() {
-            MetadataMethod::RestoreStrays
-        } else {
-            MetadataMethod::RemoveFiles
-        },
+        method: if files.is_empty() { MetadataMethod::RestoreStrays } else { MetadataMethod::RemoveFiles },
         change: FileChange::Remove { files, keep_from },
         strays,
         findings: Vec::new(),
@@ -137,11 +108,7 @@ pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Resu
 
 /// Refuses a quorum leader that has lost records, because this node's copy may then be the last one. `committed` is
 /// the leader's epoch and high watermark, and `known` is what its metadata holds.
-pub(crate) fn check_leader(
-    node: &LocalNode,
-    committed: LogEnd,
-    known: &Assignment,
-) -> Result<(), Refusal> {
+pub(crate) fn check_leader(node: &LocalNode, committed: LogEnd, known: &Assignment) -> Result<(), Refusal> {
     let restore = "If the controllers lost their log, stop them and keep this copy. Then run on a controller: krescue metadata check";
     let lacking = known.lacking(node);
     if !lacking.is_empty() {
@@ -180,16 +147,11 @@ pub(crate) struct LeaderMetadata {
 ///
 /// An empty log is the last resort. Kafka can take the first part that it fetches for the whole log, and then renames
 /// the partitions of newer topics to `-stray`.
-pub(crate) fn plan_refetch(
-    node: &LocalNode,
-    leader: LeaderMetadata,
-    is_forced: bool,
-) -> Result<Draft, Refusal> {
+pub(crate) fn plan_refetch(node: &LocalNode, leader: LeaderMetadata, is_forced: bool) -> Result<Draft, Refusal> {
     let strays = leader.known.restore_strays(node)?;
     let diagnosis = &node.diagnosis;
     let is_damaged = diagnosis.remedy != LogRemedy::None || !diagnosis.bad_files.is_empty();
-    let changes_files =
-        diagnosis.has_records || !diagnosis.bad_files.is_empty() || leader.files.is_some();
+    let changes_files = diagnosis.has_records || !diagnosis.bad_files.is_empty() || leader.files.is_some();
     let has_work = !strays.renames.is_empty() || (is_forced || is_damaged) && changes_files;
     let manual = |text| Finding::new(FindingCode::ManualStep, Severity::Warning, text);
     let mut findings = Vec::new();
@@ -201,31 +163,18 @@ pub(crate) fn plan_refetch(
         findings.push(manual(text).next(next));
     }
     if has_work && diagnosis.role == Role::Voter {
-        findings.push(manual(
-            "Keep all other voters up until this node has started and caught up.",
-        ));
+        findings.push(manual("Keep all other voters up until this node has started and caught up."));
     }
     let change = if has_work {
         let mut files = leader.files.unwrap_or_default();
         // A voter that knows the leader of an epoch gives no vote in it.
         if diagnosis.role == Role::Voter && !files.is_empty() {
             let (id, epoch) = leader.elected;
-            files.push((
-                QUORUM_STATE.to_owned(),
-                QuorumState::encode_without_vote(epoch, Some(id)),
-            ));
+            files.push((QUORUM_STATE.to_owned(), QuorumState::encode_without_vote(epoch, Some(id))));
         }
         FileChange::Replace(files)
     } else {
-        FileChange::Remove {
-            files: BTreeSet::new(),
-            keep_from: None,
-        }
+        FileChange::Remove { files: BTreeSet::new(), keep_from: None }
     };
-    Ok(Draft {
-        method: MetadataMethod::Refetch,
-        change,
-        strays,
-        findings,
-    })
+    Ok(Draft { method: MetadataMethod::Refetch, change, strays, findings })
 }

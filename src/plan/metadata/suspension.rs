@@ -47,8 +47,7 @@ impl Suspensions {
         let lists = image.broker_configs(None).filter(|(key, _)| is_marker(key));
         for entry in lists.flat_map(|(_, list)| list.split(',')) {
             let (id, letters) = entry.split_once(':').unwrap_or_default();
-            let Some((id, name)) = Uuid::parse(id).and_then(|id| Some((id, image.topic_name(id)?)))
-            else {
+            let Some((id, name)) = Uuid::parse(id).and_then(|id| Some((id, image.topic_name(id)?))) else {
                 continue;
             };
             for (letter, key, value) in OVERRIDES {
@@ -68,10 +67,7 @@ impl Suspensions {
     pub(super) fn values(&self) -> Vec<Vec<u8>> {
         let entries = self.0.iter().map(|(id, keys)| {
             let set = OVERRIDES.iter().filter(|(_, key, _)| keys.contains(key));
-            format!(
-                "{id}:{}",
-                set.map(|(letter, ..)| letter).collect::<String>()
-            )
+            format!("{id}:{}", set.map(|(letter, ..)| letter).collect::<String>())
         });
         let entries: Vec<String> = entries.collect();
         let chunks = entries.chunks(TOPICS_PER_KEY).zip(1..);
@@ -93,10 +89,7 @@ pub(crate) fn may_be_repaired(dir: &PartitionFacts) -> bool {
 /// Returns the reminder that topics still have the overrides of a repair.
 pub(crate) fn retention_reminder(image: &MetadataImage) -> Option<Problem> {
     let Suspensions(topics) = Suspensions::of(image);
-    let names: BTreeSet<&str> = topics
-        .keys()
-        .filter_map(|id| image.topic_name(*id))
-        .collect();
+    let names: BTreeSet<&str> = topics.keys().filter_map(|id| image.topic_name(*id)).collect();
     names.first()?;
     let keys: BTreeSet<&str> = topics.values().flatten().copied().collect();
     let markers = image.broker_configs(None).map(|(key, _)| key);
@@ -114,13 +107,6 @@ pub(crate) fn retention_reminder(image: &MetadataImage) -> Option<Problem> {
         listed(keys),
         markers.join(",")
     );
-    let problem = Problem::new(
-        FindingCode::RetentionSuspended,
-        StartupEffect::Nothing,
-        text,
-    );
-    Some(Problem {
-        rule: "retention_off",
-        ..problem.severity(Severity::Warning).next(next)
-    })
+    let problem = Problem::new(FindingCode::RetentionSuspended, StartupEffect::Nothing, text);
+    Some(Problem { rule: "retention_off", ..problem.severity(Severity::Warning).next(next) })
 }

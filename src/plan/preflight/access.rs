@@ -3,9 +3,7 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use super::facts::{
-    Access, DirState, EntryFacts, LogDirFacts, PartitionFacts, StartupFacts, StartupUser,
-};
+use super::facts::{Access, DirState, EntryFacts, LogDirFacts, PartitionFacts, StartupFacts, StartupUser};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
 use crate::format::quantity::counted;
@@ -47,19 +45,11 @@ fn denied_in_partition<'a>(user: &StartupUser, log: &'a PartitionFacts) -> Vec<D
     let mut refused = Vec::new();
     let mut check = |name, access, wanted| {
         if wanted != 0 && !user.may(access, wanted) {
-            refused.push(Denied {
-                name,
-                access,
-                wanted,
-            });
+            refused.push(Denied { name, access, wanted });
         }
     };
     check(".", log.access, READ | WRITE | SEARCH);
-    for entry in log
-        .entries
-        .iter()
-        .filter(|entry| entry.kind == EntryKind::File)
-    {
+    for entry in log.entries.iter().filter(|entry| entry.kind == EntryKind::File) {
         check(&entry.name, entry.access, wanted_of(entry));
     }
     refused
@@ -68,11 +58,7 @@ fn denied_in_partition<'a>(user: &StartupUser, log: &'a PartitionFacts) -> Vec<D
 fn denied_at_top_level<'a>(user: &StartupUser, dir: &'a LogDirFacts) -> Vec<Denied<'a>> {
     let mut refused = Vec::new();
     if !user.may(dir.access, READ | WRITE | SEARCH) {
-        refused.push(Denied {
-            name: ".",
-            access: dir.access,
-            wanted: READ | WRITE | SEARCH,
-        });
+        refused.push(Denied { name: ".", access: dir.access, wanted: READ | WRITE | SEARCH });
     }
     for entry in &dir.entries {
         let wanted = match entry.name.as_str() {
@@ -82,23 +68,14 @@ fn denied_at_top_level<'a>(user: &StartupUser, dir: &'a LogDirFacts) -> Vec<Deni
             _ => continue,
         };
         if entry.kind == EntryKind::File && !user.may(entry.access, wanted) {
-            refused.push(Denied {
-                name: &entry.name,
-                access: entry.access,
-                wanted,
-            });
+            refused.push(Denied { name: &entry.name, access: entry.access, wanted });
         }
     }
     refused
 }
 
 fn owner_of(access: Access) -> FileOwner {
-    FileOwner {
-        uid: access.uid,
-        gid: access.gid,
-        mode: access.mode,
-        attributes: Vec::new(),
-    }
+    FileOwner { uid: access.uid, gid: access.gid, mode: access.mode, attributes: Vec::new() }
 }
 
 /// Returns the fixed owner and mode: the broker's user, with the permission bits that startup needs.
@@ -144,8 +121,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
     // Another rule reports a log dir that is missing or not a directory.
     let is_dir = |dir: &&LogDirFacts| !matches!(dir.state, DirState::Missing | DirState::NotADir);
     // A dir that could not even be examined has no known owner or mode.
-    let is_known =
-        |dir: &&LogDirFacts| dir.state == DirState::Listed || dir.access != Access::default();
+    let is_known = |dir: &&LogDirFacts| dir.state == DirState::Listed || dir.access != Access::default();
     for dir in facts.dirs.iter().filter(is_dir).filter(is_known) {
         // The broker's user may be able to edit log.dirs, and must not be given any directory that it names.
         let is_log_dir = dir.state != DirState::Listed || dir.entry(META_PROPERTIES).is_some();
@@ -153,20 +129,11 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
         if let Some(first) = top_level.first() {
             let at_boot = offline(facts, &dir.path);
             problems.push(
-                Problem::new(
-                    FindingCode::WrongOwner,
-                    at_boot,
-                    text(user, first, top_level.len(), at_boot),
-                )
-                .dir(&dir.path)
-                .file(first.name)
-                .next(next_step(user, &dir.path, &top_level, is_log_dir))
-                .fix(
-                    top_level
-                        .iter()
-                        .filter(|_| is_log_dir)
-                        .map(|refused| dir_fix(user, refused)),
-                ),
+                Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, top_level.len(), at_boot))
+                    .dir(&dir.path)
+                    .file(first.name)
+                    .next(next_step(user, &dir.path, &top_level, is_log_dir))
+                    .fix(top_level.iter().filter(|_| is_log_dir).map(|refused| dir_fix(user, refused))),
             );
         }
         for log in &dir.partitions {
@@ -176,12 +143,9 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
             };
             // In an unwritable directory Kafka cannot delete old snapshots, which is an I/O error in the middle of
             // recovery. An unreadable file fails earlier than that.
-            let unreadable = refused
-                .iter()
-                .any(|refused| refused.name != "." && !user.may(refused.access, READ));
+            let unreadable = refused.iter().any(|refused| refused.name != "." && !user.may(refused.access, READ));
             let in_recovery = !dir.is_clean() && !log.scanned().is_empty() && !unreadable;
-            let dir_only = refused.iter().all(|refused| refused.name == ".")
-                && user.may(log.access, READ | SEARCH);
+            let dir_only = refused.iter().all(|refused| refused.name == ".") && user.may(log.access, READ | SEARCH);
             let at_boot = if log.is_metadata_log() {
                 StartupEffect::Exits
             } else if in_recovery && dir_only && facts.empties_on_io_error() {
@@ -190,26 +154,12 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
                 offline(facts, &dir.path)
             };
             problems.push(
-                Problem::new(
-                    FindingCode::WrongOwner,
-                    at_boot,
-                    text(user, first, refused.len(), at_boot),
-                )
-                .dir(&dir.path)
-                .partition(&log.dir_name)
-                .file(first.name)
-                .next(next_step(
-                    user,
-                    &dir.path.join(&log.dir_name),
-                    &refused,
-                    is_log_dir,
-                ))
-                .fix(
-                    refused
-                        .iter()
-                        .filter(|_| is_log_dir)
-                        .map(|refused| step(user, refused)),
-                ),
+                Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, refused.len(), at_boot))
+                    .dir(&dir.path)
+                    .partition(&log.dir_name)
+                    .file(first.name)
+                    .next(next_step(user, &dir.path.join(&log.dir_name), &refused, is_log_dir))
+                    .fix(refused.iter().filter(|_| is_log_dir).map(|refused| step(user, refused))),
             );
         }
     }
@@ -217,11 +167,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
 }
 
 fn text(user: &StartupUser, first: &Denied<'_>, count: usize, at_boot: StartupEffect) -> String {
-    let what = if first.name == "." {
-        "The directory"
-    } else {
-        first.name
-    };
+    let what = if first.name == "." { "The directory" } else { first.name };
     let others = match count {
         0 | 1 => String::new(),
         _ => format!(" and {}", counted(count - 1, "other file")),
@@ -229,11 +175,7 @@ fn text(user: &StartupUser, first: &Denied<'_>, count: usize, at_boot: StartupEf
     format!(
         "{what}{others} cannot be {} by {} (uid {}, {}): the owner is uid {} and the mode is \
          {:o}. {}.",
-        if user.may(first.access, READ) {
-            "changed"
-        } else {
-            "read"
-        },
+        if user.may(first.access, READ) { "changed" } else { "read" },
         user.name,
         user.uid,
         user.source,
@@ -269,10 +211,7 @@ fn chown_command(user: Option<&StartupUser>, dir: &Path, refused: &[Denied<'_>])
     let dir = shell::quote(dir);
     // With the slash, `chown -R` follows a dir that is a symbolic link.
     let mut command = format!("chown -R {} {dir}/", chown_owner(user));
-    if refused
-        .iter()
-        .any(|it| (it.access.mode >> 6) & it.wanted != it.wanted)
-    {
+    if refused.iter().any(|it| (it.access.mode >> 6) & it.wanted != it.wanted) {
         let _ = write!(command, " && chmod -R u+rwX {dir}/");
     }
     command
@@ -285,10 +224,7 @@ pub(super) fn unwritable(facts: &StartupFacts, dir: &LogDirFacts) -> Option<(Str
     let (access, wanted) = (dir.access, READ | WRITE | SEARCH);
     let cause = match &facts.user {
         Some(user) if user.may(access, wanted) => return None,
-        Some(user) => format!(
-            "The broker's user {} cannot write to the directory.",
-            user.name
-        ),
+        Some(user) => format!("The broker's user {} cannot write to the directory.", user.name),
         None if access.mode & 0o022 != 0 || (access.uid != 0 && access.mode & 0o200 != 0) => {
             return None;
         }
@@ -296,13 +232,6 @@ pub(super) fn unwritable(facts: &StartupFacts, dir: &LogDirFacts) -> Option<(Str
                  user, so put its name in place of BROKER_USER."
             .to_owned(),
     };
-    let denied = Denied {
-        name: ".",
-        access,
-        wanted,
-    };
-    Some((
-        cause,
-        chown_command(facts.user.as_ref(), &dir.path, &[denied]),
-    ))
+    let denied = Denied { name: ".", access, wanted };
+    Some((cause, chown_command(facts.user.as_ref(), &dir.path, &[denied])))
 }

@@ -15,10 +15,7 @@ pub(crate) struct BrokerView {
 
 impl BrokerView {
     fn inside(&self, path: &Path) -> Option<PathBuf> {
-        let below = self
-            .mounts
-            .iter()
-            .filter_map(|(point, host)| Some((point, path.strip_prefix(host).ok()?)));
+        let below = self.mounts.iter().filter_map(|(point, host)| Some((point, path.strip_prefix(host).ok()?)));
         let (point, rest) = below.min_by_key(|(_, rest)| rest.components().count())?;
         Some(point.join(rest).components().collect())
     }
@@ -30,10 +27,7 @@ impl BrokerView {
 
     /// Returns a warning, after a space, if one of `log_dirs` is in the container's own layer.
     pub(crate) fn recreation_warning(&self, log_dirs: &[impl AsRef<Path>]) -> &'static str {
-        let mut roots = self
-            .mounts
-            .iter()
-            .filter(|(point, _)| point.parent().is_none());
+        let mut roots = self.mounts.iter().filter(|(point, _)| point.parent().is_none());
         if roots.any(|(_, host)| log_dirs.iter().any(|dir| dir.as_ref().starts_with(host))) {
             " First copy the log dirs to a volume: removing the container deletes those that are on none."
         } else {
@@ -51,22 +45,11 @@ impl BrokerView {
     ) -> String {
         let log_dirs: Vec<&Path> = log_dirs.into_iter().collect();
         let setting = |key: &str, dirs: &[&Path]| {
-            let dirs: Vec<_> = dirs
-                .iter()
-                .map(|it| self.path(it).display().to_string())
-                .collect();
-            let variable =
-                |prefix: &str| format!("{prefix}{}", key.to_uppercase().replace('.', "_"));
-            format!(
-                "{}={}",
-                self.settings_prefix
-                    .map_or_else(|| key.to_owned(), variable),
-                dirs.join(",")
-            )
+            let dirs: Vec<_> = dirs.iter().map(|it| self.path(it).display().to_string()).collect();
+            let variable = |prefix: &str| format!("{prefix}{}", key.to_uppercase().replace('.', "_"));
+            format!("{}={}", self.settings_prefix.map_or_else(|| key.to_owned(), variable), dirs.join(","))
         };
-        let metadata = metadata_dir.map_or_else(String::new, |it| {
-            setting("metadata.log.dir", &[it]) + " and "
-        });
+        let metadata = metadata_dir.map_or_else(String::new, |it| setting("metadata.log.dir", &[it]) + " and ");
         let change = metadata + &setting("log.dirs", &log_dirs);
         let file = file.map_or_else(|| "server.properties".to_owned(), shell::quote);
         let line = line.map_or_else(String::new, |line| format!(" (line {line})"));
@@ -78,16 +61,9 @@ impl BrokerView {
             None if self.mounts.is_empty() => {
                 return format!("In {file}{line}, set {change} before you start the broker.");
             }
-            None => format!(
-                "In the broker's own {file}{line}, set {change} before you start the broker."
-            ),
+            None => format!("In the broker's own {file}{line}, set {change} before you start the broker."),
         };
         let unseen = log_dirs.iter().filter(|it| self.inside(it).is_none());
-        unseen.fold(step, |step, dir| {
-            format!(
-                "{step} Mount {} in the container at the same path.",
-                shell::quote(dir)
-            )
-        })
+        unseen.fold(step, |step, dir| format!("{step} Mount {} in the container at the same path.", shell::quote(dir)))
     }
 }

@@ -7,8 +7,7 @@ use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use super::salvage::salvage;
 use crate::format::checkpoint::{CheckpointError, CheckpointFailure};
 use crate::format::file_name::{
-    CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
-    RECOVERY_POINT_CHECKPOINT,
+    CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::quantity::size_text;
@@ -27,9 +26,7 @@ pub(super) fn checkpoints(facts: &StartupFacts) -> Vec<Problem> {
                     let at_boot = offline(facts, &dir.path);
                     let text = format!("{cause}. {}.", effect_text(at_boot));
                     problems.push(
-                        Problem::new(FindingCode::Unreadable, at_boot, text)
-                            .dir(&dir.path)
-                            .file(checkpoint.name),
+                        Problem::new(FindingCode::Unreadable, at_boot, text).dir(&dir.path).file(checkpoint.name),
                     );
                 }
                 SmallFile::Bytes(bytes) => {
@@ -67,57 +64,28 @@ fn outcome(
     let all: u64 = dir.logs().map(super::PartitionFacts::bytes).sum();
     match name {
         RECOVERY_POINT_CHECKPOINT => {
-            let scan = format!(
-                "Kafka will scan every partition in the log dir from its start ({})",
-                size_text(all)
-            );
-            let effect = if is_io {
-                format!("{scan}. Then {}", effect_text(off))
-            } else {
-                scan
-            };
+            let scan = format!("Kafka will scan every partition in the log dir from its start ({})", size_text(all));
+            let effect = if is_io { format!("{scan}. Then {}", effect_text(off)) } else { scan };
             let absent = "A partition without an entry is scanned from its start";
-            (
-                if is_io {
-                    off
-                } else {
-                    StartupEffect::TakesLonger
-                },
-                effect,
-                absent,
-            )
+            (if is_io { off } else { StartupEffect::TakesLonger }, effect, absent)
         }
         LOG_START_CHECKPOINT => {
-            let back =
-                "Every partition will start at its first segment, so deleted records come back";
+            let back = "Every partition will start at its first segment, so deleted records come back";
             let effect = if is_io {
                 format!("{back}. After loading the partitions, {}", effect_text(off))
             } else {
                 back.to_owned()
             };
             let absent = "A partition without an entry starts at its first segment";
-            (
-                if is_io {
-                    off
-                } else {
-                    StartupEffect::TakesLonger
-                },
-                effect,
-                absent,
-            )
+            (if is_io { off } else { StartupEffect::TakesLonger }, effect, absent)
         }
         HIGH_WATERMARK_CHECKPOINT => {
-            let absent =
-                "A partition without an entry has high watermark 0 until its leader updates it";
+            let absent = "A partition without an entry has high watermark 0 until its leader updates it";
             if is_io {
                 let effect = format!("After recovering all partitions, {}", effect_text(off));
                 (off, effect, absent)
             } else {
-                (
-                    StartupEffect::ServesSome,
-                    effect_text(StartupEffect::ServesSome).to_owned(),
-                    absent,
-                )
+                (StartupEffect::ServesSome, effect_text(StartupEffect::ServesSome).to_owned(), absent)
             }
         }
         _ => {
@@ -125,11 +93,7 @@ fn outcome(
             if is_io {
                 (off, effect_text(off).to_owned(), absent)
             } else {
-                (
-                    StartupEffect::CleanerDies,
-                    effect_text(StartupEffect::CleanerDies).to_owned(),
-                    absent,
-                )
+                (StartupEffect::CleanerDies, effect_text(StartupEffect::CleanerDies).to_owned(), absent)
             }
         }
     }
@@ -145,14 +109,9 @@ fn partitions_in(dir: &LogDirFacts) -> BTreeSet<TopicPartition> {
 }
 
 /// Gives the `problem` of a checkpoint with a bad sector its fix. `bytes` has zeros where the file cannot be read.
-pub(crate) fn rewrite_unreadable_checkpoint(
-    dir: &LogDirFacts,
-    bytes: &[u8],
-    problem: &mut Problem,
-) {
+pub(crate) fn rewrite_unreadable_checkpoint(dir: &LogDirFacts, bytes: &[u8], problem: &mut Problem) {
     let mut checkpoints = dir.checkpoints.iter();
-    let Some(checkpoint) = checkpoints.find(|it| Some(it.name) == problem.finding.file.as_deref())
-    else {
+    let Some(checkpoint) = checkpoints.find(|it| Some(it.name) == problem.finding.file.as_deref()) else {
         return;
     };
     let here = partitions_in(dir);
@@ -184,16 +143,10 @@ fn malformed(
     error: &CheckpointError,
 ) -> Problem {
     let here = partitions_in(dir);
-    let salvaged = salvage(bytes, checkpoint.tmp.bytes(), |partition| {
-        here.contains(partition)
-    });
+    let salvaged = salvage(bytes, checkpoint.tmp.bytes(), |partition| here.contains(partition));
     let (at_boot, effect, absent) = outcome(facts, dir, checkpoint.name, error);
     let path = dir.path.join(checkpoint.name).display().to_string();
-    let from = if salvaged.from_tmp {
-        "its intact .tmp copy"
-    } else {
-        "its valid lines"
-    };
+    let from = if salvaged.from_tmp { "its intact .tmp copy" } else { "its valid lines" };
     let next = format!(
         "Run krescue preflight --fix to rewrite the file from {from} ({} of {} partitions). \
          {absent}.",
@@ -209,21 +162,14 @@ fn malformed(
     let problem = Problem::new(
         FindingCode::CheckpointMalformed,
         at_boot,
-        format!(
-            "{}. {effect}.",
-            error.kafka_text(&path).trim_end_matches('.')
-        ),
+        format!("{}. {effect}.", error.kafka_text(&path).trim_end_matches('.')),
     )
     .dir(&dir.path)
     .file(checkpoint.name)
     .line(line_of(error))
     .next(next)
     .fix([fix]);
-    if checkpoint.name == LOG_START_CHECKPOINT {
-        problem.severity(problem_severity(at_boot))
-    } else {
-        problem
-    }
+    if checkpoint.name == LOG_START_CHECKPOINT { problem.severity(problem_severity(at_boot)) } else { problem }
 }
 
 /// Raises the severity to at least `Loss`, because deleted records become visible again.
@@ -232,9 +178,5 @@ fn problem_severity(at_boot: StartupEffect) -> Severity {
 }
 
 /// The names of the offset checkpoints in a log dir.
-pub(super) const CHECKPOINTS: [&str; 4] = [
-    RECOVERY_POINT_CHECKPOINT,
-    LOG_START_CHECKPOINT,
-    HIGH_WATERMARK_CHECKPOINT,
-    CLEANER_CHECKPOINT,
-];
+pub(super) const CHECKPOINTS: [&str; 4] =
+    [RECOVERY_POINT_CHECKPOINT, LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT];

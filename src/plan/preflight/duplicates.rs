@@ -30,27 +30,15 @@ pub(super) fn duplicate_partitions(facts: &StartupFacts) -> Vec<Problem> {
     // A move ends with two renames, and both copies have the same name between them. A log dir that has failed is not
     // locked, so the copies that Kafka makes for it are still reported.
     let is_online = |copy: &Copy<'_>| matches!(copy.0.lock, super::LockFacts::Held(_));
-    let several = places
-        .into_iter()
-        .filter(|(_, copies)| copies.len() > 1 && !copies.iter().all(is_online));
-    several
-        .filter_map(|((_, partition), copies)| problem(facts, &partition, &copies))
-        .collect()
+    let several = places.into_iter().filter(|(_, copies)| copies.len() > 1 && !copies.iter().all(is_online));
+    several.filter_map(|((_, partition), copies)| problem(facts, &partition, &copies)).collect()
 }
 
-fn problem(
-    facts: &StartupFacts,
-    partition: &TopicPartition,
-    copies: &[Copy<'_>],
-) -> Option<Problem> {
+fn problem(facts: &StartupFacts, partition: &TopicPartition, copies: &[Copy<'_>]) -> Option<Problem> {
     let descriptions: Vec<String> = copies.iter().map(|copy| describe(*copy)).collect();
     let full: Vec<&Copy<'_>> = copies.iter().filter(|(_, log)| log.bytes() > 0).collect();
     let stray = DirName::Stray(partition.clone());
-    let suffix = if stray.is_too_new_for(facts.version) {
-        "-delete"
-    } else {
-        "-stray"
-    };
+    let suffix = if stray.is_too_new_for(facts.version) { "-delete" } else { "-stray" };
     let mut next = match full.as_slice() {
         [(dir, _)] => format!(
             "Keep the copy in {}. The other one is empty: Kafka creates such a copy when a log \
@@ -69,10 +57,7 @@ fn problem(
         },
     };
     if let Some(dir) = assigned(facts, partition, copies) {
-        next = format!(
-            "{next} The controller expects the partition in {}.",
-            dir.path.display()
-        );
+        next = format!("{next} The controller expects the partition in {}.", dir.path.display());
     }
     let (last_dir, last) = copies.last()?;
     let fixes = match full.as_slice() {
@@ -84,9 +69,7 @@ fn problem(
         _ => Vec::new(),
     };
     // Attach the problem to the dir that the fix changes.
-    let (dir, log) = fixes
-        .first()
-        .map_or((*last_dir, *last), |((dir, log), _)| (*dir, *log));
+    let (dir, log) = fixes.first().map_or((*last_dir, *last), |((dir, log), _)| (*dir, *log));
     Some(
         Problem::new(
             FindingCode::DuplicatePartition,
@@ -101,12 +84,7 @@ fn problem(
         .dir(&dir.path)
         .partition(&log.dir_name)
         .next(next)
-        .fix(
-            fixes
-                .into_iter()
-                .filter(|((of, _), _)| of.path == dir.path)
-                .map(|(_, repair)| Fix::Dir(repair)),
-        ),
+        .fix(fixes.into_iter().filter(|((of, _), _)| of.path == dir.path).map(|(_, repair)| Fix::Dir(repair))),
     )
 }
 
@@ -145,11 +123,7 @@ fn newest<'a>(copies: &[Copy<'a>]) -> Option<Copy<'a>> {
 }
 
 /// Returns the copy whose dir the cluster's metadata names.
-fn assigned<'a>(
-    facts: &StartupFacts,
-    partition: &TopicPartition,
-    copies: &[Copy<'a>],
-) -> Option<&'a LogDirFacts> {
+fn assigned<'a>(facts: &StartupFacts, partition: &TopicPartition, copies: &[Copy<'a>]) -> Option<&'a LogDirFacts> {
     let of_partition = facts.image.as_ref()?.partition(partition)?;
     let node = facts.config.node_id?;
     let at = of_partition.replicas.iter().position(|id| *id == node)?;
@@ -165,8 +139,7 @@ fn rename_empty(partition: &TopicPartition, (_, log): Copy<'_>, suffix: &str) ->
     let mark = log.entries.first()?;
     let id = format!("{:016x}{:016x}", mark.inode, mark.mtime_ns);
     let to = format!("{partition}.{id}{suffix}");
-    let is_fine =
-        to.len() <= 255 && matches!(DirName::parse(&to), DirName::Stray(_) | DirName::Delete(_));
+    let is_fine = to.len() <= 255 && matches!(DirName::parse(&to), DirName::Stray(_) | DirName::Delete(_));
     is_fine.then(|| Repair::RenameDir {
         name: log.dir_name.clone(),
         to,

@@ -39,13 +39,10 @@ pub(crate) fn evacuated(facts: &StartupFacts) -> Vec<Evacuated<'_>> {
 }
 
 fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evacuated<'a>> {
-    let marked =
-        |of: &LogDirFacts, on: &LogDirFacts| on.entry(&marker_name(&of.path)).map(|it| it.mtime_ns);
+    let marked = |of: &LogDirFacts, on: &LogDirFacts| on.entry(&marker_name(&of.path)).map(|it| it.mtime_ns);
     // A replaced disk can have become the target of a later evacuation.
     let targets = facts.dirs.iter();
-    let targets: Vec<_> = targets
-        .filter(|it| marked(source, it) > marked(it, source))
-        .collect();
+    let targets: Vec<_> = targets.filter(|it| marked(source, it) > marked(it, source)).collect();
     targets.first()?;
     let copies = targets.iter().flat_map(|dir| {
         let logs = dir.partitions.iter();
@@ -75,20 +72,10 @@ fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evac
 }
 
 /// Gives the step for each evacuated log dir in the broker's own paths, which a rule does not know.
-pub(crate) fn advise_evacuated_in(
-    facts: &StartupFacts,
-    view: &BrokerView,
-    problems: &mut [Problem],
-) {
-    for problem in problems
-        .iter_mut()
-        .filter(|it| it.rule == EVACUATION && it.partition.is_none())
-    {
+pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
+    for problem in problems.iter_mut().filter(|it| it.rule == EVACUATION && it.partition.is_none()) {
         let sources = evacuated(facts);
-        if let Some(found) = sources
-            .iter()
-            .find(|it| Some(&it.source.path) == problem.dir.as_ref())
-        {
+        if let Some(found) = sources.iter().find(|it| Some(&it.source.path) == problem.dir.as_ref()) {
             problem.finding = still_in_use(facts, found, view).finding;
         }
     }
@@ -97,16 +84,10 @@ pub(crate) fn advise_evacuated_in(
 /// Reports each evacuated log dir that is still in use, and each copy that waits for its salvage.
 pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
     let sources = evacuated(facts);
-    let mut problems: Vec<_> = sources
-        .iter()
-        .map(|it| still_in_use(facts, it, &BrokerView::default()))
-        .collect();
+    let mut problems: Vec<_> = sources.iter().map(|it| still_in_use(facts, it, &BrokerView::default())).collect();
     for dir in &facts.dirs {
-        let has_map =
-            |log: &&PartitionFacts| log.entries.iter().any(|it| it.name.ends_with(MAP_SUFFIX));
-        let logs = dir
-            .logs()
-            .filter(|it| matches!(it.parsed, DirName::Normal(_)));
+        let has_map = |log: &&PartitionFacts| log.entries.iter().any(|it| it.name.ends_with(MAP_SUFFIX));
+        let logs = dir.logs().filter(|it| matches!(it.parsed, DirName::Normal(_)));
         for log in logs.filter(has_map) {
             let next = format!("Run krescue salvage {}.", shell::quote(&log.dir_name));
             problems.extend(unsalvaged(&stamps(log)).map(|file| {
@@ -126,10 +107,7 @@ pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
 
 fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) -> Problem {
     let (source, config) = (&found.source.path, &facts.config);
-    let others = facts
-        .dirs
-        .iter()
-        .filter(|it| it.has_logs && it.path != *source);
+    let others = facts.dirs.iter().filter(|it| it.has_logs && it.path != *source);
     let change = view.config_change(
         (config.file.as_deref(), config.log_dirs_line),
         others.map(|it| it.path.as_path()),
@@ -137,12 +115,9 @@ fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) 
     );
     let copied = counted(found.copied.len(), "partition");
     let (text, next) = match found.left.first() {
-        None => (
-            format!(
-                "This log dir was evacuated ({copied}), but the broker is still configured to use it."
-            ),
-            change,
-        ),
+        None => {
+            (format!("This log dir was evacuated ({copied}), but the broker is still configured to use it."), change)
+        }
         Some(first) => (
             format!(
                 "The evacuation of this log dir is not finished. It has copied {copied}, and not {} (first: {first}).",
@@ -170,7 +145,6 @@ pub(crate) fn drop_evacuated_duplicates(facts: &StartupFacts, problems: &mut Vec
     let sources = evacuated(facts);
     problems.retain(|problem| {
         let is_copied = |name: &str| sources.iter().any(|it| it.copied.contains(name));
-        problem.finding.code != FindingCode::DuplicatePartition
-            || !problem.partition.as_deref().is_some_and(is_copied)
+        problem.finding.code != FindingCode::DuplicatePartition || !problem.partition.as_deref().is_some_and(is_copied)
     });
 }

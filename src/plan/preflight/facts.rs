@@ -321,9 +321,7 @@ impl PartitionFacts {
         let segments = self.segments();
         let pairs = segments.iter().zip(segments.iter().skip(1));
         let emptied = pairs.filter(|(it, _)| it.bytes == 0 && it.index.is_some_and(|len| len > 0));
-        emptied
-            .map(|(it, next)| (it.base_offset, next.base_offset))
-            .collect()
+        emptied.map(|(it, next)| (it.base_offset, next.base_offset)).collect()
     }
 
     /// Returns its segments in order.
@@ -335,11 +333,7 @@ impl PartitionFacts {
             entries.filter(move |it| it.kind == EntryKind::File && it.name.ends_with(suffix))
         };
         for entry in files(".log") {
-            if let PartitionFile::Segment {
-                offset,
-                kind: FileKind::Log,
-            } = PartitionFile::parse(&entry.name)
-            {
+            if let PartitionFile::Segment { offset, kind: FileKind::Log } = PartitionFile::parse(&entry.name) {
                 segments.push(SegmentFacts {
                     base_offset: offset,
                     bytes: entry.len,
@@ -350,10 +344,7 @@ impl PartitionFacts {
         }
         segments.order_by_key(|segment| segment.base_offset);
         for entry in files(".index") {
-            if let PartitionFile::Segment {
-                offset,
-                kind: FileKind::Index,
-            } = PartitionFile::parse(&entry.name)
+            if let PartitionFile::Segment { offset, kind: FileKind::Index } = PartitionFile::parse(&entry.name)
                 && let Ok(at) = segments.binary_search_by_key(&offset, |of| of.base_offset)
                 && let Some(segment) = segments.get_mut(at)
             {
@@ -375,9 +366,7 @@ impl PartitionFacts {
             return Vec::new();
         }
         let mut segments = self.segments();
-        let first = segments
-            .iter()
-            .rposition(|segment| segment.base_offset <= self.recovery_point);
+        let first = segments.iter().rposition(|segment| segment.base_offset <= self.recovery_point);
         segments.split_off(first.unwrap_or(0))
     }
 
@@ -396,15 +385,12 @@ impl LogDirFacts {
 
     /// Returns whether the dir has a clean shutdown marker.
     pub fn is_clean(&self) -> bool {
-        self.entry(crate::format::file_name::CLEAN_SHUTDOWN_MARKER)
-            .is_some()
+        self.entry(crate::format::file_name::CLEAN_SHUTDOWN_MARKER).is_some()
     }
 
     /// Returns the entry with this name.
     pub fn entry(&self, name: &str) -> Option<&EntryFacts> {
-        let found = self
-            .entries
-            .binary_search_by(|entry| entry.name.as_str().cmp(name));
+        let found = self.entries.binary_search_by(|entry| entry.name.as_str().cmp(name));
         self.entries.get(found.ok()?)
     }
 

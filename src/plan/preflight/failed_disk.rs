@@ -38,12 +38,7 @@ fn failed_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uu
     if let Some(id) = id_of(failed) {
         return Some(id);
     }
-    let others: BTreeSet<Uuid> = facts
-        .dirs
-        .iter()
-        .filter(|dir| dir.path != failed.path)
-        .filter_map(id_of)
-        .collect();
+    let others: BTreeSet<Uuid> = facts.dirs.iter().filter(|dir| dir.path != failed.path).filter_map(id_of).collect();
     let image = facts.image.as_ref()?;
     // A failed dir is dropped from the broker's registration, but partitions stay assigned to its id.
     let mut ids: BTreeSet<Uuid> = BTreeSet::new();
@@ -53,9 +48,7 @@ fn failed_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uu
             ids.extend(at.and_then(|at| partition.directories.get(at)).copied());
         }
     }
-    let mut left = ids
-        .into_iter()
-        .filter(|id| !others.contains(id) && !id.is_reserved());
+    let mut left = ids.into_iter().filter(|id| !others.contains(id) && !id.is_reserved());
     let first = left.next()?;
     left.next().is_none().then_some(first)
 }
@@ -70,20 +63,13 @@ pub fn check_failed(facts: &StartupFacts, path: &Path) -> Result<Vec<Problem>, S
 }
 
 /// Works like [`check_failed`], and gives the settings in the broker's own paths.
-pub(crate) fn check_failed_in(
-    facts: &StartupFacts,
-    path: &Path,
-    view: &BrokerView,
-) -> Result<Vec<Problem>, String> {
+pub(crate) fn check_failed_in(facts: &StartupFacts, path: &Path, view: &BrokerView) -> Result<Vec<Problem>, String> {
     let failed = facts
         .dirs
         .iter()
         .find(|dir| dir.path == path)
         .ok_or_else(|| format!("{} is not in log.dirs", path.display()))?;
-    let node = facts
-        .config
-        .node_id
-        .ok_or("the broker's node.id is unknown")?;
+    let node = facts.config.node_id.ok_or("the broker's node.id is unknown")?;
     let mut problems = Vec::new();
     let lost = on_dir(facts, failed, node);
     problems.extend(report_lost(facts, failed, lost.as_deref()));
@@ -119,16 +105,9 @@ fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<L
     let id = failed_id(facts, failed, node)?;
     let others = facts.dirs.iter().filter(|dir| dir.path != failed.path);
     // An empty log may be one that the broker recreated when the dir failed.
-    let elsewhere: BTreeSet<&str> = others
-        .flat_map(LogDirFacts::logs)
-        .filter(|log| log.bytes() > 0)
-        .map(|log| log.dir_name.as_str())
-        .collect();
-    let by_name: HashMap<&str, _> = failed
-        .partitions
-        .iter()
-        .map(|log| (log.dir_name.as_str(), log))
-        .collect();
+    let elsewhere: BTreeSet<&str> =
+        others.flat_map(LogDirFacts::logs).filter(|log| log.bytes() > 0).map(|log| log.dir_name.as_str()).collect();
+    let by_name: HashMap<&str, _> = failed.partitions.iter().map(|log| (log.dir_name.as_str(), log)).collect();
     let mut all = Vec::new();
     for (name, topic) in image.topics() {
         for (number, partition) in topic.partitions.numbered() {
@@ -148,12 +127,7 @@ fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<L
             }
             all.push(Lost {
                 bytes: here.map(super::PartitionFacts::bytes),
-                in_sync: partition
-                    .isr
-                    .iter()
-                    .copied()
-                    .filter(|id| *id != node)
-                    .collect(),
+                in_sync: partition.isr.iter().copied().filter(|id| *id != node).collect(),
                 partition: partition_of,
             });
         }
@@ -176,12 +150,9 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>
         ];
     };
     let mut problems = Vec::new();
-    let (alone, shared): (Vec<&Lost>, Vec<&Lost>) =
-        lost.iter().partition(|lost| lost.in_sync.is_empty());
+    let (alone, shared): (Vec<&Lost>, Vec<&Lost>) = lost.iter().partition(|lost| lost.in_sync.is_empty());
     for lost in &alone {
-        let bytes = lost
-            .bytes
-            .map_or_else(|| "size unknown".to_owned(), size_text);
+        let bytes = lost.bytes.map_or_else(|| "size unknown".to_owned(), size_text);
         problems.push(
             Problem::new(
                 FindingCode::FailedDisk,
@@ -216,9 +187,8 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>
             sizes_command(&shared)
         ),
     };
-    let age = facts.image.as_ref().map_or_else(String::new, |image| {
-        super::stop::metadata_age(image.timestamp, facts.now)
-    });
+    let age =
+        facts.image.as_ref().map_or_else(String::new, |image| super::stop::metadata_age(image.timestamp, facts.now));
     problems.push(
         Problem::new(
             FindingCode::FailedDisk,
@@ -238,16 +208,9 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>
 
 /// Returns the command that queries the in-sync brokers for the sizes of their replicas.
 fn sizes_command(shared: &[&Lost]) -> String {
-    let peers: BTreeSet<i32> = shared
-        .iter()
-        .flat_map(|lost| &lost.in_sync)
-        .copied()
-        .collect();
+    let peers: BTreeSet<i32> = shared.iter().flat_map(|lost| &lost.in_sync).copied().collect();
     let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
-    format!(
-        "kafka-log-dirs.sh --bootstrap-server HOST:PORT --describe --broker-list {}",
-        peers.join(",")
-    )
+    format!("kafka-log-dirs.sh --bootstrap-server HOST:PORT --describe --broker-list {}", peers.join(","))
 }
 
 /// Returns the configuration change that removes the dir before startup.
@@ -258,14 +221,9 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerV
         .filter(|dir| dir.has_logs && dir.path != failed.path)
         .map(|dir| dir.path.display().to_string())
         .collect();
-    let line = facts
-        .config
-        .log_dirs_line
-        .map_or_else(String::new, |line| format!(" line {line}"));
-    let file = facts.config.file.as_ref().map_or_else(
-        || "server.properties".to_owned(),
-        |file| file.display().to_string(),
-    );
+    let line = facts.config.log_dirs_line.map_or_else(String::new, |line| format!(" line {line}"));
+    let file =
+        facts.config.file.as_ref().map_or_else(|| "server.properties".to_owned(), |file| file.display().to_string());
     let is_home = facts.config.metadata_dir.as_deref() == Some(&failed.path);
     let at_boot = offline(facts, &failed.path);
     let (text, next) = if is_home {
@@ -279,14 +237,8 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerV
         )
     } else {
         (
-            format!(
-                "As long as this dir is in log.dirs, {}.",
-                effect_text(at_boot)
-            ),
-            format!(
-                "Before you start the broker, edit {file}{line}: log.dirs={}",
-                left.join(",")
-            ),
+            format!("As long as this dir is in log.dirs, {}.", effect_text(at_boot)),
+            format!("Before you start the broker, edit {file}{line}: log.dirs={}", left.join(",")),
         )
     };
     let next = if view.mounts.is_empty() {
@@ -294,42 +246,28 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerV
     } else {
         let dirs = left.iter().map(Path::new);
         let home = dirs.clone().next().filter(|_| is_home);
-        view.config_change(
-            (facts.config.file.as_deref(), facts.config.log_dirs_line),
-            dirs,
-            home,
-        )
+        view.config_change((facts.config.file.as_deref(), facts.config.log_dirs_line), dirs, home)
     };
     let next = if is_home {
-        format!(
-            "{next} A controller refetches its log from the other controllers. A sole controller needs a backup."
-        )
+        format!("{next} A controller refetches its log from the other controllers. A sole controller needs a backup.")
     } else {
         next
     };
-    Problem::new(FindingCode::FailedDisk, at_boot, text)
-        .severity(Severity::Warning)
-        .dir(&failed.path)
-        .next(next)
+    Problem::new(FindingCode::FailedDisk, at_boot, text).severity(Severity::Warning).dir(&failed.path).next(next)
 }
 
 /// Returns the steps that add a replacement disk to the broker.
 fn replacement(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) -> Problem {
-    let user = facts
-        .user
-        .as_ref()
-        .map_or_else(|| "BROKER_USER".to_owned(), |user| shell::quote(&user.name));
+    let user = facts.user.as_ref().map_or_else(|| "BROKER_USER".to_owned(), |user| shell::quote(&user.name));
     let owner = chown_owner(facts.user.as_ref());
     let path = shell::quote(&failed.path);
     let setting = shell::quote(view.path(&failed.path));
     if !facts.config.is_kraft() {
         let text = "To replace the disk, make a file system and mount it at the same place. ZooKeeper mode has no format step.";
-        return Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text)
-            .dir(&failed.path)
-            .next(format!(
-                "Run mkdir -p {path} && chown {owner} {path}, put {setting} back into log.dirs and start the broker. \
+        return Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text).dir(&failed.path).next(format!(
+            "Run mkdir -p {path} && chown {owner} {path}, put {setting} back into log.dirs and start the broker. \
                  It fetches the partitions that are assigned to it."
-            ));
+        ));
     }
     let text = format!(
         "To replace the disk, make a file system, mount it at the same place, then run: {}",
@@ -346,16 +284,8 @@ fn replacement(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) ->
 }
 
 /// Warns that the broker recreates partitions elsewhere, which conflicts with the old disk if it returns.
-fn recreated_partitions(
-    facts: &StartupFacts,
-    failed: &LogDirFacts,
-    lost: Option<&[Lost]>,
-) -> Option<Problem> {
-    let creates = if facts.version < RECREATES_BELOW {
-        "creates"
-    } else {
-        "may create"
-    };
+fn recreated_partitions(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>) -> Option<Problem> {
+    let creates = if facts.version < RECREATES_BELOW { "creates" } else { "may create" };
     let alone = lost?.iter().filter(|lost| lost.in_sync.is_empty()).count();
     let text = format!(
         "Kafka {} {creates} empty copies of a failed dir's leader partitions in another log dir \
@@ -389,10 +319,7 @@ mod tests {
         let mut failed = log_dir("/a", false, vec![log("t-0", 0, &[27_000_000_000])]);
         let meta = "version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\ndirectory.id=yfNGtVMURdq3XsgDPNkbNA\n";
         failed.meta = SmallFile::Bytes(meta.into());
-        let mut facts = facts(vec![
-            failed,
-            log_dir("/b", false, vec![log("u-0", 0, &[1])]),
-        ]);
+        let mut facts = facts(vec![failed, log_dir("/b", false, vec![log("u-0", 0, &[1])])]);
         facts.config.node_id = Some(1);
         facts.image = Some(Arc::new(image_of(&[("t", isr), ("u", vec![1])])));
         facts
@@ -400,19 +327,10 @@ mod tests {
 
     #[test]
     fn the_refetch_time_or_a_command_for_the_sizes_is_reported() {
-        let reported = |facts: &StartupFacts| {
-            check_failed(facts, Path::new("/a"))
-                .unwrap()
-                .remove(0)
-                .finding
-                .text
-        };
+        let reported = |facts: &StartupFacts| check_failed(facts, Path::new("/a")).unwrap().remove(0).finding.text;
         let mut facts = broker(vec![1, 2, 3]);
         let text = reported(&facts);
-        assert!(
-            text.contains("about 5 min for 25.1 GiB at 100 MB/s"),
-            "{text}"
-        );
+        assert!(text.contains("about 5 min for 25.1 GiB at 100 MB/s"), "{text}");
         facts.dirs[0].partitions.clear();
         let text = reported(&facts);
         assert!(text.contains("--describe --broker-list 2,3"), "{text}");
@@ -434,9 +352,7 @@ mod tests {
     #[test]
     fn a_sole_copy_counts_though_the_metadata_names_no_dir_for_it() {
         let verdict = |isr| failed_verdict(&broker(isr), Path::new("/a"));
-        assert!(
-            verdict(vec![1]).starts_with("KEEP THE DISK: it holds the only in-sync replica of 1 ")
-        );
+        assert!(verdict(vec![1]).starts_with("KEEP THE DISK: it holds the only in-sync replica of 1 "));
         assert!(verdict(vec![1, 2]).starts_with("NO DATA AT RISK"));
     }
 }

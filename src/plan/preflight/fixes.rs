@@ -9,8 +9,8 @@ use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES};
 use crate::plan::loss::ACCEPTED_LOSSES;
 use crate::plan::preflight::checkpoints::CHECKPOINTS;
 use crate::plan::{
-    FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Repair, SegmentSummary,
-    Step, StopState, Verdict,
+    FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Repair, SegmentSummary, Step, StopState,
+    Verdict,
 };
 use crate::terms::Order;
 
@@ -25,10 +25,7 @@ pub struct FixInputs {
 
 /// Plans all fixes of `problems`. Log dirs and partitions without a fix stay unchanged.
 pub fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: FixInputs) -> RecoveryPlan {
-    let dirs = facts
-        .dirs
-        .iter()
-        .filter(|dir| dir.has_logs && dir.state == DirState::Listed);
+    let dirs = facts.dirs.iter().filter(|dir| dir.has_logs && dir.state == DirState::Listed);
     RecoveryPlan {
         schema: 1,
         act: PlanKind::Mend,
@@ -47,9 +44,7 @@ pub fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: FixInputs)
 pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
     let mut repairs: Vec<Repair> = Vec::new();
     let mut steps: BTreeMap<&str, Vec<Step>> = BTreeMap::new();
-    let here = problems
-        .iter()
-        .filter(|problem| problem.dir.as_deref() == Some(&dir.path));
+    let here = problems.iter().filter(|problem| problem.dir.as_deref() == Some(&dir.path));
     for problem in here {
         for fix in &problem.fixes {
             match (fix, &problem.partition) {
@@ -67,25 +62,12 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
         Repair::SetOwner { .. } => 1,
         Repair::RemoveDir { .. } | Repair::CreateDir { .. } | Repair::RenameDir { .. } => 2,
     });
-    let partitions = dir
-        .partitions
-        .iter()
-        .filter(|log| !matches!(log.parsed, DirName::Invalid | DirName::RemoteLogIndexCache));
+    let partitions =
+        dir.partitions.iter().filter(|log| !matches!(log.parsed, DirName::Invalid | DirName::RemoteLogIndexCache));
     LogDirPlan {
-        stop: if dir.is_clean() {
-            StopState::Clean
-        } else {
-            StopState::Unclean
-        },
-        partitions: partitions
-            .map(|log| log_plan(log, steps.remove(log.dir_name.as_str())))
-            .collect(),
-        stamps: dir
-            .entries
-            .iter()
-            .filter(|entry| is_stamped(&entry.name))
-            .map(stamp)
-            .collect(),
+        stop: if dir.is_clean() { StopState::Clean } else { StopState::Unclean },
+        partitions: partitions.map(|log| log_plan(log, steps.remove(log.dir_name.as_str()))).collect(),
+        stamps: dir.entries.iter().filter(|entry| is_stamped(&entry.name)).map(stamp).collect(),
         mends: repairs,
         ..LogDirPlan::empty(dir.path.clone())
     }
@@ -93,31 +75,19 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
 
 /// Returns whether the plan records the state of this file in the log dir.
 fn is_stamped(name: &str) -> bool {
-    [ACCEPTED_LOSSES, CLEAN_SHUTDOWN_MARKER, META_PROPERTIES].contains(&name)
-        || CHECKPOINTS.contains(&name)
+    [ACCEPTED_LOSSES, CLEAN_SHUTDOWN_MARKER, META_PROPERTIES].contains(&name) || CHECKPOINTS.contains(&name)
 }
 
 /// Returns the stamp by which an apply detects that `entry` has changed.
 pub(crate) fn stamp(entry: &EntryFacts) -> FileStamp {
-    FileStamp {
-        name: entry.name.clone(),
-        inode: entry.inode,
-        len: entry.len,
-        mtime_ns: entry.mtime_ns,
-    }
+    FileStamp { name: entry.name.clone(), inode: entry.inode, len: entry.len, mtime_ns: entry.mtime_ns }
 }
 
 fn log_plan(log: &PartitionFacts, steps: Option<Vec<Step>>) -> PartitionPlan {
     let mut steps = steps.unwrap_or_default();
     steps.order_by_key(|step| matches!(step.action, crate::plan::StepAction::SetOwner { .. }));
     let is_repaired = !steps.is_empty();
-    let verdict = if is_repaired {
-        Verdict::Mend
-    } else {
-        Verdict::Skipped {
-            why: "nothing to repair".to_owned(),
-        }
-    };
+    let verdict = if is_repaired { Verdict::Mend } else { Verdict::Skipped { why: "nothing to repair".to_owned() } };
     let partition = log.parsed.partition().cloned();
     PartitionPlan {
         steps,
@@ -126,11 +96,7 @@ fn log_plan(log: &PartitionFacts, steps: Option<Vec<Step>>) -> PartitionPlan {
             .iter()
             .map(|segment| SegmentSummary::unread(segment.base_offset, segment.bytes))
             .collect(),
-        stamps: if is_repaired {
-            log.entries.iter().map(stamp).collect()
-        } else {
-            Vec::new()
-        },
+        stamps: if is_repaired { log.entries.iter().map(stamp).collect() } else { Vec::new() },
         ..PartitionPlan::of(log.dir_name.clone(), partition, verdict)
     }
 }

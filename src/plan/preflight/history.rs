@@ -18,10 +18,7 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn of(facts: &StartupFacts) -> Self {
-        let mut history = Self {
-            is_complete: true,
-            ..Self::default()
-        };
+        let mut history = Self { is_complete: true, ..Self::default() };
         for dir in facts.dirs.iter().filter(|it| it.has_logs) {
             let earlier = of_earlier_topics(facts, dir);
             let newer = newer_recovery_points(dir);
@@ -33,13 +30,9 @@ impl History {
                 has_watermarks |= file.name == HIGH_WATERMARK_CHECKPOINT;
                 for (partition, offset) in checkpoint.into_entries() {
                     let was_deleted = file.name == HIGH_WATERMARK_CHECKPOINT
-                        && newer
-                            .as_ref()
-                            .is_some_and(|it| it.get(&partition).is_none());
+                        && newer.as_ref().is_some_and(|it| it.get(&partition).is_none());
                     if !was_deleted && !earlier.contains(&partition) {
-                        history
-                            .written
-                            .extend((offset.0 > 0).then(|| partition.clone()));
+                        history.written.extend((offset.0 > 0).then(|| partition.clone()));
                         history.listed.insert(partition);
                     }
                 }
@@ -61,39 +54,23 @@ impl History {
 }
 
 /// Returns the partitions whose entries can be those of a deleted topic with the same name.
-fn of_earlier_topics<'a>(
-    facts: &StartupFacts,
-    dir: &'a LogDirFacts,
-) -> BTreeSet<&'a TopicPartition> {
+fn of_earlier_topics<'a>(facts: &StartupFacts, dir: &'a LogDirFacts) -> BTreeSet<&'a TopicPartition> {
     let deleted = dir.logs().filter_map(|log| {
         let DirName::Delete(partition) = &log.parsed else {
             return None;
         };
-        let topic = facts
-            .image
-            .as_ref()
-            .and_then(|it| it.topic(&partition.topic));
-        topic
-            .is_none_or(|it| Some(it.topic_id) != log.topic_id())
-            .then_some(partition)
+        let topic = facts.image.as_ref().and_then(|it| it.topic(&partition.topic));
+        topic.is_none_or(|it| Some(it.topic_id) != log.topic_id()).then_some(partition)
     });
     deleted.collect()
 }
 
 /// Returns the recovery points if they are newer than the high watermarks. Kafka rewrites them when it deletes a partition.
 fn newer_recovery_points(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
-    let written = |name: &str| {
-        dir.entries
-            .iter()
-            .find(|it| it.name == name)
-            .map(|it| it.mtime_ns)
-    };
+    let written = |name: &str| dir.entries.iter().find(|it| it.name == name).map(|it| it.mtime_ns);
     if written(RECOVERY_POINT_CHECKPOINT)? <= written(HIGH_WATERMARK_CHECKPOINT)? {
         return None;
     }
-    let points = dir
-        .checkpoints
-        .iter()
-        .find(|it| it.name == RECOVERY_POINT_CHECKPOINT)?;
+    let points = dir.checkpoints.iter().find(|it| it.name == RECOVERY_POINT_CHECKPOINT)?;
     OffsetCheckpoint::parse(points.file.bytes().filter(|it| !it.is_empty())?).ok()
 }

@@ -22,11 +22,7 @@ fn parsed(dir: &LogDirFacts) -> Option<MetaProperties> {
 /// Reports each `meta.properties` that Kafka rejects.
 pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for dir in facts
-        .dirs
-        .iter()
-        .filter(|dir| dir.state == DirState::Listed)
-    {
+    for dir in facts.dirs.iter().filter(|dir| dir.state == DirState::Listed) {
         let path = dir.path.join(META_PROPERTIES);
         let off = offline(facts, &dir.path);
         let (at_boot, mut text) = match &dir.meta {
@@ -46,10 +42,7 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
                     None => continue,
                 },
                 Ok(_) => continue,
-                Err(error) => (
-                    off,
-                    format!("{}: {error}. {}.", path.display(), effect_text(off)),
-                ),
+                Err(error) => (off, format!("{}: {error}. {}.", path.display(), effect_text(off))),
             },
         };
         let line = match &dir.meta {
@@ -57,16 +50,11 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
             _ => None,
         };
         let holds_logs = dir.logs().next().is_some();
-        let fix = if dir.meta == SmallFile::Missing && !holds_logs {
-            None
-        } else {
-            write_meta(facts, dir)
-        };
+        let fix = if dir.meta == SmallFile::Missing && !holds_logs { None } else { write_meta(facts, dir) };
         let next = match (&fix, &dir.meta) {
-            (Some(_), _) => {
-                "Run krescue preflight --fix to write the file with the ids from the other log \
-                 dirs and the cluster metadata.".to_owned()
-            }
+            (Some(_), _) => "Run krescue preflight --fix to write the file with the ids from the other log \
+                 dirs and the cluster metadata."
+                .to_owned(),
             (None, _) if !facts.config.is_kraft() => {
                 "Make sure that broker.id is set in server.properties, then move the file out of the log dir. \
                  A broker in ZooKeeper mode writes a new one at startup."
@@ -117,10 +105,7 @@ fn without_node_id(facts: &StartupFacts, path: &Path, bytes: &[u8]) -> Option<St
         _ if bytes.iter().all(|byte| *byte == 0) => "contains only zeros",
         _ => "has no node id",
     };
-    Some(format!(
-        "{} {what}, which is typical after a power loss. Kafka will exit with \"{error}\".",
-        path.display()
-    ))
+    Some(format!("{} {what}, which is typical after a power loss. Kafka will exit with \"{error}\".", path.display()))
 }
 
 /// Returns the next step for an empty log dir. `chown` is the command that makes it writable, if it is not.
@@ -139,8 +124,7 @@ fn empty_dir_step(facts: &StartupFacts, dir: &LogDirFacts, chown: Option<String>
              not format it. If it is new, run {chown} as root."
         ),
         None if dir.entries.is_empty() => {
-            "The directory is empty. Check that its volume is mounted, and do not format it."
-                .to_owned()
+            "The directory is empty. Check that its volume is mounted, and do not format it.".to_owned()
         }
         None => format!(
             "Check that this is the right directory and that its volume is mounted. For a new disk, run: {format}"
@@ -159,18 +143,13 @@ pub(super) fn format_command(facts: &StartupFacts) -> String {
     let config = facts.config.file.as_ref();
     let config = config.map_or_else(|| "server.properties".to_owned(), shell::quote);
     // As a word of its own, an id that starts with a dash would be taken for an option.
-    let id_option = if cluster.starts_with('-') {
-        "--cluster-id="
-    } else {
-        "-t "
-    };
+    let id_option = if cluster.starts_with('-') { "--cluster-id=" } else { "-t " };
     // The node joins the existing quorum. `--standalone` would start a second one.
-    let quorum =
-        if facts.config.is_dynamic_controller && facts.version >= KafkaVersion::new(3, 9, 0) {
-            " --no-initial-controllers"
-        } else {
-            ""
-        };
+    let quorum = if facts.config.is_dynamic_controller && facts.version >= KafkaVersion::new(3, 9, 0) {
+        " --no-initial-controllers"
+    } else {
+        ""
+    };
     let cluster = shell::quote(cluster);
     format!("kafka-storage.sh format --ignore-formatted {id_option}{cluster} -c {config}{quorum}")
 }
@@ -189,28 +168,18 @@ fn line_of(bytes: &[u8]) -> Option<usize> {
 
 /// Returns the fix that writes `meta.properties` from the other log dirs and the cluster metadata.
 fn write_meta(facts: &StartupFacts, dir: &LogDirFacts) -> Option<Fix> {
-    let others: Vec<MetaProperties> = facts
-        .dirs
-        .iter()
-        .filter(|other| other.path != dir.path)
-        .filter_map(parsed)
-        .collect();
+    let others: Vec<MetaProperties> =
+        facts.dirs.iter().filter(|other| other.path != dir.path).filter_map(parsed).collect();
     let cluster_id = agreed(others.iter().filter_map(|meta| meta.cluster_id.clone()))?;
     let node_id = agreed(others.iter().filter_map(|meta| meta.node_id))?;
     if facts.config.node_id.is_some_and(|id| id != node_id) {
         return None;
     }
     // A broker in ZooKeeper mode does not start with version 1. Both modes start with version 0.
-    let has_v1 = others
-        .iter()
-        .any(|meta| meta.version == MetaPropertiesVersion::V1);
+    let has_v1 = others.iter().any(|meta| meta.version == MetaPropertiesVersion::V1);
     let is_v1 = facts.config.is_kraft() && has_v1;
     let meta = MetaProperties {
-        version: if is_v1 {
-            MetaPropertiesVersion::V1
-        } else {
-            MetaPropertiesVersion::V0
-        },
+        version: if is_v1 { MetaPropertiesVersion::V1 } else { MetaPropertiesVersion::V0 },
         cluster_id: Some(cluster_id),
         node_id: Some(node_id),
         directory_id: directory_id(facts, dir, node_id, &others).filter(|_| is_v1),
@@ -233,12 +202,7 @@ pub(crate) fn agreed<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Optio
 
 /// Returns the directory id to which the cluster assigns this dir's partitions, or else the only registered id that no
 /// other dir has. Without an id, Kafka writes a new one at startup and loses nothing.
-fn directory_id(
-    facts: &StartupFacts,
-    dir: &LogDirFacts,
-    node_id: i32,
-    others: &[MetaProperties],
-) -> Option<Uuid> {
+fn directory_id(facts: &StartupFacts, dir: &LogDirFacts, node_id: i32, others: &[MetaProperties]) -> Option<Uuid> {
     let image = facts.image.as_ref()?;
     let taken = |id: &Uuid| others.iter().any(|meta| meta.directory_id == Some(*id));
     let mut votes: BTreeMap<Uuid, u64> = BTreeMap::new();
@@ -254,10 +218,7 @@ fn directory_id(
             *votes.entry(*id).or_default() += 1;
         }
     }
-    let registered: Vec<Uuid> = image
-        .broker(node_id)
-        .map(|broker| broker.log_dirs.clone())
-        .unwrap_or_default();
+    let registered: Vec<Uuid> = image.broker(node_id).map(|broker| broker.log_dirs.clone()).unwrap_or_default();
     let assigned = votes.into_iter().max_by_key(|(_, votes)| *votes);
     assigned
         .map(|(id, _)| id)
@@ -267,11 +228,8 @@ fn directory_id(
 
 /// Compares the ids of all dirs with each other and with the configuration.
 pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
-    let metas: Vec<(&LogDirFacts, MetaProperties)> = facts
-        .dirs
-        .iter()
-        .filter_map(|dir| Some((dir, parsed(dir)?)))
-        .collect();
+    let metas: Vec<(&LogDirFacts, MetaProperties)> =
+        facts.dirs.iter().filter_map(|dir| Some((dir, parsed(dir)?))).collect();
     let table = || {
         let rows: Vec<String> = metas
             .iter()
@@ -280,8 +238,7 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
                     "{}: cluster {}, node {}",
                     dir.path.display(),
                     meta.cluster_id.as_deref().unwrap_or("unknown"),
-                    meta.node_id
-                        .map_or_else(|| "unknown".to_owned(), |id| id.to_string())
+                    meta.node_id.map_or_else(|| "unknown".to_owned(), |id| id.to_string())
                 )
             })
             .collect();
@@ -299,9 +256,7 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
             .line(line)
             .next(next)
     };
-    let mut clusters = metas
-        .iter()
-        .filter_map(|(dir, meta)| Some((dir, meta.cluster_id.as_ref()?)));
+    let mut clusters = metas.iter().filter_map(|(dir, meta)| Some((dir, meta.cluster_id.as_ref()?)));
     if let Some((_, first)) = clusters.next() {
         for (dir, id) in clusters.filter(|(_, id)| *id != first) {
             let text = format!(
@@ -309,16 +264,12 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
                  \"Invalid cluster.id\" ({}).",
                 table()
             );
-            let next =
-                "Find out which disk belongs to another cluster. Do not edit the ids.".to_owned();
+            let next = "Find out which disk belongs to another cluster. Do not edit the ids.".to_owned();
             problems.push(at(dir, text, next, "cluster.id"));
         }
     }
     if let Some(node) = facts.config.node_id {
-        for (dir, id) in metas
-            .iter()
-            .filter_map(|(dir, meta)| Some((dir, meta.node_id?)))
-        {
+        for (dir, id) in metas.iter().filter_map(|(dir, meta)| Some((dir, meta.node_id?))) {
             if id != node {
                 let text = format!(
                     "node.id is {id} here but {node} in server.properties. Kafka will exit with \
@@ -333,16 +284,12 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
         }
     }
     let mut seen: BTreeMap<Uuid, &LogDirFacts> = BTreeMap::new();
-    for (dir, id) in metas
-        .iter()
-        .filter_map(|(dir, meta)| Some((dir, meta.directory_id?)))
-    {
+    for (dir, id) in metas.iter().filter_map(|(dir, meta)| Some((dir, meta.directory_id?))) {
         if u128::from_be_bytes(id.0) < RESERVED_DIRECTORY_IDS {
             let text = format!(
                 "directory.id {id} is one of the ids that Kafka reserves, and the broker does not start with it."
             );
-            let next =
-                "Remove the directory.id line. The broker writes a new id at startup.".to_owned();
+            let next = "Remove the directory.id line. The broker writes a new id at startup.".to_owned();
             problems.push(at(dir, text, next, "directory.id"));
         } else if let Some(first) = seen.insert(id, dir) {
             let text = format!(

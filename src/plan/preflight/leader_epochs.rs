@@ -38,14 +38,9 @@ pub(super) fn leader_epochs(facts: &StartupFacts) -> Vec<Problem> {
                         .dir(&dir.path)
                         .partition(&log.dir_name)
                         .file(LEADER_EPOCH_CHECKPOINT);
-                    let file = log
-                        .entries
-                        .iter()
-                        .find(|it| it.name == LEADER_EPOCH_CHECKPOINT);
+                    let file = log.entries.iter().find(|it| it.name == LEADER_EPOCH_CHECKPOINT);
                     problems.push(match file.filter(|_| reports_bad_sector(cause)) {
-                        Some(file) => {
-                            with_rebuild(problem, log, (&[], file.len), "has a bad sector")
-                        }
+                        Some(file) => with_rebuild(problem, log, (&[], file.len), "has a bad sector"),
                         None => problem,
                     });
                 }
@@ -73,9 +68,7 @@ fn malformed(
     };
     let unnamed = match error.failure() {
         CheckpointFailure::Io => "",
-        CheckpointFailure::IllegalArgument => {
-            ", and its error message names neither the file nor the partition"
-        }
+        CheckpointFailure::IllegalArgument => ", and its error message names neither the file nor the partition",
     };
     let path = dir.path.join(&log.dir_name).join(LEADER_EPOCH_CHECKPOINT);
     let problem = Problem::new(
@@ -83,9 +76,7 @@ fn malformed(
         at_boot,
         format!(
             "{}. {}{unnamed}.",
-            error
-                .kafka_text(&path.display().to_string())
-                .trim_end_matches('.'),
+            error.kafka_text(&path.display().to_string()).trim_end_matches('.'),
             effect_text(at_boot)
         ),
     )
@@ -97,12 +88,7 @@ fn malformed(
 }
 
 /// Adds the fix that rebuilds a checkpoint of `len` bytes, of which `bytes` could be read.
-fn with_rebuild(
-    problem: Problem,
-    log: &PartitionFacts,
-    (bytes, len): (&[u8], u64),
-    why: &str,
-) -> Problem {
+fn with_rebuild(problem: Problem, log: &PartitionFacts, (bytes, len): (&[u8], u64), why: &str) -> Problem {
     match &log.epochs_in_log {
         None => problem.next(format!(
             "krescue preflight --fix rebuilds the file if it can read the partition's batches. \
@@ -153,12 +139,9 @@ fn merge(file: &[EpochEntry], in_log: &[EpochEntry]) -> Vec<EpochEntry> {
             .is_none_or(|before| before.start_offset < entry.start_offset);
         // Entries below the first batch refer to deleted records and are dropped.
         let after = all.get(at);
-        let fits_after = after.is_some_and(|after| {
-            after.epoch > entry.epoch && after.start_offset > entry.start_offset
-        });
-        let is_inside = in_log
-            .first()
-            .is_some_and(|first| entry.start_offset >= first.start_offset);
+        let fits_after =
+            after.is_some_and(|after| after.epoch > entry.epoch && after.start_offset > entry.start_offset);
+        let is_inside = in_log.first().is_some_and(|first| entry.start_offset >= first.start_offset);
         if fits_before && fits_after && is_inside {
             all.insert(at, *entry);
         }
@@ -172,10 +155,8 @@ mod tests {
     use crate::terms::{LeaderEpoch, Offset};
 
     fn epochs(pairs: &[(i32, i64)]) -> Vec<EpochEntry> {
-        let entry = |(epoch, offset): &(i32, i64)| EpochEntry {
-            epoch: LeaderEpoch(*epoch),
-            start_offset: Offset(*offset),
-        };
+        let entry =
+            |(epoch, offset): &(i32, i64)| EpochEntry { epoch: LeaderEpoch(*epoch), start_offset: Offset(*offset) };
         pairs.iter().map(entry).collect()
     }
 
@@ -184,17 +165,11 @@ mod tests {
         let in_log = epochs(&[(1, 0), (4, 100)]);
         let merged = merge(&epochs(&[(1, 0), (2, 50), (3, 100), (9, 20)]), &in_log);
         assert_eq!(merged, epochs(&[(1, 0), (2, 50), (4, 100)]));
-        assert_eq!(
-            merge(&epochs(&[(0, 0)]), &epochs(&[(3, 70)])),
-            epochs(&[(3, 70)])
-        );
+        assert_eq!(merge(&epochs(&[(0, 0)]), &epochs(&[(3, 70)])), epochs(&[(3, 70)]));
     }
 
     #[test]
     fn whole_lines_are_salvaged() {
-        assert_eq!(
-            salvaged(b"0\n9\n1 0\nx 5\n3 70\n4 8"),
-            epochs(&[(1, 0), (3, 70)])
-        );
+        assert_eq!(salvaged(b"0\n9\n1 0\nx 5\n3 70\n4 8"), epochs(&[(1, 0), (3, 70)]));
     }
 }

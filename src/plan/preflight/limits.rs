@@ -24,22 +24,13 @@ struct Counts {
 }
 
 fn counts(facts: &StartupFacts) -> Counts {
-    let mut counts = Counts {
-        logs: 0,
-        segments: 0,
-        mapped: 0,
-        unclean: false,
-    };
+    let mut counts = Counts { logs: 0, segments: 0, mapped: 0, unclean: false };
     for dir in &facts.dirs {
         for log in dir.logs() {
             let segments = log.segments().len() as u64;
             counts.logs += 1;
             counts.segments += segments;
-            counts.mapped += if dir.is_clean() {
-                segments.min(1)
-            } else {
-                log.scanned().len() as u64
-            };
+            counts.mapped += if dir.is_clean() { segments.min(1) } else { log.scanned().len() as u64 };
         }
         counts.unclean |= !dir.is_clean() && dir.logs().next().is_some();
     }
@@ -61,9 +52,7 @@ pub(super) fn open_files(facts: &StartupFacts) -> Vec<Problem> {
     let (at_boot, text) = if limit.value < needed {
         let dir = facts.dirs.iter().find(|dir| dir.has_logs);
         let at_boot = match dir {
-            Some(_) if facts.empties_on_io_error() && counts.unclean => {
-                StartupEffect::EmptiesSegments
-            }
+            Some(_) if facts.empties_on_io_error() && counts.unclean => StartupEffect::EmptiesSegments,
             Some(dir) => offline(facts, &dir.path),
             None => return Vec::new(),
         };
@@ -195,16 +184,10 @@ mod tests {
         // 10 logs, 2 segments each, 2 maps a segment, 500 of Java.
         let (at_boot, text) = reported(false, 539).unwrap();
         assert_eq!(at_boot, StartupEffect::Exits);
-        assert!(
-            text.contains("maps about 540 files (indexes of 20 segments)"),
-            "{text}"
-        );
+        assert!(text.contains("maps about 540 files (indexes of 20 segments)"), "{text}");
         let (at_boot, text) = reported(false, 540).unwrap();
         assert_eq!(at_boot, StartupEffect::FailsLater);
-        assert!(
-            text.contains("indexes of 40 segments need 580 maps"),
-            "{text}"
-        );
+        assert!(text.contains("indexes of 40 segments need 580 maps"), "{text}");
         assert_eq!(reported(false, 580), None);
         // After a clean shutdown, only the active segments are mapped.
         assert_eq!(reported(true, 519).unwrap().0, StartupEffect::Exits);
@@ -216,10 +199,7 @@ mod tests {
     fn open_files_are_one_a_segment() {
         let reported = |limit| {
             let mut facts = ten_logs(false);
-            facts.host.open_files = Some(Limit {
-                value: limit,
-                source: "the unit".to_owned(),
-            });
+            facts.host.open_files = Some(Limit { value: limit, source: "the unit".to_owned() });
             let found = open_files(&facts).into_iter().next();
             found.map(|problem| problem.at_boot)
         };
@@ -232,24 +212,15 @@ mod tests {
     fn the_heap_must_hold_the_logs_and_the_cleaner_buffer() {
         let reported = |limit, buffer| {
             let mut facts = ten_logs(false);
-            facts.host.heap = Some(Limit {
-                value: limit,
-                source: "the unit".to_owned(),
-            });
+            facts.host.heap = Some(Limit { value: limit, source: "the unit".to_owned() });
             facts.config.dedupe_buffer = buffer;
             let found = heap(&facts).into_iter().next();
             found.map(|problem| (problem.at_boot, problem.finding.severity))
         };
         // 32 MB, 10 logs, 30 more segments.
         let needed = 32_000_000 + 170_000 + 66_000;
-        assert_eq!(
-            reported(needed - 1, None),
-            Some((StartupEffect::Exits, Severity::Fatal))
-        );
-        assert_eq!(
-            reported(needed, None),
-            Some((StartupEffect::Exits, Severity::Warning))
-        );
+        assert_eq!(reported(needed - 1, None), Some((StartupEffect::Exits, Severity::Fatal)));
+        assert_eq!(reported(needed, None), Some((StartupEffect::Exits, Severity::Warning)));
         assert_eq!(reported(needed * 3 / 2, None), None);
         // Measured on 4.4.0 without logs: 150, 176 and 208 MiB were too little, and 256 MiB was enough.
         let buffer = Some(128 << 20);

@@ -35,13 +35,11 @@ mod volumes;
 
 pub(crate) use broker_view::BrokerView;
 pub(crate) use checkpoints::rewrite_unreadable_checkpoint;
-pub(crate) use evacuation::{
-    EVACUATION, advise_evacuated_in, drop_evacuated_duplicates, evacuated,
-};
+pub(crate) use evacuation::{EVACUATION, advise_evacuated_in, drop_evacuated_duplicates, evacuated};
 pub use facts::{
-    Access, CheckpointFacts, ConfigFacts, ControllerFacts, DirState, EntryFacts, ExpectedMount,
-    HostFacts, Limit, LockFacts, LogDirFacts, MetadataStore, PartitionFacts, PortFacts,
-    SegmentFacts, SmallFile, StartupFacts, StartupUser, VolumeBacking, VolumeFacts,
+    Access, CheckpointFacts, ConfigFacts, ControllerFacts, DirState, EntryFacts, ExpectedMount, HostFacts, Limit,
+    LockFacts, LogDirFacts, MetadataStore, PartitionFacts, PortFacts, SegmentFacts, SmallFile, StartupFacts,
+    StartupUser, VolumeBacking, VolumeFacts,
 };
 pub(crate) use failed_disk::check_failed_in;
 pub use failed_disk::{check_failed, failed_verdict};
@@ -51,16 +49,14 @@ pub(crate) use history::History;
 pub(crate) use identity::agreed;
 pub use leader_epochs::needs_log_epochs;
 pub(crate) use metadata_log::{
-    Diagnosis, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup,
-    QuorumConfig, Role, diagnose,
+    Diagnosis, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup, QuorumConfig, Role,
+    diagnose,
 };
 pub use problem::{Fix, Problem, Rule, StartupEffect};
 pub use rules::{RULES, check_startup};
 pub(crate) use rules::{check_startup_with_metadata, metadata_log_problems};
 pub(crate) use space::{BLOCKS, SpaceNeed, least_need, log_need, missing_inodes};
-pub use startup_time::{
-    ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time,
-};
+pub use startup_time::{ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time};
 pub(crate) use stop::judge_stop;
 pub(crate) use stop::min_isr_of;
 pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds, stop_verdict};

@@ -3,8 +3,8 @@
 use super::facts::{EntryFacts, LogDirFacts, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{
-    CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
-    META_PROPERTIES, PartitionFile, RECOVERY_POINT_CHECKPOINT,
+    CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES,
+    PartitionFile, RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::quantity::counted;
 use crate::log::FindingCode;
@@ -15,24 +15,14 @@ pub(super) fn not_a_file(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
         for log in &dir.partitions {
-            for entry in log
-                .entries
-                .iter()
-                .filter(|entry| entry.kind != EntryKind::File)
-            {
+            for entry in log.entries.iter().filter(|entry| entry.kind != EntryKind::File) {
                 let at_boot = match PartitionFile::parse(&entry.name) {
                     // Kafka skips directories that are named like a segment.
-                    PartitionFile::Segment {
-                        kind: FileKind::Log,
-                        ..
-                    } => continue,
-                    PartitionFile::Segment {
-                        kind: FileKind::Snapshot,
-                        ..
-                    } if dir.is_clean() => StartupEffect::FailsLater,
-                    PartitionFile::Segment { .. }
-                        if facts.empties_on_io_error() && !dir.is_clean() =>
-                    {
+                    PartitionFile::Segment { kind: FileKind::Log, .. } => continue,
+                    PartitionFile::Segment { kind: FileKind::Snapshot, .. } if dir.is_clean() => {
+                        StartupEffect::FailsLater
+                    }
+                    PartitionFile::Segment { .. } if facts.empties_on_io_error() && !dir.is_clean() => {
                         StartupEffect::EmptiesSegments
                     }
                     PartitionFile::Segment { .. }
@@ -40,12 +30,7 @@ pub(super) fn not_a_file(facts: &StartupFacts) -> Vec<Problem> {
                     | PartitionFile::PartitionMetadata => offline(facts, &dir.path),
                     _ => continue,
                 };
-                problems.push(
-                    no_file(entry, at_boot)
-                        .dir(&dir.path)
-                        .partition(&log.dir_name)
-                        .file(&entry.name),
-                );
+                problems.push(no_file(entry, at_boot).dir(&dir.path).partition(&log.dir_name).file(&entry.name));
             }
         }
         for name in [
@@ -75,11 +60,7 @@ fn no_file(entry: &EntryFacts, at_boot: StartupEffect) -> Problem {
     Problem::new(
         FindingCode::NotAFile,
         at_boot,
-        format!(
-            "{} is {kind}, but Kafka expects a regular file. {}.",
-            entry.name,
-            effect_text(at_boot)
-        ),
+        format!("{} is {kind}, but Kafka expects a regular file. {}.", entry.name, effect_text(at_boot)),
     )
     .next("Move it out of the log dir.")
 }
@@ -100,10 +81,7 @@ pub(super) fn dir_names(facts: &StartupFacts) -> Vec<Problem> {
 }
 
 fn foreign(dir: &LogDirFacts, entry: &EntryFacts) -> Problem {
-    let is_mount = dir
-        .volume
-        .as_ref()
-        .is_some_and(|volume| volume.mount_point == dir.path);
+    let is_mount = dir.volume.as_ref().is_some_and(|volume| volume.mount_point == dir.path);
     let is_empty = entry.children == Some(0);
     let is_fsck = entry.name == "lost+found";
     let holds = match entry.children {
@@ -113,11 +91,9 @@ fn foreign(dir: &LogDirFacts, entry: &EntryFacts) -> Problem {
     };
     let mut next = match (is_fsck, is_empty) {
         (true, true) => "Run krescue preflight --fix to remove the empty directory.".to_owned(),
-        (true, false) => {
-            "The directory contains files that fsck recovered. Review them, then move it out of \
+        (true, false) => "The directory contains files that fsck recovered. Review them, then move it out of \
              the log dir."
-                .to_owned()
-        }
+            .to_owned(),
         (false, _) => "Move it out of the log dir.".to_owned(),
     };
     if is_mount {

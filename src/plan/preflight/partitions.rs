@@ -2,9 +2,7 @@
 
 use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
-use crate::format::file_name::{
-    DirName, FileKind, PARTITION_METADATA, PartitionFile, SWAP_SUFFIX, segment_file_name,
-};
+use crate::format::file_name::{DirName, FileKind, PARTITION_METADATA, PartitionFile, SWAP_SUFFIX, segment_file_name};
 use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::{PartitionMetadata, PartitionMetadataError};
 use crate::format::quantity::{counted, size_text};
@@ -31,20 +29,14 @@ pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
                     Err(error) => (offline(facts, &dir.path), error.to_string()),
                 },
             };
-            let line =
-                log.metadata
-                    .bytes()
-                    .and_then(|bytes| match PartitionMetadata::parse(bytes) {
-                        Err(
-                            PartitionMetadataError::MissingLine { number }
-                            | PartitionMetadataError::MalformedLine { number, .. },
-                        ) => Some(number),
-                        Err(
-                            PartitionMetadataError::TopicId(_)
-                            | PartitionMetadataError::ZeroTopicId,
-                        ) => Some(2),
-                        _ => None,
-                    });
+            let line = log.metadata.bytes().and_then(|bytes| match PartitionMetadata::parse(bytes) {
+                Err(
+                    PartitionMetadataError::MissingLine { number }
+                    | PartitionMetadataError::MalformedLine { number, .. },
+                ) => Some(number),
+                Err(PartitionMetadataError::TopicId(_) | PartitionMetadataError::ZeroTopicId) => Some(2),
+                _ => None,
+            });
             let fix = write_metadata(facts, log);
             let next = match &fix {
                 Some(_) => {
@@ -56,17 +48,13 @@ pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
                 }
             };
             problems.push(
-                Problem::new(
-                    FindingCode::PartitionMetadata,
-                    at_boot,
-                    format!("{text}. {}.", effect_text(at_boot)),
-                )
-                .dir(&dir.path)
-                .partition(&log.dir_name)
-                .file(PARTITION_METADATA)
-                .line(line)
-                .next(next)
-                .fix(fix),
+                Problem::new(FindingCode::PartitionMetadata, at_boot, format!("{text}. {}.", effect_text(at_boot)))
+                    .dir(&dir.path)
+                    .partition(&log.dir_name)
+                    .file(PARTITION_METADATA)
+                    .line(line)
+                    .next(next)
+                    .fix(fix),
             );
         }
     }
@@ -98,18 +86,11 @@ pub(super) fn expected_topic_id(facts: &StartupFacts, log: &PartitionFacts) -> O
 /// Returns the step that writes `partition.metadata` from the cluster's metadata.
 pub(super) fn write_metadata(facts: &StartupFacts, log: &PartitionFacts) -> Option<Fix> {
     let topic_id = expected_topic_id(facts, log)?;
-    let content = PartitionMetadata {
-        version: 0,
-        topic_id,
-    }
-    .encode();
+    let content = PartitionMetadata { version: 0, topic_id }.encode();
     let replaces = log.metadata.bytes().map(|bytes| bytes.len() as u64);
     Some(Fix::Log(Step {
         file: PARTITION_METADATA.to_owned(),
-        action: StepAction::Write {
-            content: Content::new(content),
-            replaces,
-        },
+        action: StepAction::Write { content: Content::new(content), replaces },
         quarantine: Quarantine::Keep,
         after_sync: true,
         reason: "topic id from the cluster metadata on this host".to_owned(),
@@ -134,10 +115,7 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                     Problem::new(FindingCode::SegmentTooLarge, StartupEffect::Exits, text).next(
                         "Kafka did not write this file. Find out what did, and restore the segment from a backup.",
                     )
-                } else if emptied
-                    .binary_search_by_key(&segment.base_offset, |it| it.0)
-                    .is_ok()
-                {
+                } else if emptied.binary_search_by_key(&segment.base_offset, |it| it.0).is_ok() {
                     let text = format!(
                         "{file} has lost its records: it is empty, but its index is not and later \
                          segments exist. Kafka will load it without a warning."
@@ -159,27 +137,19 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                 let file = segment_file_name(gap.after, FileKind::Log);
                 problems.push(
                     // These records are already lost. Startup loses nothing more.
-                    Problem::new(
-                        FindingCode::SegmentMissing,
-                        StartupEffect::Nothing,
-                        gap.message(),
-                    )
-                    .severity(crate::log::Severity::Warning)
-                    .dir(&dir.path)
-                    .partition(&log.dir_name)
-                    .file(file),
+                    Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, gap.message())
+                        .severity(crate::log::Severity::Warning)
+                        .dir(&dir.path)
+                        .partition(&log.dir_name)
+                        .file(file),
                 );
             }
             if let Some(cause) = &log.unreadable {
                 let at_boot = offline(facts, &dir.path);
                 problems.push(
-                    Problem::new(
-                        FindingCode::Unreadable,
-                        at_boot,
-                        format!("{cause}. {}.", effect_text(at_boot)),
-                    )
-                    .dir(&dir.path)
-                    .partition(&log.dir_name),
+                    Problem::new(FindingCode::Unreadable, at_boot, format!("{cause}. {}.", effect_text(at_boot)))
+                        .dir(&dir.path)
+                        .partition(&log.dir_name),
                 );
             }
         }
@@ -194,18 +164,12 @@ pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
         let (mut count, mut bytes, mut first) = (0_u64, 0_u64, None);
         for log in dir.logs() {
             let segments = log.segments();
-            let missing = segments
-                .iter()
-                .filter(|segment| segment.index.is_none() && segment.bytes > 0);
+            let missing = segments.iter().filter(|segment| segment.index.is_none() && segment.bytes > 0);
             for segment in missing {
                 let file = segment_file_name(segment.base_offset, FileKind::Index);
                 // The cleaner renames the `.log` before its index.
                 let swap = format!("{file}{SWAP_SUFFIX}");
-                if log
-                    .entries
-                    .binary_search_by(|it| it.name.cmp(&swap))
-                    .is_ok()
-                {
+                if log.entries.binary_search_by(|it| it.name.cmp(&swap)).is_ok() {
                     continue;
                 }
                 count += 1;
@@ -214,11 +178,7 @@ pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
             }
         }
         let Some(first) = first else { continue };
-        let twice = if dir.is_clean() {
-            ""
-        } else {
-            ", and twice above the recovery point"
-        };
+        let twice = if dir.is_clean() { "" } else { ", and twice above the recovery point" };
         let text = format!(
             "The .index file is missing for {} ({}). Kafka scans such segments in full, even \
              below the recovery point or after a clean shutdown{twice}.",
@@ -226,13 +186,10 @@ pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
             size_text(bytes)
         );
         problems.push(
-            Problem::new(FindingCode::IndexMissing, StartupEffect::TakesLonger, text)
-                .dir(&dir.path)
-                .file(first)
-                .next(
-                    "After an unclean shutdown, krescue recover rebuilds the indexes that Kafka \
+            Problem::new(FindingCode::IndexMissing, StartupEffect::TakesLonger, text).dir(&dir.path).file(first).next(
+                "After an unclean shutdown, krescue recover rebuilds the indexes that Kafka \
                      would, using all cores.",
-                ),
+            ),
         );
     }
     problems
@@ -259,24 +216,14 @@ pub(super) fn leftovers(facts: &StartupFacts) -> Vec<Problem> {
                 "Kafka resumes the move between log dirs after startup",
             ),
         ] {
-            let of_kind: Vec<&PartitionFacts> = dir
-                .logs()
-                .filter(|log| is_one(&log.parsed) && !log.parsed.is_too_new_for(facts.version))
-                .collect();
+            let of_kind: Vec<&PartitionFacts> =
+                dir.logs().filter(|log| is_one(&log.parsed) && !log.parsed.is_too_new_for(facts.version)).collect();
             if of_kind.is_empty() {
                 continue;
             }
             let bytes: u64 = of_kind.iter().map(|log| log.bytes()).sum();
-            let text = format!(
-                "{} ({}). {effect}.",
-                counted(of_kind.len(), &format!("{what} dir")),
-                size_text(bytes)
-            );
-            problems.push(leftover(
-                dir,
-                text,
-                of_kind.first().map(|log| log.dir_name.as_str()),
-            ));
+            let text = format!("{} ({}). {effect}.", counted(of_kind.len(), &format!("{what} dir")), size_text(bytes));
+            problems.push(leftover(dir, text, of_kind.first().map(|log| log.dir_name.as_str())));
         }
         let files = dir.logs().flat_map(|log| &log.entries).filter(|entry| {
             matches!(
@@ -284,9 +231,7 @@ pub(super) fn leftovers(facts: &StartupFacts) -> Vec<Problem> {
                 PartitionFile::Deleted | PartitionFile::Cleaned { .. } | PartitionFile::Swap { .. }
             )
         });
-        let (count, bytes) = files.fold((0_u64, 0_u64), |(count, bytes), entry| {
-            (count + 1, bytes + entry.len)
-        });
+        let (count, bytes) = files.fold((0_u64, 0_u64), |(count, bytes), entry| (count + 1, bytes + entry.len));
         if count > 0 {
             let text = format!(
                 "{} (.deleted, .cleaned or .swap; {}). Kafka deletes them or completes the swap \
@@ -312,10 +257,7 @@ fn leftover(dir: &LogDirFacts, text: String, file: Option<&str>) -> Problem {
 /// Reports a clock that is earlier than the newest file's modification time.
 fn clock(facts: &StartupFacts) -> Option<Problem> {
     let now = facts.host.clock?;
-    let logs = facts
-        .dirs
-        .iter()
-        .flat_map(|dir| dir.logs().map(move |log| (dir, log)));
+    let logs = facts.dirs.iter().flat_map(|dir| dir.logs().map(move |log| (dir, log)));
     let newest = logs
         .flat_map(|(dir, log)| log.entries.iter().map(move |entry| (dir, log, entry)))
         .max_by_key(|(_, _, entry)| entry.mtime_ns)?;
@@ -349,8 +291,7 @@ mod tests {
 
     #[test]
     fn leftover_dirs_are_summed_by_kind() {
-        let left =
-            |partition, kind, bytes| log(&format!("t-{partition}.{:032x}-{kind}", 7), 0, &[bytes]);
+        let left = |partition, kind, bytes| log(&format!("t-{partition}.{:032x}-{kind}", 7), 0, &[bytes]);
         let logs = vec![
             log("t-0", 0, &[1000]),
             left(1, "delete", 1),
@@ -359,18 +300,8 @@ mod tests {
             left(4, "future", 8),
         ];
         let messages = messages(&facts(vec![log_dir("/a", true, logs)]));
-        let sums: Vec<_> = messages
-            .iter()
-            .filter_map(|text| text.split('.').next())
-            .collect();
-        assert_eq!(
-            sums,
-            [
-                "2 -delete dirs (3 B)",
-                "1 -stray dir (4 B)",
-                "1 -future dir (8 B)"
-            ]
-        );
+        let sums: Vec<_> = messages.iter().filter_map(|text| text.split('.').next()).collect();
+        assert_eq!(sums, ["2 -delete dirs (3 B)", "1 -stray dir (4 B)", "1 -future dir (8 B)"]);
     }
 
     #[test]

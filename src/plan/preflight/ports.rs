@@ -17,9 +17,8 @@ pub(super) fn ports(facts: &StartupFacts) -> Vec<Problem> {
             };
             let text = format!("{} cannot be bound ({cause}). {when}.", port.listener);
             let number = port.listener.rsplit(':').next().unwrap_or("PORT");
-            Problem::new(FindingCode::PortInUse, StartupEffect::Exits, text).next(format!(
-                "Find the process that uses the port: ss -ltnp 'sport = :{number}'"
-            ))
+            Problem::new(FindingCode::PortInUse, StartupEffect::Exits, text)
+                .next(format!("Find the process that uses the port: ss -ltnp 'sport = :{number}'"))
         })
         .collect()
 }
@@ -27,10 +26,7 @@ pub(super) fn ports(facts: &StartupFacts) -> Vec<Problem> {
 /// Reports unreachable controllers. Without a controller leader, Kafka loads no log.
 pub(super) fn controllers(facts: &StartupFacts) -> Vec<Problem> {
     let all = &facts.config.controllers;
-    let unreachable: Vec<_> = all
-        .iter()
-        .filter_map(|of| Some((of, of.refused.as_ref()?)))
-        .collect();
+    let unreachable: Vec<_> = all.iter().filter_map(|of| Some((of, of.refused.as_ref()?))).collect();
     let Some(((first, cause), rest)) = unreachable.split_first() else {
         return Vec::new();
     };
@@ -54,18 +50,13 @@ pub(super) fn controllers(facts: &StartupFacts) -> Vec<Problem> {
     };
     let problem = if is_enough {
         let text = format!("{what}. The others are enough to elect a leader.");
-        Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, text)
-            .severity(Severity::Warning)
+        Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, text).severity(Severity::Warning)
     } else if is_controller {
         let text = format!(
             "{what}. No leader is elected and no partition is loaded until a majority is up, so \
              start them together."
         );
-        Problem::new(
-            FindingCode::ControllerAway,
-            StartupEffect::TakesLonger,
-            text,
-        )
+        Problem::new(FindingCode::ControllerAway, StartupEffect::TakesLonger, text)
     } else {
         let text = format!(
             "{what}. Without a controller leader, Kafka loads no partition and exits after 60 s \
@@ -109,20 +100,11 @@ mod tests {
         let dies = Some((StartupEffect::Exits, Severity::Fatal));
         let waits = Some((StartupEffect::TakesLonger, Severity::Warning));
         assert_eq!(reported(VOTERS, &[reachable; 3]), None);
-        assert_eq!(
-            reported(VOTERS, &[reachable, reachable, unreachable]),
-            warning
-        );
-        assert_eq!(
-            reported(VOTERS, &[reachable, unreachable, unreachable]),
-            dies
-        );
+        assert_eq!(reported(VOTERS, &[reachable, reachable, unreachable]), warning);
+        assert_eq!(reported(VOTERS, &[reachable, unreachable, unreachable]), dies);
         assert_eq!(reported(VOTERS, &[own, unreachable, unreachable]), waits);
         assert_eq!(reported(VOTERS, &[own, reachable, unreachable]), warning);
-        assert_eq!(
-            reported(SERVERS, &[reachable, unreachable, unreachable]),
-            warning
-        );
+        assert_eq!(reported(SERVERS, &[reachable, unreachable, unreachable]), warning);
         assert_eq!(reported(SERVERS, &[unreachable, unreachable]), dies);
         assert_eq!(reported(VOTERS, &[]), None, "no controller was probed");
     }

@@ -39,11 +39,9 @@ impl StartupEffect {
             Self::Nothing => Severity::Routine,
             Self::TakesLonger | Self::FailsLater => Severity::Warning,
             Self::MarksStray => Severity::Loss,
-            Self::CleanerDies
-            | Self::ServesSome
-            | Self::DirOffline
-            | Self::Exits
-            | Self::EmptiesSegments => Severity::Fatal,
+            Self::CleanerDies | Self::ServesSome | Self::DirOffline | Self::Exits | Self::EmptiesSegments => {
+                Severity::Fatal
+            }
         }
     }
 }
@@ -164,11 +162,7 @@ impl std::fmt::Debug for Rule {
 
 /// Returns the effect of a failure of `dir`: Kafka exits, or continues without the dir.
 pub(super) fn offline(facts: &StartupFacts, dir: &Path) -> StartupEffect {
-    if facts.exits_on_failure_of(dir) {
-        StartupEffect::Exits
-    } else {
-        StartupEffect::DirOffline
-    }
+    if facts.exits_on_failure_of(dir) { StartupEffect::Exits } else { StartupEffect::DirOffline }
 }
 
 /// Returns the clause that describes an effect on startup.
@@ -176,18 +170,10 @@ pub(super) fn effect_text(at_boot: StartupEffect) -> &'static str {
     match at_boot {
         StartupEffect::DirOffline => "Kafka will take this log dir offline and start without it",
         StartupEffect::Exits => "Kafka will exit at startup",
-        StartupEffect::EmptiesSegments => {
-            "Kafka will empty the segments that it recovers, without logging why"
-        }
-        StartupEffect::MarksStray => {
-            "Kafka will rename the directory to -stray and create an empty partition"
-        }
-        StartupEffect::ServesSome => {
-            "Kafka will report a successful start but serve only some partitions"
-        }
-        StartupEffect::CleanerDies => {
-            "Kafka will start, but its log cleaner crashes and nothing is compacted"
-        }
+        StartupEffect::EmptiesSegments => "Kafka will empty the segments that it recovers, without logging why",
+        StartupEffect::MarksStray => "Kafka will rename the directory to -stray and create an empty partition",
+        StartupEffect::ServesSome => "Kafka will report a successful start but serve only some partitions",
+        StartupEffect::CleanerDies => "Kafka will start, but its log cleaner crashes and nothing is compacted",
         StartupEffect::FailsLater => "Kafka will start and fail later",
         StartupEffect::TakesLonger => "Kafka will take longer to start",
         StartupEffect::Nothing => "Kafka's startup is not affected",

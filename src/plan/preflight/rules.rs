@@ -4,8 +4,8 @@ use super::facts::StartupFacts;
 use super::metadata_log::{MetadataLogFacts, check_metadata_log};
 use super::problem::{Problem, Rule};
 use super::{
-    access, checkpoints, duplicates, evacuation, identity, leader_epochs, limits, metadata_log,
-    names, partitions, ports, space, stray, volumes,
+    access, checkpoints, duplicates, evacuation, identity, leader_epochs, limits, metadata_log, names, partitions,
+    ports, space, stray, volumes,
 };
 use crate::terms::Order;
 
@@ -14,118 +14,34 @@ const STRAY: &str = "stray";
 
 /// All rules, in reporting order.
 pub const RULES: &[Rule] = &[
-    Rule {
-        name: evacuation::EVACUATION,
-        check: evacuation::evacuation,
-    },
-    Rule {
-        name: "inodes",
-        check: space::inodes,
-    },
-    Rule {
-        name: space::BLOCKS,
-        check: space::blocks,
-    },
-    Rule {
-        name: "owner",
-        check: access::owner,
-    },
-    Rule {
-        name: "open_files",
-        check: limits::open_files,
-    },
-    Rule {
-        name: "map_count",
-        check: limits::map_count,
-    },
-    Rule {
-        name: "heap",
-        check: limits::heap,
-    },
-    Rule {
-        name: "not_a_file",
-        check: names::not_a_file,
-    },
-    Rule {
-        name: "lock",
-        check: volumes::lock,
-    },
-    Rule {
-        name: "mounts",
-        check: volumes::mounts,
-    },
-    Rule {
-        name: "log_dir",
-        check: volumes::log_dir,
-    },
-    Rule {
-        name: "read_only",
-        check: volumes::read_only,
-    },
-    Rule {
-        name: "meta_properties",
-        check: identity::meta_properties,
-    },
-    Rule {
-        name: "ids",
-        check: identity::ids,
-    },
-    Rule {
-        name: METADATA_LOG,
-        check: metadata_log::metadata_log,
-    },
-    Rule {
-        name: "dir_names",
-        check: names::dir_names,
-    },
-    Rule {
-        name: "file_names",
-        check: names::file_names,
-    },
-    Rule {
-        name: "twice",
-        check: duplicates::duplicate_partitions,
-    },
-    Rule {
-        name: "leader_epochs",
-        check: leader_epochs::leader_epochs,
-    },
-    Rule {
-        name: "partition_metadata",
-        check: partitions::partition_metadata,
-    },
-    Rule {
-        name: "segments",
-        check: partitions::segments,
-    },
-    Rule {
-        name: "checkpoints",
-        check: checkpoints::checkpoints,
-    },
-    Rule {
-        name: "ports",
-        check: ports::ports,
-    },
-    Rule {
-        name: "controllers",
-        check: ports::controllers,
-    },
-    Rule {
-        name: STRAY,
-        check: stray::stray,
-    },
-    Rule {
-        name: "indexes",
-        check: partitions::indexes,
-    },
-    Rule {
-        name: "leftovers",
-        check: partitions::leftovers,
-    },
-    Rule {
-        name: "volumes",
-        check: volumes::advice,
-    },
+    Rule { name: evacuation::EVACUATION, check: evacuation::evacuation },
+    Rule { name: "inodes", check: space::inodes },
+    Rule { name: space::BLOCKS, check: space::blocks },
+    Rule { name: "owner", check: access::owner },
+    Rule { name: "open_files", check: limits::open_files },
+    Rule { name: "map_count", check: limits::map_count },
+    Rule { name: "heap", check: limits::heap },
+    Rule { name: "not_a_file", check: names::not_a_file },
+    Rule { name: "lock", check: volumes::lock },
+    Rule { name: "mounts", check: volumes::mounts },
+    Rule { name: "log_dir", check: volumes::log_dir },
+    Rule { name: "read_only", check: volumes::read_only },
+    Rule { name: "meta_properties", check: identity::meta_properties },
+    Rule { name: "ids", check: identity::ids },
+    Rule { name: METADATA_LOG, check: metadata_log::metadata_log },
+    Rule { name: "dir_names", check: names::dir_names },
+    Rule { name: "file_names", check: names::file_names },
+    Rule { name: "twice", check: duplicates::duplicate_partitions },
+    Rule { name: "leader_epochs", check: leader_epochs::leader_epochs },
+    Rule { name: "partition_metadata", check: partitions::partition_metadata },
+    Rule { name: "segments", check: partitions::segments },
+    Rule { name: "checkpoints", check: checkpoints::checkpoints },
+    Rule { name: "ports", check: ports::ports },
+    Rule { name: "controllers", check: ports::controllers },
+    Rule { name: STRAY, check: stray::stray },
+    Rule { name: "indexes", check: partitions::indexes },
+    Rule { name: "leftovers", check: partitions::leftovers },
+    Rule { name: "volumes", check: volumes::advice },
 ];
 
 /// Returns the problems of all rules, worst first. Ties keep the order of [`RULES`].
@@ -137,20 +53,14 @@ pub fn check_startup(facts: &StartupFacts) -> Vec<Problem> {
 }
 
 /// Returns the problems of the metadata log alone, the worst first.
-pub(crate) fn metadata_log_problems(
-    facts: &StartupFacts,
-    metadata: &MetadataLogFacts,
-) -> Vec<Problem> {
+pub(crate) fn metadata_log_problems(facts: &StartupFacts, metadata: &MetadataLogFacts) -> Vec<Problem> {
     let mut problems = check_metadata_log(facts, metadata).problems;
     problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     problems
 }
 
 /// Returns what [`check_startup`] returns, with the contents of the metadata log taken into account.
-pub(crate) fn check_startup_with_metadata(
-    facts: &StartupFacts,
-    metadata: &MetadataLogFacts,
-) -> Vec<Problem> {
+pub(crate) fn check_startup_with_metadata(facts: &StartupFacts, metadata: &MetadataLogFacts) -> Vec<Problem> {
     let mut checked = check_metadata_log(facts, metadata);
     let mut problems: Vec<Problem> = Vec::new();
     for rule in RULES {
@@ -160,10 +70,7 @@ pub(crate) fn check_startup_with_metadata(
             _ => (rule.check)(facts),
         };
         let found = found.into_iter();
-        problems.extend(found.map(|problem| Problem {
-            rule: rule.name,
-            ..problem
-        }));
+        problems.extend(found.map(|problem| Problem { rule: rule.name, ..problem }));
     }
     problems.order_by_key(|problem| std::cmp::Reverse((problem.finding.severity, problem.at_boot)));
     problems

@@ -25,22 +25,13 @@ impl Salvaged {
 
 /// Uses the `.tmp` file if it is complete, because it is newer than the checkpoint. Otherwise keeps each complete line
 /// with three fields whose partition `is_here`. A dropped line has the same effect as a missing entry.
-pub(super) fn salvage(
-    bytes: &[u8],
-    tmp: Option<&[u8]>,
-    is_here: impl Fn(&TopicPartition) -> bool,
-) -> Salvaged {
+pub(super) fn salvage(bytes: &[u8], tmp: Option<&[u8]>, is_here: impl Fn(&TopicPartition) -> bool) -> Salvaged {
     let whole = tmp.filter(|tmp| !tmp.is_empty());
     if let Some(Ok(checkpoint)) = whole.map(OffsetCheckpoint::parse)
         && !checkpoint.entries().is_empty()
     {
         let entries = checkpoint.into_entries();
-        return Salvaged {
-            entries: entries
-                .filter(|(partition, _)| is_here(partition))
-                .collect(),
-            from_tmp: true,
-        };
+        return Salvaged { entries: entries.filter(|(partition, _)| is_here(partition)).collect(), from_tmp: true };
     }
     let mut entries = BTreeMap::new();
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
@@ -51,10 +42,7 @@ pub(super) fn salvage(
             entries.insert(partition, offset);
         }
     }
-    Salvaged {
-        entries,
-        from_tmp: false,
-    }
+    Salvaged { entries, from_tmp: false }
 }
 
 fn entry(line: &[u8]) -> Option<(TopicPartition, Offset)> {
@@ -85,15 +73,9 @@ mod tests {
     fn only_a_complete_tmp_file_is_preferred() {
         let here = |_: &TopicPartition| true;
         let salvaged = salvage(b"\0\0\0", Some(b"0\n1\nt 0 12\n"), here);
-        assert_eq!(
-            (salvaged.text().as_str(), salvaged.from_tmp),
-            ("0\n1\nt 0 12\n", true)
-        );
+        assert_eq!((salvaged.text().as_str(), salvaged.from_tmp), ("0\n1\nt 0 12\n", true));
         let salvaged = salvage(b"7\n1\nt 0 3\n", Some(b"0\n2\nt 0 12\n"), here);
-        assert_eq!(
-            (salvaged.text().as_str(), salvaged.from_tmp),
-            ("0\n1\nt 0 3\n", false)
-        );
+        assert_eq!((salvaged.text().as_str(), salvaged.from_tmp), ("0\n1\nt 0 3\n", false));
     }
 
     proptest! {

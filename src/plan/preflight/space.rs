@@ -44,10 +44,7 @@ fn by_volume(facts: &StartupFacts) -> Vec<OnVolume<'_>> {
         }
         match all.iter_mut().find(|of| of.volume.device == volume.device) {
             Some(of) => of.dirs.push(dir),
-            None => all.push(OnVolume {
-                volume,
-                dirs: vec![dir],
-            }),
+            None => all.push(OnVolume { volume, dirs: vec![dir] }),
         }
     }
     all
@@ -92,8 +89,7 @@ impl OnVolume<'_> {
 pub(crate) fn missing_inodes(facts: &StartupFacts, dir: &Path) -> u64 {
     let mut volumes = by_volume(facts).into_iter();
     let of = volumes.find(|of| of.dirs.iter().any(|it| it.path == dir));
-    of.and_then(|of| of.inode_needs().1.checked_sub(of.volume.free_inodes?))
-        .unwrap_or(0)
+    of.and_then(|of| of.inode_needs().1.checked_sub(of.volume.free_inodes?)).unwrap_or(0)
 }
 
 /// Compares the free inodes with the files that startup creates.
@@ -107,12 +103,7 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
         if of.logs() == 0 || free >= comfortable {
             continue;
         }
-        let unclean: Vec<&LogDirFacts> = of
-            .dirs
-            .iter()
-            .copied()
-            .filter(|dir| !dir.is_clean())
-            .collect();
+        let unclean: Vec<&LogDirFacts> = of.dirs.iter().copied().filter(|dir| !dir.is_clean()).collect();
         let mount = of.volume.mount_point.display();
         let dir = unclean.first().or(of.dirs.first());
         let Some(dir) = dir else { continue };
@@ -126,16 +117,12 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
             "Startup creates up to {needed} files, but {mount} has only {free} free inodes. {}.",
             effect_text(at_boot)
         );
-        problems.push(
-            Problem::new(FindingCode::NoInodes, at_boot, text)
-                .dir(&dir.path)
-                .next(format!(
-                    "Free inodes before you start the broker, beginning with files that are not \
+        problems.push(Problem::new(FindingCode::NoInodes, at_boot, text).dir(&dir.path).next(format!(
+            "Free inodes before you start the broker, beginning with files that are not \
                      Kafka's. Check with df -i {mount}, and count files with: find {mount} -xdev \
                      -type f | wc -l",
-                    mount = shell::quote_display(&mount)
-                )),
-        );
+            mount = shell::quote_display(&mount)
+        )));
     }
     problems
 }
@@ -146,11 +133,7 @@ fn is_quiet(log: &PartitionFacts) -> bool {
         return false;
     };
     let base = segment.base_offset;
-    let files = || {
-        log.entries
-            .iter()
-            .filter(|it| it.kind == EntryKind::File && it.len > 0)
-    };
+    let files = || log.entries.iter().filter(|it| it.kind == EntryKind::File && it.len > 0);
     let has = |kind| {
         let name = segment_file_name(base, kind);
         files().any(|it| it.name == name)
@@ -189,9 +172,7 @@ impl OnVolume<'_> {
                 }
                 // An existing index is overwritten in place and needs no new blocks.
                 let unindexed = scanned.iter().filter(|segment| segment.index.is_none());
-                let indexes: u64 = unindexed
-                    .map(|segment| segment.bytes / 4096 * 20 + self.volume.block * 2)
-                    .sum();
+                let indexes: u64 = unindexed.map(|segment| segment.bytes / 4096 * 20 + self.volume.block * 2).sum();
                 needed += BLOCKS_PER_LOG * self.volume.block + indexes;
             }
         }
@@ -215,9 +196,7 @@ pub(crate) fn log_need(block: u64, scanned: &[u64]) -> u64 {
     // At most 20 bytes of indexes for 4 KiB of batches.
     let indexes = scanned.iter().map(|len| len / 200);
     // Kafka's startup replaces the files that krescue's recovery wrote. Each further segment gets a snapshot.
-    let recovery = (scanned.len() as u64)
-        .checked_sub(1)
-        .map_or(0, |further| BLOCKS_PER_LOG + further);
+    let recovery = (scanned.len() as u64).checked_sub(1).map_or(0, |further| BLOCKS_PER_LOG + further);
     // The first append writes to both indexes of the active segment.
     indexes.fold((recovery + 2) * block, u64::saturating_add)
 }
@@ -248,24 +227,12 @@ impl SpaceNeed {
             let (volume, dirs) = (of.volume, || of.dirs.iter().copied());
             let of_log = |dir: &LogDirFacts, log: &PartitionFacts| {
                 let scanned = log.scanned().into_iter().filter(|_| !dir.is_clean());
-                log_need(
-                    volume.block,
-                    &scanned.map(|it| it.bytes).collect::<Vec<_>>(),
-                )
+                log_need(volume.block, &scanned.map(|it| it.bytes).collect::<Vec<_>>())
             };
-            let logs: u64 = dirs()
-                .flat_map(|dir| dir.logs().map(move |log| of_log(dir, log)))
-                .sum();
+            let logs: u64 = dirs().flat_map(|dir| dir.logs().map(move |log| of_log(dir, log))).sum();
             let unused = of.unused_bytes();
-            let minimum = of
-                .startup_bytes()
-                .saturating_sub(unused)
-                .max(4 * volume.block);
-            let free = if is_root {
-                volume.free
-            } else {
-                volume.available
-            };
+            let minimum = of.startup_bytes().saturating_sub(unused).max(4 * volume.block);
+            let free = if is_root { volume.free } else { volume.available };
             Self {
                 dirs: dirs().map(|it| it.path.clone()).collect(),
                 mount_point: volume.mount_point.clone(),
@@ -289,18 +256,12 @@ impl SpaceNeed {
 
     /// Returns the bytes that must be freed before the volume has no [`Self::problem`].
     pub(crate) fn blocking(&self) -> u64 {
-        self.minimum
-            .saturating_add(self.catch_up)
-            .saturating_sub(self.free)
+        self.minimum.saturating_add(self.catch_up).saturating_sub(self.free)
     }
 
     /// Returns what is missing once `gain` is freed. That is nothing if the verdict would then allow the start.
     pub(crate) fn missing_after(&self, gain: u64) -> u64 {
-        if gain < self.blocking() {
-            self.missing().saturating_sub(gain)
-        } else {
-            0
-        }
+        if gain < self.blocking() { self.missing().saturating_sub(gain) } else { 0 }
     }
 
     /// Returns the need as a clause: `Kafka needs about 2 MiB free to start`.
@@ -326,10 +287,7 @@ impl SpaceNeed {
                 "take the log dir offline"
             };
             let crash = "Kafka will crash with an InternalError about unsafe memory access";
-            (
-                StartupEffect::Exits,
-                format!("{crash}, or an I/O error will {effect}"),
-            )
+            (StartupEffect::Exits, format!("{crash}, or an I/O error will {effect}"))
         } else if self.catch_up > 0 && self.free < self.minimum.saturating_add(self.catch_up) {
             let effect = "The volume will fill up before the replicas are in sync";
             (StartupEffect::FailsLater, effect.to_owned())
@@ -337,10 +295,7 @@ impl SpaceNeed {
             return None;
         };
         let (mount, free) = (self.mount_point.display(), size_text(self.free));
-        let text = format!(
-            "{}, but its volume has only {free} free. {effect}.",
-            self.text()
-        );
+        let text = format!("{}, but its volume has only {free} free. {effect}.", self.text());
         let mut next = format!("Free space on {mount} before you start the broker.");
         if self.reserved > 0 {
             next = format!(
@@ -350,10 +305,7 @@ impl SpaceNeed {
             );
         }
         let problem = Problem::new(FindingCode::NoSpace, at_boot, text);
-        Some(Problem {
-            rule: BLOCKS,
-            ..problem.dir(self.dirs.first()?).next(next)
-        })
+        Some(Problem { rule: BLOCKS, ..problem.dir(self.dirs.first()?).next(next) })
     }
 }
 

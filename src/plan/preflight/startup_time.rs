@@ -32,11 +32,7 @@ pub struct StartupRates {
 
 /// The default rates. Real brokers reached 1.4 to 1.8 GB/s per thread, and took 10 ms plus three syncs per log. The
 /// disk rate is a guess.
-pub const ASSUMED_RATES: StartupRates = StartupRates {
-    thread: 1.4e9,
-    disk: 400e6,
-    per_log: 0.02,
-};
+pub const ASSUMED_RATES: StartupRates = StartupRates { thread: 1.4e9, disk: 400e6, per_log: 0.02 };
 
 /// The estimated startup time for one thread count.
 #[derive(Debug, Clone, PartialEq)]
@@ -70,16 +66,8 @@ pub fn dir_reads(facts: &StartupFacts, unclean: impl Fn(&LogDirFacts) -> bool) -
 
 /// Estimates the startup time with `threads` per log dir. Each idle thread takes the next log, and the disk rate caps
 /// the throughput.
-pub fn estimate_startup_time(
-    dirs: &[DirReads],
-    threads: usize,
-    rates: StartupRates,
-) -> StartupTime {
-    let mut time = StartupTime {
-        threads,
-        seconds: 0.0,
-        slowest: None,
-    };
+pub fn estimate_startup_time(dirs: &[DirReads], threads: usize, rates: StartupRates) -> StartupTime {
+    let mut time = StartupTime { threads, seconds: 0.0, slowest: None };
     for dir in dirs {
         let mut busy = vec![0.0_f64; threads.max(1)];
         for (_, bytes) in &dir.logs {
@@ -110,22 +98,14 @@ mod tests {
     fn dir(name: &str, logs: &[u64]) -> DirReads {
         DirReads {
             dir: PathBuf::from(name),
-            logs: logs
-                .iter()
-                .enumerate()
-                .map(|(number, bytes)| (format!("t-{number}"), *bytes))
-                .collect(),
+            logs: logs.iter().enumerate().map(|(number, bytes)| (format!("t-{number}"), *bytes)).collect(),
             count: logs.len() as u64,
         }
     }
 
     #[test]
     fn threads_help_until_the_largest_log_or_the_disk_is_the_limit() {
-        let rates = StartupRates {
-            thread: 1e9,
-            disk: 4e9,
-            per_log: 0.0,
-        };
+        let rates = StartupRates { thread: 1e9, disk: 4e9, per_log: 0.0 };
         let dirs = [dir("/a", &[GB; 8]), dir("/b", &[GB])];
         for (threads, wanted) in [(1, 8.0), (2, 4.0), (4, 2.0), (8, 2.0)] {
             // 8 GB at 4 GB/s take 2 s, whatever the threads.
@@ -134,10 +114,7 @@ mod tests {
         }
         let one = [dir("/a", &[6 * GB, GB, GB])];
         assert!((estimate_startup_time(&one, 8, rates).seconds - 6.0).abs() < 1e-9);
-        assert_eq!(
-            estimate_startup_time(&dirs, 1, rates).slowest,
-            Some(PathBuf::from("/a"))
-        );
+        assert_eq!(estimate_startup_time(&dirs, 1, rates).slowest, Some(PathBuf::from("/a")));
         assert_eq!(estimate_startup_time(&[], 1, rates).slowest, None);
     }
 }

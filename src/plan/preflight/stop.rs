@@ -56,11 +56,7 @@ pub struct StopFacts {
 /// Returns the shutdown time per log in ms, for closing, a snapshot and checkpoints. Measured with thousands of small
 /// logs.
 fn per_log_ms(version: KafkaVersion) -> u64 {
-    if version >= KafkaVersion::new(4, 0, 0) {
-        8
-    } else {
-        15
-    }
+    if version >= KafkaVersion::new(4, 0, 0) { 8 } else { 15 }
 }
 
 /// The fixed part of a shutdown in seconds: leader handoff and closing the network.
@@ -101,9 +97,7 @@ pub(crate) fn judge_stop(facts: &StartupFacts, problems: &[Problem]) -> (bool, S
     let findings = || problems.iter().map(|problem| &problem.finding);
     let counts = [Severity::Fatal, Severity::Loss, Severity::Warning]
         .map(|severity| findings().filter(|of| of.severity == severity).count());
-    let below = findings()
-        .filter(|of| of.code == FindingCode::BelowMinIsr)
-        .count();
+    let below = findings().filter(|of| of.code == FindingCode::BelowMinIsr).count();
     let unclean = "the broker would not shut down cleanly";
     let offline = |topics: usize| format!("{} would go offline", counted(topics, "topic"));
     match counts {
@@ -122,16 +116,10 @@ pub(crate) fn judge_stop(facts: &StartupFacts, problems: &[Problem]) -> (bool, S
                 counted(below, "topic")
             ),
         ),
-        [0, 0, warnings] => (
-            false,
-            format!("STOP WITH CARE: {}.", counted(warnings, "warning")),
-        ),
+        [0, 0, warnings] => (false, format!("STOP WITH CARE: {}.", counted(warnings, "warning"))),
         [0, topics, _] => (true, format!("DO NOT STOP: {}.", offline(topics))),
         [_, 0, _] => (true, format!("DO NOT STOP: {unclean}.")),
-        [_, topics, _] => (
-            true,
-            format!("DO NOT STOP: {unclean}, and {}.", offline(topics)),
-        ),
+        [_, topics, _] => (true, format!("DO NOT STOP: {unclean}, and {}.", offline(topics))),
     }
 }
 
@@ -144,66 +132,40 @@ fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let logs: u64 = facts.dirs.iter().map(|dir| dir.logs().count() as u64).sum();
     let mut problems = Vec::new();
     let wanted = (seconds * 3).max(CONTROLLED_SHUTDOWN_TIMEOUT_S);
-    let what = format!(
-        "A shutdown takes about {seconds} s ({}, including leader handoff)",
-        counted(logs, "partition")
-    );
+    let what = format!("A shutdown takes about {seconds} s ({}, including leader handoff)", counted(logs, "partition"));
     match &stop.grace {
-        Grace::Seconds {
-            seconds: grace,
-            source,
-        } if *grace < seconds * 2 => {
+        Grace::Seconds { seconds: grace, source } if *grace < seconds * 2 => {
             let text = format!(
                 "{what}, but the broker is killed after {grace} s ({source}). The next startup \
                  then scans everything above the recovery points."
             );
-            let severity = if *grace < seconds {
-                Severity::Fatal
-            } else {
-                Severity::Warning
-            };
-            problems.push(
-                stop_problem(FindingCode::StopTooSlow, severity, text).next(format!(
-                    "Raise the timeout: TimeoutStopSec={wanted} in the unit, docker stop -t \
+            let severity = if *grace < seconds { Severity::Fatal } else { Severity::Warning };
+            problems.push(stop_problem(FindingCode::StopTooSlow, severity, text).next(format!(
+                "Raise the timeout: TimeoutStopSec={wanted} in the unit, docker stop -t \
                      {wanted}, stopwaitsecs={wanted}, or terminationGracePeriodSeconds: {wanted}"
-                )),
-            );
+            )));
         }
-        Grace::Seconds {
-            seconds: grace,
-            source,
-        } => {
+        Grace::Seconds { seconds: grace, source } => {
             let text = format!("{what}. The timeout is {grace} s ({source}).");
-            problems.push(stop_problem(
-                FindingCode::StopTooSlow,
-                Severity::Routine,
-                text,
-            ));
+            problems.push(stop_problem(FindingCode::StopTooSlow, Severity::Routine, text));
         }
         Grace::Container => {
             let text = format!(
                 "{what}. The container's grace period is not visible from here. By default Docker \
                  waits 10 s and Kubernetes 30 s."
             );
-            problems.push(
-                stop_problem(FindingCode::StopTooSlow, Severity::Warning, text).next(format!(
-                    "Use docker stop -t {wanted} or terminationGracePeriodSeconds: {wanted}. Give \
+            problems.push(stop_problem(FindingCode::StopTooSlow, Severity::Warning, text).next(format!(
+                "Use docker stop -t {wanted} or terminationGracePeriodSeconds: {wanted}. Give \
                      krescue the actual value with --grace SECONDS."
-                )),
-            );
+            )));
         }
         Grace::Unlimited(why) => {
             let text = format!("{what}; {why}.");
-            problems.push(stop_problem(
-                FindingCode::StopTooSlow,
-                Severity::Routine,
-                text,
-            ));
+            problems.push(stop_problem(FindingCode::StopTooSlow, Severity::Routine, text));
         }
     }
     if let Some((signal, source)) = &stop.signal {
-        let is_clean =
-            ["SIGTERM", "TERM", "SIGINT", "INT", "SIGHUP", "HUP"].contains(&signal.as_str());
+        let is_clean = ["SIGTERM", "TERM", "SIGINT", "INT", "SIGHUP", "HUP"].contains(&signal.as_str());
         if !is_clean {
             let text = format!(
                 "{signal} ({source}) does not shut a broker down cleanly. The broker dies at once \
@@ -221,10 +183,9 @@ fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
 fn controlled(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     if stop.controlled_shutdown == Some(false) {
-        let text =
-            "controlled.shutdown.enable=false: the broker does not hand off leadership, so its \
+        let text = "controlled.shutdown.enable=false: the broker does not hand off leadership, so its \
              partitions have no leader until its session expires."
-                .to_owned();
+            .to_owned();
         problems.push(
             stop_problem(FindingCode::ControlledShutdown, Severity::Warning, text)
                 .next("Set it to true. The change takes effect at the next startup."),
@@ -240,11 +201,7 @@ fn controlled(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
             },
             facts.version
         );
-        problems.push(stop_problem(
-            FindingCode::ControlledShutdown,
-            Severity::Routine,
-            text,
-        ));
+        problems.push(stop_problem(FindingCode::ControlledShutdown, Severity::Routine, text));
     }
     problems
 }
@@ -260,11 +217,8 @@ pub(crate) fn min_isr_of(image: &MetadataImage, topic: &str, of_broker: Option<i
 
 fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let (Some(image), Some(node)) = (facts.image.as_ref(), facts.config.node_id) else {
-        let why = if facts.config.is_kraft() {
-            "this host has no readable metadata log"
-        } else {
-            "ZooKeeper was not read"
-        };
+        let why =
+            if facts.config.is_kraft() { "this host has no readable metadata log" } else { "ZooKeeper was not read" };
         let text = format!("It is unknown whether other replicas are in sync: {why}.");
         return vec![
             stop_problem(FindingCode::BelowMinIsr, Severity::Warning, text)
@@ -293,13 +247,11 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
                  back ({age}).",
                 numbers(&gone)
             );
-            problems.push(
-                stop_problem(FindingCode::BelowMinIsr, Severity::Loss, text).next(
-                    "Wait until other replicas are in sync (kafka-topics.sh --describe \
+            problems.push(stop_problem(FindingCode::BelowMinIsr, Severity::Loss, text).next(
+                "Wait until other replicas are in sync (kafka-topics.sh --describe \
                      --under-replicated-partitions), or accept the outage. It is unavoidable for \
                      a topic with one replica.",
-                ),
-            );
+            ));
         }
         if !below.is_empty() {
             let text = format!(
@@ -324,11 +276,7 @@ pub(super) fn metadata_age(written: Timestamp, now: Timestamp) -> String {
 
 fn numbers(partitions: &[i32]) -> String {
     const SHOWN: usize = 10;
-    let noun = if partitions.len() == 1 {
-        "partition"
-    } else {
-        "partitions"
-    };
+    let noun = if partitions.len() == 1 { "partition" } else { "partitions" };
     format!("{noun} {}", short_list(partitions, SHOWN))
 }
 
@@ -338,17 +286,11 @@ fn crash(facts: &StartupFacts, stop: &StopFacts) -> Option<Problem> {
         return None;
     }
     let reads = dir_reads(facts, |_| true);
-    let bytes: u64 = reads
-        .iter()
-        .flat_map(|dir| &dir.logs)
-        .map(|(_, bytes)| bytes)
-        .sum();
+    let bytes: u64 = reads.iter().flat_map(|dir| &dir.logs).map(|(_, bytes)| bytes).sum();
     let time = estimate_startup_time(&reads, 1, ASSUMED_RATES);
     let mut by_topic: BTreeMap<String, u64> = BTreeMap::new();
     for (name, bytes) in reads.iter().flat_map(|dir| &dir.logs) {
-        let topic = DirName::parse(name)
-            .partition()
-            .map_or_else(|| name.clone(), |partition| partition.topic.clone());
+        let topic = DirName::parse(name).partition().map_or_else(|| name.clone(), |partition| partition.topic.clone());
         *by_topic.entry(topic).or_default() += bytes;
     }
     let mut topics: Vec<(String, u64)> = by_topic.into_iter().collect();
@@ -366,20 +308,14 @@ fn crash(facts: &StartupFacts, stop: &StopFacts) -> Option<Problem> {
         span(time.seconds),
         largest.join(", ")
     );
-    Some(stop_problem(
-        FindingCode::CrashCost,
-        Severity::Routine,
-        text,
-    ))
+    Some(stop_problem(FindingCode::CrashCost, Severity::Routine, text))
 }
 
 /// Reports the startup time after a crash for several recovery thread counts.
 fn times(facts: &StartupFacts) -> Option<Problem> {
     let reads = dir_reads(facts, |_| true);
-    let (_, (largest, bytes)) = reads
-        .iter()
-        .flat_map(|dir| dir.logs.iter().map(move |log| (dir, log)))
-        .max_by_key(|(_, (_, bytes))| *bytes)?;
+    let (_, (largest, bytes)) =
+        reads.iter().flat_map(|dir| dir.logs.iter().map(move |log| (dir, log))).max_by_key(|(_, (_, bytes))| *bytes)?;
     let estimates: Vec<String> = [1, 2, 4, 8]
         .map(|threads| {
             let time = estimate_startup_time(&reads, threads, ASSUMED_RATES);
@@ -419,11 +355,7 @@ fn span(seconds: f64) -> String {
 /// Returns the bytes that Kafka would scan after a crash now. A clean dir counts only if the broker is running.
 pub fn crash_cost(facts: &StartupFacts, runs: bool) -> u64 {
     let reads = dir_reads(facts, |dir: &LogDirFacts| runs || !dir.is_clean());
-    reads
-        .iter()
-        .flat_map(|dir| &dir.logs)
-        .map(|(_, bytes)| bytes)
-        .sum()
+    reads.iter().flat_map(|dir| &dir.logs).map(|(_, bytes)| bytes).sum()
 }
 
 #[cfg(test)]
@@ -447,20 +379,13 @@ mod tests {
     }
 
     fn of(problems: &[Problem], code: FindingCode) -> Vec<(Severity, String)> {
-        let problems = problems
-            .iter()
-            .filter(|problem| problem.finding.code == code);
-        problems
-            .map(|problem| (problem.finding.severity, problem.finding.text.clone()))
-            .collect()
+        let problems = problems.iter().filter(|problem| problem.finding.code == code);
+        problems.map(|problem| (problem.finding.severity, problem.finding.text.clone())).collect()
     }
 
     fn with_grace(seconds: u64) -> StopFacts {
         StopFacts {
-            grace: Grace::Seconds {
-                seconds,
-                source: "TimeoutStopSec= of kafka.service".to_owned(),
-            },
+            grace: Grace::Seconds { seconds, source: "TimeoutStopSec= of kafka.service".to_owned() },
             ..StopFacts::default()
         }
     }
@@ -480,25 +405,14 @@ mod tests {
         assert_eq!(severity(10), Severity::Routine);
         let mut stop = with_grace(10);
         stop.dirty_bytes = Some(1_000_000_000);
-        assert_eq!(
-            stop_seconds(&facts, &stop),
-            15,
-            "dirty pages are written first"
-        );
+        assert_eq!(stop_seconds(&facts, &stop), 15, "dirty pages are written first");
         let problems = check_stop(&facts, &stop);
-        assert_eq!(
-            of(&problems, FindingCode::StopTooSlow)[0].0,
-            Severity::Fatal
-        );
+        assert_eq!(of(&problems, FindingCode::StopTooSlow)[0].0, Severity::Fatal);
         stop.grace = Grace::Container;
         let problems = check_stop(&facts, &stop);
         let reported = &of(&problems, FindingCode::StopTooSlow)[0];
         assert_eq!(reported.0, Severity::Warning);
-        assert!(
-            reported.1.contains("Docker waits 10 s and Kubernetes 30 s"),
-            "{}",
-            reported.1
-        );
+        assert!(reported.1.contains("Docker waits 10 s and Kubernetes 30 s"), "{}", reported.1);
     }
 
     #[test]
@@ -521,28 +435,17 @@ mod tests {
         let mut facts = two_dirs();
         let problems = check_stop(&facts, &stop);
         let reported = of(&problems, FindingCode::StopTooSlow);
-        assert!(
-            reported
-                .iter()
-                .any(|of| of.0 == Severity::Fatal && of.1.contains("SIGQUIT"))
-        );
+        assert!(reported.iter().any(|of| of.0 == Severity::Fatal && of.1.contains("SIGQUIT")));
         // Brokers in ZooKeeper mode use the key.
         assert_eq!(of(&problems, FindingCode::ControlledShutdown).len(), 1);
         facts.config.metadata = crate::plan::preflight::facts::MetadataStore::Quorum;
         let problems = check_stop(&facts, &stop);
         let reported = of(&problems, FindingCode::ControlledShutdown);
         assert_eq!(reported.len(), 2);
-        assert!(
-            reported[1]
-                .1
-                .contains("max.retries is ignored by a KRaft broker (4.4.0)"),
-            "{reported:?}"
-        );
+        assert!(reported[1].1.contains("max.retries is ignored by a KRaft broker (4.4.0)"), "{reported:?}");
         stop.signal = Some(("SIGTERM".to_owned(), "KillSignal= of x".to_owned()));
         let problems = check_stop(&facts, &stop);
-        let fatal = problems
-            .iter()
-            .filter(|of| of.finding.severity == Severity::Fatal);
+        let fatal = problems.iter().filter(|of| of.finding.severity == Severity::Fatal);
         assert_eq!(fatal.count(), 0);
     }
 
@@ -551,67 +454,32 @@ mod tests {
         let mut facts = two_dirs();
         facts.config.node_id = Some(1);
         let unknown = check_stop(&facts, &StopFacts::default());
-        assert_eq!(
-            of(&unknown, FindingCode::BelowMinIsr)[0].0,
-            Severity::Warning
-        );
-        let isr = [
-            ("alone", vec![1]),
-            ("two", vec![1, 2]),
-            ("three", vec![1, 2, 3]),
-            ("elsewhere", vec![2]),
-        ];
+        assert_eq!(of(&unknown, FindingCode::BelowMinIsr)[0].0, Severity::Warning);
+        let isr = [("alone", vec![1]), ("two", vec![1, 2]), ("three", vec![1, 2, 3]), ("elsewhere", vec![2])];
         facts.image = Some(Arc::new(image_of(&isr)));
-        let stop = StopFacts {
-            min_isr: Some(2),
-            ..StopFacts::default()
-        };
+        let stop = StopFacts { min_isr: Some(2), ..StopFacts::default() };
         let problems = check_stop(&facts, &stop);
         let reported = of(&problems, FindingCode::BelowMinIsr);
         assert_eq!(reported.len(), 2, "{reported:?}");
         assert_eq!(reported[0].0, Severity::Loss);
-        assert!(
-            reported[0]
-                .1
-                .starts_with("Topic alone: partition 0 would have no in-sync replica"),
-            "{reported:?}"
-        );
+        assert!(reported[0].1.starts_with("Topic alone: partition 0 would have no in-sync replica"), "{reported:?}");
         assert_eq!(reported[1].0, Severity::Warning);
-        assert!(
-            reported[1]
-                .1
-                .starts_with("Topic two: partition 0 would fall below"),
-            "{reported:?}"
-        );
+        assert!(reported[1].1.starts_with("Topic two: partition 0 would fall below"), "{reported:?}");
     }
 
     #[test]
     fn a_crash_costs_the_bytes_above_the_recovery_points() {
         let facts = two_dirs();
-        assert_eq!(
-            crash_cost(&facts, false),
-            2_800_000_000,
-            "the second dir is clean"
-        );
-        assert_eq!(
-            crash_cost(&facts, true),
-            3_200_000_000,
-            "a broker that runs has no marker"
-        );
-        let stop = StopFacts {
-            runs: true,
-            ..StopFacts::default()
-        };
+        assert_eq!(crash_cost(&facts, false), 2_800_000_000, "the second dir is clean");
+        assert_eq!(crash_cost(&facts, true), 3_200_000_000, "a broker that runs has no marker");
+        let stop = StopFacts { runs: true, ..StopFacts::default() };
         let problems = check_stop(&facts, &stop);
         let cost = &of(&problems, FindingCode::CrashCost)[0].1;
         assert!(cost.contains("would scan 2.97 GiB"), "{cost}");
         assert!(cost.ends_with("t 2.60 GiB, u 381 MiB."), "{cost}");
         let times = &of(&problems, FindingCode::BootTime)[0].1;
         // 2.8 GB at 400 MB/s: the disk is the limit for any number of threads.
-        assert!(
-            times.contains("1: 7 s, 2: 7 s, 4: 7 s, 8: 7 s. Slowest log dir: /a"),
-            "{times}"
-        );
+        assert!(times.contains("1: 7 s, 2: 7 s, 4: 7 s, 8: 7 s. Slowest log dir: /a"), "{times}");
         let down = check_stop(&facts, &StopFacts::default());
         assert_eq!(of(&down, FindingCode::CrashCost), []);
     }
@@ -622,10 +490,7 @@ mod tests {
             let mut facts = two_dirs();
             facts.config.node_id = Some(1);
             facts.image = isr.map(|isr| Arc::new(image_of(&[("t", isr)])));
-            let stop = StopFacts {
-                min_isr: Some(2),
-                ..with_grace(300)
-            };
+            let stop = StopFacts { min_isr: Some(2), ..with_grace(300) };
             stop_verdict(&facts, &check_stop(&facts, &stop))
         };
         assert!(verdict(Some(vec![1, 2, 3])).starts_with("SAFE TO STOP"));

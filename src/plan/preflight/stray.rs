@@ -47,11 +47,7 @@ pub(super) fn stray_except(
         return Vec::new();
     }
     let as_of = match image {
-        Some(image) => format!(
-            "metadata up to offset {}, {}",
-            image.next_offset,
-            image.timestamp.utc_text()
-        ),
+        Some(image) => format!("metadata up to offset {}, {}", image.next_offset, image.timestamp.utc_text()),
         None => "no metadata log was found on this host".to_owned(),
     };
     let history = LazyCell::new(|| History::of(facts));
@@ -71,19 +67,13 @@ pub(super) fn stray_except(
             } else {
                 StartupEffect::MarksStray
             };
-            let is_empty = || {
-                log.segments()
-                    .iter()
-                    .all(|it| it.bytes == 0 && it.base_offset.0 == 0)
-            };
+            let is_empty = || log.segments().iter().all(|it| it.bytes == 0 && it.base_offset.0 == 0);
             let routine = if log.topic_id().is_some_and(is_deleted) {
                 Some("its topic was deleted")
             } else if is_missing && is_empty() && (is_running || !history.had_records(partition)) {
                 Some("Kafka had not finished creating it")
             } else {
-                image
-                    .filter(|it| is_reassigned(it, log, partition))
-                    .map(|_| "it was reassigned to other brokers")
+                image.filter(|it| is_reassigned(it, log, partition)).map(|_| "it was reassigned to other brokers")
             };
             if let Some(cause) = routine.filter(|_| at_boot == StartupEffect::MarksStray) {
                 let text = format!("Kafka will rename the directory to -stray, because {cause}.");
@@ -101,10 +91,7 @@ pub(super) fn stray_except(
                     "Kafka will rename the directory ({}) to -stray and create an empty partition",
                     size_text(log.bytes())
                 ),
-                _ => format!(
-                    "Kafka will rename the directory ({}) to -stray",
-                    size_text(log.bytes())
-                ),
+                _ => format!("Kafka will rename the directory ({}) to -stray", size_text(log.bytes())),
             };
             let next = if fix.is_some() {
                 "Run krescue preflight --fix to write the file with the topic id from the cluster \
@@ -116,21 +103,13 @@ pub(super) fn stray_except(
                 "This is expected if the topic was deleted or reassigned. Otherwise restore what \
                  is missing before you start the broker."
             };
-            let problem = Problem::new(
-                FindingCode::StrayPartition,
-                at_boot,
-                format!("{effect}: {why} ({as_of})."),
-            )
-            .dir(&dir.path)
-            .partition(&log.dir_name)
-            .loses(log.bytes())
-            .next(next)
-            .fix(fix);
-            problems.push(if is_missing {
-                problem.file(PARTITION_METADATA)
-            } else {
-                problem
-            });
+            let problem = Problem::new(FindingCode::StrayPartition, at_boot, format!("{effect}: {why} ({as_of})."))
+                .dir(&dir.path)
+                .partition(&log.dir_name)
+                .loses(log.bytes())
+                .next(next)
+                .fix(fix);
+            problems.push(if is_missing { problem.file(PARTITION_METADATA) } else { problem });
         }
     }
     problems
@@ -142,16 +121,15 @@ fn is_reassigned(image: &MetadataImage, log: &PartitionFacts, partition: &TopicP
         return false;
     };
     log.topic_id().and_then(|id| image.topic_name(id)) == Some(partition.topic.as_str())
-        && image.partition(partition).is_some_and(|it| {
-            !it.isr.is_empty() && epochs.last().map_or(0, |last| last.epoch.0) < it.leader_epoch.0
-        })
+        && image
+            .partition(partition)
+            .is_some_and(|it| !it.isr.is_empty() && epochs.last().map_or(0, |last| last.epoch.0) < it.leader_epoch.0)
 }
 
 /// Checks whether the partition was created during this check, and so after the metadata was read.
 fn is_created_since(facts: &StartupFacts, log: &PartitionFacts) -> bool {
     let file = log.entries.iter().find(|it| it.name == PARTITION_METADATA);
-    file.zip(facts.host.clock)
-        .is_some_and(|(it, began)| it.mtime_ns / 1_000_000 > began.0)
+    file.zip(facts.host.clock).is_some_and(|(it, began)| it.mtime_ns / 1_000_000 > began.0)
 }
 
 fn why(
@@ -173,16 +151,9 @@ fn why(
         return Some(format!("the id {topic_id} belongs to topic {name}"));
     }
     let Some(of_partition) = image.partition(partition) else {
-        return Some(format!(
-            "topic {name} has no partition {}",
-            partition.partition
-        ));
+        return Some(format!("topic {name} has no partition {}", partition.partition));
     };
     let node = facts.config.node_id?;
-    (!of_partition.replicas.contains(&node)).then(|| {
-        format!(
-            "{partition} is assigned to brokers {:?}, not to {node}",
-            of_partition.replicas
-        )
-    })
+    (!of_partition.replicas.contains(&node))
+        .then(|| format!("{partition} is assigned to brokers {:?}, not to {node}", of_partition.replicas))
 }

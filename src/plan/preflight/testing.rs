@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use super::facts::{
-    Access, ConfigFacts, DirState, EntryFacts, HostFacts, LockFacts, LogDirFacts, PartitionFacts,
-    SmallFile, StartupFacts,
+    Access, ConfigFacts, DirState, EntryFacts, HostFacts, LockFacts, LogDirFacts, PartitionFacts, SmallFile,
+    StartupFacts,
 };
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName};
 use crate::log::GapSearch;
@@ -62,9 +62,7 @@ pub(super) fn log(name: &str, recovery_point: i64, segments: &[u64]) -> Partitio
         parsed: DirName::parse(name),
         access: Access::default(),
         unreadable: None,
-        entries: entries
-            .map(|(bytes, number)| entry(&format!("{:020}.log", number * 1000), *bytes))
-            .collect(),
+        entries: entries.map(|(bytes, number)| entry(&format!("{:020}.log", number * 1000), *bytes)).collect(),
         metadata: SmallFile::Missing,
         epochs: SmallFile::Missing,
         epochs_in_log: None,

@@ -94,11 +94,8 @@ pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
         (FindingCode::OffsetsGoBack, _) if it.position.is_none() => false,
         (_, offsets) => it.is_cut() && offsets.is_some_and(|(first, end)| first >= end),
     };
-    let mut deleted = log
-        .findings
-        .iter()
-        .filter(|it| it.severity == Severity::Loss && !it.survives_startup())
-        .peekable();
+    let mut deleted =
+        log.findings.iter().filter(|it| it.severity == Severity::Loss && !it.survives_startup()).peekable();
     let mut entries = loss
         .entries
         .iter()

@@ -22,19 +22,23 @@ pub(super) fn lock(facts: &StartupFacts) -> Vec<Problem> {
             )
             .next("No action is needed."),
             LockFacts::Held(pid) => {
-                let who = pid.map_or_else(
-                    || "an unknown process".to_owned(),
-                    |pid| format!("process {pid}"),
-                );
+                let who = pid.map_or_else(|| "an unknown process".to_owned(), |pid| format!("process {pid}"));
                 let text = format!(
                     ".lock is held by {who}. Kafka will exit after about 10 s with \"Failed to \
                      acquire lock\", before it touches any partition."
                 );
                 let next = pid.map_or_else(
-                    || "Find the process (fuser -v on the log dir, or other containers on the \
-                         volume) and stop it. Deleting the file does not help.".to_owned(),
-                    |pid| format!("Identify the process (ps -fp {pid}) and stop it. Deleting the file does \
-                         not help."),
+                    || {
+                        "Find the process (fuser -v on the log dir, or other containers on the \
+                         volume) and stop it. Deleting the file does not help."
+                            .to_owned()
+                    },
+                    |pid| {
+                        format!(
+                            "Identify the process (ps -fp {pid}) and stop it. Deleting the file does \
+                         not help."
+                        )
+                    },
                 );
                 Problem::new(FindingCode::LockHeld, StartupEffect::Exits, text).next(next)
             }
@@ -47,8 +51,7 @@ pub(super) fn lock(facts: &StartupFacts) -> Vec<Problem> {
 /// Returns the deepest configured mount that contains `path`.
 fn expected<'a>(facts: &'a StartupFacts, path: &Path) -> Option<&'a ExpectedMount> {
     let over = facts.host.mounts.iter();
-    over.filter(|mount| path.starts_with(&mount.mount_point))
-        .max_by_key(|mount| mount.mount_point.components().count())
+    over.filter(|mount| path.starts_with(&mount.mount_point)).max_by_key(|mount| mount.mount_point.components().count())
 }
 
 /// Reports log dirs whose volume is configured but not mounted.
@@ -63,10 +66,7 @@ pub(super) fn mounts(facts: &StartupFacts) -> Vec<Problem> {
             DirState::Listed => "The files there are on the underlying volume",
             _ => "The log dir does not exist",
         };
-        let cause = mount
-            .error
-            .as_ref()
-            .map_or_else(String::new, |error| format!(" ({error})"));
+        let cause = mount.error.as_ref().map_or_else(String::new, |error| format!(" ({error})"));
         let text = format!(
             "{} ({}) is not mounted at {}{cause}. {seen}. Kafka will exit with \"No \
              `meta.properties` found\" or write to the wrong volume.",
@@ -74,15 +74,11 @@ pub(super) fn mounts(facts: &StartupFacts) -> Vec<Problem> {
             mount.told_by,
             mount.mount_point.display()
         );
-        problems.push(
-            Problem::new(FindingCode::NotMounted, StartupEffect::Exits, text)
-                .dir(&dir.path)
-                .next(format!(
-                    "Run mount {}, and do not format it. To see why the mount failed, check dmesg \
+        problems.push(Problem::new(FindingCode::NotMounted, StartupEffect::Exits, text).dir(&dir.path).next(format!(
+            "Run mount {}, and do not format it. To see why the mount failed, check dmesg \
                      and journalctl -b -u '*.mount'.",
-                    shell::quote(&mount.mount_point)
-                )),
-        );
+            shell::quote(&mount.mount_point)
+        )));
     }
     problems
 }
@@ -107,8 +103,7 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
             }
             DirState::Missing if facts.config.is_kraft() => (
                 StartupEffect::Exits,
-                "The log dir does not exist. Kafka will exit with \"No `meta.properties` found\"."
-                    .to_owned(),
+                "The log dir does not exist. Kafka will exit with \"No `meta.properties` found\".".to_owned(),
                 format!(
                     "Mount its volume, or remove it from log.dirs{}. For a new disk, run: {}",
                     line(facts),
@@ -135,11 +130,7 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
                 ),
             ),
         };
-        problems.push(
-            Problem::new(FindingCode::LogDir, at_boot, text)
-                .dir(&dir.path)
-                .next(next),
-        );
+        problems.push(Problem::new(FindingCode::LogDir, at_boot, text).dir(&dir.path).next(next));
     }
     problems
 }
@@ -161,13 +152,9 @@ fn temporary(dir: &LogDirFacts) -> Option<Problem> {
         return None;
     };
     Some(
-        Problem::new(
-            FindingCode::HostAdvice,
-            StartupEffect::Nothing,
-            format!("The log dir {why}."),
-        )
-        .dir(&dir.path)
-        .next("Set log.dirs to a directory on a persistent disk."),
+        Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, format!("The log dir {why}."))
+            .dir(&dir.path)
+            .next("Set log.dirs to a directory on a persistent disk."),
     )
 }
 
@@ -181,16 +168,12 @@ pub(super) fn read_only(facts: &StartupFacts) -> Vec<Problem> {
         let at_boot = offline(facts, &dir.path);
         let mount = volume.mount_point.display();
         let text = format!("{mount} is mounted read-only. {}.", effect_text(at_boot));
-        problems.push(
-            Problem::new(FindingCode::ReadOnlyVolume, at_boot, text)
-                .dir(&dir.path)
-                .next(format!(
-                    "Check for a disk error with dmesg | grep -i 'remount\\|error'. If there is \
+        problems.push(Problem::new(FindingCode::ReadOnlyVolume, at_boot, text).dir(&dir.path).next(format!(
+            "Check for a disk error with dmesg | grep -i 'remount\\|error'. If there is \
                      one, copy the partitions to another disk with krescue evacuate before you run fsck. \
                      Otherwise run: mount -o remount,rw {mount}",
-                    mount = shell::quote(&volume.mount_point)
-                )),
-        );
+            mount = shell::quote(&volume.mount_point)
+        )));
     }
     problems
 }
@@ -202,11 +185,8 @@ pub(super) fn advice(facts: &StartupFacts) -> Vec<Problem> {
         let Some(volume) = &dir.volume else { continue };
         let has = |option: &str| volume.options.split(',').any(|of| of == option);
         let mut report = |text: String, next: &str| {
-            problems.push(
-                Problem::new(FindingCode::HostAdvice, StartupEffect::FailsLater, text)
-                    .dir(&dir.path)
-                    .next(next),
-            );
+            problems
+                .push(Problem::new(FindingCode::HostAdvice, StartupEffect::FailsLater, text).dir(&dir.path).next(next));
         };
         let mount = volume.mount_point.display();
         if volume.kept == VolumeBacking::Elsewhere {
@@ -261,11 +241,7 @@ mod tests {
         for (options, kept, wanted) in [
             ("rw,async,dirsync,barrier=1", VolumeBacking::Disk, vec![]),
             ("rw,barrier=0", VolumeBacking::Disk, vec!["with nobarrier"]),
-            (
-                "sync,data=writeback",
-                VolumeBacking::Disk,
-                vec!["with data=writeback", "with sync"],
-            ),
+            ("sync,data=writeback", VolumeBacking::Disk, vec!["with data=writeback", "with sync"]),
             ("rw", VolumeBacking::Elsewhere, vec!["locks and renames"]),
         ] {
             let mut dir = log_dir("/a", true, Vec::new());

@@ -48,9 +48,7 @@ impl Recovery {
     pub(super) fn is_set_aside(&self) -> bool {
         let is_refused = matches!(self.stopped, Some(Verdict::Refused { .. }));
         self.inputs.on_loss == OnLoss::SetAside
-            && (is_refused
-                || self.stopped.is_none()
-                    && (self.proof.is_some() || !self.state.loss.reasons.is_empty()))
+            && (is_refused || self.stopped.is_none() && (self.proof.is_some() || !self.state.loss.reasons.is_empty()))
             && self.forbids_set_aside().is_none()
     }
 
@@ -59,20 +57,13 @@ impl Recovery {
         let reasons = &self.state.loss.reasons;
         match self.inputs.on_loss {
             OnLoss::Ask | OnLoss::LikeKafka => None,
-            OnLoss::Salvage => {
-                Some("A salvage needs the whole log, which a recovery does not read.".to_owned())
-            }
-            OnLoss::SetAside => self.forbids_set_aside().map(|why| {
-                format!("The replica cannot be moved to the quarantine and refetched: {why}.")
-            }),
+            OnLoss::Salvage => Some("A salvage needs the whole log, which a recovery does not read.".to_owned()),
+            OnLoss::SetAside => self
+                .forbids_set_aside()
+                .map(|why| format!("The replica cannot be moved to the quarantine and refetched: {why}.")),
             OnLoss::CutHere => reasons
                 .iter()
-                .any(|reason| {
-                    !matches!(
-                        reason,
-                        LossReason::BatchesBehindCut | LossReason::LaterSegments
-                    )
-                })
+                .any(|reason| !matches!(reason, LossReason::BatchesBehindCut | LossReason::LaterSegments))
                 .then(|| {
                     "Truncating only this segment is not possible: the damage is not confined to \
                      one place."
@@ -84,9 +75,7 @@ impl Recovery {
                     .to_owned(),
             ),
             OnLoss::Leave => match &self.stopped {
-                Some(Verdict::Refused { cause }) => {
-                    Some(format!("The damage cannot be left in place: {cause}."))
-                }
+                Some(Verdict::Refused { cause }) => Some(format!("The damage cannot be left in place: {cause}.")),
                 _ if reasons.is_empty() => None,
                 _ => Some(
                     "The damage cannot be left in place with --hand-over verify: it is in the \
@@ -156,9 +145,7 @@ impl Recovery {
     /// Returns the finding for a log that Kafka cannot load and that cannot be moved to the quarantine as requested.
     pub(super) fn refused_set_aside(&self) -> Option<Finding> {
         let is_refused = matches!(self.stopped, Some(Verdict::Refused { .. }));
-        (is_refused && self.inputs.on_loss == OnLoss::SetAside)
-            .then(|| self.objection())?
-            .map(decision_refused)
+        (is_refused && self.inputs.on_loss == OnLoss::SetAside).then(|| self.objection())?.map(decision_refused)
     }
 }
 
@@ -170,9 +157,7 @@ fn decision_refused(text: String) -> Finding {
 /// Returns the finding that explains how damage that is left in place affects startup and consumers.
 fn left(hand_over: HandOver) -> Finding {
     let at_startup = match hand_over {
-        HandOver::Clean => {
-            "The clean shutdown marker keeps Kafka from scanning it at the next startup"
-        }
+        HandOver::Clean => "The clean shutdown marker keeps Kafka from scanning it at the next startup",
         _ => {
             "The recovery point moves to the log end, so Kafka scans only the last segment at \
              startup"

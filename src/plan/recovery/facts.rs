@@ -22,9 +22,7 @@ pub(super) enum Interrupt {
 
 /// Returns the interrupt for a log that Kafka cannot load.
 pub(super) fn refused(cause: impl Into<String>) -> Interrupt {
-    Interrupt::Stop(Verdict::Refused {
-        cause: cause.into(),
-    })
+    Interrupt::Stop(Verdict::Refused { cause: cause.into() })
 }
 
 impl From<NotAFile> for Interrupt {
@@ -72,9 +70,7 @@ impl Facts {
     }
 
     pub(super) fn cut(&self, request: CutRequest) -> Result<&CutFound, Interrupt> {
-        self.cuts
-            .get(&request)
-            .ok_or(Interrupt::Need(Need::Cut(request)))
+        self.cuts.get(&request).ok_or(Interrupt::Need(Need::Cut(request)))
     }
 
     pub(super) fn add_lookup(&mut self, request: &LookupRequest, position: Position) {
@@ -89,9 +85,7 @@ impl Facts {
     pub(super) fn file(&self, file: &str) -> Result<Option<&[u8]>, Interrupt> {
         match self.files.get(file) {
             Some(bytes) => Ok(bytes.as_deref()),
-            None => Err(Interrupt::Need(Need::Read {
-                file: file.to_owned(),
-            })),
+            None => Err(Interrupt::Need(Need::Read { file: file.to_owned() })),
         }
     }
 
@@ -100,9 +94,7 @@ impl Facts {
     }
 
     pub(super) fn replay(&self, request: ReplayRequest) -> Result<&Replayed, Interrupt> {
-        self.replays
-            .get(&request)
-            .ok_or(Interrupt::Need(Need::Replay(request)))
+        self.replays.get(&request).ok_or(Interrupt::Need(Need::Replay(request)))
     }
 
     pub(super) fn walk(&self, request: WalkRequest) -> Result<&Walked, Interrupt> {
@@ -131,9 +123,7 @@ impl Facts {
         match need {
             Need::Read { file } => self.files.contains_key(file),
             Need::Lookup(request) => self.lookups.contains_key(request),
-            Need::Scan(requests) => requests
-                .iter()
-                .all(|it| self.scans.contains_key(&it.base_offset)),
+            Need::Scan(requests) => requests.iter().all(|it| self.scans.contains_key(&it.base_offset)),
             Need::Replay(request) => self.replays.contains_key(request),
             Need::Walk(request) => self.walks.contains_key(request),
             Need::Cut(request) => self.cuts.contains_key(request),
@@ -146,8 +136,7 @@ impl Facts {
     pub(super) fn put_aside(&mut self, base_offset: Offset) {
         const MAX_KEPT_EVENTS: usize = 100_000;
         if let Some(scan) = self.scans.get_mut(&base_offset) {
-            scan.producers
-                .take_if(|it| self.kept_events + it.len() > MAX_KEPT_EVENTS);
+            scan.producers.take_if(|it| self.kept_events + it.len() > MAX_KEPT_EVENTS);
             self.kept_events += scan.producers.as_ref().map_or(0, Vec::len);
         }
     }

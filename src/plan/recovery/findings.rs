@@ -2,9 +2,7 @@
 
 use crate::format::file_name::FileKind;
 use crate::format::quantity::{counted, size_text};
-use crate::log::{
-    Finding, FindingCode, Piece, ScanStop, Searched, SegmentScan, Severity, TailReport,
-};
+use crate::log::{Finding, FindingCode, Piece, ScanStop, Searched, SegmentScan, Severity, TailReport};
 use crate::plan::LogConfig;
 use crate::terms::Offset;
 
@@ -41,73 +39,49 @@ pub(super) fn cut(scan: &SegmentScan, file: &str, config: &LogConfig) -> Finding
     let has_valid_after = tail.good_batches > 0;
     let (code, what) = match &scan.stop {
         _ if tail.all_zero && scan.file_len == u64::try_from(config.segment_bytes).unwrap_or(0) => {
-            (
-                FindingCode::PreallocatedTail,
-                "Preallocated zeros follow the last batch".to_string(),
-            )
+            (FindingCode::PreallocatedTail, "Preallocated zeros follow the last batch".to_string())
         }
-        _ if tail.all_zero && bytes > 17 => (
-            FindingCode::ZeroTail,
-            "Zeros follow the last batch, as after a power loss".to_string(),
-        ),
-        ScanStop::Torn if has_valid_after => (
-            FindingCode::LengthPastEnd,
-            "A batch is longer than the rest of the file".to_owned(),
-        ),
-        ScanStop::Torn if bytes <= 17 => (
-            FindingCode::TornTail,
-            "The last batch has an incomplete header".to_string(),
-        ),
-        ScanStop::Torn => (
-            FindingCode::TornTail,
-            "The last batch is incomplete".to_string(),
-        ),
-        ScanStop::LengthTooSmall { size } => (
-            FindingCode::LengthTooSmall,
-            format!("A batch has length {size}, below the minimum of 14 bytes"),
-        ),
-        ScanStop::BatchTooShort { size } => (
-            FindingCode::LengthTooSmall,
-            format!("A batch of {size} bytes is shorter than its header"),
-        ),
-        ScanStop::CrcMismatch { stored, computed } => (
-            FindingCode::CrcMismatch,
-            format!("Corrupt batch (stored CRC {stored:#010x}, computed {computed:#010x})"),
-        ),
-        ScanStop::ControlInvalid { cause } => (
-            FindingCode::ControlRecordInvalid,
-            format!("A control record is invalid ({cause})"),
-        ),
-        ScanStop::OffsetsGoBack { last_offset } => (
-            FindingCode::OffsetsGoBack,
-            format!("Offsets go backward at a batch that ends at offset {last_offset}"),
-        ),
+        _ if tail.all_zero && bytes > 17 => {
+            (FindingCode::ZeroTail, "Zeros follow the last batch, as after a power loss".to_string())
+        }
+        ScanStop::Torn if has_valid_after => {
+            (FindingCode::LengthPastEnd, "A batch is longer than the rest of the file".to_owned())
+        }
+        ScanStop::Torn if bytes <= 17 => (FindingCode::TornTail, "The last batch has an incomplete header".to_string()),
+        ScanStop::Torn => (FindingCode::TornTail, "The last batch is incomplete".to_string()),
+        ScanStop::LengthTooSmall { size } => {
+            (FindingCode::LengthTooSmall, format!("A batch has length {size}, below the minimum of 14 bytes"))
+        }
+        ScanStop::BatchTooShort { size } => {
+            (FindingCode::LengthTooSmall, format!("A batch of {size} bytes is shorter than its header"))
+        }
+        ScanStop::CrcMismatch { stored, computed } => {
+            (FindingCode::CrcMismatch, format!("Corrupt batch (stored CRC {stored:#010x}, computed {computed:#010x})"))
+        }
+        ScanStop::ControlInvalid { cause } => {
+            (FindingCode::ControlRecordInvalid, format!("A control record is invalid ({cause})"))
+        }
+        ScanStop::OffsetsGoBack { last_offset } => {
+            (FindingCode::OffsetsGoBack, format!("Offsets go backward at a batch that ends at offset {last_offset}"))
+        }
         ScanStop::OffsetOverflow { last_offset } => (
             FindingCode::OffsetOverflow,
             format!("A batch ends at offset {last_offset}, out of range for this segment"),
         ),
-        ScanStop::EndOfFile | ScanStop::Fatal { .. } => (
-            FindingCode::TornTail,
-            "Extra data follows the last valid batch".to_string(),
-        ),
+        ScanStop::EndOfFile | ScanStop::Fatal { .. } => {
+            (FindingCode::TornTail, "Extra data follows the last valid batch".to_string())
+        }
     };
     let severity = match code {
         FindingCode::PreallocatedTail => Severity::Routine,
         FindingCode::TornTail | FindingCode::ZeroTail => Severity::Warning,
         _ => Severity::Loss,
     };
-    let finding = Finding::new(
-        code,
-        severity,
-        format!(
-            "{what}. Kafka would truncate {} here{}.",
-            size_text(bytes),
-            lost(&tail)
-        ),
-    )
-    .file(file)
-    .at(scan.valid_up_to)
-    .offset(scan.next_offset);
+    let finding =
+        Finding::new(code, severity, format!("{what}. Kafka would truncate {} here{}.", size_text(bytes), lost(&tail)))
+            .file(file)
+            .at(scan.valid_up_to)
+            .offset(scan.next_offset);
     let records = tail.countable_records();
     let finding = match severity {
         Severity::Routine => finding,
@@ -158,22 +132,12 @@ pub(super) fn segment_dropped(
 ) -> (Finding, u64, Option<u64>) {
     let (bytes, records, gave_up) = scan.map_or((len, 0, len > 0), |scan| {
         let tail = scan.tail.clone().unwrap_or_default();
-        (
-            scan.valid_up_to.0 + tail.good_bytes,
-            scan.records + tail.good_records,
-            tail.searched == Searched::GaveUp,
-        )
+        (scan.valid_up_to.0 + tail.good_bytes, scan.records + tail.good_records, tail.searched == Searched::GaveUp)
     });
     let records = (!gave_up).then_some(records);
-    let count = records.map_or_else(
-        || "an unknown number of records".to_owned(),
-        |records| counted(records, "valid record"),
-    );
-    let severity = if bytes > 0 {
-        Severity::Loss
-    } else {
-        Severity::Warning
-    };
+    let count =
+        records.map_or_else(|| "an unknown number of records".to_owned(), |records| counted(records, "valid record"));
+    let severity = if bytes > 0 { Severity::Loss } else { Severity::Warning };
     let finding = Finding::new(
         FindingCode::SegmentDropped,
         severity,
@@ -214,10 +178,7 @@ pub(super) fn offsets_go_back(scan: &SegmentScan, file: &str) -> (Finding, u64, 
 
 /// Returns the finding for a segment that is split.
 pub(super) fn split(file: &str, pieces: &[Piece]) -> Finding {
-    let bases: Vec<String> = pieces
-        .iter()
-        .map(|piece| piece.base_offset.to_string())
-        .collect();
+    let bases: Vec<String> = pieces.iter().map(|piece| piece.base_offset.to_string()).collect();
     Finding::new(
         FindingCode::OffsetOverflow,
         Severity::Warning,

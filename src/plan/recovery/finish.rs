@@ -25,16 +25,8 @@ impl Recovery {
         let checkpointed_start = self.inputs.log_start_or_zero();
         let log_end = if self.is_delete {
             if state.segments.is_empty() {
-                state
-                    .dir
-                    .write(&name_of(Offset(0), FileKind::Log), Content::new(Vec::new()))?;
-                state.segments.insert(
-                    Offset(0),
-                    Segment {
-                        len: 0,
-                        next_offset: Some(Offset(0)),
-                    },
-                );
+                state.dir.write(&name_of(Offset(0), FileKind::Log), Content::new(Vec::new()))?;
+                state.segments.insert(Offset(0), Segment { len: 0, next_offset: Some(Offset(0)) });
             }
             Offset(0)
         } else {
@@ -43,16 +35,8 @@ impl Recovery {
         Arc::make_mut(&mut state.epochs).truncate_from_end(log_end);
         let first_base = state.segments.keys().next().copied().unwrap_or(Offset(0));
         let local_start = checkpointed_start.max(first_base);
-        let log_start = if self.is_tiered {
-            checkpointed_start
-        } else {
-            local_start
-        };
-        let first_kept = if self.is_kafka_2() {
-            log_start
-        } else {
-            checkpointed_start
-        };
+        let log_start = if self.is_tiered { checkpointed_start } else { local_start };
+        let first_kept = if self.is_kafka_2() { log_start } else { checkpointed_start };
         Arc::make_mut(&mut state.epochs).truncate_from_start(first_kept);
         Self::write_epochs(state)?;
         let mut producers = Producers::open(&self.inputs, &self.facts, &state.dir)?;
@@ -65,11 +49,8 @@ impl Recovery {
         state.log_end_offset = Some(log_end);
         self.truncate(state, &mut producers, Ends { log_start, log_end })?;
         self.check_high_watermark(state, log_end);
-        let is_cut = state.log_end_offset < Some(log_end)
-            || state
-                .findings
-                .iter()
-                .any(|it| it.severity == Severity::Loss);
+        let is_cut =
+            state.log_end_offset < Some(log_end) || state.findings.iter().any(|it| it.severity == Severity::Loss);
         let open = producers.state.first_undecided_offset().filter(|_| is_cut);
         state.findings.extend(open.map(findings::open_at_cut));
         state.phase = Phase::Compare;
@@ -78,12 +59,7 @@ impl Recovery {
 
     /// Looks up the batch at the first unstable offset. Kafka does this even below the recovery point
     /// (`UnifiedLog.maybeIncrementFirstUnstableOffset`).
-    fn find_first_unstable(
-        &self,
-        state: &State,
-        first: Offset,
-        log_end: Offset,
-    ) -> Result<(), Interrupt> {
+    fn find_first_unstable(&self, state: &State, first: Offset, log_end: Offset) -> Result<(), Interrupt> {
         if self.inputs.checkpoint_io_error {
             return Err(refused(
                 "startup fails because a checkpoint of the log dir is malformed and this \
@@ -95,9 +71,7 @@ impl Recovery {
         }
         for base in state.segments_from(first) {
             // A lookup cannot fail in a segment that has passed a scan.
-            let is_found = if let Some(end) =
-                state.segments.get(&base).and_then(|it| it.next_offset)
-            {
+            let is_found = if let Some(end) = state.segments.get(&base).and_then(|it| it.next_offset) {
                 end > first.max(base)
             } else {
                 let walked = self.facts.walk(WalkRequest {
@@ -125,22 +99,14 @@ impl Recovery {
     /// Writes the epoch file, if Kafka would have.
     pub(super) fn write_epochs(state: &mut State) -> Result<(), Interrupt> {
         if state.epochs.is_written() {
-            state.dir.write(
-                LEADER_EPOCH_CHECKPOINT,
-                Content::new(state.epochs.to_checkpoint()),
-            )?;
+            state.dir.write(LEADER_EPOCH_CHECKPOINT, Content::new(state.epochs.to_checkpoint()))?;
         }
         Ok(())
     }
 
     /// Returns the log end offset. Like Kafka, deletes all segments if it is below the log start offset.
     fn log_end(&self, state: &mut State, checkpointed_start: Offset) -> Result<Offset, Interrupt> {
-        if let Some((base, segment)) = state
-            .segments
-            .iter()
-            .next_back()
-            .map(|(base, s)| (*base, s.clone()))
-        {
+        if let Some((base, segment)) = state.segments.iter().next_back().map(|(base, s)| (*base, s.clone())) {
             let end = match segment.next_offset {
                 Some(end) => end,
                 None => self.walk_to_end(state, base, &segment)?,
@@ -149,11 +115,7 @@ impl Recovery {
                 return Ok(end);
             }
             let bytes = state.segments.values().map(|segment| segment.len).sum();
-            state.findings.push(findings::log_start_beyond_end(
-                end,
-                checkpointed_start,
-                bytes,
-            ));
+            state.findings.push(findings::log_start_beyond_end(end, checkpointed_start, bytes));
             state.loss.add(LossReason::LogStartBeyondEnd, bytes, None);
             state.loss.segments += state.segments.len() as u64;
             state.deleted_last = Some(base);
@@ -174,23 +136,12 @@ impl Recovery {
                 state.dir.write(&name, Content::new(Vec::new()))?;
             }
         }
-        state.segments.insert(
-            checkpointed_start,
-            Segment {
-                len: 0,
-                next_offset: Some(checkpointed_start),
-            },
-        );
+        state.segments.insert(checkpointed_start, Segment { len: 0, next_offset: Some(checkpointed_start) });
         Ok(checkpointed_start)
     }
 
     /// Follows the last segment's headers from its last index entry on, as a clean load does.
-    fn walk_to_end(
-        &self,
-        state: &mut State,
-        base: Offset,
-        segment: &Segment,
-    ) -> Result<Offset, Interrupt> {
+    fn walk_to_end(&self, state: &mut State, base: Offset, segment: &Segment) -> Result<Offset, Interrupt> {
         let index = name_of(base, FileKind::Index);
         let (mut from, mut target) = (Position(0), base);
         if state.dir.get(&index).is_some_and(|file| file.len() > 0) {
@@ -200,10 +151,7 @@ impl Recovery {
         let file = name_of(base, FileKind::Log);
         let request = WalkRequest {
             log: state.log_part(base),
-            lookup: Lookup {
-                offset: target,
-                position: from,
-            },
+            lookup: Lookup { offset: target, position: from },
             search: OffsetSearch::of(self.inputs.version),
             until: WalkUntil::End,
         };
@@ -213,14 +161,8 @@ impl Recovery {
                 let scan = self.scan_request(state, base).into_iter().collect();
                 return Err(Interrupt::Need(Need::Scan(scan)));
             };
-            state
-                .findings
-                .extend(findings::zeros_under_marker(scan, &file));
-            let marker = if self.inputs.is_clean() {
-                " despite the clean shutdown marker"
-            } else {
-                ""
-            };
+            state.findings.extend(findings::zeros_under_marker(scan, &file));
+            let marker = if self.inputs.is_clean() { " despite the clean shutdown marker" } else { "" };
             return Err(refused(format!("{file}: {cause}; startup fails{marker}")));
         }
         if walked.end.0 < segment.len {
@@ -240,12 +182,8 @@ impl Recovery {
         }
         let Some(end) = walked.next_offset else {
             if segment.len > 0 {
-                state
-                    .findings
-                    .push(findings::end_not_found(target, base, segment.len, &file));
-                state
-                    .loss
-                    .add(LossReason::SegmentEmptied, segment.len, None);
+                state.findings.push(findings::end_not_found(target, base, segment.len, &file));
+                state.loss.add(LossReason::SegmentEmptied, segment.len, None);
             }
             return Ok(base);
         };
@@ -282,23 +220,18 @@ impl Recovery {
     /// Drops a planned write if the file already has the same bytes. Handles one file per call, so that each is freed
     /// before the next is read.
     pub(super) fn compare(&self, state: &mut State) -> Result<(), Interrupt> {
-        let next = state
-            .dir
-            .iter_after(state.compared.as_deref())
-            .find_map(|(name, file)| match file {
-                VirtualFile::New(content) if self.disk_len(name) == Some(content.len) => {
-                    Some((name.to_owned(), content.clone()))
-                }
-                _ => None,
-            });
+        let next = state.dir.iter_after(state.compared.as_deref()).find_map(|(name, file)| match file {
+            VirtualFile::New(content) if self.disk_len(name) == Some(content.len) => {
+                Some((name.to_owned(), content.clone()))
+            }
+            _ => None,
+        });
         let Some((name, content)) = next else {
             state.phase = Phase::Done;
             return Ok(());
         };
         let same = match content.bytes.as_deref() {
-            Some(bytes) => {
-                content.len == 0 || self.facts.file(&name)?.is_some_and(|disk| disk == bytes)
-            }
+            Some(bytes) => content.len == 0 || self.facts.file(&name)?.is_some_and(|disk| disk == bytes),
             None => false,
         };
         if same && !Order::new(state, self.inputs.on_loss).is_removed_early(&name) {
@@ -310,23 +243,15 @@ impl Recovery {
 
     /// Returns the length of a file on disk.
     fn disk_len(&self, name: &str) -> Option<u64> {
-        let place = self
-            .listing
-            .binary_search_by(|entry| entry.stamp.name.as_str().cmp(name))
-            .ok()?;
+        let place = self.listing.binary_search_by(|entry| entry.stamp.name.as_str().cmp(name)).ok()?;
         self.listing.get(place).map(|entry| entry.stamp.len)
     }
 }
 
 /// Returns the position and offset of an offset index's last entry, or the segment's start if the index is empty.
 pub(super) fn last_entry(index: &[u8], base: Offset) -> (Position, Offset) {
-    offset_index::decode(index)
-        .next_back()
-        .map_or((Position(0), base), |entry| {
-            let position = u64::try_from(entry.position).unwrap_or(0);
-            (
-                Position(position),
-                base.plus(i64::from(entry.relative_offset)),
-            )
-        })
+    offset_index::decode(index).next_back().map_or((Position(0), base), |entry| {
+        let position = u64::try_from(entry.position).unwrap_or(0);
+        (Position(position), base.plus(i64::from(entry.relative_offset)))
+    })
 }

@@ -31,15 +31,13 @@ impl Recovery {
             return Ok(());
         };
         let version = self.inputs.version;
-        let why =
-            format!("Kafka {version} must complete an interrupted compaction or split itself");
+        let why = format!("Kafka {version} must complete an interrupted compaction or split itself");
         if self.inputs.truncation.is_some() {
             let cause = format!("{why} first ({name})");
             return Err(Interrupt::Stop(Verdict::Refused { cause }));
         }
-        let text = format!(
-            "{why}. krescue leaves the partition unchanged, and did not check what startup will truncate."
-        );
+        let text =
+            format!("{why}. krescue leaves the partition unchanged, and did not check what startup will truncate.");
         let finding = Finding::new(FindingCode::NotLookedAt, Severity::Warning, text);
         let next = "To keep a backup, copy the partition directory before you start the broker.";
         state.findings.push(finding.file(name).next(next));

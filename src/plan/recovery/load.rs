@@ -7,9 +7,7 @@ use super::recover::Recovered;
 use super::state::{Phase, Segment, State, name_of};
 use super::{Recovery, producers};
 use crate::format::checkpoint::CheckpointFailure;
-use crate::format::file_name::{
-    FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
-};
+use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::format::{leader_epoch_checkpoint, txn_index};
 use crate::log::{Finding, FindingCode, LeaderEpochs, Severity};
@@ -57,11 +55,7 @@ impl Recovery {
         }
         let bytes = self.facts.file(PARTITION_METADATA)?.unwrap_or_default();
         PartitionMetadata::parse(bytes).map(drop).map_err(|error| {
-            let fate = if error.is_fatal() {
-                "startup fails"
-            } else {
-                "Kafka takes the log dir offline"
-            };
+            let fate = if error.is_fatal() { "startup fails" } else { "Kafka takes the log dir offline" };
             refused(format!("partition.metadata: {error}; {fate}"))
         })
     }
@@ -70,11 +64,8 @@ impl Recovery {
         if !state.dir.contains(LEADER_EPOCH_CHECKPOINT) {
             // A partition without segments, such as one that was moved to the quarantine, has no epochs to lose.
             let mut names = self.listing.iter().map(|entry| &entry.stamp.name);
-            let severity = if names.any(|name| name != PARTITION_METADATA) {
-                Severity::Warning
-            } else {
-                Severity::Routine
-            };
+            let severity =
+                if names.any(|name| name != PARTITION_METADATA) { Severity::Warning } else { Severity::Routine };
             state.findings.push(
                 Finding::new(
                     FindingCode::LeaderEpochsChanged,
@@ -84,15 +75,10 @@ impl Recovery {
                 )
                 .file(LEADER_EPOCH_CHECKPOINT),
             );
-            state
-                .dir
-                .write(LEADER_EPOCH_CHECKPOINT, Content::new(Vec::new()))?;
+            state.dir.write(LEADER_EPOCH_CHECKPOINT, Content::new(Vec::new()))?;
             return Ok(());
         }
-        let bytes = self
-            .facts
-            .file(LEADER_EPOCH_CHECKPOINT)?
-            .unwrap_or_default();
+        let bytes = self.facts.file(LEADER_EPOCH_CHECKPOINT)?.unwrap_or_default();
         let entries = leader_epoch_checkpoint::parse(bytes).map_err(|error| {
             let fate = if error.failure() == CheckpointFailure::Io {
                 "Kafka takes the log dir offline"
@@ -112,38 +98,21 @@ impl Recovery {
             state.phase = self.after_load(state);
             return Ok(());
         };
-        let len = state
-            .dir
-            .get(&name)
-            .map_or(0, crate::plan::virtual_dir::VirtualFile::len);
+        let len = state.dir.get(&name).map_or(0, crate::plan::virtual_dir::VirtualFile::len);
         if name != name_of(base, FileKind::Log) {
-            return Err(refused(format!(
-                "{name} is not Kafka's file name for base offset {base}"
-            )));
+            return Err(refused(format!("{name} is not Kafka's file name for base offset {base}")));
         }
         if len > i32::MAX as u64 {
-            return Err(refused(format!(
-                "{name} has {len} bytes, above the segment limit of 2147483647"
-            )));
+            return Err(refused(format!("{name} has {len} bytes, above the segment limit of 2147483647")));
         }
-        let segment = Segment {
-            len,
-            next_offset: None,
-        };
+        let segment = Segment { len, next_offset: None };
         if !state.summaries.contains_key(&base) {
-            state
-                .summaries
-                .insert(base, SegmentSummary::unread(base, len));
+            state.summaries.insert(base, SegmentSummary::unread(base, len));
         }
         let index = name_of(base, FileKind::Index);
         let txn = name_of(base, FileKind::TxnIndex);
-        if let Some(taken) = [&index, &txn]
-            .into_iter()
-            .find(|name| state.dir.is_taken(name))
-        {
-            return Err(refused(format!(
-                "{taken} is not a regular file, so Kafka cannot open the segment"
-            )));
+        if let Some(taken) = [&index, &txn].into_iter().find(|name| state.dir.is_taken(name)) {
+            return Err(refused(format!("{taken} is not a regular file, so Kafka cannot open the segment")));
         }
         let broken = if state.dir.contains(&index) {
             self.load_side_indexes(state, base)?
@@ -193,11 +162,8 @@ impl Recovery {
         if !state.dir.contains(&time) {
             state.dir.write(&time, Content::new(Vec::new()))?;
             if base < self.inputs.recovery_point_or_zero() || self.inputs.is_clean() {
-                let text =
-                    "The time index is missing. Kafka will create an empty one and not rebuild it.";
-                state.findings.push(
-                    Finding::new(FindingCode::TimeIndexMissing, Severity::Warning, text).file(time),
-                );
+                let text = "The time index is missing. Kafka will create an empty one and not rebuild it.";
+                state.findings.push(Finding::new(FindingCode::TimeIndexMissing, Severity::Warning, text).file(time));
             }
         }
         let txn = name_of(base, FileKind::TxnIndex);
@@ -243,9 +209,7 @@ impl Recovery {
         if self.inputs.is_clean() || self.is_delete {
             return Phase::Finish;
         }
-        let first = state
-            .segments_from(self.inputs.recovery_point_or_zero())
-            .next();
+        let first = state.segments_from(self.inputs.recovery_point_or_zero()).next();
         state.first_read = first;
         state.first_read.map_or(Phase::Finish, Phase::Recover)
     }
@@ -258,10 +222,8 @@ fn drop_orphaned_indexes(state: &mut State) {
         .names()
         .filter(|name| match PartitionFile::parse(name) {
             PartitionFile::Segment { offset, kind } => {
-                matches!(
-                    kind,
-                    FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex
-                ) && !state.dir.contains(&name_of(offset, FileKind::Log))
+                matches!(kind, FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex)
+                    && !state.dir.contains(&name_of(offset, FileKind::Log))
             }
             _ => false,
         })
@@ -269,9 +231,7 @@ fn drop_orphaned_indexes(state: &mut State) {
         .collect();
     for name in orphans {
         let text = "This index has no segment. Kafka will delete it at startup.";
-        state.findings.push(
-            Finding::new(FindingCode::IndexOrphaned, Severity::Warning, text).file(name.clone()),
-        );
+        state.findings.push(Finding::new(FindingCode::IndexOrphaned, Severity::Warning, text).file(name.clone()));
         state.dir.remove(&name);
     }
 }

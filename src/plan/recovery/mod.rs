@@ -22,9 +22,7 @@ mod steps;
 mod swap;
 mod truncate;
 
-pub use need::{
-    CutRequest, LogPart, LookupRequest, Need, ReplayRequest, ScanRequest, SplitRequest, WalkRequest,
-};
+pub use need::{CutRequest, LogPart, LookupRequest, Need, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -65,11 +63,7 @@ pub struct Recovery {
 
 impl Recovery {
     /// Returns the machine for the partition dir `dir_name` with the entries of `listing`.
-    pub fn new(
-        dir_name: impl Into<String>,
-        mut listing: Vec<DirEntry>,
-        inputs: RecoveryInputs,
-    ) -> Self {
+    pub fn new(dir_name: impl Into<String>, mut listing: Vec<DirEntry>, inputs: RecoveryInputs) -> Self {
         let dir_name = dir_name.into();
         listing.order_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
         Self {
@@ -98,10 +92,7 @@ impl Recovery {
     /// Sets whether cutting a corrupt or torn batch below the high watermark needs a decision, like cutting valid records.
     #[must_use]
     pub(crate) fn protecting_acknowledged(self, protects_acknowledged: bool) -> Self {
-        Self {
-            protects_acknowledged,
-            ..self
-        }
+        Self { protects_acknowledged, ..self }
     }
 
     /// Sets how much of the replica its leader is proved to have.
@@ -114,10 +105,7 @@ impl Recovery {
     #[must_use]
     pub(crate) fn reading_ahead(self, scans: usize) -> Self {
         let scans_ahead = scans.min(self.scans_ahead);
-        Self {
-            scans_ahead,
-            ..self
-        }
+        Self { scans_ahead, ..self }
     }
 
     /// Advances as far as possible and returns the data that is needed next.
@@ -180,20 +168,12 @@ impl Recovery {
 
     /// Returns the first pending need that is not answered. A scan comes with the scans that follow it.
     fn next_pending(&mut self) -> Option<Need> {
-        while self
-            .pending
-            .pop_front_if(|need| self.facts.answers(need))
-            .is_some()
-        {}
+        while self.pending.pop_front_if(|need| self.facts.answers(need)).is_some() {}
         let first = self.pending.front()?;
         if !matches!(first, Need::Scan(_)) {
             return Some(first.clone());
         }
-        let open = self
-            .pending
-            .iter()
-            .take(self.scans_ahead + 1)
-            .filter(|need| !self.facts.answers(need));
+        let open = self.pending.iter().take(self.scans_ahead + 1).filter(|need| !self.facts.answers(need));
         let scans = open.filter_map(|need| match need {
             Need::Scan(requests) => Some(requests),
             _ => None,
@@ -204,12 +184,8 @@ impl Recovery {
     /// Returns the contents of a file in the virtual dir, or no bytes if it does not exist.
     fn bytes(&self, state: &State, name: &str) -> Result<Cow<'_, [u8]>, Interrupt> {
         match state.dir.get(name) {
-            Some(VirtualFile::New(content)) => Ok(Cow::Owned(
-                content.bytes.as_deref().unwrap_or_default().to_vec(),
-            )),
-            Some(VirtualFile::Zeros(len)) => {
-                Ok(Cow::Owned(vec![0; usize::try_from(*len).unwrap_or(0)]))
-            }
+            Some(VirtualFile::New(content)) => Ok(Cow::Owned(content.bytes.as_deref().unwrap_or_default().to_vec())),
+            Some(VirtualFile::Zeros(len)) => Ok(Cow::Owned(vec![0; usize::try_from(*len).unwrap_or(0)])),
             Some(VirtualFile::OnDisk { source, len, .. }) => {
                 let bytes = self.facts.file(source)?.unwrap_or_default();
                 let len = usize::try_from(*len).unwrap_or(usize::MAX);
@@ -270,15 +246,10 @@ impl Recovery {
         let is_loaded = self.state.log_end_offset.is_some() || self.swap_left_to_broker().is_some();
         let refuses_truncation = no_effect && is_loaded;
         let set_aside = self.is_set_aside();
-        let asked = self
-            .decision()
-            .filter(|_| self.stopped.is_none() || self.kafka_outcome.is_some() || set_aside);
+        let asked = self.decision().filter(|_| self.stopped.is_none() || self.kafka_outcome.is_some() || set_aside);
         // The decision cannot be applied, and the computed steps do not match Kafka's recovery either.
         let reopened = asked.as_ref().is_some_and(|(ask, _)| !ask.accepted)
-            && matches!(
-                self.inputs.on_loss,
-                OnLoss::CutHere | OnLoss::Leave | OnLoss::SetAside
-            );
+            && matches!(self.inputs.on_loss, OnLoss::CutHere | OnLoss::Leave | OnLoss::SetAside);
         let untouched = (self.stopped.is_some() && !set_aside) || no_effect || reopened;
         if set_aside {
             // Kafka creates an empty segment at the log start offset.
@@ -334,21 +305,15 @@ impl Recovery {
 /// Returns the finding that explains why a log stays unchanged.
 fn stop_finding(verdict: &Verdict, refuses_truncation: bool) -> Option<Finding> {
     match verdict {
-        Verdict::Refused { cause } if refuses_truncation => Some(Finding::new(
-            FindingCode::Refused,
-            Severity::Warning,
-            format!("Not truncated: {cause}."),
-        )),
+        Verdict::Refused { cause } if refuses_truncation => {
+            Some(Finding::new(FindingCode::Refused, Severity::Warning, format!("Not truncated: {cause}.")))
+        }
         Verdict::Refused { cause } => Some(
-            Finding::new(
-                FindingCode::Refused,
-                Severity::Fatal,
-                format!("Kafka cannot load this partition: {cause}."),
-            )
-            .next(
-                "Restore that file from a backup, or move it out of the directory. Then check \
+            Finding::new(FindingCode::Refused, Severity::Fatal, format!("Kafka cannot load this partition: {cause}."))
+                .next(
+                    "Restore that file from a backup, or move it out of the directory. Then check \
                  again, to see which records are lost without it.",
-            ),
+                ),
         ),
         _ => None,
     }

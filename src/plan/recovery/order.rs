@@ -119,8 +119,7 @@ impl<'a> Order<'a> {
             })
             .collect();
         let key = |step: &Step| self.key(step, &renamed_to);
-        let key_or_later = |step: &Step| match self.prerequisite(step, &steps, &renamed_to).map(key)
-        {
+        let key_or_later = |step: &Step| match self.prerequisite(step, &steps, &renamed_to).map(key) {
             Some((turn, class, offset, rank)) => key(step).max((turn, class + 1, offset, rank)),
             None => key(step),
         };
@@ -131,13 +130,11 @@ impl<'a> Order<'a> {
         let are_rebuilt = indexes.all(|(key, _)| self.is_always_scanned(Offset(key.2)));
         // Kafka rebuilds these indexes whatever they contain, and snapshots do not depend on them, so no sync is
         // needed.
-        let is_free = |earlier: Key, later: Key| {
-            are_rebuilt && earlier.0 == Stage::Indexes && later.0 <= Stage::NewerSnapshots
-        };
+        let is_free =
+            |earlier: Key, later: Key| are_rebuilt && earlier.0 == Stage::Indexes && later.0 <= Stage::NewerSnapshots;
         let mut before: Option<Key> = None;
         for (key, step) in &mut keyed {
-            step.after_sync = before
-                .is_some_and(|before| self.needs_sync(before, *key) && !is_free(before, *key));
+            step.after_sync = before.is_some_and(|before| self.needs_sync(before, *key) && !is_free(before, *key));
             before = Some(*key);
         }
         keyed.into_iter().map(|(_, step)| step).collect()
@@ -149,29 +146,18 @@ impl<'a> Order<'a> {
     /// - for a truncation, the rename that creates the file;
     /// - for the removal of an index `.swap`, the step that writes the index. Kafka renames that swap and then rebuilds
     ///   it, so the swap stays until the result exists.
-    fn prerequisite<'s>(
-        &self,
-        step: &Step,
-        steps: &'s [Step],
-        renamed_to: &BTreeSet<&str>,
-    ) -> Option<&'s Step> {
+    fn prerequisite<'s>(&self, step: &Step, steps: &'s [Step], renamed_to: &BTreeSet<&str>) -> Option<&'s Step> {
         if let StepAction::Rename { to } = &step.action {
             return steps.iter().find(|it| it.file == *to && removes(it));
         }
-        if matches!(step.action, StepAction::SetLen { .. })
-            && renamed_to.contains(step.file.as_str())
-        {
-            let gives_name =
-                |it: &&Step| matches!(&it.action, StepAction::Rename { to } if *to == step.file);
+        if matches!(step.action, StepAction::SetLen { .. }) && renamed_to.contains(step.file.as_str()) {
+            let gives_name = |it: &&Step| matches!(&it.action, StepAction::Rename { to } if *to == step.file);
             return steps.iter().find(gives_name);
         }
         let name = step.file.strip_suffix(SWAP_SUFFIX)?;
-        let is_valid_index =
-            !self.state.invalid_swaps.contains(&step.file) && !PartitionFile::parse(name).is_log();
+        let is_valid_index = !self.state.invalid_swaps.contains(&step.file) && !PartitionFile::parse(name).is_log();
         let writer = steps.iter().find(|it| it.file == name && !removes(it));
-        writer.filter(|_| {
-            removes(step) && is_valid_index && !self.is_of_hidden(name, FileKind::Index)
-        })
+        writer.filter(|_| removes(step) && is_valid_index && !self.is_of_hidden(name, FileKind::Index))
     }
 
     /// Returns whether a sync is needed between two steps, because Kafka would be misled if a power loss kept only the
@@ -196,8 +182,7 @@ impl<'a> Order<'a> {
     fn key(&self, step: &Step, renamed_to: &BTreeSet<&str>) -> Key {
         if let StepAction::Rename { to } = &step.action
             && self.is_of_hidden(to, FileKind::Log)
-            && (step.file.ends_with(SWAP_SUFFIX)
-                || !leading_offset(to).is_some_and(|to| self.is_swapped(to)))
+            && (step.file.ends_with(SWAP_SUFFIX) || !leading_offset(to).is_some_and(|to| self.is_swapped(to)))
         {
             return (Stage::FirstPiece, 0, 0, 0);
         }
@@ -208,9 +193,7 @@ impl<'a> Order<'a> {
             FileKind::Log => self.stage_of_log(step, offset),
             FileKind::Snapshot => self.stage_of_snapshot(step, offset),
             FileKind::TxnIndex => self.stage_of_txn_index(step, offset),
-            FileKind::Index | FileKind::TimeIndex => {
-                self.stage_of_index(step, offset, kind, renamed_to)
-            }
+            FileKind::Index | FileKind::TimeIndex => self.stage_of_index(step, offset, kind, renamed_to),
         };
         // The ranks are even, which leaves a class after each kind for its swaps.
         let rank = match kind {
@@ -228,15 +211,11 @@ impl<'a> Order<'a> {
             // After the swaps: when Kafka completes a swap, it removes the pieces in its range and recreates them from
             // the whole segment.
             Stage::Renames => (turn, 2, offset.0, 0),
-            Stage::NewIndexes if self.state.repaired.contains_key(&offset) => {
-                (turn, 2, offset.0, rank)
-            }
+            Stage::NewIndexes if self.state.repaired.contains_key(&offset) => (turn, 2, offset.0, rank),
             // Last piece first, so that the end of the log exists before a piece hides the whole segment from Kafka.
             Stage::Pieces if kind == FileKind::Log => (turn, rank, falling, 0),
             // Newest first: if Kafka finds only an older snapshot, it rebuilds the producer state from there.
-            Stage::OlderSnapshots if self.state.empty_snapshots.contains(&offset) => {
-                (turn, 0, falling, 0)
-            }
+            Stage::OlderSnapshots if self.state.empty_snapshots.contains(&offset) => (turn, 0, falling, 0),
             // Group by kind: files of one kind may become durable in any order, so they share one sync.
             _ => (turn, rank, offset.0, 0),
         }
@@ -246,8 +225,7 @@ impl<'a> Order<'a> {
         let is_split = self.state.split_bases.contains(&base);
         let has_pieces = is_split && self.state.deleted_last.is_none() && !self.is_swapped(base);
         let repaired = &self.state.repaired;
-        let is_later_repair =
-            repaired.contains_key(&base) && repaired.range(..base).next().is_some();
+        let is_later_repair = repaired.contains_key(&base) && repaired.range(..base).next().is_some();
         match &step.action {
             // The other pieces are copied from the file that this one replaces.
             StepAction::CopyPart { .. } if is_split => Stage::Cuts,
@@ -263,19 +241,12 @@ impl<'a> Order<'a> {
         }
     }
 
-    fn stage_of_index(
-        &self,
-        step: &Step,
-        base: Offset,
-        kind: FileKind,
-        renamed_to: &BTreeSet<&str>,
-    ) -> Stage {
+    fn stage_of_index(&self, step: &Step, base: Offset, kind: FileKind, renamed_to: &BTreeSet<&str>) -> Stage {
         let (state, is_new) = (self.state, step.action.is_new_file());
         let is_hidden = self.hidden.contains(&base);
         let is_split = is_hidden || state.split_bases.contains(&base);
         // Without this index Kafka scans the segment, regardless of the recovery point.
-        let is_trigger =
-            kind == FileKind::Index && (is_new && state.repaired.contains_key(&base) || is_hidden);
+        let is_trigger = kind == FileKind::Index && (is_new && state.repaired.contains_key(&base) || is_hidden);
         // Once the log is renamed, Kafka no longer removes or creates the original's indexes. An empty swap has no
         // range.
         let replaces_original = || {
@@ -305,9 +276,7 @@ impl<'a> Order<'a> {
         let is_newer = self.first_read.is_some_and(|first| offset > first);
         // If Kafka completed a swap among these snapshots, it would remove some and not recreate them.
         let is_before_swap = |first| self.state.swap_range.is_none_or(|(from, _)| first < from);
-        let is_flushed = self
-            .first_read
-            .is_some_and(|first| offset <= first && is_before_swap(first))
+        let is_flushed = self.first_read.is_some_and(|first| offset <= first && is_before_swap(first))
             && self.state.truncation.is_none()
             && !self.state.empty_snapshots.contains(&offset)
             && !self.is_stale(offset);
@@ -342,9 +311,7 @@ impl<'a> Order<'a> {
         let state = self.state;
         match PartitionFile::parse(&step.file) {
             // Without the `.cleaned` an incomplete swap would look complete.
-            PartitionFile::Swap { .. } if state.invalid_swaps.contains(&step.file) => {
-                (Stage::Leftovers, 0, 0, 0)
-            }
+            PartitionFile::Swap { .. } if state.invalid_swaps.contains(&step.file) => (Stage::Leftovers, 0, 0, 0),
             // Kafka would rename this swap to an index that must stay missing.
             PartitionFile::Swap { offset, .. }
                 if let Some(name) = step.file.strip_suffix(SWAP_SUFFIX)
@@ -354,10 +321,9 @@ impl<'a> Order<'a> {
                 (Stage::Segments, class, offset.0.wrapping_neg(), 1)
             }
             // A discarded swap is removed in its segment's place, after the original.
-            PartitionFile::Swap {
-                offset,
-                kind: Some(FileKind::Log),
-            } if removes(step) && !state.split_bases.contains(&offset) => {
+            PartitionFile::Swap { offset, kind: Some(FileKind::Log) }
+                if removes(step) && !state.split_bases.contains(&offset) =>
+            {
                 let class = self.class_of_removed(offset, FileKind::Log);
                 (Stage::Segments, class, offset.0.wrapping_neg(), 1)
             }
@@ -399,10 +365,7 @@ impl<'a> Order<'a> {
         // A segment that is scanned on opening needs its own snapshot while earlier segments exist, because those are
         // not truncated yet.
         let is_needed = |base: &Offset| {
-            let is_first = state
-                .log_files
-                .first()
-                .is_some_and(|(first, _)| first == base);
+            let is_first = state.log_files.first().is_some_and(|(first, _)| first == base);
             state.repaired.contains_key(base) && (!is_first || state.segments.contains_key(base))
         };
         let loses_own = |base: &Offset| !state.pieces.contains(base) && !is_needed(base);

@@ -41,21 +41,13 @@ pub(super) fn list_snapshots(dir: &VirtualDir) -> Result<BTreeSet<Offset>, Inter
 fn list_odd_snapshots(dir: &VirtualDir) -> Result<BTreeSet<Offset>, Interrupt> {
     dir.odd_snapshots()
         .map(|(name, offset)| {
-            offset.ok_or_else(|| {
-                refused(format!(
-                    "the file name {name} has no offset where Kafka expects one"
-                ))
-            })
+            offset.ok_or_else(|| refused(format!("the file name {name} has no offset where Kafka expects one")))
         })
         .collect()
 }
 
 impl<'a> Producers<'a> {
-    pub(super) fn open(
-        inputs: &'a RecoveryInputs,
-        facts: &'a Facts,
-        dir: &VirtualDir,
-    ) -> Result<Self, Interrupt> {
+    pub(super) fn open(inputs: &'a RecoveryInputs, facts: &'a Facts, dir: &VirtualDir) -> Result<Self, Interrupt> {
         Ok(Self {
             inputs,
             facts,
@@ -68,9 +60,7 @@ impl<'a> Producers<'a> {
     }
 
     fn newest_snapshot(&self, dir: &VirtualDir) -> Option<Offset> {
-        dir.snapshots(..)
-            .next_back()
-            .max(self.snapshots.last().copied())
+        dir.snapshots(..).next_back().max(self.snapshots.last().copied())
     }
 
     /// Sets the offset up to which the state is known (`updateMapEndOffset`).
@@ -84,10 +74,7 @@ impl<'a> Producers<'a> {
             return Ok(());
         }
         let bytes = producer_snapshot::encode(&self.state.snapshot());
-        dir.write(
-            &name_of(self.map_end, FileKind::Snapshot),
-            Content::new(bytes),
-        )?;
+        dir.write(&name_of(self.map_end, FileKind::Snapshot), Content::new(bytes))?;
         self.snapshots.insert(self.map_end);
         self.snapshot_end = self.map_end;
         Ok(())
@@ -114,15 +101,8 @@ impl<'a> Producers<'a> {
         let skips_scan = self.state.is_empty() && self.map_end >= target;
         self.truncate_and_reload(state, log_start, target)?;
         if target > self.map_end && !skips_scan {
-            let holder = state
-                .segments
-                .range(..=target)
-                .next_back()
-                .map(|(base, _)| *base);
-            let scanned: Vec<Offset> = state
-                .segments_from(self.map_end)
-                .take_while(|base| *base < target)
-                .collect();
+            let holder = state.segments.range(..=target).next_back().map(|(base, _)| *base);
+            let scanned: Vec<Offset> = state.segments_from(self.map_end).take_while(|base| *base < target).collect();
             let start = self.map_end.max(log_start);
             let range = |base: Offset| (base.max(start), (holder == Some(base)).then_some(target));
             self.request_replays(state, scanned.iter().map(|base| (*base, range(*base))))?;
@@ -155,11 +135,7 @@ impl<'a> Producers<'a> {
                 Err(other) => return Err(other),
             }
         }
-        if needs.is_empty() {
-            Ok(())
-        } else {
-            Err(Interrupt::Needs(needs))
-        }
+        if needs.is_empty() { Ok(()) } else { Err(Interrupt::Needs(needs)) }
     }
 
     fn replayed(
@@ -178,29 +154,16 @@ impl<'a> Producers<'a> {
         })
     }
 
-    fn replay(
-        &mut self,
-        state: &State,
-        base: Offset,
-        from: Offset,
-        to: Option<Offset>,
-    ) -> Result<(), Interrupt> {
+    fn replay(&mut self, state: &State, base: Offset, from: Offset, to: Option<Offset>) -> Result<(), Interrupt> {
         let file = name_of(base, FileKind::Log);
         let replayed = self.replayed(state, base, from, to)?;
         if let Some(cause) = &replayed.fatal {
             return Err(refused(format!("{file}: {cause}")));
         }
-        self.state
-            .apply_group(&replayed.events)
-            .map_err(|cause| refused(format!("{file}: {cause}")))
+        self.state.apply_group(&replayed.events).map_err(|cause| refused(format!("{file}: {cause}")))
     }
 
-    fn truncate_and_reload(
-        &mut self,
-        state: &mut State,
-        log_start: Offset,
-        log_end: Offset,
-    ) -> Result<(), Interrupt> {
+    fn truncate_and_reload(&mut self, state: &mut State, log_start: Offset, log_end: Offset) -> Result<(), Interrupt> {
         let is_kept = |offset: &Offset| *offset <= log_end && *offset > log_start;
         let mut gone: Vec<Offset> = state.dir.snapshots(..=log_start).collect();
         gone.extend(state.dir.snapshots((Excluded(log_end), Unbounded)));
@@ -234,11 +197,7 @@ impl<'a> Producers<'a> {
                     if on_disk {
                         state.loaded_snapshots.insert(offset);
                     }
-                    self.state.load(
-                        &entries,
-                        self.inputs.now,
-                        self.inputs.producer_id_expiration_ms,
-                    );
+                    self.state.load(&entries, self.inputs.now, self.inputs.producer_id_expiration_ms);
                     self.map_end = offset;
                     self.snapshot_end = offset;
                     self.loaded_from = offset;
@@ -254,11 +213,7 @@ impl<'a> Producers<'a> {
                         Finding::new(
                             FindingCode::SnapshotCorrupt,
                             Severity::Warning,
-                            format!(
-                                "{}. {}",
-                                error.kafka_text(),
-                                rebuild_text(older, log_start, bytes)
-                            ),
+                            format!("{}. {}", error.kafka_text(), rebuild_text(older, log_start, bytes)),
                         )
                         .file(name)
                         .offset(offset),
@@ -277,12 +232,8 @@ impl<'a> Producers<'a> {
     pub(super) fn remove_stray(&mut self, state: &mut State) -> Result<(), Interrupt> {
         self.snapshots = list_snapshots(&state.dir)?;
         let last_base = state.segments.keys().next_back().copied();
-        let mut strays: Vec<Offset> = self
-            .snapshots
-            .iter()
-            .filter(|offset| !state.segments.contains_key(offset))
-            .copied()
-            .collect();
+        let mut strays: Vec<Offset> =
+            self.snapshots.iter().filter(|offset| !state.segments.contains_key(offset)).copied().collect();
         if let (Some(highest), Some(last_base)) = (strays.last(), last_base)
             && *highest >= last_base
         {
@@ -296,12 +247,7 @@ impl<'a> Producers<'a> {
     }
 
     /// Empties the state and removes the snapshots that were `listed` (`truncateFullyAndStartAt`).
-    pub(super) fn truncate_fully(
-        &mut self,
-        listed: &BTreeSet<Offset>,
-        dir: &mut VirtualDir,
-        start: Offset,
-    ) {
+    pub(super) fn truncate_fully(&mut self, listed: &BTreeSet<Offset>, dir: &mut VirtualDir, start: Offset) {
         for offset in listed {
             dir.remove(&name_of(*offset, FileKind::Snapshot));
         }
@@ -319,11 +265,8 @@ fn with_older_snapshots(interrupt: Interrupt, state: &State, count: usize) -> In
     };
     let names = state.dir.snapshots(..).rev().take(count);
     let names = names.map(|offset| name_of(offset, FileKind::Snapshot));
-    let on_disk =
-        names.filter(|name| matches!(state.dir.get(name), Some(VirtualFile::OnDisk { .. })));
-    let reads = on_disk.map(|name| Need::Read {
-        file: state.source_of(&name),
-    });
+    let on_disk = names.filter(|name| matches!(state.dir.get(name), Some(VirtualFile::OnDisk { .. })));
+    let reads = on_disk.map(|name| Need::Read { file: state.source_of(&name) });
     Interrupt::Needs([first].into_iter().chain(reads).collect())
 }
 

@@ -58,10 +58,7 @@ impl Recovery {
             state.phase = Phase::Finish;
             return Ok(());
         }
-        let next = state
-            .segments
-            .range((std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded))
-            .next();
+        let next = state.segments.range((std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded)).next();
         state.phase = next.map_or(Phase::Finish, |(base, _)| Phase::Recover(*base));
         Ok(())
     }
@@ -93,13 +90,10 @@ impl Recovery {
         }
         let txn = name_of(base, FileKind::TxnIndex);
         if state.dir.contains(&txn) || !aborted.is_empty() {
-            state
-                .dir
-                .write(&txn, Content::new(encode_aborted(&aborted)))?;
+            state.dir.write(&txn, Content::new(encode_aborted(&aborted)))?;
         }
         // If the damage is in one place, the segment can be truncated there.
-        let cuts_here =
-            self.inputs.on_loss == OnLoss::CutHere && scan.valid_up_to.0 < scan.file_len;
+        let cuts_here = self.inputs.on_loss == OnLoss::CutHere && scan.valid_up_to.0 < scan.file_len;
         match scan.stop {
             ScanStop::OffsetsGoBack { .. } if cuts_here => {}
             ScanStop::OffsetsGoBack { .. } => return Ok(Recovered::OffsetsGoBack(segment.len)),
@@ -111,9 +105,7 @@ impl Recovery {
         if scan.valid_up_to.0 < segment.len {
             self.note_cut(state, scan);
         }
-        state
-            .dir
-            .truncate(&name_of(base, FileKind::Log), scan.valid_up_to.0);
+        state.dir.truncate(&name_of(base, FileKind::Log), scan.valid_up_to.0);
         put_index(state, &name_of(base, FileKind::Index), &scan.offset_index)?;
         put_index(state, &name_of(base, FileKind::TimeIndex), &scan.time_index)?;
         producers.take_snapshot(&mut state.dir)?;
@@ -131,8 +123,7 @@ impl Recovery {
         let mut unflushed = Vec::new();
         if !self.inputs.is_clean() && !self.is_delete {
             let point = self.inputs.recovery_point_or_zero();
-            let after =
-                |offset: Offset| state.log_files.partition_point(|(base, _)| *base <= offset);
+            let after = |offset: Offset| state.log_files.partition_point(|(base, _)| *base <= offset);
             // The segment that holds the recovery point is the first unflushed one.
             let first = after(base).max(after(point).saturating_sub(1));
             unflushed.extend(
@@ -146,22 +137,14 @@ impl Recovery {
             );
         }
         Err(Interrupt::Need(Need::Scan(
-            std::iter::once(base)
-                .chain(unflushed)
-                .filter_map(|base| self.scan_request(state, base))
-                .collect(),
+            std::iter::once(base).chain(unflushed).filter_map(|base| self.scan_request(state, base)).collect(),
         )))
     }
 
     pub(super) fn scan_request(&self, state: &State, base_offset: Offset) -> Option<ScanRequest> {
         let file = name_of(base_offset, FileKind::Log);
         state.dir.source(&file)?;
-        let side = |kind| {
-            state
-                .dir
-                .source(&name_of(base_offset, kind))
-                .map(str::to_owned)
-        };
+        let side = |kind| state.dir.source(&name_of(base_offset, kind)).map(str::to_owned);
         Some(ScanRequest {
             base_offset,
             log: state.log_part(base_offset),
@@ -187,10 +170,7 @@ impl Recovery {
             log.len = scan.valid_up_to.0.min(segment.len);
             let request = ReplayRequest {
                 log,
-                from: Lookup {
-                    offset: Offset(i64::MIN),
-                    position: Position(0),
-                },
+                from: Lookup { offset: Offset(i64::MIN), position: Position(0) },
                 to: None,
                 search: OffsetSearch::LastOffset,
             };
@@ -198,16 +178,11 @@ impl Recovery {
         };
         let mut aborted: Vec<AbortedTxn> = Vec::new();
         for event in events {
-            producers
-                .state
-                .apply(event, &mut aborted)
-                .map_err(|cause| refused(format!("{file}: {cause}")))?;
+            producers.state.apply(event, &mut aborted).map_err(|cause| refused(format!("{file}: {cause}")))?;
             if let [.., before, last] = aborted.as_slice()
                 && last.last_offset <= before.last_offset
             {
-                return Err(refused(format!(
-                    "{file}: the end offsets of aborted transactions go backward"
-                )));
+                return Err(refused(format!("{file}: the end offsets of aborted transactions go backward")));
             }
         }
         if let Some(end) = scan.producer_end {
@@ -236,32 +211,20 @@ impl Recovery {
         }
         state.dir.truncate(&name, 0);
         for kind in [FileKind::Index, FileKind::TimeIndex] {
-            state
-                .dir
-                .write(&name_of(base, kind), Content::new(Vec::new()))?;
+            state.dir.write(&name_of(base, kind), Content::new(Vec::new()))?;
         }
         let txn = name_of(base, FileKind::TxnIndex);
         if state.dir.contains(&txn) {
             state.dir.write(&txn, Content::new(Vec::new()))?;
         }
-        state.segments.insert(
-            base,
-            Segment {
-                len: 0,
-                next_offset: Some(base),
-            },
-        );
+        state.segments.insert(base, Segment { len: 0, next_offset: Some(base) });
         Ok(())
     }
 
     /// Removes the segments after a truncated one, with their indexes and snapshots.
     fn drop_later_segments(&self, state: &mut State, base: Offset) -> Result<(), Interrupt> {
         let after = (std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded);
-        let later: Vec<(Offset, u64)> = state
-            .segments
-            .range(after)
-            .map(|(base, s)| (*base, s.len))
-            .collect();
+        let later: Vec<(Offset, u64)> = state.segments.range(after).map(|(base, s)| (*base, s.len)).collect();
         let missing: Vec<_> = later
             .iter()
             .filter(|(base, len)| *len > 0 && self.facts.scan(*base).is_none())
@@ -294,25 +257,19 @@ impl Recovery {
         let next = state.segments.range(after).next().map(|(base, _)| *base);
         let end = self.facts.scan(base).map(|scan| scan.next_offset);
         if let (Some(next), Some(end)) = (next, end) {
-            state
-                .findings
-                .push(findings::later_segments_kept(base, end, next));
+            state.findings.push(findings::later_segments_kept(base, end, next));
             state.loss.add(LossReason::LaterSegments, 0, Some(0));
         }
     }
 
     fn note_cut(&self, state: &mut State, scan: &SegmentScan) {
         let file = name_of(scan.base_offset, FileKind::Log);
-        state
-            .findings
-            .push(findings::cut(scan, &file, &self.inputs.config));
+        state.findings.push(findings::cut(scan, &file, &self.inputs.config));
         if let Some(tail) = &scan.tail
             && tail.may_hold_good_batches()
         {
             let records = tail.countable_records();
-            state
-                .loss
-                .add(LossReason::BatchesBehindCut, tail.good_bytes, records);
+            state.loss.add(LossReason::BatchesBehindCut, tail.good_bytes, records);
         }
     }
 }
@@ -321,14 +278,7 @@ fn put_index(state: &mut State, name: &str, index: &RebuiltIndex) -> Result<(), 
     match index {
         RebuiltIndex::Bytes(bytes) => state.dir.write(name, Content::new(bytes.clone()))?,
         RebuiltIndex::Stored { len, sha256 } => {
-            state.dir.write(
-                name,
-                Content {
-                    len: *len,
-                    sha256: sha256.clone(),
-                    bytes: None,
-                },
-            )?;
+            state.dir.write(name, Content { len: *len, sha256: sha256.clone(), bytes: None })?;
         }
         RebuiltIndex::OnDisk { len } => state.dir.truncate(name, *len),
     }

@@ -57,13 +57,8 @@ impl Recovery {
 
     /// Checks whether the replica is undamaged, and its leader is proved to have all of it.
     fn is_redundant(&self) -> bool {
-        let end = self
-            .state
-            .log_end_offset
-            .filter(|_| self.state.loss.reasons.is_empty());
-        self.proof
-            .zip(end)
-            .is_some_and(|(proof, end)| proof.covers(end))
+        let end = self.state.log_end_offset.filter(|_| self.state.loss.reasons.is_empty());
+        self.proof.zip(end).is_some_and(|(proof, end)| proof.covers(end))
     }
 
     /// Returns whether `partition.metadata` exists but is malformed.
@@ -78,24 +73,14 @@ impl Recovery {
     pub(super) fn set_aside_finding(&self) -> Option<Finding> {
         let replicas = self.inputs.replicas.as_ref()?;
         let others = replicas.others_text()?;
-        let leader = replicas
-            .leader
-            .map_or_else(|| "none".to_owned(), |id| format!("broker {id}"));
+        let leader = replicas.leader.map_or_else(|| "none".to_owned(), |id| format!("broker {id}"));
         let refetched = match (self.proof, self.inputs.high_watermark) {
             (Some(proof), Some(end)) if proof.covers(end) => "it after startup".to_owned(),
-            (Some(proof), _) => format!(
-                "its records below offset {} after startup",
-                proof.same_until()
-            ),
-            (None, _) => {
-                "the leader's log, which is not proved to have the same records".to_owned()
-            }
+            (Some(proof), _) => format!("its records below offset {} after startup", proof.same_until()),
+            (None, _) => "the leader's log, which is not proved to have the same records".to_owned(),
         };
         let (fate, keep) = match self.inputs.quarantine {
-            Some(_) => (
-                "moves to the quarantine",
-                " Keep the quarantine until this replica is in sync again.",
-            ),
+            Some(_) => ("moves to the quarantine", " Keep the quarantine until this replica is in sync again."),
             None => ("is deleted without a backup", ""),
         };
         let text = format!(
@@ -126,36 +111,21 @@ pub(crate) fn emptying_steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<
         })
         .min();
     let turn = |parsed: &PartitionFile| match parsed {
-        PartitionFile::Swap { offset, .. }
-            if first_cleaned.is_some_and(|first| first <= *offset) =>
-        {
+        PartitionFile::Swap { offset, .. } if first_cleaned.is_some_and(|first| first <= *offset) => {
             Some(Stage::IncompleteSwaps)
         }
         PartitionFile::Cleaned { .. } => Some(Stage::Cleaned),
         PartitionFile::Deleted => Some(Stage::Deleted),
-        PartitionFile::Segment {
-            offset,
-            kind: FileKind::Log,
-        } => Some(Stage::Segment(Reverse(*offset), 0)),
-        PartitionFile::Swap {
-            offset,
-            kind: Some(FileKind::Log),
-        } => Some(Stage::Segment(Reverse(*offset), 1)),
-        PartitionFile::Segment { .. } | PartitionFile::Swap { .. } | PartitionFile::BadNumber => {
-            Some(Stage::Rest)
-        }
+        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(Stage::Segment(Reverse(*offset), 0)),
+        PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => Some(Stage::Segment(Reverse(*offset), 1)),
+        PartitionFile::Segment { .. } | PartitionFile::Swap { .. } | PartitionFile::BadNumber => Some(Stage::Rest),
         PartitionFile::LeaderEpochCheckpoint => Some(Stage::Epochs),
         PartitionFile::PartitionMetadata if drops_topic_id => Some(Stage::Rest),
         _ => None,
     };
     let mut keyed: Vec<(Stage, Step)> = files()
         .filter_map(|(stamp, parsed)| {
-            let index = |kind| {
-                matches!(
-                    kind,
-                    FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex
-                )
-            };
+            let index = |kind| matches!(kind, FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex);
             let quarantine = match parsed {
                 PartitionFile::Segment { kind, .. } if index(kind) => Quarantine::Regenerable,
                 _ => Quarantine::Keep,

@@ -10,9 +10,7 @@ use super::need::{LogPart, SplitRequest, WalkRequest};
 use super::state::{Phase, Segment, State, name_of};
 use crate::format::file_name::FileKind;
 use crate::format::{offset_index, time_index};
-use crate::log::{
-    Lookup, OffsetSearch, Piece, RebuiltIndex, SegmentScan, SplitIndexing, WalkUntil,
-};
+use crate::log::{Lookup, OffsetSearch, Piece, RebuiltIndex, SegmentScan, SplitIndexing, WalkUntil};
 use crate::plan::virtual_dir::VirtualFile;
 use crate::plan::{Content, LossReason, SegmentSummary};
 use crate::terms::Offset;
@@ -20,12 +18,7 @@ use crate::terms::Offset;
 impl Recovery {
     /// Splits the segment at `base`, whose scan found the out-of-range `last_offset`. Restarts the load phase if the
     /// segment was not loaded yet, and otherwise the recovery phase.
-    pub(super) fn split_segment(
-        &self,
-        state: &mut State,
-        base: Offset,
-        last_offset: Offset,
-    ) -> Result<(), Interrupt> {
+    pub(super) fn split_segment(&self, state: &mut State, base: Offset, last_offset: Offset) -> Result<(), Interrupt> {
         let file = name_of(base, FileKind::Log);
         let source = state.log_part(base);
         let Some(scan) = self.facts.scan(base) else {
@@ -100,20 +93,12 @@ impl Recovery {
     }
 
     /// Checks that the last batch is out of range too. Kafka splits only in that case, and otherwise fails to start.
-    fn check_overflow(
-        &self,
-        source: &LogPart,
-        scan: &SegmentScan,
-        last_offset: Offset,
-    ) -> Result<(), Interrupt> {
+    fn check_overflow(&self, source: &LogPart, scan: &SegmentScan, last_offset: Offset) -> Result<(), Interrupt> {
         let base = scan.base_offset;
         let (position, target) = last_entry(entries(&scan.offset_index), base);
         let request = WalkRequest {
             log: source.clone(),
-            lookup: Lookup {
-                offset: target,
-                position,
-            },
+            lookup: Lookup { offset: target, position },
             search: OffsetSearch::of(self.inputs.version),
             until: WalkUntil::End,
         };
@@ -150,47 +135,25 @@ fn note_replaced(state: &mut State, base: Offset, pieces: &[Piece]) {
         let len = state.dir.get(&name).map_or(0, VirtualFile::len);
         // A file of the same length is left over from an interrupted apply.
         if len > 0 && len != piece.len {
-            state
-                .findings
-                .push(findings::replaced_by_piece(&name, piece.base_offset, len));
+            state.findings.push(findings::replaced_by_piece(&name, piece.base_offset, len));
             state.loss.add(LossReason::SegmentReplaced, len, None);
             state.loss.segments += 1;
         }
     }
 }
 
-fn place(
-    state: &mut State,
-    source: &LogPart,
-    piece: &Piece,
-    was_loaded: bool,
-) -> Result<(), Interrupt> {
+fn place(state: &mut State, source: &LogPart, piece: &Piece, was_loaded: bool) -> Result<(), Interrupt> {
     let base = piece.base_offset;
     let start = source.start + piece.start;
-    state.dir.take_part(
-        &name_of(base, FileKind::Log),
-        &source.file,
-        start,
-        piece.len,
-    )?;
-    for (kind, bytes) in [
-        (FileKind::Index, &piece.offset_index),
-        (FileKind::TimeIndex, &piece.time_index),
-    ] {
-        state
-            .dir
-            .write(&name_of(base, kind), Content::new(bytes.clone()))?;
+    state.dir.take_part(&name_of(base, FileKind::Log), &source.file, start, piece.len)?;
+    for (kind, bytes) in [(FileKind::Index, &piece.offset_index), (FileKind::TimeIndex, &piece.time_index)] {
+        state.dir.write(&name_of(base, kind), Content::new(bytes.clone()))?;
     }
-    let segment = Segment {
-        len: piece.len,
-        next_offset: None,
-    };
+    let segment = Segment { len: piece.len, next_offset: None };
     if was_loaded {
         state.segments.insert(base, segment);
     }
     state.pieces.insert(base);
-    state
-        .summaries
-        .insert(base, SegmentSummary::unread(base, piece.len));
+    state.summaries.insert(base, SegmentSummary::unread(base, piece.len));
     Ok(())
 }

@@ -162,10 +162,7 @@ impl State {
 
     /// Returns a scratch state with the same files and segments.
     pub(super) fn scratch_copy(&self) -> Self {
-        Self {
-            segments: self.segments.clone(),
-            ..Self::new(self.dir.clone())
-        }
+        Self { segments: self.segments.clone(), ..Self::new(self.dir.clone()) }
     }
 
     /// Commits the changes so far and returns the point to roll back to.
@@ -261,11 +258,7 @@ impl State {
 
     /// Returns the base offsets from the segment that contains `offset` onward, or all of them if no segment does.
     pub(super) fn segments_from(&self, offset: Offset) -> impl Iterator<Item = Offset> {
-        let floor = self
-            .segments
-            .range(..=offset)
-            .next_back()
-            .map_or(Offset(i64::MIN), |(base, _)| *base);
+        let floor = self.segments.range(..=offset).next_back().map_or(Offset(i64::MIN), |(base, _)| *base);
         self.segments.range(floor..).map(|(base, _)| *base)
     }
 }
@@ -277,10 +270,7 @@ impl State {
             .dir
             .names()
             .filter_map(|name| match PartitionFile::parse(name) {
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Log,
-                } => Some((offset, name.to_owned())),
+                PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, name.to_owned())),
                 _ => None,
             })
             .collect();
@@ -289,12 +279,7 @@ impl State {
     /// Removes a segment's `.log` and its indexes.
     pub(super) fn remove_segment_files(&mut self, base: Offset) {
         self.segments.remove(base);
-        for kind in [
-            FileKind::Log,
-            FileKind::Index,
-            FileKind::TimeIndex,
-            FileKind::TxnIndex,
-        ] {
+        for kind in [FileKind::Log, FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex] {
             self.dir.remove(&name_of(base, kind));
         }
     }
@@ -323,35 +308,19 @@ impl State {
     pub(super) fn log_part(&self, base: Offset) -> LogPart {
         let name = name_of(base, FileKind::Log);
         match self.dir.get(&name) {
-            Some(VirtualFile::OnDisk { source, start, len }) => LogPart {
-                file: source.clone(),
-                start: *start,
-                len: *len,
-            },
+            Some(VirtualFile::OnDisk { source, start, len }) => {
+                LogPart { file: source.clone(), start: *start, len: *len }
+            }
             // New segments are empty.
-            _ => LogPart {
-                file: name,
-                start: 0,
-                len: 0,
-            },
+            _ => LogPart { file: name, start: 0, len: 0 },
         }
     }
 
     /// Looks an offset up in a segment's offset index.
-    pub(super) fn look_up(
-        &self,
-        facts: &Facts,
-        base: Offset,
-        offset: Offset,
-    ) -> Result<Lookup, Interrupt> {
+    pub(super) fn look_up(&self, facts: &Facts, base: Offset, offset: Offset) -> Result<Lookup, Interrupt> {
         let position = match self.dir.get(&name_of(base, FileKind::Index)) {
             Some(VirtualFile::OnDisk { source, len, .. }) if *len > 0 => {
-                facts.lookup(LookupRequest {
-                    file: source.clone(),
-                    len: *len,
-                    base_offset: base,
-                    offset,
-                })?
+                facts.lookup(LookupRequest { file: source.clone(), len: *len, base_offset: base, offset })?
             }
             Some(VirtualFile::New(content)) => {
                 let bytes = content.bytes.as_deref().unwrap_or_default();

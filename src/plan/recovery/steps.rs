@@ -20,24 +20,16 @@ pub(super) fn steps(listing: &[DirEntry], state: &State, on_loss: OnLoss) -> Vec
     let renamed: BTreeMap<&str, (&str, u64)> = dir
         .iter()
         .filter_map(|(name, file)| match file {
-            VirtualFile::OnDisk {
-                source,
-                start: 0,
-                len,
-            } if source != name && dir.can_rename(source) => Some((source.as_str(), (name, *len))),
+            VirtualFile::OnDisk { source, start: 0, len } if source != name && dir.can_rename(source) => {
+                Some((source.as_str(), (name, *len)))
+            }
             _ => None,
         })
         .collect();
     let mut steps = Vec::new();
     for (source, (name, len)) in &renamed {
         if let Some(from) = on_disk.get(source).filter(|from| *from > len) {
-            steps.push(step(
-                name,
-                StepAction::SetLen {
-                    from: *from,
-                    to: *len,
-                },
-            ));
+            steps.push(step(name, StepAction::SetLen { from: *from, to: *len }));
         }
     }
     for (name, len) in &on_disk {
@@ -50,35 +42,22 @@ pub(super) fn steps(listing: &[DirEntry], state: &State, on_loss: OnLoss) -> Vec
         }
         let action = match dir.get(name) {
             None => match renamed.get(name) {
-                Some((to, _)) => StepAction::Rename {
-                    to: (*to).to_owned(),
-                },
+                Some((to, _)) => StepAction::Rename { to: (*to).to_owned() },
                 None => StepAction::Remove { len: *len },
             },
             Some(_) if let Some(copy) = copied(dir, name, Some(*len)) => copy,
             // Another file takes this one's name.
-            Some(VirtualFile::OnDisk { source, .. }) if source != name => {
-                StepAction::Remove { len: *len }
-            }
+            Some(VirtualFile::OnDisk { source, .. }) if source != name => StepAction::Remove { len: *len },
             Some(VirtualFile::OnDisk { len: to, .. }) if to == len => continue,
-            Some(VirtualFile::OnDisk { len: to, .. }) => StepAction::SetLen {
-                from: *len,
-                to: *to,
-            },
-            Some(VirtualFile::Zeros(new)) => StepAction::Allocate {
-                len: *new,
-                replaces: Some(*len),
-            },
+            Some(VirtualFile::OnDisk { len: to, .. }) => StepAction::SetLen { from: *len, to: *to },
+            Some(VirtualFile::Zeros(new)) => StepAction::Allocate { len: *new, replaces: Some(*len) },
             Some(VirtualFile::New(content)) if content.len == 0 => {
                 if *len == 0 {
                     continue;
                 }
                 StepAction::SetLen { from: *len, to: 0 }
             }
-            Some(VirtualFile::New(content)) => StepAction::Write {
-                content: content.clone(),
-                replaces: Some(*len),
-            },
+            Some(VirtualFile::New(content)) => StepAction::Write { content: content.clone(), replaces: Some(*len) },
         };
         steps.push(step(name, action));
     }
@@ -98,14 +77,8 @@ pub(super) fn steps(listing: &[DirEntry], state: &State, on_loss: OnLoss) -> Vec
 /// Returns the action that creates a file from new bytes, or `None` if its bytes come from a file on disk.
 fn create_action(file: &VirtualFile) -> Option<StepAction> {
     match file {
-        VirtualFile::New(content) => Some(StepAction::Write {
-            content: content.clone(),
-            replaces: None,
-        }),
-        VirtualFile::Zeros(len) => Some(StepAction::Allocate {
-            len: *len,
-            replaces: None,
-        }),
+        VirtualFile::New(content) => Some(StepAction::Write { content: content.clone(), replaces: None }),
+        VirtualFile::Zeros(len) => Some(StepAction::Allocate { len: *len, replaces: None }),
         VirtualFile::OnDisk { .. } => None,
     }
 }
@@ -145,10 +118,7 @@ fn follow_renames(steps: &mut [Step]) {
 /// itself.
 fn tear_first(steps: &mut Vec<Step>, base: Offset) {
     let is_log = |step: &Step| match PartitionFile::parse(&step.file) {
-        PartitionFile::Segment {
-            offset,
-            kind: FileKind::Log,
-        } => Some(offset),
+        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset),
         _ => None,
     };
     let mut drops = false;
@@ -163,9 +133,7 @@ fn tear_first(steps: &mut Vec<Step>, base: Offset) {
     let cut = steps.iter_mut().find(|step| is_log(step) == Some(base));
     let Some(cut) = cut else { return };
     let mut tear = cut.clone();
-    if let (StepAction::SetLen { from, .. }, StepAction::SetLen { to, .. }) =
-        (&mut cut.action, &mut tear.action)
-    {
+    if let (StepAction::SetLen { from, .. }, StepAction::SetLen { to, .. }) = (&mut cut.action, &mut tear.action) {
         *to += 1;
         *from = *to;
         tear.after_sync = false;
@@ -190,12 +158,8 @@ fn step(name: &str, action: StepAction) -> Step {
         Some(FileKind::Log) if removes => (Quarantine::Keep, "Kafka would delete this segment"),
         Some(FileKind::Log) if is_new => (Quarantine::Regenerable, "new empty segment"),
         Some(FileKind::Log) => (Quarantine::Keep, "Kafka would truncate here"),
-        Some(FileKind::Snapshot) if removes => {
-            (Quarantine::Keep, "Kafka would delete this snapshot")
-        }
-        Some(FileKind::Snapshot) if is_new => {
-            (Quarantine::Regenerable, "producer state at this offset")
-        }
+        Some(FileKind::Snapshot) if removes => (Quarantine::Keep, "Kafka would delete this snapshot"),
+        Some(FileKind::Snapshot) if is_new => (Quarantine::Regenerable, "producer state at this offset"),
         Some(FileKind::Snapshot) => (Quarantine::Keep, "the producer state differs"),
         Some(_) if removes => (Quarantine::Regenerable, "its segment is deleted"),
         Some(_) => (Quarantine::Regenerable, "rebuilt from the log"),
@@ -203,21 +167,9 @@ fn step(name: &str, action: StepAction) -> Step {
             (Quarantine::Regenerable, "Kafka would complete this swap")
         }
         None if removes => (Quarantine::Regenerable, "stale Kafka file"),
-        None if name.ends_with(".deleted") => {
-            (Quarantine::Regenerable, "scheduled for deletion by Kafka")
-        }
+        None if name.ends_with(".deleted") => (Quarantine::Regenerable, "scheduled for deletion by Kafka"),
         None => (Quarantine::Keep, "leader epochs"),
     };
-    let quarantine = if is_new {
-        Quarantine::Regenerable
-    } else {
-        quarantine
-    };
-    Step {
-        file: name.to_owned(),
-        action,
-        quarantine,
-        after_sync: false,
-        reason: reason.to_owned(),
-    }
+    let quarantine = if is_new { Quarantine::Regenerable } else { quarantine };
+    Step { file: name.to_owned(), action, quarantine, after_sync: false, reason: reason.to_owned() }
 }

@@ -5,9 +5,7 @@ use super::facts::{Interrupt, refused};
 use super::finish::last_entry;
 use super::need::{LogPart, Need, ScanRequest, WalkRequest};
 use super::state::State;
-use crate::format::file_name::{
-    FileKind, PartitionFile, SWAP_SUFFIX, leading_offset, segment_file_name,
-};
+use crate::format::file_name::{FileKind, PartitionFile, SWAP_SUFFIX, leading_offset, segment_file_name};
 use crate::format::offset_index;
 use crate::format::quantity::size_text;
 use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, ScanStop, Severity, WalkUntil};
@@ -24,55 +22,31 @@ impl Recovery {
         for name in names {
             match PartitionFile::parse(&name) {
                 PartitionFile::Deleted => {
-                    leftover(
-                        state,
-                        &name,
-                        "It is scheduled for deletion. Kafka will delete it at startup.",
-                    );
+                    leftover(state, &name, "It is scheduled for deletion. Kafka will delete it at startup.");
                 }
                 PartitionFile::Cleaned { offset, .. } => cleaned.push((offset, name)),
                 PartitionFile::Swap { offset, kind } => swaps.push((offset, kind, name)),
                 PartitionFile::BadNumber => {
-                    return Err(refused(format!(
-                        "the file name {name} has no offset where Kafka expects one"
-                    )));
+                    return Err(refused(format!("the file name {name} has no offset where Kafka expects one")));
                 }
                 _ => {}
             }
         }
         // Swaps are renamed from the last one down: a `.cleaned` below one says that the set is incomplete.
-        let incomplete_from = cleaned
-            .iter()
-            .map(|(offset, _)| *offset)
-            .min()
-            .unwrap_or(Offset(i64::MAX));
-        for (_, _, name) in swaps
-            .iter()
-            .filter(|(offset, _, _)| *offset >= incomplete_from)
-        {
-            leftover(
-                state,
-                name,
-                "It is part of an unfinished compaction or split. Kafka will delete it at startup.",
-            );
+        let incomplete_from = cleaned.iter().map(|(offset, _)| *offset).min().unwrap_or(Offset(i64::MAX));
+        for (_, _, name) in swaps.iter().filter(|(offset, _, _)| *offset >= incomplete_from) {
+            leftover(state, name, "It is part of an unfinished compaction or split. Kafka will delete it at startup.");
             state.invalid_swaps.insert(name.clone());
         }
         for (_, name) in &cleaned {
-            leftover(
-                state,
-                name,
-                "It is from an unfinished compaction or split. Kafka will delete it at startup.",
-            );
+            leftover(state, name, "It is from an unfinished compaction or split. Kafka will delete it at startup.");
         }
         swaps.retain(|(offset, _, _)| *offset < incomplete_from);
         if swaps.is_empty() {
             return Ok(());
         }
         let mut range = (Offset(i64::MAX), Offset(i64::MIN));
-        for (base, _, name) in swaps
-            .iter()
-            .filter(|(_, kind, _)| *kind == Some(FileKind::Log))
-        {
+        for (base, _, name) in swaps.iter().filter(|(_, kind, _)| *kind == Some(FileKind::Log)) {
             let end = self.swap_end(state, *base, name)?;
             range = (range.0.min(*base), range.1.max(end));
         }
@@ -97,15 +71,8 @@ impl Recovery {
         }
         let len = state.dir.get(name).map_or(0, VirtualFile::len);
         let request = WalkRequest {
-            log: LogPart {
-                file: name.to_owned(),
-                start: 0,
-                len,
-            },
-            lookup: Lookup {
-                offset: target,
-                position: from,
-            },
+            log: LogPart { file: name.to_owned(), start: 0, len },
+            lookup: Lookup { offset: target, position: from },
             search: OffsetSearch::of(self.inputs.version),
             until: WalkUntil::End,
         };
@@ -122,10 +89,9 @@ impl Recovery {
             .dir
             .iter()
             .filter_map(|(name, file)| match PartitionFile::parse(name) {
-                PartitionFile::Swap {
-                    offset,
-                    kind: Some(FileKind::Log),
-                } => Some((offset, name.to_owned(), file.len())),
+                PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => {
+                    Some((offset, name.to_owned(), file.len()))
+                }
                 _ => None,
             })
             .collect();
@@ -138,11 +104,7 @@ impl Recovery {
             .filter(|(base, _, _)| self.facts.scan(*base).is_none())
             .map(|(base, name, len)| ScanRequest {
                 base_offset: *base,
-                log: LogPart {
-                    file: name.clone(),
-                    start: 0,
-                    len: *len,
-                },
+                log: LogPart { file: name.clone(), start: 0, len: *len },
                 offset_index_file: side(*base, FileKind::Index),
                 time_index_file: side(*base, FileKind::TimeIndex),
                 limits: self.inputs.config.limits(),
@@ -189,20 +151,14 @@ impl Recovery {
 
 fn leftover(state: &mut State, name: &str, what: &str) {
     state.findings.push(
-        Finding::new(
-            FindingCode::Leftover,
-            Severity::Routine,
-            format!("Stale file. {what}"),
-        )
-        .file(name.to_owned()),
+        Finding::new(FindingCode::Leftover, Severity::Routine, format!("Stale file. {what}")).file(name.to_owned()),
     );
     state.dir.remove(name);
 }
 
 /// Returns whether completing a swap over this offset range removes the file.
 fn is_original(name: &str, range: (Offset, Offset)) -> bool {
-    !name.ends_with(SWAP_SUFFIX)
-        && leading_offset(name).is_some_and(|offset| range.0 <= offset && offset < range.1)
+    !name.ends_with(SWAP_SUFFIX) && leading_offset(name).is_some_and(|offset| range.0 <= offset && offset < range.1)
 }
 
 /// Removes the original segments and renames the swaps to their final names.
@@ -219,10 +175,6 @@ fn replace_originals(state: &mut State, range: (Offset, Offset)) {
     let text = "A compaction or split was interrupted in its last step. Kafka will complete it at \
          startup and delete the original segments in its offset range.";
     let finding = Finding::new(FindingCode::Leftover, Severity::Routine, text);
-    let finding = if range.0 < range.1 {
-        finding.offset(range.0)
-    } else {
-        finding
-    };
+    let finding = if range.0 < range.1 { finding.offset(range.0) } else { finding };
     state.findings.push(finding);
 }

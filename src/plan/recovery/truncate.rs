@@ -13,8 +13,7 @@ use super::state::{Segment, State, name_of};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::quantity::counted;
 use crate::log::{
-    CutFound, Finding, FindingCode, OffsetIndexSearch, OffsetSearch, Severity, TimeIndexSearch,
-    txn_index_cut,
+    CutFound, Finding, FindingCode, OffsetIndexSearch, OffsetSearch, Severity, TimeIndexSearch, txn_index_cut,
 };
 use crate::plan::replicas::UNKNOWN_ISR;
 use crate::plan::{Content, LossReason, Truncation, TruncationTarget};
@@ -62,12 +61,7 @@ impl Recovery {
             return Ok(());
         }
         check_loss(state)?;
-        state.findings.extend(
-            self.inputs
-                .replicas
-                .as_ref()
-                .map(|replicas| replicas.finding(self.inputs.now)),
-        );
+        state.findings.extend(self.inputs.replicas.as_ref().map(|replicas| replicas.finding(self.inputs.now)));
         let truncation = self.cut_segments(state, asked, target, ends)?;
         Arc::make_mut(&mut state.epochs).truncate_from_end(target);
         Self::write_epochs(state)?;
@@ -80,9 +74,7 @@ impl Recovery {
     /// Rejects logs that cannot be truncated safely at any offset.
     fn check_may_truncate(&self) -> Result<(), Interrupt> {
         if self.is_delete {
-            return Err(refused(
-                "the partition is marked for deletion, so there is nothing to truncate",
-            ));
+            return Err(refused("the partition is marked for deletion, so there is nothing to truncate"));
         }
         // Kafka just deletes `.cleaned` files at startup, but it completes a swap.
         let unfinished = (self.listing.iter())
@@ -109,9 +101,9 @@ impl Recovery {
         ends: Ends,
     ) -> Result<Offset, Interrupt> {
         let high_watermark = || {
-            self.inputs.high_watermark.ok_or_else(|| {
-                refused("replication-offset-checkpoint has no high watermark for this partition")
-            })
+            self.inputs
+                .high_watermark
+                .ok_or_else(|| refused("replication-offset-checkpoint has no high watermark for this partition"))
         };
         match target {
             TruncationTarget::Offset(offset) => Ok(offset),
@@ -124,21 +116,15 @@ impl Recovery {
                 let (mut scratch, mut at_end) = (state.scratch_copy(), producers.clone());
                 at_end.rebuild(&mut scratch, ends.log_start, end, false)?;
                 let open = at_end.state.first_undecided_offset();
-                Ok(open.map_or(high_watermark, |first| {
-                    first.max(ends.log_start).min(high_watermark)
-                }))
+                Ok(open.map_or(high_watermark, |first| first.max(ends.log_start).min(high_watermark)))
             }
-            TruncationTarget::Epoch(epoch) => {
-                state.epochs.end_offset(epoch, ends.log_end).ok_or_else(|| {
-                    let latest = state.epochs.latest().map_or_else(
-                        || "it has no epochs".to_owned(),
-                        |latest| format!("its latest is {latest}"),
-                    );
-                    refused(format!(
-                        "the partition has no leader epoch {epoch}: {latest}"
-                    ))
-                })
-            }
+            TruncationTarget::Epoch(epoch) => state.epochs.end_offset(epoch, ends.log_end).ok_or_else(|| {
+                let latest = state
+                    .epochs
+                    .latest()
+                    .map_or_else(|| "it has no epochs".to_owned(), |latest| format!("its latest is {latest}"));
+                refused(format!("the partition has no leader epoch {epoch}: {latest}"))
+            }),
         }
     }
 
@@ -162,9 +148,7 @@ impl Recovery {
         let name = name_of(base, FileKind::Log);
         let found = self.cut_indexes(state, base, target, segment.len)?;
         if let Some(cause) = &found.fatal {
-            return Err(refused(format!(
-                "{name}: {cause}; Kafka's own truncation would fail here"
-            )));
+            return Err(refused(format!("{name}: {cause}; Kafka's own truncation would fail here")));
         }
         let cut_at = found.position.map_or(segment.len, |position| position.0);
         let mut truncation = Truncation {
@@ -181,10 +165,7 @@ impl Recovery {
             truncation.add_records(state.loss.records);
         }
         state.dir.truncate(&name, cut_at);
-        let cut = Segment {
-            len: cut_at,
-            next_offset: None,
-        };
+        let cut = Segment { len: cut_at, next_offset: None };
         state.segments.insert(base, cut);
         let later: Vec<(Offset, u64)> = state
             .segments
@@ -195,8 +176,7 @@ impl Recovery {
             truncation.lost_bytes += len;
             truncation.lost_segments += 1;
             let summary = state.summaries.get(&later);
-            let records = summary
-                .and_then(|summary| (summary.scanned || len == 0).then_some(summary.records));
+            let records = summary.and_then(|summary| (summary.scanned || len == 0).then_some(summary.records));
             truncation.add_records(records);
             state.remove_segment(later);
         }
@@ -232,15 +212,9 @@ impl Recovery {
     }
 
     /// Finds the truncation position in the segment and truncates its indexes.
-    fn cut_indexes(
-        &self,
-        state: &mut State,
-        base: Offset,
-        target: Offset,
-        len: u64,
-    ) -> Result<CutFound, Interrupt> {
-        let [index, time, txn] = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex]
-            .map(|kind| name_of(base, kind));
+    fn cut_indexes(&self, state: &mut State, base: Offset, target: Offset, len: u64) -> Result<CutFound, Interrupt> {
+        let [index, time, txn] =
+            [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex].map(|kind| name_of(base, kind));
         let mut offsets = OffsetIndexSearch::new(&self.bytes(state, &index)?, base);
         let time_bytes = self.bytes(state, &time)?.into_owned();
         let mut times = TimeIndexSearch::new(&time_bytes, base);
@@ -250,12 +224,8 @@ impl Recovery {
         let last_time = times.last();
         let timestamps_from = offsets.lookup(last_time.map_or(base, |(_, offset)| offset));
         let found = if len == 0 {
-            let walk = crate::log::CutSearch::new(
-                0,
-                target,
-                (from, timestamps_from),
-                OffsetSearch::of(self.inputs.version),
-            );
+            let walk =
+                crate::log::CutSearch::new(0, target, (from, timestamps_from), OffsetSearch::of(self.inputs.version));
             walk.finish()
         } else {
             let request = CutRequest {
@@ -269,11 +239,8 @@ impl Recovery {
         };
         // Kafka searches for a larger timestamp only if it already knows one, from the index or from a scan of the
         // segment.
-        let read = state
-            .summaries
-            .get(&base)
-            .filter(|summary| summary.scanned)
-            .and_then(|summary| summary.largest_timestamp);
+        let read =
+            state.summaries.get(&base).filter(|summary| summary.scanned).and_then(|summary| summary.largest_timestamp);
         let known = last_time.map(|(timestamp, _)| timestamp).max(read);
         if known.is_some_and(|known| known >= Timestamp(0))
             && let Some((timestamp, offset)) = found.largest_timestamp
@@ -303,18 +270,11 @@ impl Truncation {
 
 /// Rejects the truncation if recovery would also delete valid records that are not after the target.
 fn check_loss(state: &State) -> Result<(), Interrupt> {
-    let beyond = |reason: &LossReason| {
-        matches!(
-            reason,
-            LossReason::BatchesBehindCut | LossReason::LaterSegments
-        )
-    };
+    let beyond = |reason: &LossReason| matches!(reason, LossReason::BatchesBehindCut | LossReason::LaterSegments);
     if state.loss.reasons.iter().all(beyond) {
         return Ok(());
     }
-    Err(refused(
-        "Kafka would delete valid records elsewhere in this partition; recover it first",
-    ))
+    Err(refused("Kafka would delete valid records elsewhere in this partition; recover it first"))
 }
 
 /// Describes what Kafka would do with a target below the log start offset.
@@ -325,11 +285,7 @@ fn below_log_start(asked: TruncationTarget, target: Offset, state: &State, ends:
     } else {
         "Kafka would delete every segment and start an empty log there"
     };
-    format!(
-        "{} is below the log start offset {}: {effect}",
-        named(asked, target),
-        ends.log_start
-    )
+    format!("{} is below the log start offset {}: {effect}", named(asked, target), ends.log_start)
 }
 
 /// Formats a target with its resolved offset.

@@ -16,23 +16,16 @@ pub fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
         findings: Vec::new(),
         removes_target_marker: false,
         log_start_offset: log_start(inputs),
-        log_end_offset: inputs
-            .recovery_point
-            .filter(|_| inputs.stop == StopState::Clean),
+        log_end_offset: inputs.recovery_point.filter(|_| inputs.stop == StopState::Clean),
     };
     if let Some(cause) = refusal(inputs) {
         plan.verdict = Verdict::Refused { cause };
         return plan;
     }
     let aside = delete_dir_name(&inputs.topic_partition, &inputs.id);
-    let moves = Moves {
-        inputs,
-        name: inputs.topic_partition.to_string(),
-        aside: aside.clone(),
-    };
+    let moves = Moves { inputs, name: inputs.topic_partition.to_string(), aside: aside.clone() };
     plan.steps = moves.steps();
-    plan.removes_target_marker =
-        inputs.stop == StopState::Unclean && inputs.target_stop == StopState::Clean;
+    plan.removes_target_marker = inputs.stop == StopState::Unclean && inputs.target_stop == StopState::Clean;
     let copied = plan.steps.iter().filter_map(|step| match step.action {
         StepAction::CopyOut { len, .. } => Some(len),
         _ => None,
@@ -59,9 +52,7 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
     let partition = &inputs.topic_partition;
     let (from, to) = (inputs.from.display(), inputs.to.display());
     if DirName::parse(&partition.to_string()).is_cluster_metadata() {
-        return Some(
-            "the metadata log cannot be moved: metadata.log.dir sets its location".to_owned(),
-        );
+        return Some("the metadata log cannot be moved: metadata.log.dir sets its location".to_owned());
     }
     if let Some(cause) = &inputs.immovable {
         return Some(cause.clone());
@@ -78,10 +69,7 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
         return Some(format!("{} is not a regular file", file.name));
     }
     let unfinished = |file: &&SourceFile| {
-        matches!(
-            PartitionFile::parse(&file.name),
-            PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. }
-        )
+        matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. })
     };
     if let Some(file) = files.find(unfinished) {
         return Some(format!(
@@ -100,11 +88,7 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
     }
     let (bytes, count) = needed(inputs);
     if let Some(free) = inputs.room.bytes.filter(|free| *free < bytes) {
-        return Some(format!(
-            "the volume of {to} has {} free but needs {}",
-            size_text(free),
-            size_text(bytes)
-        ));
+        return Some(format!("the volume of {to} has {} free but needs {}", size_text(free), size_text(bytes)));
     }
     let inodes = inputs.room.inodes.filter(|free| *free < count);
     inodes.map(|free| format!("the volume of {to} has {free} inodes free but needs {count}"))
@@ -116,9 +100,7 @@ fn needed(inputs: &RelocationInputs) -> (u64, u64) {
         return (0, 0);
     }
     let copied = inputs.files.iter().filter(|file| is_copied(file));
-    copied.fold((0, 1), |(bytes, count), file| {
-        (bytes + file.allocated, count + 1)
-    })
+    copied.fold((0, 1), |(bytes, count), file| (bytes + file.allocated, count + 1))
 }
 
 /// `.deleted` files are not copied, because Kafka removes them at startup.
@@ -148,10 +130,7 @@ impl Moves<'_> {
     fn steps(&self) -> Vec<Step> {
         let (from, to) = (&self.inputs.from, &self.inputs.to);
         if self.inputs.same_volume && self.inputs.target == TargetCopy::Nothing {
-            let action = StepAction::MoveDir {
-                from: from.join(&self.name),
-                to: to.join(&self.name),
-            };
+            let action = StepAction::MoveDir { from: from.join(&self.name), to: to.join(&self.name) };
             return vec![self.dir_step(action, "both log dirs are on the same volume")];
         }
         let mut steps = Vec::new();
@@ -159,25 +138,15 @@ impl Moves<'_> {
             let copied = self.inputs.files.iter().filter(|file| is_copied(file));
             steps.extend(copied.map(|file| Step {
                 file: file.name.clone(),
-                action: StepAction::CopyOut {
-                    to: to.join(&self.aside),
-                    len: file.len,
-                    allocated: file.allocated,
-                },
+                action: StepAction::CopyOut { to: to.join(&self.aside), len: file.len, allocated: file.allocated },
                 quarantine: Quarantine::Regenerable,
                 after_sync: false,
                 reason: "compared byte by byte".to_owned(),
             }));
-            let action = StepAction::MoveDir {
-                from: to.join(&self.aside),
-                to: to.join(&self.name),
-            };
+            let action = StepAction::MoveDir { from: to.join(&self.aside), to: to.join(&self.name) };
             steps.push(self.dir_step(action, "the copy is complete"));
         }
-        let action = StepAction::MoveDir {
-            from: from.join(&self.name),
-            to: from.join(&self.aside),
-        };
+        let action = StepAction::MoveDir { from: from.join(&self.name), to: from.join(&self.aside) };
         steps.push(self.dir_step(action, "the copy is in place"));
         for (number, file) in self.inputs.files.iter().enumerate() {
             steps.push(Step {
@@ -216,11 +185,9 @@ fn findings(inputs: &RelocationInputs, removes_target_marker: bool) -> Vec<Findi
     if let Some(evidence) = &inputs.replicas {
         let source = evidence.source(inputs.now);
         match evidence.others_text() {
-            Some(others) => report(
-                FindingCode::OtherReplicas,
-                Severity::Routine,
-                format!("In sync {source}: {others}."),
-            ),
+            Some(others) => {
+                report(FindingCode::OtherReplicas, Severity::Routine, format!("In sync {source}: {others}."))
+            }
             None => report(
                 FindingCode::LastInSyncCopy,
                 Severity::Warning,

@@ -22,10 +22,7 @@ impl TopicBudget {
     pub fn of(log: &RetainedLog) -> Option<Self> {
         let placement = log.placement?;
         let limit = u64::try_from(log.limits.retention_bytes).ok()?;
-        let deletes = matches!(
-            log.limits.policy,
-            CleanupPolicy::Delete | CleanupPolicy::CompactDelete
-        );
+        let deletes = matches!(log.limits.policy, CleanupPolicy::Delete | CleanupPolicy::CompactDelete);
         deletes.then_some(Self {
             partitions: placement.partitions,
             replicas: placement.replicas,
@@ -53,9 +50,7 @@ impl TopicBudget {
     }
 
     fn over_all(self, bytes: u64) -> u64 {
-        bytes
-            .saturating_mul(self.partitions)
-            .saturating_mul(self.replicas)
+        bytes.saturating_mul(self.partitions).saturating_mul(self.replicas)
     }
 }
 
@@ -65,12 +60,7 @@ mod tests {
 
     #[test]
     fn the_limit_is_per_partition_and_the_peak_is_one_segment_higher() {
-        let budget = TopicBudget {
-            partitions: 12,
-            replicas: 3,
-            limit: 5 << 30,
-            segment_bytes: 1 << 30,
-        };
+        let budget = TopicBudget { partitions: 12, replicas: 3, limit: 5 << 30, segment_bytes: 1 << 30 };
         assert_eq!(budget.nominal(), 180 << 30);
         let without_indexes = 216_u64 << 30;
         assert!(budget.peak() > without_indexes && budget.peak() < without_indexes + (2 << 30));

@@ -67,11 +67,7 @@ impl CompactionFacts<'_> {
         let limit_base = floor(first_uncleanable.min(active.base_offset));
         let from = floor(first_dirty.min(limit_base));
         let sum = |is_in: &dyn Fn(Offset) -> bool| -> u64 {
-            segments
-                .iter()
-                .filter(|segment| is_in(segment.base_offset))
-                .map(|segment| segment.bytes)
-                .sum()
+            segments.iter().filter(|segment| is_in(segment.base_offset)).map(|segment| segment.bytes).sum()
         };
         let clean_bytes = sum(&|base| base < first_dirty);
         let dirty_bytes = sum(&|base| base >= from && base < limit_base);
@@ -110,8 +106,7 @@ impl CompactionFacts<'_> {
     /// Returns whether the cleaner wrote the dir's checkpoint long after this log became due.
     fn is_passed_over(&self, from: Offset, limit: Offset) -> bool {
         let segments = self.log.segments.iter();
-        let dirty =
-            segments.filter(|segment| segment.base_offset >= from && segment.base_offset < limit);
+        let dirty = segments.filter(|segment| segment.base_offset >= from && segment.base_offset < limit);
         let newest = dirty.map(|segment| segment.largest_timestamp).max();
         // The last dirty segment was closed when the active one began, and could be compacted after the lag.
         let lag = self.limits.min_compaction_lag_ms;
@@ -124,9 +119,7 @@ impl CompactionFacts<'_> {
     /// Returns the first offset that may not be compacted, and what decides it.
     fn first_uncleanable(&self, first_dirty: Offset) -> (Offset, RetentionReason) {
         let segments = &self.log.segments;
-        let active = segments
-            .last()
-            .map_or(first_dirty, |active| active.base_offset);
+        let active = segments.last().map_or(first_dirty, |active| active.base_offset);
         let mut limit = (active, RetentionReason::Active);
         let mut lower = |offset: Offset, reason| {
             if offset < limit.0 {
@@ -145,9 +138,7 @@ impl CompactionFacts<'_> {
             let too_young = segments
                 .iter()
                 .filter(|segment| segment.base_offset >= first_dirty)
-                .find(|segment| {
-                    i128::from(segment.largest_timestamp.0) > i128::from(self.now.0) - lag
-                });
+                .find(|segment| i128::from(segment.largest_timestamp.0) > i128::from(self.now.0) - lag);
             if let Some(segment) = too_young {
                 lower(segment.base_offset, RetentionReason::CompactionLag);
             }

@@ -22,27 +22,10 @@ pub fn plan_retention(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) 
 }
 
 fn apply_limits(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> LogRetention {
-    let dirty = limits
-        .policy
-        .compacts()
-        .then(|| CompactionFacts { log, limits, now }.dirty_part())
-        .flatten();
-    let passes = Passes {
-        log,
-        limits,
-        now,
-        is_compacted_first: dirty.is_some_and(|dirty| dirty.is_due),
-    };
+    let dirty = limits.policy.compacts().then(|| CompactionFacts { log, limits, now }.dirty_part()).flatten();
+    let passes = Passes { log, limits, now, is_compacted_first: dirty.is_some_and(|dirty| dirty.is_due) };
     let victims = passes.run();
-    let judge = Evaluator {
-        passes,
-        victims,
-        dirty,
-        blocker: None,
-        last_to_expire: None,
-        cumulated: 0,
-        budget: 0,
-    };
+    let judge = Evaluator { passes, victims, dirty, blocker: None, last_to_expire: None, cumulated: 0, budget: 0 };
     judge.run()
 }
 
@@ -62,20 +45,10 @@ struct Evaluator<'a> {
 
 impl Evaluator<'_> {
     fn run(mut self) -> LogRetention {
-        let Passes {
-            log,
-            limits,
-            now,
-            is_compacted_first,
-        } = self.passes;
+        let Passes { log, limits, now, is_compacted_first } = self.passes;
         let count = self.victims.count();
         self.budget = i128::from(log.bytes()) - i128::from(limits.retention_bytes);
-        let tomorrow = Passes {
-            log,
-            limits,
-            now: Timestamp(now.0.saturating_add(DAY_MS)),
-            is_compacted_first,
-        };
+        let tomorrow = Passes { log, limits, now: Timestamp(now.0.saturating_add(DAY_MS)), is_compacted_first };
         let count_tomorrow = tomorrow.run().count();
         let mut totals = RetentionTotals::default();
         let mut segments = Vec::with_capacity(log.segments.len());
@@ -83,9 +56,7 @@ impl Evaluator<'_> {
             self.cumulated += i128::from(segment.bytes);
             let mut judged = self.segment(index);
             if index >= count {
-                self.last_to_expire = self
-                    .last_to_expire
-                    .max(Some((segment.largest_timestamp, index)));
+                self.last_to_expire = self.last_to_expire.max(Some((segment.largest_timestamp, index)));
                 self.wait_for_older(index, &mut judged);
             }
             totals.add(judged.verdict, segment.freed);
@@ -103,11 +74,7 @@ impl Evaluator<'_> {
         LogRetention {
             segments,
             log_start_offset: self.passes.log_start_after(count),
-            rolls_at: if deletes_all {
-                log.log_end_offset
-            } else {
-                None
-            },
+            rolls_at: if deletes_all { log.log_end_offset } else { None },
             active_rolls_at: rolls(0),
             active_rolls_from: rolls(limits.max_jitter_ms()),
             dirty: self.dirty,
@@ -140,9 +107,7 @@ impl Evaluator<'_> {
         let by_size = over_bytes.is_some_and(|over| over >= 0);
         let also = match reason {
             RetentionReason::Size if by_time => Some(RetentionReason::Time),
-            RetentionReason::Time if by_size && verdict == RetentionVerdict::Delete => {
-                Some(RetentionReason::Size)
-            }
+            RetentionReason::Time if by_size && verdict == RetentionVerdict::Delete => Some(RetentionReason::Size),
             _ => None,
         };
         SegmentRetention {
@@ -160,40 +125,25 @@ impl Evaluator<'_> {
         &mut self,
         index: usize,
         over_bytes: Option<i64>,
-    ) -> (
-        RetentionVerdict,
-        RetentionReason,
-        Option<crate::terms::Offset>,
-    ) {
+    ) -> (RetentionVerdict, RetentionReason, Option<crate::terms::Offset>) {
         use RetentionVerdict::{Delete, Held, Keep};
         if let Some(reason) = self.victims.reason(index) {
             return (Delete, reason, None);
         }
         let limits = self.passes.limits;
         if !limits.is_visited() {
-            let reason = if limits.cleaner_enabled {
-                RetentionReason::CleanerGaveUp
-            } else {
-                RetentionReason::CleanerOff
-            };
+            let reason =
+                if limits.cleaner_enabled { RetentionReason::CleanerGaveUp } else { RetentionReason::CleanerOff };
             return (Held, reason, None);
         }
         let wanted = self.wanted(index, over_bytes);
         let future = self.is_future(index);
         let (verdict, reason) = match self.blocker {
-            None if wanted && !self.passes.is_committed(index) => {
-                (Held, RetentionReason::HighWatermark)
-            }
-            None if wanted && !self.passes.may_leave_local(index) => {
-                (Held, RetentionReason::NotUploaded)
-            }
+            None if wanted && !self.passes.is_committed(index) => (Held, RetentionReason::HighWatermark),
+            None if wanted && !self.passes.may_leave_local(index) => (Held, RetentionReason::NotUploaded),
             None if future => (Held, RetentionReason::FutureTimestamp),
-            Some((_, RetentionReason::FutureTimestamp)) if wanted => {
-                (Held, RetentionReason::FutureTimestamp)
-            }
-            Some(_) if wanted && !self.passes.is_committed(index) => {
-                (Held, RetentionReason::HighWatermark)
-            }
+            Some((_, RetentionReason::FutureTimestamp)) if wanted => (Held, RetentionReason::FutureTimestamp),
+            Some(_) if wanted && !self.passes.is_committed(index) => (Held, RetentionReason::HighWatermark),
             Some((_, reason @ RetentionReason::NotUploaded)) if wanted => (Held, reason),
             Some(_) if wanted => (Held, RetentionReason::OlderSegment),
             _ => (Keep, self.keep_reason(index)),
@@ -218,12 +168,7 @@ impl Evaluator<'_> {
     /// Returns whether a rule selects the segment for deletion, ignoring anything that blocks it.
     fn wanted(&self, index: usize, over_bytes: Option<i64>) -> bool {
         let is_active = index + 1 == self.passes.log.segments.len();
-        let is_empty = self
-            .passes
-            .log
-            .segments
-            .get(index)
-            .is_none_or(|segment| segment.bytes == 0);
+        let is_empty = self.passes.log.segments.get(index).is_none_or(|segment| segment.bytes == 0);
         let by_size = over_bytes.is_some_and(|over| over >= 0) && !self.passes.is_compacted_first;
         let by_limits = self.passes.limits.deletes() && (self.passes.is_expired(index) || by_size);
         (by_limits || self.passes.is_before_log_start(index)) && !(is_active && is_empty)
@@ -239,10 +184,7 @@ impl Evaluator<'_> {
     fn keep_reason(&self, index: usize) -> RetentionReason {
         let limits = self.passes.limits;
         let is_active = index + 1 == self.passes.log.segments.len();
-        let over_size = self
-            .passes
-            .budget(self.victims.count())
-            .is_some_and(|over| over > 0);
+        let over_size = self.passes.budget(self.victims.count()).is_some_and(|over| over > 0);
         match () {
             () if is_active => RetentionReason::Active,
             () if !limits.deletes() => RetentionReason::Policy,
@@ -291,11 +233,7 @@ impl Evaluator<'_> {
         let limit = self.passes.limits.retention_ms;
         let deletes = self.passes.limits.deletes() && limit >= 0;
         let segment = self.passes.log.segments.get(index)?;
-        let at = segment
-            .largest_timestamp
-            .0
-            .saturating_add(limit)
-            .saturating_add(1);
+        let at = segment.largest_timestamp.0.saturating_add(limit).saturating_add(1);
         let is_pending = verdict != RetentionVerdict::Delete && at > self.passes.now.0;
         (deletes && is_pending).then_some(Timestamp(at))
     }
@@ -368,11 +306,7 @@ mod tests {
     }
 
     fn labels(judged: &LogRetention) -> Vec<String> {
-        judged
-            .segments
-            .iter()
-            .map(|it| format!("{} {}", it.verdict.name(), it.reason.name()))
-            .collect()
+        judged.segments.iter().map(|it| format!("{} {}", it.verdict.name(), it.reason.name())).collect()
     }
 
     #[test]
@@ -382,12 +316,7 @@ mod tests {
         let judged = plan_retention(&log, &limits(DAY, -1), Timestamp(NOW));
         assert_eq!(
             labels(&judged),
-            [
-                "delete time",
-                "held future_timestamp",
-                "held future_timestamp",
-                "held future_timestamp"
-            ]
+            ["delete time", "held future_timestamp", "held future_timestamp", "held future_timestamp"]
         );
         assert_eq!(judged.segments[2].held_by, Some(Offset(1000)));
         let changes = judged.segments[1].changes_at;
@@ -430,26 +359,15 @@ mod tests {
         let mut compact = limits(DAY, -1);
         compact.policy = CleanupPolicy::Compact;
         let judged = plan_retention(&log, &compact, Timestamp(NOW));
-        assert_eq!(
-            labels(&judged),
-            [
-                "keep compacted",
-                "compact dirty_ratio",
-                "compact dirty_ratio",
-                "keep active"
-            ]
-        );
+        assert_eq!(labels(&judged), ["keep compacted", "compact dirty_ratio", "compact dirty_ratio", "keep active"]);
         let dirty = judged.dirty.unwrap();
         assert_eq!((dirty.clean_bytes, dirty.dirty_bytes), (115_100, 230_200));
         assert!((dirty.ratio - 0.667).abs() < 0.001 && dirty.is_due);
         log.log_start_offset = Offset(1000);
         let judged = plan_retention(&log, &compact, Timestamp(NOW));
         assert_eq!(labels(&judged)[0], "delete log_start");
-        log.open_transaction = Some(OpenTransaction {
-            producer_id: ProducerId(7),
-            first_offset: Offset(2500),
-            timestamp: Timestamp(NOW),
-        });
+        log.open_transaction =
+            Some(OpenTransaction { producer_id: ProducerId(7), first_offset: Offset(2500), timestamp: Timestamp(NOW) });
         let judged = plan_retention(&log, &compact, Timestamp(NOW));
         assert_eq!(labels(&judged)[2], "held open_transaction");
         compact.cleaner_enabled = false;
@@ -471,10 +389,7 @@ mod tests {
         log.cleaner_offset = Some(Offset(2600));
         assert!(!dirty(&log).is_dense);
         log.cleaner_offset = None;
-        for (written, passed_over) in [
-            (NOW - DAY + 3_600_000, false),
-            (NOW - DAY + 3_600_001, true),
-        ] {
+        for (written, passed_over) in [(NOW - DAY + 3_600_000, false), (NOW - DAY + 3_600_001, true)] {
             log.cleaner_written_at = Some(Timestamp(written));
             assert_eq!(dirty(&log).is_passed_over, passed_over);
         }
@@ -513,9 +428,7 @@ mod tests {
         let mut log = log(&[(100, 3 * DAY), (100, 3 * DAY), (100, 3 * DAY), (100, 0)]);
         let mut tiered = limits(DAY, -1);
         tiered.tiered = true;
-        let judge = |log: &LogFacts, limits: &RetentionLimits| {
-            labels(&plan_retention(log, limits, Timestamp(NOW)))
-        };
+        let judge = |log: &LogFacts, limits: &RetentionLimits| labels(&plan_retention(log, limits, Timestamp(NOW)));
         let held = "held not_uploaded";
         assert_eq!(judge(&log, &tiered), [held, held, held, "keep active"]);
         log.log_start_offset = Offset(2000);
@@ -533,24 +446,15 @@ mod tests {
         let log = log(&[(900, 3 * DAY), (900, 2 * DAY), (100, DAY / 2), (100, 0)]);
         let mut compact = limits(-1, -1);
         compact.policy = CleanupPolicy::Compact;
-        let dirty =
-            |limits: &RetentionLimits| plan_retention(&log, limits, Timestamp(NOW)).dirty.unwrap();
+        let dirty = |limits: &RetentionLimits| plan_retention(&log, limits, Timestamp(NOW)).dirty.unwrap();
         // Strictly younger than the lag: one that is as old as it may be compacted.
-        for (lag, until) in [
-            (0, 3000),
-            (DAY / 2, 3000),
-            (DAY / 2 + 1, 2000),
-            (4 * DAY, 0),
-        ] {
+        for (lag, until) in [(0, 3000), (DAY / 2, 3000), (DAY / 2 + 1, 2000), (4 * DAY, 0)] {
             compact.min_compaction_lag_ms = lag;
             let found = dirty(&compact);
             assert_eq!(found.first_uncleanable, Offset(until), "{lag}");
             let verdicts = labels(&plan_retention(&log, &compact, Timestamp(NOW)));
             let held = verdicts.iter().filter(|it| *it == "keep compaction_lag");
-            assert_eq!(
-                held.count(),
-                usize::try_from((3000 - until) / 1000).unwrap()
-            );
+            assert_eq!(held.count(), usize::try_from((3000 - until) / 1000).unwrap());
         }
         compact.min_compaction_lag_ms = 0;
         let mut log = log.clone();
@@ -558,10 +462,7 @@ mod tests {
         let due = |log: &LogFacts, most: i64| {
             let mut limits = compact;
             limits.max_compaction_lag_ms = most;
-            plan_retention(log, &limits, Timestamp(NOW))
-                .dirty
-                .unwrap()
-                .is_due
+            plan_retention(log, &limits, Timestamp(NOW)).dirty.unwrap().is_due
         };
         // 100 dirty bytes of 1,900 are too few, until they wait for too long.
         assert!(!due(&log, i64::MAX) && !due(&log, DAY / 2));
@@ -589,18 +490,12 @@ mod tests {
         let limits = limits(7 * DAY, -1);
         let judged = plan_retention(&log, &limits, Timestamp(NOW));
         assert_eq!(judged.deleted(), 0);
-        let overrides = WhatIf {
-            retention_ms: Some(DAY + DAY / 2),
-            retention_bytes: None,
-        };
+        let overrides = WhatIf { retention_ms: Some(DAY + DAY / 2), retention_bytes: None };
         let judged = plan_retention(&log, &limits.what_if(overrides), Timestamp(NOW));
         assert_eq!(judged.deleted(), 2);
         assert_eq!(judged.totals.next_day.segments, 1);
         assert_eq!(judged.segments[0].over_ms, Some(DAY + DAY / 2));
-        assert_eq!(
-            judged.segments[3].changes_at,
-            Some(Timestamp(NOW + DAY + DAY / 2 + 1))
-        );
+        assert_eq!(judged.segments[3].changes_at, Some(Timestamp(NOW + DAY + DAY / 2 + 1)));
     }
 
     #[test]
@@ -610,10 +505,7 @@ mod tests {
         limits.evidence.time_known = false;
         let judged = plan_retention(&log, &limits, Timestamp(NOW));
         let unknown = ["held retention_unknown", "keep retention_unknown"];
-        assert_eq!(
-            labels(&judged),
-            ["delete size", unknown[0], unknown[1], "keep active"]
-        );
+        assert_eq!(labels(&judged), ["delete size", unknown[0], unknown[1], "keep active"]);
         assert_eq!(judged.log_start_offset, Offset(1000));
         assert_eq!((judged.deleted(), judged.totals.held.segments), (1, 1));
         assert_eq!(judged.segments[1].over_ms, None);

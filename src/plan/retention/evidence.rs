@@ -73,17 +73,10 @@ impl RetentionEvidence {
 
 /// Combines the verdicts under the known limits with those under the assumed ones. A segment that only an assumed limit
 /// would delete is held.
-pub(super) fn hold_unproven(
-    log: &LogFacts,
-    mut known: LogRetention,
-    assumed: &LogRetention,
-) -> LogRetention {
+pub(super) fn hold_unproven(log: &LogFacts, mut known: LogRetention, assumed: &LogRetention) -> LogRetention {
     use RetentionReason::{RetentionUnknown, Size, Time, Unlimited};
     use RetentionVerdict::{Delete, Held, Keep};
-    let mut totals = RetentionTotals {
-        next_day: known.totals.next_day,
-        ..RetentionTotals::default()
-    };
+    let mut totals = RetentionTotals { next_day: known.totals.next_day, ..RetentionTotals::default() };
     let pairs = known.segments.iter_mut().zip(&assumed.segments);
     for ((segment, assumed), facts) in pairs.zip(&log.segments) {
         let (verdict, reason, held_by) = match (segment.verdict, assumed.verdict, segment.reason) {
@@ -93,12 +86,7 @@ pub(super) fn hold_unproven(
             (Keep, _, Time | Size | Unlimited) => (Keep, RetentionUnknown, None),
             (verdict, _, reason) => (verdict, reason, None),
         };
-        *segment = SegmentRetention {
-            verdict,
-            reason,
-            held_by,
-            ..*segment
-        };
+        *segment = SegmentRetention { verdict, reason, held_by, ..*segment };
         totals.add(verdict, facts.freed);
     }
     LogRetention { totals, ..known }

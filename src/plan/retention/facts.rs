@@ -51,9 +51,7 @@ impl HighWatermark {
     /// Returns the offset, exclusive; `None` if it is not known.
     pub fn offset(self) -> Option<Offset> {
         match self {
-            Self::SoleInSync(offset) | Self::Told(offset) | Self::Checkpoint(offset) => {
-                Some(offset)
-            }
+            Self::SoleInSync(offset) | Self::Told(offset) | Self::Checkpoint(offset) => Some(offset),
             Self::Unknown => None,
         }
     }

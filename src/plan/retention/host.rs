@@ -55,24 +55,13 @@ impl RetainedLog {
 
     /// Returns the setting that gives the size limit.
     pub(crate) fn size_setting(&self) -> &LogConfigValue<i64> {
-        self.setting(
-            &self.config.local_retention_bytes,
-            &self.config.retention_bytes,
-        )
+        self.setting(&self.config.local_retention_bytes, &self.config.retention_bytes)
     }
 
     /// A tiered log follows its local limit, unless that is −2 or a what-if value replaces it.
-    fn setting<'a>(
-        &self,
-        local: &'a LogConfigValue<i64>,
-        overall: &'a LogConfigValue<i64>,
-    ) -> &'a LogConfigValue<i64> {
+    fn setting<'a>(&self, local: &'a LogConfigValue<i64>, overall: &'a LogConfigValue<i64>) -> &'a LogConfigValue<i64> {
         let is_tiered = self.limits.tiered && self.config.remote_storage_enable.value;
-        if is_tiered && local.value != -2 && overall.source != ConfigSource::WhatIf {
-            local
-        } else {
-            overall
-        }
+        if is_tiered && local.value != -2 && overall.source != ConfigSource::WhatIf { local } else { overall }
     }
 
     /// Replaces the limits with what-if values and records them as such in the config.
@@ -148,11 +137,8 @@ impl HostRetention {
         self.logs
             .iter()
             .map(|log| {
-                let limits = if scope.contains(&log.facts.topic_partition) {
-                    log.limits.what_if(overrides)
-                } else {
-                    log.limits
-                };
+                let limits =
+                    if scope.contains(&log.facts.topic_partition) { log.limits.what_if(overrides) } else { log.limits };
                 plan_retention(&log.facts, &limits, self.now)
             })
             .collect()

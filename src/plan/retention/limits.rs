@@ -106,10 +106,8 @@ impl RetentionLimits {
 
     /// Returns the limits as if every assumed value were right.
     pub(crate) fn as_assumed(self) -> Self {
-        let evidence = RetentionEvidence {
-            uploaded_until: self.evidence.uploaded_until,
-            ..RetentionEvidence::COMPLETE
-        };
+        let evidence =
+            RetentionEvidence { uploaded_until: self.evidence.uploaded_until, ..RetentionEvidence::COMPLETE };
         Self { evidence, ..self }
     }
 
@@ -180,10 +178,7 @@ mod tests {
 
     #[test]
     fn a_tiered_topic_is_judged_by_its_local_limits_where_it_has_any() {
-        let broker = BrokerRules {
-            remote_storage: true,
-            ..BrokerRules::default()
-        };
+        let broker = BrokerRules { remote_storage: true, ..BrokerRules::default() };
         let mut config = LogConfig::default();
         config.remote_storage_enable.value = true;
         config.retention_bytes.value = 900;

@@ -28,8 +28,7 @@ pub use compaction::{CompactionFacts, DirtyPart};
 pub use evaluate::plan_retention;
 pub use evidence::{PolicyEvidence, RetentionEvidence};
 pub use facts::{
-    HighWatermark, LogFacts, LogRole, OpenTransaction, SegmentFacts, StaleSegment,
-    StaleSegmentKind, TimeSource,
+    HighWatermark, LogFacts, LogRole, OpenTransaction, SegmentFacts, StaleSegment, StaleSegmentKind, TimeSource,
 };
 pub use host::{CleanerGaveUp, HostRetention, Placement, RetainedLog, TopicRetention, WhatIfScope};
 pub use limits::{BrokerRules, RetentionLimits, cleaner_map_keys, is_internal};

@@ -79,25 +79,17 @@ impl Passes<'_> {
     /// or there is no limit.
     pub(super) fn budget(&self, first: usize) -> Option<i128> {
         let limit = i128::from(self.limits.retention_bytes);
-        let total: i128 = (first..self.log.segments.len())
-            .map(|index| self.bytes(index))
-            .sum();
+        let total: i128 = (first..self.log.segments.len()).map(|index| self.bytes(index)).sum();
         (limit >= 0 && total >= limit).then_some(total - limit)
     }
 
     fn bytes(&self, index: usize) -> i128 {
-        self.log
-            .segments
-            .get(index)
-            .map_or(0, |segment| i128::from(segment.bytes))
+        self.log.segments.get(index).map_or(0, |segment| i128::from(segment.bytes))
     }
 
     /// Returns whether the whole segment is below the high watermark.
     pub(super) fn is_committed(&self, index: usize) -> bool {
-        match (
-            self.log.high_watermark.offset(),
-            self.log.next_offset(index),
-        ) {
+        match (self.log.high_watermark.offset(), self.log.next_offset(index)) {
             (Some(high_watermark), Some(next)) => high_watermark >= next,
             _ => false,
         }
@@ -105,19 +97,13 @@ impl Passes<'_> {
 
     /// Returns whether the whole segment is below the log start offset. The last segment never is.
     pub(super) fn is_before_log_start(&self, index: usize) -> bool {
-        self.log
-            .segments
-            .get(index + 1)
-            .is_some_and(|next| next.base_offset <= self.log.log_start_offset)
+        self.log.segments.get(index + 1).is_some_and(|next| next.base_offset <= self.log.log_start_offset)
     }
 
     /// Returns whether a segment's newest record is older than the time limit.
     pub(super) fn is_expired(&self, index: usize) -> bool {
         let limit = self.limits.retention_ms;
-        limit >= 0
-            && self
-                .age_ms(index)
-                .is_some_and(|age| age > i128::from(limit))
+        limit >= 0 && self.age_ms(index).is_some_and(|age| age > i128::from(limit))
     }
 
     /// Returns the age of a segment's newest record in ms. It is negative for a future timestamp.
@@ -146,11 +132,7 @@ impl Passes<'_> {
             return self.log.log_start_offset;
         }
         let first = self.log.segments.get(count);
-        let base = first
-            .map(|segment| segment.base_offset)
-            .or(self.log.log_end_offset);
-        base.map_or(self.log.log_start_offset, |base| {
-            base.max(self.log.log_start_offset)
-        })
+        let base = first.map(|segment| segment.base_offset).or(self.log.log_end_offset);
+        base.map_or(self.log.log_start_offset, |base| base.max(self.log.log_start_offset))
     }
 }

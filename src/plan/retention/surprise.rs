@@ -26,11 +26,7 @@ impl LateWrite {
     /// Returns the most delayed write to `log`. `written` has the modification time of each segment.
     ///
     /// A file that changed after `broker_alive`, the last sign of the broker, was changed by a repair and not by a producer.
-    pub(crate) fn find(
-        log: &RetainedLog,
-        written: &[Timestamp],
-        broker_alive: Timestamp,
-    ) -> Option<Self> {
+    pub(crate) fn find(log: &RetainedLog, written: &[Timestamp], broker_alive: Timestamp) -> Option<Self> {
         let (segments, limit) = (&log.facts.segments, log.limits.retention_ms);
         let newest = segments.iter().rposition(|segment| segment.bytes > 0)?;
         let writes = segments.iter().zip(written).enumerate();
@@ -102,8 +98,8 @@ fn old_timestamps(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> O
     let write = log.limits.evidence.late_write?;
     let segment = judged.segments.get(write.segment)?;
     let deleted_by_tomorrow = judged.totals.delete.segments + judged.totals.next_day.segments;
-    let is_by_time_alone = segment.reason != RetentionReason::LogStart
-        && segment.over_bytes.is_none_or(|over| over < 0);
+    let is_by_time_alone =
+        segment.reason != RetentionReason::LogStart && segment.over_bytes.is_none_or(|over| over < 0);
     let age = now.0.saturating_sub(write.at.0);
     let is_new = (-CHECKPOINT_MS..log.limits.retention_ms).contains(&age);
     // A tiered segment only leaves the local disk.
@@ -120,10 +116,7 @@ fn future_timestamp(log: &RetainedLog, judged: &LogRetention, now: Timestamp) ->
         return None;
     }
     let delete_before = end_of_deletion(facts, judged, now).filter(|_| !log.limits.may_be_tiered());
-    Some(Surprise::FutureTimestamp {
-        segment: first,
-        delete_before,
-    })
+    Some(Surprise::FutureTimestamp { segment: first, delete_before })
 }
 
 /// Returns the offset after the last expired segment that future ones block, or else after the first future segment.
@@ -135,8 +128,7 @@ fn end_of_deletion(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> O
     let mut obstacle_end = facts.segments.get(first + 1)?.base_offset;
     let (mut end, mut follows_future) = (obstacle_end, false);
     let next_bases = facts.segments.iter().skip(1).map(|it| Some(it.base_offset));
-    let segments =
-        (facts.segments.iter().zip(&judged.segments)).zip(next_bases.chain([facts.log_end_offset]));
+    let segments = (facts.segments.iter().zip(&judged.segments)).zip(next_bases.chain([facts.log_end_offset]));
     for ((segment, verdict), next_offset) in segments.skip(first) {
         let is_future = segment.largest_timestamp > now;
         if !is_future {

@@ -61,13 +61,10 @@ impl RemoteLog {
     pub(crate) fn apply(&mut self, event: RemoteEvent, is_committed: bool, local_start: Offset) {
         match event {
             RemoteEvent::PartitionDeleted => self.segments.clear(),
-            RemoteEvent::Added(id, _, RemoteState::Deleted)
-            | RemoteEvent::Changed(id, RemoteState::Deleted) => {
+            RemoteEvent::Added(id, _, RemoteState::Deleted) | RemoteEvent::Changed(id, RemoteState::Deleted) => {
                 self.segments.remove(&id);
             }
-            RemoteEvent::Added(id, segment, state)
-                if is_committed && segment.next_offset > local_start =>
-            {
+            RemoteEvent::Added(id, segment, state) if is_committed && segment.next_offset > local_start => {
                 self.segments.entry(id).or_insert((segment, state));
             }
             RemoteEvent::Changed(id, RemoteState::Copied) if is_committed => {
@@ -103,18 +100,13 @@ mod tests {
     use super::*;
 
     fn epochs(entries: &[(i32, i64)]) -> Vec<EpochEntry> {
-        let entry = |(epoch, start): &(i32, i64)| EpochEntry {
-            epoch: LeaderEpoch(*epoch),
-            start_offset: Offset(*start),
-        };
+        let entry =
+            |(epoch, start): &(i32, i64)| EpochEntry { epoch: LeaderEpoch(*epoch), start_offset: Offset(*start) };
         entries.iter().map(entry).collect()
     }
 
     fn local(entries: &[(i32, i64)]) -> Lineage {
-        Lineage {
-            topic_id: Uuid::ZERO,
-            epochs: epochs(entries),
-        }
+        Lineage { topic_id: Uuid::ZERO, epochs: epochs(entries) }
     }
 
     /// Returns a log with three copied segments of 100 offsets. Epoch 1 starts at offset 150.
@@ -128,10 +120,9 @@ mod tests {
                 epochs: epochs(entries),
             };
             let id = Uuid([number; 16]);
-            for event in [
-                RemoteEvent::Added(id, segment, RemoteState::Copying),
-                RemoteEvent::Changed(id, RemoteState::Copied),
-            ] {
+            for event in
+                [RemoteEvent::Added(id, segment, RemoteState::Copying), RemoteEvent::Changed(id, RemoteState::Copied)]
+            {
                 log.apply(event, true, Offset::ZERO);
             }
         }

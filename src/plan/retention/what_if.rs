@@ -28,18 +28,16 @@ impl WhatIf {
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut overrides = Self::default();
         for part in text.split(',') {
-            let (key, value) = part.split_once('=').ok_or_else(|| {
-                format!("\"{part}\" is not of the form KEY=VALUE, such as retention.ms=3d")
-            })?;
+            let (key, value) = part
+                .split_once('=')
+                .ok_or_else(|| format!("\"{part}\" is not of the form KEY=VALUE, such as retention.ms=3d"))?;
             match key.trim() {
                 "retention.ms" => overrides.retention_ms = Some(parse_retention_ms(value)?),
                 "retention.bytes" => {
                     overrides.retention_bytes = Some(parse_retention_bytes(value)?);
                 }
                 other => {
-                    return Err(format!(
-                        "\"{other}\" is neither retention.ms nor retention.bytes"
-                    ));
+                    return Err(format!("\"{other}\" is neither retention.ms nor retention.bytes"));
                 }
             }
         }
@@ -94,17 +92,8 @@ mod tests {
         assert_eq!(overrides.retention_bytes, Some(20 << 30));
         assert_eq!(WhatIf::parse(&overrides.to_string()), Ok(overrides));
         let overrides = WhatIf::parse("retention.ms=-1").unwrap();
-        assert_eq!(
-            (overrides.retention_ms, overrides.retention_bytes),
-            (Some(-1), None)
-        );
-        for text in [
-            "",
-            "retention.ms",
-            "retention.ms=x",
-            "log.retention.ms=1",
-            "retention.bytes=-2",
-        ] {
+        assert_eq!((overrides.retention_ms, overrides.retention_bytes), (Some(-1), None));
+        for text in ["", "retention.ms", "retention.ms=x", "log.retention.ms=1", "retention.bytes=-2"] {
             assert!(WhatIf::parse(text).is_err(), "{text}");
         }
     }

@@ -41,11 +41,7 @@ impl Aborts {
     /// Adds the transactions that are open before the first batch that is read.
     pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
         self.open.extend(entries.iter().map(|it| {
-            let open = Transaction {
-                producer_id: it.producer_id,
-                after: None,
-                first: it.current_txn_first_offset,
-            };
+            let open = Transaction { producer_id: it.producer_id, after: None, first: it.current_txn_first_offset };
             (it.producer_id, open)
         }));
     }
@@ -55,11 +51,7 @@ impl Aborts {
         if !header.attributes.is_transactional() {
             return;
         }
-        let new = |after| Transaction {
-            producer_id: header.producer_id,
-            after,
-            first: None,
-        };
+        let new = |after| Transaction { producer_id: header.producer_id, after, first: None };
         let open = self.open.entry(header.producer_id).or_insert(new(None));
         if !header.attributes.is_control() {
             let records = (header.records_count > 0).then_some(header.base_offset);
@@ -88,11 +80,8 @@ impl Aborts {
                 across.first = across.first.filter(|it| *it > offset);
             }
             if marker.outcome == TransactionOutcome::Abort {
-                let restored = Transaction {
-                    producer_id: marker.producer_id,
-                    after: None,
-                    first: Some(marker.first_offset),
-                };
+                let restored =
+                    Transaction { producer_id: marker.producer_id, after: None, first: Some(marker.first_offset) };
                 self.aborted.insert(offset, restored);
             }
         }
@@ -117,26 +106,21 @@ impl Aborts {
             let is_unsure = |entry: &AbortedTxn| {
                 let from = transaction.first.unwrap_or(last_offset);
                 let gap = gaps.get(gaps.partition_point(|it| it.last < from));
-                entry.producer_id == transaction.producer_id
-                    && gap.is_some_and(|it| it.first < entry.first_offset)
+                entry.producer_id == transaction.producer_id && gap.is_some_and(|it| it.first < entry.first_offset)
             };
             let kept = listed.get(&last_offset).copied();
             let kept = kept.filter(|it| transaction.is_listed_by(it) || is_unsure(it));
-            let is_split = transaction
-                .after
-                .is_some_and(|it| Gap::find(gaps, it).is_some());
+            let is_split = transaction.after.is_some_and(|it| Gap::find(gaps, it).is_some());
             let first = transaction.first;
             let first = first.or(transaction.after.filter(|_| is_split).map(|it| it.plus(1)));
-            let new = first
-                .filter(|it| *it < last_offset)
-                .map(|first_offset| AbortedTxn {
-                    version: txn_index::VERSION,
-                    producer_id: transaction.producer_id,
-                    first_offset,
-                    last_offset,
-                    // Kafka stops its search at an entry whose value is high enough, so a low one is always safe.
-                    last_stable_offset: Offset::ZERO,
-                });
+            let new = first.filter(|it| *it < last_offset).map(|first_offset| AbortedTxn {
+                version: txn_index::VERSION,
+                producer_id: transaction.producer_id,
+                first_offset,
+                last_offset,
+                // Kafka stops its search at an entry whose value is high enough, so a low one is always safe.
+                last_stable_offset: Offset::ZERO,
+            });
             entries.extend(kept.or(new).map(|it| (last_offset, it)));
         }
         entries.into_values().collect()

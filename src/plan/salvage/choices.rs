@@ -8,10 +8,7 @@ use crate::terms::Offset;
 
 /// The operator's choices for a salvage.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct SalvageChoices {
     pub(crate) from: Option<PathBuf>,
     pub(crate) no_other_copy: bool,
@@ -23,17 +20,9 @@ pub(crate) struct SalvageChoices {
 
 /// Parses `1500=commit`.
 pub(crate) fn parse_transaction(text: &str) -> Result<(Offset, TransactionOutcome), String> {
-    let error = || {
-        "expected the transaction's first offset and commit or abort, such as 1500=commit"
-            .to_owned()
-    };
+    let error = || "expected the transaction's first offset and commit or abort, such as 1500=commit".to_owned();
     let (offset, outcome) = text.split_once('=').ok_or_else(error)?;
-    let offset = offset
-        .trim()
-        .parse::<i64>()
-        .ok()
-        .filter(|it| *it >= 0)
-        .ok_or_else(error)?;
+    let offset = offset.trim().parse::<i64>().ok().filter(|it| *it >= 0).ok_or_else(error)?;
     let outcome = match outcome.trim().to_ascii_lowercase().as_str() {
         "commit" => TransactionOutcome::Commit,
         "abort" => TransactionOutcome::Abort,

@@ -36,31 +36,20 @@ impl Neighbor {
         let theirs = batch.header();
         self.header == *theirs
             || differ_in_horizon(&self.header, theirs)
-                && (self.records)
-                    .is_none_or(|it| Some(it) == records_checksum(theirs, batch.bytes()))
+                && (self.records).is_none_or(|it| Some(it) == records_checksum(theirs, batch.bytes()))
     }
 }
 
 fn records_checksum(header: &BatchHeader, batch: &[u8]) -> Option<u32> {
-    let plain = plain_records(
-        header,
-        batch.get(HEADER_LEN..)?,
-        limits::CORRECTED_RECORDS.len(),
-    )
-    .ok()?;
+    let plain = plain_records(header, batch.get(HEADER_LEN..)?, limits::CORRECTED_RECORDS.len()).ok()?;
     Records::new(header, &plain).try_fold(0, |crc, record| {
         let record = record.ok()?;
         let numbers = [record.offset.0, record.timestamp.0].map(i64::to_be_bytes);
-        let headers = record
-            .headers()
-            .flat_map(|(name, value)| [Some(name), value]);
+        let headers = record.headers().flat_map(|(name, value)| [Some(name), value]);
         let fields = [Some(numbers.as_flattened()), record.key, record.value];
         Some(fields.into_iter().chain(headers).fold(crc, |crc, field| {
             let len = field.map_or(u64::MAX, |it| it.len() as u64);
-            crc32c_append(
-                crc32c_append(crc, &len.to_be_bytes()),
-                field.unwrap_or_default(),
-            )
+            crc32c_append(crc32c_append(crc, &len.to_be_bytes()), field.unwrap_or_default())
         }))
     })
 }
@@ -110,11 +99,7 @@ pub(crate) struct DonorCheck<'a> {
 }
 
 impl<'a> DonorCheck<'a> {
-    pub(crate) fn new(
-        segment: &'a SegmentContext,
-        range: &'a DamagedRange,
-        neighbors: [Option<Neighbor>; 2],
-    ) -> Self {
+    pub(crate) fn new(segment: &'a SegmentContext, range: &'a DamagedRange, neighbors: [Option<Neighbor>; 2]) -> Self {
         Self {
             segment,
             range,
@@ -164,22 +149,14 @@ impl<'a> DonorCheck<'a> {
     }
 
     /// Checks the donor's next batch. `local` is the damaged segment.
-    pub(crate) fn on_batch(
-        &mut self,
-        local: &mut impl SegmentSource,
-        batch: Batch<'_>,
-    ) -> Result<DonorBatch, String> {
+    pub(crate) fn on_batch(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> Result<DonorBatch, String> {
         let header = batch.header();
         let offsets = || offsets_text([header.base_offset, header.last_offset()]);
         for neighbor in self.neighbors.iter().flatten() {
             let ours = &neighbor.header;
-            if ours.base_offset <= header.last_offset() && header.base_offset <= ours.last_offset()
-            {
+            if ours.base_offset <= header.last_offset() && header.base_offset <= ours.last_offset() {
                 if !neighbor.has_records_of(batch) {
-                    return Err(format!(
-                        "its batch at {} differs from the valid one here",
-                        offsets()
-                    ));
+                    return Err(format!("its batch at {} differs from the valid one here", offsets()));
                 }
                 self.has_neighbor = true;
             }
@@ -188,36 +165,24 @@ impl<'a> DonorCheck<'a> {
             return Ok(DonorBatch::Before);
         }
         let resume = self.range.resume_offset;
-        if resume.map_or(self.left() == 0 && !self.is_short(), |it| {
-            header.base_offset >= it
-        }) {
+        if resume.map_or(self.left() == 0 && !self.is_short(), |it| header.base_offset >= it) {
             return Ok(DonorBatch::After);
         }
         self.copied += match self.check_inside(local, batch) {
             Err(_) if self.is_at_tail() => return Ok(DonorBatch::After),
             checked => checked?,
         };
-        self.is_discontinuous |=
-            header.base_offset != self.next_offset || shows_compaction(header, self.next_offset);
+        self.is_discontinuous |= header.base_offset != self.next_offset || shows_compaction(header, self.next_offset);
         self.next_offset = header.next_offset();
         Ok(DonorBatch::Inside)
     }
 
     /// Checks that a batch fits the next place in the range, and returns the size that it had here.
-    fn check_inside(
-        &mut self,
-        local: &mut impl SegmentSource,
-        batch: Batch<'_>,
-    ) -> Result<u64, String> {
+    fn check_inside(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> Result<u64, String> {
         let (header, resume) = (batch.header(), self.range.resume_offset);
         let offsets = || offsets_text([header.base_offset, header.last_offset()]);
-        if header.base_offset < self.next_offset
-            || resume.is_some_and(|it| header.last_offset() >= it)
-        {
-            return Err(format!(
-                "its batch at {} does not fit between the valid ones here",
-                offsets()
-            ));
+        if header.base_offset < self.next_offset || resume.is_some_and(|it| header.last_offset() >= it) {
+            return Err(format!("its batch at {} does not fit between the valid ones here", offsets()));
         }
         let end = self.range.position + self.copied + header.size();
         let may_refill = self.is_short() && i32::try_from(end).is_ok();
@@ -232,12 +197,12 @@ impl<'a> DonorCheck<'a> {
         let size = size.unwrap_or(header.size());
         if size > self.left() + self.slack && !may_refill {
             if !self.segment.is_dense_at(self.range.first_offset) && self.range.after.is_none() {
-                return Err("the missing batches are in the compacted part of the log, where replicas can differ".to_owned());
+                return Err(
+                    "the missing batches are in the compacted part of the log, where replicas can differ".to_owned()
+                );
             }
             let len = counted(self.range.len, "byte");
-            return Err(format!(
-                "its batches are longer than the {len} of the damaged range"
-            ));
+            return Err(format!("its batches are longer than the {len} of the damaged range"));
         }
         if !self.has_right_epoch(header) {
             return Err(format!(
@@ -258,11 +223,7 @@ impl<'a> DonorCheck<'a> {
     /// Returns the length of the torn tail after the copied batches. The rest of a foreign file is no tail.
     pub(crate) fn tail(&self) -> u64 {
         let is_foreign = self.range.starts_foreign() && !self.has_checksum;
-        if self.is_at_tail() && !is_foreign {
-            self.left()
-        } else {
-            0
-        }
+        if self.is_at_tail() && !is_foreign { self.left() } else { 0 }
     }
 
     /// Ends the comparison. Returns whether a damaged header still had the checksum of the donor's batch.
@@ -275,32 +236,23 @@ impl<'a> DonorCheck<'a> {
             ));
         }
         if self.is_short() && (self.copied != self.range.len || self.copied == 0) {
-            return Err(format!(
-                "it has no valid batch at offset {}",
-                self.next_offset
-            ));
+            return Err(format!("it has no valid batch at offset {}", self.next_offset));
         }
         if self.is_discontinuous && self.copied > self.range.len + self.slack {
             return Err("it lacks some of the missing offsets too".to_owned());
         }
         if self.copied == 0 {
-            return Err(
-                "the missing offsets are compacted here, so its batches can differ".to_owned(),
-            );
+            return Err("the missing offsets are compacted here, so its batches can differ".to_owned());
         }
         if !self.has_neighbor {
-            return Err(
-                "it has neither the batch before the damage nor the one after it".to_owned(),
-            );
+            return Err("it has neither the batch before the damage nor the one after it".to_owned());
         }
         Ok(self.has_checksum)
     }
 
     fn has_right_epoch(&self, header: &BatchHeader) -> bool {
         let epoch = header.partition_leader_epoch;
-        let [before, after] = self
-            .neighbors
-            .map(|it| Some(it?.header.partition_leader_epoch));
+        let [before, after] = self.neighbors.map(|it| Some(it?.header.partition_leader_epoch));
         // A startup can have spoiled the checkpoint. Two equal neighbors leave no choice.
         if before.is_some() && before == after {
             return before == Some(epoch);
@@ -317,8 +269,7 @@ impl<'a> DonorCheck<'a> {
         let Some(ours) = BatchHeader::decode(local.read(position, HEADER_LEN as u64)) else {
             return true;
         };
-        let has_same_bytes =
-            |bytes: &[u8]| bytes.get(CHECKED_FROM..) == batch.bytes().get(CHECKED_FROM..);
+        let has_same_bytes = |bytes: &[u8]| bytes.get(CHECKED_FROM..) == batch.bytes().get(CHECKED_FROM..);
         if ours.crc == theirs.crc || has_same_bytes(local.read(position, theirs.size())) {
             self.has_checksum = true;
             return true;

@@ -62,10 +62,7 @@ impl Gap {
             only_batch: header.filter(is_only_batch),
             may_lack_segment: range.after.is_none()
                 && offsets.saturating_mul(min_bytes_per_offset.min(MARKER_SIZE)) > range.len,
-            epochs: [
-                range.epoch_before,
-                range.after.map(|it| it.partition_leader_epoch),
-            ],
+            epochs: [range.epoch_before, range.after.map(|it| it.partition_leader_epoch)],
             timestamp: before.map_or(Timestamp::NONE, |it| it.max_timestamp),
         }
     }
@@ -78,9 +75,7 @@ impl Gap {
 
     fn empty_header(&self, log: &SegmentContext, offset: Offset) -> BatchHeader {
         let [before, after] = self.epochs;
-        let fits = |epoch: &LeaderEpoch| {
-            before.is_none_or(|it| it <= *epoch) && after.is_none_or(|it| *epoch <= it)
-        };
+        let fits = |epoch: &LeaderEpoch| before.is_none_or(|it| it <= *epoch) && after.is_none_or(|it| *epoch <= it);
         let listed = log.epoch_at(offset).map(|it| it.epoch).filter(fits);
         BatchHeader {
             base_offset: offset,
@@ -109,10 +104,7 @@ pub(crate) fn filling(
     producers: &[SnapshotEntry],
 ) -> Vec<u8> {
     let mut batches = BTreeMap::new();
-    batches.insert(
-        gap.last,
-        encode_batch(&gap.empty_header(log, gap.last), &[]),
-    );
+    batches.insert(gap.last, encode_batch(&gap.empty_header(log, gap.last), &[]));
     for producer in producers {
         let header = BatchHeader {
             producer_id: producer.producer_id,
@@ -140,11 +132,7 @@ fn marker_batch(marker: &RestoredMarker, empty: &BatchHeader) -> Vec<u8> {
         timestamp: empty.max_timestamp,
     };
     let (key, value) = (control_type.encode_key(), value.encode_value());
-    let record = NewRecord {
-        key: Some(&key),
-        value: Some(&value),
-        ..NewRecord::default()
-    };
+    let record = NewRecord { key: Some(&key), value: Some(&value), ..NewRecord::default() };
     let mut records = Vec::new();
     record.encode_into(&mut records);
     let header = BatchHeader {

@@ -31,31 +31,17 @@ pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding>
     let ranges = salvage.ranges.iter();
     let mut findings: Vec<_> = ranges.map(|it| range_finding(salvage, it)).collect();
     let effect = |text: String| Finding::new(FindingCode::SalvageEffect, Severity::Warning, text);
-    for rewrite in salvage
-        .rewrites
-        .iter()
-        .filter(|it| !it.unreadable.is_empty())
-    {
+    for rewrite in salvage.rewrites.iter().filter(|it| !it.unreadable.is_empty()) {
         let bytes = rewrite.unreadable.iter().map(|it| it.end - it.start).sum();
         let text = format!(
             "The disk cannot read {} of this segment. No backup can be complete, so the original file is kept.",
             size_text(bytes)
         );
-        findings.push(
-            effect(text)
-                .file(&rewrite.file)
-                .next("Check the kernel log, and replace the disk. krescue evacuate copies its partitions to another one."),
-        );
+        findings.push(effect(text).file(&rewrite.file).next(
+            "Check the kernel log, and replace the disk. krescue evacuate copies its partitions to another one.",
+        ));
     }
-    let is_unproven = |it: &SalvagedRange| {
-        matches!(
-            it.repair,
-            RangeRepair::Copy {
-                is_proven: false,
-                ..
-            }
-        )
-    };
+    let is_unproven = |it: &SalvagedRange| matches!(it.repair, RangeRepair::Copy { is_proven: false, .. });
     if effects.is_compacted && salvage.ranges.iter().any(is_unproven) {
         findings.push(effect(
             "No checksum survived in a copied range. If the donor was compacted differently, an older value can return."
@@ -75,21 +61,17 @@ pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding>
             Severity::Warning,
             "This is the only replica. A new follower copies the gap.",
         ),
-        _ => effect(
-            "You stated that no replica has the lost records. Kafka does not fetch them if one does.".to_owned(),
-        ),
+        _ => {
+            effect("You stated that no replica has the lost records. Kafka does not fetch them if one does.".to_owned())
+        }
     });
     findings
 }
 
 fn loss_effects(lost: &[[Offset; 2]], effects: &Effects<'_>) -> Vec<String> {
     let compaction = match effects.topic {
-        "__consumer_offsets" => {
-            "A group whose latest commit is lost goes back to its previous offset."
-        }
-        "__transaction_state" => {
-            "A transaction whose latest state is lost goes back to its previous state."
-        }
+        "__consumer_offsets" => "A group whose latest commit is lost goes back to its previous offset.",
+        "__transaction_state" => "A transaction whose latest state is lost goes back to its previous state.",
         _ => {
             "The topic is compacted. Where a lost record was the latest of its key or a tombstone, an older value returns."
         }
@@ -105,15 +87,11 @@ fn loss_effects(lost: &[[Offset; 2]], effects: &Effects<'_>) -> Vec<String> {
         )
     });
     let texts = [
-        Some(format!(
-            "Consumers skip {} without an error.",
-            runs_text(lost)
-        )),
+        Some(format!("Consumers skip {} without an error.", runs_text(lost))),
         effects.is_compacted.then(|| compaction.to_owned()),
         effects.splits_transactions.then(|| transactions.to_owned()),
         effects.loses_sequences.then(|| producers.to_owned()),
-        (!effects.loses_sequences && !effects.splits_transactions)
-            .then(|| "Producers continue.".to_owned()),
+        (!effects.loses_sequences && !effects.splits_transactions).then(|| "Producers continue.".to_owned()),
         end,
     ];
     texts.into_iter().flatten().collect()
@@ -121,31 +99,19 @@ fn loss_effects(lost: &[[Offset; 2]], effects: &Effects<'_>) -> Vec<String> {
 
 fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
     let size = size_text(range.len);
-    let place = range
-        .offsets
-        .map_or("between two batches".to_owned(), |it| {
-            format!("at {}", offsets_text(it))
-        });
+    let place = range.offsets.map_or("between two batches".to_owned(), |it| format!("at {}", offsets_text(it)));
     let lost = range.lost(salvage.log_start);
     let text = match &range.repair {
         RangeRepair::Copy { donor, .. } => format!("Copies the batches {place} from {donor}."),
         RangeRepair::Correct { corrections } if corrections.is_empty() => {
-            format!(
-                "Rewrites the batch {place}. Its checksum shows that its unreadable bytes were zeros."
-            )
+            format!("Rewrites the batch {place}. Its checksum shows that its unreadable bytes were zeros.")
         }
         RangeRepair::Correct { corrections } => {
             let changes: Vec<_> = corrections.iter().map(|it| correction_text(*it)).collect();
             let mut text = format!("Corrects the batch {place}: {}.", changes.join(", "));
-            if corrections
-                .iter()
-                .any(|it| matches!(it, Correction::Bit { .. }))
-            {
+            if corrections.iter().any(|it| matches!(it, Correction::Bit { .. })) {
                 let chance = chance_text(range.len);
-                let _ = write!(
-                    text,
-                    " Other damage looks like one bit with a chance of {chance}."
-                );
+                let _ = write!(text, " Other damage looks like one bit with a chance of {chance}.");
             }
             text
         }
@@ -167,13 +133,9 @@ fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
     let finding = if lost.is_empty() {
         Finding::new(FindingCode::RangeRepaired, Severity::Warning, text)
     } else {
-        Finding::new(FindingCode::RangeDropped, Severity::Loss, text)
-            .loses(range.len, Some(count(&lost)))
+        Finding::new(FindingCode::RangeDropped, Severity::Loss, text).loses(range.len, Some(count(&lost)))
     };
-    Finding {
-        offset: range.offsets.map(|[first, _]| first),
-        ..finding.file(&range.file).at(Position(range.position))
-    }
+    Finding { offset: range.offsets.map(|[first, _]| first), ..finding.file(&range.file).at(Position(range.position)) }
 }
 
 fn correction_text(correction: Correction) -> String {
@@ -200,10 +162,7 @@ fn marker_text(marker: &RestoredMarker) -> String {
             marker.first_offset
         ),
     };
-    format!(
-        " Writes the {kind} marker of producer {} at offset {}{basis}.",
-        marker.producer_id, marker.offset
-    )
+    format!(" Writes the {kind} marker of producer {} at offset {}{basis}.", marker.producer_id, marker.offset)
 }
 
 /// Returns the chance that random damage in a batch of `size` bytes is taken for one flipped bit.
@@ -218,18 +177,11 @@ pub(super) fn offsets_text(run: [Offset; 2]) -> String {
 
 /// Returns `offsets 7, 10 to 12`.
 pub(crate) fn runs_text(runs: &[[Offset; 2]]) -> String {
-    let named = runs.iter().take(MAX_RUNS).map(|[first, last]| {
-        if first == last {
-            first.to_string()
-        } else {
-            format!("{first} to {last}")
-        }
-    });
-    let noun = if count(runs) == 1 {
-        "offset"
-    } else {
-        "offsets"
-    };
+    let named = runs
+        .iter()
+        .take(MAX_RUNS)
+        .map(|[first, last]| if first == last { first.to_string() } else { format!("{first} to {last}") });
+    let noun = if count(runs) == 1 { "offset" } else { "offsets" };
     let mut text = format!("{noun} {}", named.collect::<Vec<_>>().join(", "));
     if let Some(rest) = runs.get(MAX_RUNS..).filter(|it| !it.is_empty()) {
         let _ = write!(text, " and {} more", count(rest));

@@ -50,9 +50,7 @@ impl TxnIndex {
     /// Checks whether the file has an entry for the ABORT at this offset.
     fn lists(&self, abort: Offset) -> bool {
         let entries = &self.entries;
-        entries
-            .binary_search_by_key(&abort, |it| it.last_offset)
-            .is_ok()
+        entries.binary_search_by_key(&abort, |it| it.last_offset).is_ok()
     }
 
     /// Returns the offset below which the file lists every abort of its segment. `aborts` are the surviving ones.
@@ -133,47 +131,32 @@ impl Transactions {
                     markers.insert(offset, marker);
                 }
                 // Proven markers fill the gaps, so this transaction did not end in them.
-                (None, _)
-                    if !it.is_committed
-                        && !self.offsets_for(&it).any(|at| decided.contains(&at)) => {}
+                (None, _) if !it.is_committed && !self.offsets_for(&it).any(|at| decided.contains(&at)) => {}
                 (None, _) => refusals.push(Refusal::no_offset_for_marker(id, first)),
                 (Some(_), None) => refusals.push(Refusal::unknown_transaction(id, first)),
             }
         }
         refusals.extend(unused.into_iter().map(Refusal::unused_decision));
-        if refusals.is_empty() {
-            Ok(markers)
-        } else {
-            Err(refusals)
-        }
+        if refusals.is_empty() { Ok(markers) } else { Err(refusals) }
     }
 
     /// Returns an ABORT for each entry that ends in a gap, even if no record of it survives. Otherwise consumers would
     /// skip the producer's later records.
     fn listed_aborts(&self, evidence: &Evidence<'_>) -> BTreeMap<Offset, RestoredMarker> {
         let crossings = self.crossings.iter();
-        let states: BTreeMap<_, _> = crossings
-            .map(|it| ((it.producer_id, it.gaps.start), it.before))
-            .collect();
+        let states: BTreeMap<_, _> = crossings.map(|it| ((it.producer_id, it.gaps.start), it.before)).collect();
         let entries = evidence.indexes.values().flat_map(|it| &it.entries);
         let lost = entries.filter_map(|entry| {
             let (id, gap) = (entry.producer_id, Gap::find(&self.gaps, entry.last_offset)?);
             let known = states.range((id, 0)..=(id, gap)).next_back();
             let state = known.map_or(ProducerState::new(ProducerEpoch(0), 0), |(_, it)| *it);
             let offsets = [entry.first_offset, entry.last_offset];
-            Some((
-                entry.last_offset,
-                marker(id, &state, offsets, TransactionOutcome::Abort),
-            ))
+            Some((entry.last_offset, marker(id, &state, offsets, TransactionOutcome::Abort)))
         });
         lost.collect()
     }
 
-    fn missing(
-        &self,
-        evidence: &Evidence<'_>,
-        aborted: &HashMap<ProducerId, Vec<AbortedTxn>>,
-    ) -> Vec<Missing<'_>> {
+    fn missing(&self, evidence: &Evidence<'_>, aborted: &HashMap<ProducerId, Vec<AbortedTxn>>) -> Vec<Missing<'_>> {
         let indexes = evidence.indexes.iter();
         let complete = indexes.map(|(base, it)| (*base, it.complete_until(&self.aborts)));
         let complete: BTreeMap<Offset, Offset> = complete.collect();
@@ -191,16 +174,8 @@ impl Transactions {
             let has_ended = match self.fate(crossing, last, entry, &complete) {
                 Fate::Continues => false,
                 Fate::Aborted => true,
-                Fate::Missing {
-                    window,
-                    is_committed,
-                } => {
-                    missing.push(Missing {
-                        crossing,
-                        first_offset,
-                        window,
-                        is_committed,
-                    });
+                Fate::Missing { window, is_committed } => {
+                    missing.push(Missing { crossing, first_offset, window, is_committed });
                     is_committed || evidence.decisions.contains_key(&first_offset)
                 }
             };
@@ -226,9 +201,8 @@ impl Transactions {
             Some(it) if Gap::find(&self.gaps, it.last_offset).is_some() => return Fate::Aborted,
             _ => {}
         }
-        let has_new_epoch = |it: &&BatchHeader| {
-            !it.attributes.is_control() && it.producer_epoch > crossing.before.epoch
-        };
+        let has_new_epoch =
+            |it: &&BatchHeader| !it.attributes.is_control() && it.producer_epoch > crossing.before.epoch;
         let mut ends = vec![crossing.next.as_ref().filter(has_new_epoch).map(|_| next)];
         ends.push(entry.map(|it| it.first_offset).filter(|it| *it > last));
         let mut open_until = last.plus(1);
@@ -247,30 +221,17 @@ impl Transactions {
             return Fate::Continues;
         }
         let is_not_aborted = covering.is_none()
-            && gaps.all(|gap| {
-                !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|it| gap.last < *it)
-            });
+            && gaps.all(|gap| !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|it| gap.last < *it));
         if is_not_aborted && ended_by.is_none() && crossing.commits_later {
             return Fate::Continues;
         }
-        Fate::Missing {
-            window,
-            is_committed: is_not_aborted && ended_by.is_some(),
-        }
+        Fate::Missing { window, is_committed: is_not_aborted && ended_by.is_some() }
     }
 
     /// Returns the gaps of a crossing that can have held a marker within `window`.
-    fn gaps_for(
-        &self,
-        crossing: &Crossing,
-        window: &Range<Offset>,
-    ) -> impl Iterator<Item = &Gap> + use<'_> {
+    fn gaps_for(&self, crossing: &Crossing, window: &Range<Offset>) -> impl Iterator<Item = &Gap> + use<'_> {
         let (start, end) = (window.start, window.end);
-        let gaps = self
-            .gaps
-            .get(crossing.gaps.clone())
-            .unwrap_or_default()
-            .iter();
+        let gaps = self.gaps.get(crossing.gaps.clone()).unwrap_or_default().iter();
         gaps.filter(move |it| it.only_batch.is_none() && start <= it.last && it.first < end)
     }
 

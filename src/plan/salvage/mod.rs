@@ -74,15 +74,11 @@ impl Salvage {
             RangeRepair::Copy { .. } | RangeRepair::Correct { .. } => &[],
         });
         let written: BTreeMap<_, _> = markers.map(|it| (it.first_offset, it.outcome)).collect();
-        decisions
-            .iter()
-            .all(|(first, outcome)| written.get(first) == Some(outcome))
+        decisions.iter().all(|(first, outcome)| written.get(first) == Some(outcome))
     }
 
     pub(crate) fn rewrite_of(&self, file: &str) -> Option<&Rewrite> {
-        let at = self
-            .rewrites
-            .binary_search_by(|it| it.file.as_str().cmp(file));
+        let at = self.rewrites.binary_search_by(|it| it.file.as_str().cmp(file));
         self.rewrites.get(at.ok()?)
     }
 
@@ -120,16 +116,14 @@ impl SalvagedRange {
 
     /// Returns the runs of offsets from `log_start` that the repair does not restore.
     pub(crate) fn lost(&self, log_start: Offset) -> Vec<[Offset; 2]> {
-        let (RangeRepair::Drop { markers }, Some([first, last])) = (&self.repair, self.offsets)
-        else {
+        let (RangeRepair::Drop { markers }, Some([first, last])) = (&self.repair, self.offsets) else {
             return Vec::new();
         };
         let mut from = first.max(log_start);
         let mut runs = Vec::new();
         // Only a `.txnindex` tells where a marker was. Any other marker can have taken the offset of a record.
         let has_no_data = self.len == fill::MARKER_SIZE * markers.len() as u64;
-        let is_listed =
-            |it: &RestoredMarker| it.outcome == TransactionOutcome::Abort && !it.is_decided;
+        let is_listed = |it: &RestoredMarker| it.outcome == TransactionOutcome::Abort && !it.is_decided;
         let certain = markers.iter().filter(|it| has_no_data || is_listed(it));
         for until in certain.map(|it| it.offset).chain([last.plus(1)]) {
             runs.extend((from < until).then(|| [from, until.plus(-1)]));
@@ -229,10 +223,7 @@ impl Part {
         for bad in inside.chain(std::iter::once(range.end..range.end)) {
             let (start, end) = (bad.start.max(position), bad.end.min(range.end));
             let len = start - position;
-            parts.extend([
-                Self::Kept { position, len },
-                Self::Zeros { len: end - start },
-            ]);
+            parts.extend([Self::Kept { position, len }, Self::Zeros { len: end - start }]);
             position = end;
         }
         parts.retain(|part| part.size() > 0);

@@ -30,8 +30,7 @@ mod tests {
 
     const RELEASED: &str = "Salvage is not possible: no lost offset is left for the marker of the transaction of \
                             producer 7 from offset 40.";
-    const CAUSE: &str =
-        "no lost offset is left for the marker of the transaction of producer 7 from offset 40";
+    const CAUSE: &str = "no lost offset is left for the marker of the transaction of producer 7 from offset 40";
 
     fn stored(code: FindingCode, text: &str) -> Finding {
         Finding::new(code, Severity::Warning, text)

@@ -10,12 +10,9 @@ use crate::terms::{Offset, Position, ProducerId, shell};
 
 /// Above this size, other damage looks like one flipped bit too often: 0.2 percent of the time, and more.
 const LARGE_BATCH: u64 = 1 << 20;
-const USE_DONOR: &str =
-    "Copy the batches from another replica with --bootstrap HOST:PORT or --from PARTITION_DIR.";
-const USE_BACKUP: &str =
-    "If you have a backup, copy the batches from it with --from PARTITION_DIR.";
-const KEEP_AMBIGUOUS: &str =
-    "To keep these batches as they are, run krescue salvage with --keep-ambiguous.";
+const USE_DONOR: &str = "Copy the batches from another replica with --bootstrap HOST:PORT or --from PARTITION_DIR.";
+const USE_BACKUP: &str = "If you have a backup, copy the batches from it with --from PARTITION_DIR.";
+const KEEP_AMBIGUOUS: &str = "To keep these batches as they are, run krescue salvage with --keep-ambiguous.";
 const DROP_AMBIGUOUS: &str = "To give these batches up, save them with krescue export --keep-ambiguous, and run \
                               krescue salvage with --drop-ambiguous.";
 
@@ -35,13 +32,7 @@ pub(crate) struct Refusal {
 
 impl Refusal {
     pub(crate) fn new(cause: impl Into<String>, next: impl Into<String>) -> Self {
-        Self {
-            cause: cause.into(),
-            next: next.into(),
-            next_if_sole: None,
-            transaction: None,
-            ambiguous: None,
-        }
+        Self { cause: cause.into(), next: next.into(), next_if_sole: None, transaction: None, ambiguous: None }
     }
 
     /// Returns a refusal that another copy of the batches removes. `or` follows that advice.
@@ -52,23 +43,16 @@ impl Refusal {
 
     /// Returns a refusal that only another kind of repair gets around.
     pub(crate) fn beyond_repair(cause: String) -> Self {
-        let next =
-            "Refetch the replica from the leader, or choose another repair in krescue recover.";
+        let next = "Refetch the replica from the leader, or choose another repair in krescue recover.";
         Self::new(cause, next).if_sole("Choose another repair in krescue recover.")
     }
 
     fn about(self, range: &DamagedRange) -> Self {
-        Self {
-            ambiguous: Some(Position(range.position)),
-            ..self
-        }
+        Self { ambiguous: Some(Position(range.position)), ..self }
     }
 
     fn if_sole(self, next: impl Into<String>) -> Self {
-        Self {
-            next_if_sole: Some(next.into()),
-            ..self
-        }
+        Self { next_if_sole: Some(next.into()), ..self }
     }
 
     /// Returns the finding. `is_sole` says that the partition has no other replica.
@@ -89,16 +73,12 @@ impl Refusal {
             "Or decide with krescue salvage: --transaction {first}=commit delivers its records to \
              read_committed consumers, and --transaction {first}=abort hides them."
         );
-        Self {
-            transaction: Some(first),
-            ..Self::without_donor(cause, &or)
-        }
+        Self { transaction: Some(first), ..Self::without_donor(cause, &or) }
     }
 
     pub(super) fn no_offset_for_marker(id: ProducerId, first: Offset) -> Self {
-        let cause = format!(
-            "no lost offset is left for the marker of the transaction of producer {id} from offset {first}"
-        );
+        let cause =
+            format!("no lost offset is left for the marker of the transaction of producer {id} from offset {first}");
         Self::without_donor(cause, "")
     }
 
@@ -137,11 +117,7 @@ pub(crate) fn check_ambiguous(
     would_keep: bool,
 ) -> Option<Refusal> {
     if let Some(doubt) = range.doubt {
-        let cause = format!(
-            "near byte {} of {file}, {}",
-            range.position,
-            doubt.readings()
-        );
+        let cause = format!("near byte {} of {file}, {}", range.position, doubt.readings());
         let keep = if would_keep {
             "These batches cannot stay, because their offsets overlap others."
         } else {
@@ -154,11 +130,7 @@ pub(crate) fn check_ambiguous(
 }
 
 /// Refuses to drop intact records because of a header field that cannot be corrected.
-fn check_misplaced(
-    source: &mut impl SegmentSource,
-    range: &DamagedRange,
-    file: &str,
-) -> Option<Refusal> {
+fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<Refusal> {
     let first = (!range.starts_foreign()).then_some(range.position);
     let last = range.last_intact.filter(|it| *it >= range.position);
     let (position, header) = first.into_iter().chain(last).find_map(|mut position| {
@@ -179,11 +151,7 @@ fn check_misplaced(
 }
 
 /// Refuses to drop batches for which there is no room, because their neighbor may be the wrong one.
-fn check_overlap(
-    source: &mut impl SegmentSource,
-    range: &DamagedRange,
-    file: &str,
-) -> Option<Refusal> {
+fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<Refusal> {
     if range.starts_foreign() {
         return None;
     }
@@ -207,11 +175,7 @@ fn check_overlap(
 }
 
 /// Refuses to drop records that another replica may have. `others` are their brokers; `None` if they are unknown.
-pub(crate) fn check_drop(
-    lost: &[[Offset; 2]],
-    others: Option<&[i32]>,
-    inputs: &RecoveryInputs,
-) -> Option<Refusal> {
+pub(crate) fn check_drop(lost: &[[Offset; 2]], others: Option<&[i32]>, inputs: &RecoveryInputs) -> Option<Refusal> {
     let [first, _] = lost.first()?;
     let holders = match others {
         Some([]) => return None,
@@ -226,14 +190,10 @@ pub(crate) fn check_drop(
     let name = shell::quote(inputs.topic_partition.to_string());
     let replicas = inputs.replicas.as_ref();
     let refetch = if replicas.is_some_and(|it| it.forbids_set_aside(inputs.now).is_none()) {
-        format!(
-            " Or let this broker fetch them again: krescue truncate {name} --delete-from {first}."
-        )
+        format!(" Or let this broker fetch them again: krescue truncate {name} --delete-from {first}.")
     } else {
         String::new()
     };
-    let next = format!(
-        "{USE_DONOR}{refetch} If no replica has them, run krescue salvage {name} --no-other-copy."
-    );
+    let next = format!("{USE_DONOR}{refetch} If no replica has them, run krescue salvage {name} --no-other-copy.");
     Some(Refusal::new(cause, next))
 }

@@ -21,11 +21,7 @@ pub(crate) struct SideFile {
 }
 
 /// Returns the steps in three stages. `len_of` returns the length of a file that exists.
-pub(crate) fn steps(
-    rewrites: &[Rewrite],
-    files: &[SideFile],
-    len_of: impl Fn(&str) -> Option<u64>,
-) -> Vec<Step> {
+pub(crate) fn steps(rewrites: &[Rewrite], files: &[SideFile], len_of: impl Fn(&str) -> Option<u64>) -> Vec<Step> {
     let step = |file: &str, action, quarantine, reason: &str| Step {
         file: file.to_owned(),
         action,
@@ -37,12 +33,7 @@ pub(crate) fn steps(
     for SideFile { name, content } in files {
         let write = |replaces, reason| {
             let content = content.clone();
-            step(
-                name,
-                StepAction::Write { content, replaces },
-                Quarantine::Regenerable,
-                reason,
-            )
+            step(name, StepAction::Write { content, replaces }, Quarantine::Regenerable, reason)
         };
         let kind = match PartitionFile::parse(name) {
             PartitionFile::Segment { kind, .. } => Some(kind),
@@ -50,15 +41,10 @@ pub(crate) fn steps(
         };
         match (kind, len_of(name)) {
             (Some(FileKind::Index), Some(from)) => {
-                let (empty, reason) = (
-                    StepAction::SetLen { from, to: 0 },
-                    "its entries may not fit the repaired segment",
-                );
-                before
-                    .extend((from > 0).then(|| step(name, empty, Quarantine::Regenerable, reason)));
-                after.extend(
-                    (content.len > 0).then(|| write(Some(0), "rebuilt for the repaired segment")),
-                );
+                let (empty, reason) =
+                    (StepAction::SetLen { from, to: 0 }, "its entries may not fit the repaired segment");
+                before.extend((from > 0).then(|| step(name, empty, Quarantine::Regenerable, reason)));
+                after.extend((content.len > 0).then(|| write(Some(0), "rebuilt for the repaired segment")));
             }
             (Some(FileKind::TxnIndex), len) => {
                 before.push(write(len, "lists the aborted transactions of its segment"));
@@ -74,12 +60,7 @@ pub(crate) fn steps(
             len: rewrite.parts.iter().map(Part::size).sum(),
             replaces: len_of(&rewrite.file),
         };
-        step(
-            &rewrite.file,
-            action,
-            Quarantine::Keep,
-            "repair its damaged ranges",
-        )
+        step(&rewrite.file, action, Quarantine::Keep, "repair its damaged ranges")
     });
     let mut steps = Vec::new();
     for stage in [before, segments.collect(), after] {
@@ -101,18 +82,14 @@ fn append_stage(steps: &mut Vec<Step>, mut stage: Vec<Step>) {
 /// into that write.
 pub(crate) fn append_recovery(steps: &mut Vec<Step>, recovery: Vec<Step>) -> Result<(), Refusal> {
     let numbered = steps.iter().enumerate();
-    let last_step: HashMap<String, usize> =
-        numbered.map(|(at, it)| (it.file.clone(), at)).collect();
+    let last_step: HashMap<String, usize> = numbered.map(|(at, it)| (it.file.clone(), at)).collect();
     let mut later: Vec<Step> = Vec::new();
     let mut needs_sync = false;
     for mut step in recovery {
         needs_sync |= step.after_sync;
         let ours = last_step.get(&step.file).and_then(|at| steps.get_mut(*at));
         match (ours.map(|it| &mut it.action), &step.action) {
-            (
-                None,
-                StepAction::Remove { .. } | StepAction::SetLen { .. } | StepAction::Write { .. },
-            ) => {
+            (None, StepAction::Remove { .. } | StepAction::SetLen { .. } | StepAction::Write { .. }) => {
                 step.after_sync = std::mem::take(&mut needs_sync);
                 later.push(step);
             }
@@ -122,10 +99,7 @@ pub(crate) fn append_recovery(steps: &mut Vec<Step>, recovery: Vec<Step>) -> Res
             }
             _ => {
                 let cause = format!("the recovery also has to change {}", step.file);
-                return Err(Refusal::new(
-                    cause,
-                    "Run krescue salvage first, then krescue recover.",
-                ));
+                return Err(Refusal::new(cause, "Run krescue salvage first, then krescue recover."));
             }
         }
     }
@@ -155,9 +129,7 @@ pub(crate) fn repaired_epochs(
     }
     let start = listed.first()?.start_offset;
     let mut entries: Vec<EpochEntry> = listed.to_vec();
-    entries.retain(|it| {
-        !corrupt.contains(&it.epoch.0) || seen.iter().any(|real| real.epoch == it.epoch)
-    });
+    entries.retain(|it| !corrupt.contains(&it.epoch.0) || seen.iter().any(|real| real.epoch == it.epoch));
     entries.extend(seen.iter().filter(|it| it.start_offset >= start));
     entries.order_by_key(|it| (it.epoch, it.start_offset));
     entries.dedup_by_key(|it| it.epoch);

@@ -67,10 +67,7 @@ impl Transactions {
         let last = self.gaps.iter().rposition(|it| it.only_batch.is_none())?;
         let crossed = self.crossings.iter().map(|it| &it.before);
         let states = crossed.chain(self.producers.values());
-        states
-            .filter(|it| it.gaps_before <= last)
-            .filter_map(|it| it.open.map(|[first, _]| first))
-            .min()
+        states.filter(|it| it.gaps_before <= last).filter_map(|it| it.open.map(|[first, _]| first)).min()
     }
 
     /// Adds a valid batch. `marker` is its record if it is a control batch that still has one.
@@ -111,8 +108,7 @@ impl Transactions {
         for entry in entries {
             let id = entry.producer_id;
             let Some(first) = entry.current_txn_first_offset else {
-                let is_idempotent =
-                    entry.coordinator_epoch < 0 && !self.producers.contains_key(&id);
+                let is_idempotent = entry.coordinator_epoch < 0 && !self.producers.contains_key(&id);
                 self.has_idempotent |= is_idempotent;
                 if is_idempotent && Gap::find(&self.gaps, entry.last_offset).is_some() {
                     self.last_batches.insert(entry.last_offset, *entry);
@@ -150,10 +146,7 @@ impl Transactions {
     /// Adds the crossings of the producers that have no batch after the last gap.
     pub(super) fn finish(&mut self) {
         let gaps = self.gaps.len();
-        let silent = self
-            .producers
-            .iter()
-            .filter(|(_, it)| it.gaps_before < gaps);
+        let silent = self.producers.iter().filter(|(_, it)| it.gaps_before < gaps);
         let mut last: Vec<_> = silent.map(|(id, it)| it.cross(*id, gaps, None)).collect();
         last.order_by_key(|it| it.producer_id);
         self.crossings.extend(last);
@@ -161,9 +154,7 @@ impl Transactions {
 
     /// Checks whether a snapshot knows the producers that wrote into a gap.
     pub(crate) fn has_snapshot_after(&self, gap: &Gap) -> bool {
-        self.snapshots
-            .last_key_value()
-            .is_some_and(|(offset, _)| *offset > gap.last)
+        self.snapshots.last_key_value().is_some_and(|(offset, _)| *offset > gap.last)
     }
 
     /// Checks whether the log has transactions.
@@ -174,22 +165,10 @@ impl Transactions {
 
 impl ProducerState {
     pub(super) fn new(epoch: ProducerEpoch, gaps_before: usize) -> Self {
-        Self {
-            epoch,
-            coordinator_epoch: 0,
-            open: None,
-            gaps_before,
-            crossing: None,
-        }
+        Self { epoch, coordinator_epoch: 0, open: None, gaps_before, crossing: None }
     }
 
     fn cross(&self, producer_id: ProducerId, gaps: usize, next: Option<BatchHeader>) -> Crossing {
-        Crossing {
-            producer_id,
-            before: *self,
-            gaps: self.gaps_before..gaps,
-            next,
-            commits_later: false,
-        }
+        Crossing { producer_id, before: *self, gaps: self.gaps_before..gaps, next, commits_later: false }
     }
 }

@@ -207,18 +207,12 @@ pub struct OpenDeletedFiles {
 
 impl OpenDeletedFiles {
     /// The advice for files that may have the last copy of their records.
-    pub(crate) const SAVE_FIRST: &str = "A restart frees the space and destroys the records. Save them first: krescue quarantine save";
+    pub(crate) const SAVE_FIRST: &str =
+        "A restart frees the space and destroys the records. Save them first: krescue quarantine save";
 
     /// Checks whether the largest file is a segment that Kafka has not deleted itself.
     pub(crate) fn has_segment(&self) -> bool {
-        PartitionFile::parse(
-            &self
-                .largest
-                .file_name()
-                .unwrap_or_default()
-                .to_string_lossy(),
-        )
-        .is_log()
+        PartitionFile::parse(&self.largest.file_name().unwrap_or_default().to_string_lossy()).is_log()
     }
 }
 

@@ -104,11 +104,7 @@ impl LoadMeter {
     /// Returns the outlook for `free` bytes, or `None` before there are enough readings.
     ///
     /// `expected` stands in for the passes until they are seen to repeat. It is called only if it is needed.
-    pub(crate) fn forecast(
-        &self,
-        free: u64,
-        expected: impl FnOnce() -> Vec<ExpectedDeletion>,
-    ) -> Option<Forecast> {
+    pub(crate) fn forecast(&self, free: u64, expected: impl FnOnce() -> Vec<ExpectedDeletion>) -> Option<Forecast> {
         let (first, last) = (self.readings.front()?, self.readings.back()?);
         if last.at.0.saturating_sub(first.at.0) < MIN_MEASURED_MS {
             return None;
@@ -119,10 +115,7 @@ impl LoadMeter {
             Some(cycle) => cycle.full_in(free, rate),
             None => full_in(free, rate, expected()),
         };
-        Some(Forecast {
-            bytes_per_s: whole(rate),
-            full_in: full_in.map(whole).filter(|it| *it < MAX_FORECAST_S),
-        })
+        Some(Forecast { bytes_per_s: whole(rate), full_in: full_in.map(whole).filter(|it| *it < MAX_FORECAST_S) })
     }
 
     /// Checks whether one burst of a load with this average rate explains the readings.
@@ -213,8 +206,7 @@ impl SpaceFacts {
     pub(crate) fn free_below(&self, full_at: u64) -> u64 {
         let whole = self.used().saturating_add(self.free);
         let kept = u128::from(whole) * u128::from(100 - full_at.min(100)) / 100;
-        self.free
-            .saturating_sub(u64::try_from(kept).unwrap_or(u64::MAX))
+        self.free.saturating_sub(u64::try_from(kept).unwrap_or(u64::MAX))
     }
 }
 
@@ -231,11 +223,7 @@ fn float(number: u64) -> f64 {
     number as f64
 }
 
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "the cast saturates"
-)]
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
 fn whole(number: f64) -> u64 {
     number.round() as u64
 }
@@ -395,12 +383,7 @@ mod tests {
         let mut disk = Disk::new(1_020, 2 * MIB, None);
         disk.run(10);
         let full_in = |after_s, bytes_per_s| {
-            let expected = || {
-                vec![ExpectedDeletion {
-                    after_s,
-                    bytes_per_s,
-                }]
-            };
+            let expected = || vec![ExpectedDeletion { after_s, bytes_per_s }];
             disk.meter.forecast(1_000 * MIB, expected).unwrap().full_in
         };
         assert_eq!(full_in(100, 2 * MIB), None);

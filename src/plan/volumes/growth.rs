@@ -50,8 +50,7 @@ impl Written {
                     _ if end.0 < from => 0,
                     0 => u128::from(segment.bytes),
                     all => {
-                        u128::from(segment.bytes) * u128::from(within.unsigned_abs())
-                            / u128::from(all.unsigned_abs())
+                        u128::from(segment.bytes) * u128::from(within.unsigned_abs()) / u128::from(all.unsigned_abs())
                     }
                 };
                 *bytes = bytes.saturating_add(u64::try_from(share).unwrap_or(u64::MAX));
@@ -99,22 +98,12 @@ pub fn growth(
     if let Some(sample) = near {
         let grown = i128::from(used) - i128::from(sample.used);
         let rate = grown * 1000 / i128::from(age(sample).max(1));
-        return Some(Growth {
-            bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX),
-            source: GrowthSource::Samples,
-        });
+        return Some(Growth { bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX), source: GrowthSource::Samples });
     }
     let written = written?;
-    let bytes = if window == 0 {
-        written.minutes
-    } else {
-        written.day
-    };
+    let bytes = if window == 0 { written.minutes } else { written.day };
     let rate = i128::from(bytes) * 1000 / i128::from(span);
-    Some(Growth {
-        bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX),
-        source: GrowthSource::Segments,
-    })
+    Some(Growth { bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX), source: GrowthSource::Segments })
 }
 
 #[cfg(test)]
@@ -122,30 +111,16 @@ mod tests {
     use super::*;
 
     fn sample(volume: &str, minutes_ago: i64, used: u64) -> UsedSample {
-        UsedSample {
-            at: Timestamp(1_000_000_000 - minutes_ago * 60_000),
-            volume: volume.to_owned(),
-            used,
-        }
+        UsedSample { at: Timestamp(1_000_000_000 - minutes_ago * 60_000), volume: volume.to_owned(), used }
     }
 
     const NOW: Timestamp = Timestamp(1_000_000_000);
 
     #[test]
     fn the_sample_nearest_to_the_span_counts_and_only_of_its_volume() {
-        let samples = [
-            sample("a", 30, 0),
-            sample("a", 12, 1_000_000),
-            sample("a", 1, 9_000_000),
-            sample("b", 10, 5),
-        ];
+        let samples = [sample("a", 30, 0), sample("a", 12, 1_000_000), sample("a", 1, 9_000_000), sample("b", 10, 5)];
         let rate = |used| growth(&samples, ("a", used, NOW), None, 0);
-        let of = |bytes_per_s| {
-            Some(Growth {
-                bytes_per_s,
-                source: GrowthSource::Samples,
-            })
-        };
+        let of = |bytes_per_s| Some(Growth { bytes_per_s, source: GrowthSource::Samples });
         assert_eq!(rate(1_720_000), of(1000));
         assert_eq!(rate(280_000), of(-1000));
         assert_eq!(growth(&samples, ("a", 1, NOW), None, 1), None);
@@ -158,48 +133,23 @@ mod tests {
             bytes,
             written_at: Timestamp(NOW.0 - minutes_ago * 60_000),
         };
-        let mut segments = [
-            segment(20, 1000, 0),
-            segment(0, 500, 3000),
-            segment(10, 4000, 20),
-        ];
+        let mut segments = [segment(20, 1000, 0), segment(0, 500, 3000), segment(10, 4000, 20)];
         let created = Some(Timestamp(NOW.0 - 4000 * 60_000));
         let written = Written::of(&mut segments, created, NOW);
         // 1000 bytes in 20 minutes, and 4000 in 2980 minutes, of which 1420 are within the day.
-        assert_eq!(
-            written,
-            Written {
-                minutes: 500,
-                day: 1000 + 4000 * 1420 / 2980
-            }
-        );
+        assert_eq!(written, Written { minutes: 500, day: 1000 + 4000 * 1420 / 2980 });
         let alone = Written::of(&mut [segment(0, 700, 5)], None, NOW);
-        assert_eq!(
-            alone,
-            Written {
-                minutes: 700,
-                day: 700
-            }
-        );
+        assert_eq!(alone, Written { minutes: 700, day: 700 });
     }
 
     #[test]
     fn without_samples_the_rate_comes_from_segments() {
-        let written = Written {
-            minutes: 600_000,
-            day: 8_640_000_000,
-        };
+        let written = Written { minutes: 600_000, day: 8_640_000_000 };
         let rates = [0, 1].map(|window| {
             growth(&[sample("a", 1, 0)], ("a", 7, NOW), Some(written), window)
                 .map(|growth| (growth.bytes_per_s, growth.source))
         });
-        assert_eq!(
-            rates,
-            [
-                Some((1000, GrowthSource::Segments)),
-                Some((100_000, GrowthSource::Segments))
-            ]
-        );
+        assert_eq!(rates, [Some((1000, GrowthSource::Segments)), Some((100_000, GrowthSource::Segments))]);
         assert_eq!(growth(&[], ("a", 7, NOW), None, 0), None);
     }
 }

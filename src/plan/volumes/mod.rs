@@ -12,8 +12,7 @@ mod report;
 mod state;
 
 pub use facts::{
-    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts,
-    VolumeFacts, Written,
+    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, VolumeFacts, Written,
 };
 pub(crate) use forecast::{BURST_PERIOD_S, Forecast, LoadMeter, MAX_FORECAST_S, MIN_MEASURED_MS};
 pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};

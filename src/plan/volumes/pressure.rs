@@ -56,14 +56,7 @@ pub(crate) struct Share {
 
 impl Share {
     fn new(cause: Cause, bytes: u64, bytes_per_s: u64) -> Self {
-        Self {
-            cause,
-            bytes,
-            bytes_per_s,
-            partitions: 0,
-            surplus: 0,
-            is_active: false,
-        }
+        Self { cause, bytes, bytes_per_s, partitions: 0, surplus: 0, is_active: false }
     }
 }
 
@@ -92,14 +85,8 @@ pub(crate) struct Pressure {
 impl Pressure {
     /// Sums up the replicas of a volume. `other_rate` is the growth of all other files, or `None` if some replicas are
     /// missing from the list.
-    pub(crate) fn of(
-        dirs: Vec<PathBuf>,
-        space: SpaceFacts,
-        replicas: &[ReplicaLoad],
-        other_rate: Option<u64>,
-    ) -> Self {
-        let sum =
-            |part: fn(&ReplicaLoad) -> u64| replicas.iter().map(part).fold(0, u64::saturating_add);
+    pub(crate) fn of(dirs: Vec<PathBuf>, space: SpaceFacts, replicas: &[ReplicaLoad], other_rate: Option<u64>) -> Self {
+        let sum = |part: fn(&ReplicaLoad) -> u64| replicas.iter().map(part).fold(0, u64::saturating_add);
         let mut by_cause = BTreeMap::new();
         let stale = Share::new(Cause::StaleFiles, sum(|it| it.stale_bytes), 0);
         by_cause.insert(&Cause::StaleFiles, stale);
@@ -112,9 +99,7 @@ impl Pressure {
             share.is_active |= replica.is_active();
             share.surplus = share.surplus.saturating_add(replica.surplus());
         }
-        let other = space
-            .used()
-            .saturating_sub(sum(|it| it.bytes + it.stale_bytes));
+        let other = space.used().saturating_sub(sum(|it| it.bytes + it.stale_bytes));
         let other = other_rate.map(|rate| Share::new(Cause::OtherFiles, other, rate));
         let mut shares: Vec<Share> = by_cause.into_values().chain(other).collect();
         shares.retain(|it| it.bytes > 0);
@@ -142,14 +127,12 @@ impl Pressure {
         let without_end = lasts(free, bytes_per_s, self.deletions.clone());
         let full_in = match free.checked_sub(self.incoming) {
             // A slow copy has not written all its bytes by the time that the rest is used up.
-            Some(rest) => lasts(rest, self.bytes_per_s, self.deletions.clone())
-                .map(|it| it.max(without_end.unwrap_or(0))),
+            Some(rest) => {
+                lasts(rest, self.bytes_per_s, self.deletions.clone()).map(|it| it.max(without_end.unwrap_or(0)))
+            }
             None => without_end,
         };
-        Forecast {
-            bytes_per_s,
-            full_in,
-        }
+        Forecast { bytes_per_s, full_in }
     }
 
     /// Checks whether `meter` shows no more than a burst of the known writes, and those do not use up `free` soon.
@@ -188,14 +171,8 @@ impl Pressure {
 
     /// Returns the key that sorts the worst volume first.
     pub(crate) fn rank(&self) -> (u64, Reverse<u64>) {
-        let times = self
-            .time_left()
-            .into_iter()
-            .chain(self.is_nearly_full().then_some(NEARLY_FULL_SECONDS));
-        (
-            times.min().unwrap_or(u64::MAX),
-            Reverse(self.space.used_percent()),
-        )
+        let times = self.time_left().into_iter().chain(self.is_nearly_full().then_some(NEARLY_FULL_SECONDS));
+        (times.min().unwrap_or(u64::MAX), Reverse(self.space.used_percent()))
     }
 
     /// Returns what takes the most space.
@@ -211,21 +188,14 @@ impl Pressure {
         let is_growing = |it: &&Share| it.bytes_per_s > 0 && !(fits && it.cause.is_copy());
         let first = self.shares.iter().find(is_growing)?;
         let flood = self.flood().map(|it| it.1).filter(is_growing);
-        Some(
-            flood
-                .filter(|_| matches!(first.cause, Cause::Topic(_)))
-                .unwrap_or(first),
-        )
+        Some(flood.filter(|_| matches!(first.cause, Cause::Topic(_))).unwrap_or(first))
     }
 
     /// Returns the topics that have filled the volume, fastest first. Each has grown much, and they hold a quarter of the
     /// used space each, or half of it together.
     pub(crate) fn growers(&self) -> Vec<String> {
         let used = self.space.used();
-        let large = self
-            .shares
-            .iter()
-            .filter(|it| it.bytes > used / MIN_FLOOD_DIVISOR);
+        let large = self.shares.iter().filter(|it| it.bytes > used / MIN_FLOOD_DIVISOR);
         let most = large.clone().map(|it| it.surplus).max().unwrap_or(0);
         let least = (self.space.total / MIN_FLOOD_DIVISOR).max(most / MIN_FLOOD_DIVISOR);
         let grown = large.filter(|it| it.surplus > least);
@@ -234,32 +204,25 @@ impl Pressure {
             Cause::Topic(name) | Cause::DeadCleaner(name) => Some(name.clone()),
             _ => None,
         };
-        grown
-            .filter(|it| is_joint || it.bytes > used / 4)
-            .filter_map(name)
-            .collect()
+        grown.filter(|it| is_joint || it.bytes > used / 4).filter_map(name).collect()
     }
 
     /// Returns the user topic that floods the volume: it has most of the growth, and that is much for this volume.
     ///
     /// The growth of the last day counts, so a flood remains the cause after its producers were slowed.
     pub(crate) fn flood(&self) -> Option<(&str, &Share)> {
-        let all = self
-            .shares
-            .iter()
-            .map(|it| it.surplus)
-            .fold(0, u64::saturating_add);
+        let all = self.shares.iter().map(|it| it.surplus).fold(0, u64::saturating_add);
         let least = (all / 2).max(self.space.total / MIN_FLOOD_DIVISOR);
         let ahead = self.shares.iter().find(|it| it.surplus > least);
         // While the flood pauses, the next hour belongs to small topics, which have not filled the volume.
         let used = self.space.used();
-        let is_paused =
-            self.is_nearly_full() && ahead.is_none_or(|it| it.bytes < used / MIN_FLOOD_DIVISOR);
+        let is_paused = self.is_nearly_full() && ahead.is_none_or(|it| it.bytes < used / MIN_FLOOD_DIVISOR);
         // A topic whose writes had ended did not fill the volume either, however fast they were.
         let has_ended = self.is_nearly_full() && ahead.is_some_and(|it| !it.is_active);
-        let filler = self.shares.iter().find(|it| {
-            (is_paused || has_ended && it.is_active) && it.surplus.min(it.bytes) > used / 2
-        });
+        let filler = self
+            .shares
+            .iter()
+            .find(|it| (is_paused || has_ended && it.is_active) && it.surplus.min(it.bytes) > used / 2);
         let share = filler.or(ahead)?;
         match &share.cause {
             Cause::Topic(name) if !name.starts_with("__") => Some((name.as_str(), share)),

@@ -76,8 +76,7 @@ impl ReplicaLoad {
 
     /// Checks whether it was written in the last minute before `until`.
     pub(super) fn is_active(&self) -> bool {
-        self.written_at()
-            .is_some_and(|it| self.age(it) <= RATE_WINDOW_MS)
+        self.written_at().is_some_and(|it| self.age(it) <= RATE_WINDOW_MS)
     }
 
     fn age(&self, at: Timestamp) -> u64 {
@@ -86,11 +85,7 @@ impl ReplicaLoad {
 
     /// Returns the age of each known moment, newest first, with the bytes that were written after it.
     fn history(&self) -> impl Iterator<Item = (u64, u64)> {
-        let ends = self
-            .segments
-            .iter()
-            .rev()
-            .map(|it| (it.written_at, it.bytes));
+        let ends = self.segments.iter().rev().map(|it| (it.written_at, it.bytes));
         let moments = ends.chain(self.begun.map(|at| (at, 0)));
         moments.scan(0, |after, (at, bytes)| {
             *after += bytes;
@@ -101,13 +96,8 @@ impl ReplicaLoad {
     /// Returns the rate of the last writes, unless those ended more than `idle_ms` ago.
     pub(crate) fn recent_rate(&self, idle_ms: u64) -> Option<u64> {
         let idle = Some(self.age(self.written_at()?)).filter(|it| *it <= idle_ms)?;
-        let spans = || {
-            self.history()
-                .map(|(age, bytes)| (age.saturating_sub(idle), bytes))
-        };
-        let (ms, bytes) = spans()
-            .find(|it| it.0 >= RATE_WINDOW_MS)
-            .or_else(|| spans().max())?;
+        let spans = || self.history().map(|(age, bytes)| (age.saturating_sub(idle), bytes));
+        let (ms, bytes) = spans().find(|it| it.0 >= RATE_WINDOW_MS).or_else(|| spans().max())?;
         (ms >= MIN_WRITING_MS).then(|| scale(bytes, 1000, ms))
     }
 
@@ -134,13 +124,8 @@ impl ReplicaLoad {
     /// Returns the age of the oldest segment, and the rate in the older half of that time. Retention by time deletes at
     /// this rate.
     fn oldest(&self) -> (u64, u64) {
-        let age = self
-            .segments
-            .first()
-            .map_or(0, |it| self.age(it.written_at));
-        let bytes = self
-            .after_oldest()
-            .saturating_sub(self.written_within(age / 2));
+        let age = self.segments.first().map_or(0, |it| self.age(it.written_at));
+        let bytes = self.after_oldest().saturating_sub(self.written_within(age / 2));
         (age, scale(bytes, 2000, age))
     }
 
@@ -162,9 +147,7 @@ impl ReplicaLoad {
             };
         };
         let grace_ms = limits.delay_ms.saturating_mul(2);
-        let settled = self
-            .after_oldest()
-            .saturating_sub(self.written_within(grace_ms));
+        let settled = self.after_oldest().saturating_sub(self.written_within(grace_ms));
         SizeLimits {
             ms: limits.ms.filter(|it| age <= it.saturating_add(grace_ms)),
             bytes: limits.bytes.filter(|it| settled <= *it),
@@ -183,13 +166,9 @@ impl ReplicaLoad {
             Some(limit) if is_trimmed && age >= limit / 2 => (DAY_MS.min(age / 2), old_rate),
             _ => (DAY_MS, 0),
         };
-        let past = self
-            .written_within(ms)
-            .saturating_sub(scale(deleted, ms, 1000));
+        let past = self.written_within(ms).saturating_sub(scale(deleted, ms, 1000));
         // A burst of a few seconds says little about the next hour, so the segments must bear the rate out.
-        let written = self
-            .recent_rate(u64::MAX)
-            .unwrap_or_else(|| scale(past, 1000, RATE_WINDOW_MS));
+        let written = self.recent_rate(u64::MAX).unwrap_or_else(|| scale(past, 1000, RATE_WINDOW_MS));
         let rate = self.bytes_per_s.min(written.saturating_mul(MAX_SPEED_UP));
         past.saturating_add(rate.saturating_sub(deleted).saturating_mul(HOUR_S))
     }
@@ -201,31 +180,19 @@ impl ReplicaLoad {
         }
         let (limits, (age, old_rate)) = (self.working_limits(), self.oldest());
         let time_for = |bytes: u64| bytes.saturating_mul(1000).checked_div(self.bytes_per_s);
-        let peak = limits
-            .bytes
-            .map(|it| it.saturating_add(limits.segment_bytes));
+        let peak = limits.bytes.map(|it| it.saturating_add(limits.segment_bytes));
         let by_size = peak.and_then(|it| time_for(it.saturating_sub(self.log_bytes())));
         let roll = time_for(limits.segment_bytes);
-        let by_time = limits
-            .ms
-            .zip(roll)
-            .map(|(ms, roll)| ms.saturating_add(roll));
+        let by_time = limits.ms.zip(roll).map(|(ms, roll)| ms.saturating_add(roll));
         let by_cleaner = roll.filter(|_| limits.is_compacted);
         let level = [by_size, by_time, by_cleaner].into_iter().flatten().min();
         let expiry = limits.ms.map(|it| it.saturating_sub(age));
         let expiry = expiry.filter(|it| level.is_none_or(|level| *it < level));
-        let rest = self
-            .bytes_per_s
-            .saturating_sub(expiry.map_or(0, |_| old_rate));
-        let steps = [(expiry, old_rate), (level, rest)]
-            .into_iter()
-            .filter(|it| it.1 > 0);
+        let rest = self.bytes_per_s.saturating_sub(expiry.map_or(0, |_| old_rate));
+        let steps = [(expiry, old_rate), (level, rest)].into_iter().filter(|it| it.1 > 0);
         let deletions = steps.filter_map(|(ms, bytes_per_s)| {
             let after_s = ms?.saturating_add(limits.delay_ms).div_ceil(1000);
-            Some(ExpectedDeletion {
-                after_s,
-                bytes_per_s,
-            })
+            Some(ExpectedDeletion { after_s, bytes_per_s })
         });
         deletions.collect()
     }

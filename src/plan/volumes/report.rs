@@ -4,9 +4,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    DirProblem, DirState, Growth, OpenDeletedFiles, UsedSample, VolumeFacts, Written, growth,
-};
+use super::{DirProblem, DirState, Growth, OpenDeletedFiles, UsedSample, VolumeFacts, Written, growth};
 
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
@@ -48,10 +46,7 @@ impl VolumeRow {
     /// Returns the finding that the volume is full, if it is.
     pub(crate) fn full_finding(&self) -> Option<Finding> {
         let space = self.facts.space.filter(|_| self.is_full())?;
-        let text = format!(
-            "The volume is full: the broker has {} free.",
-            size_text(space.free)
-        );
+        let text = format!("The volume is full: the broker has {} free.", size_text(space.free));
         let next = "Run krescue cleanup --free SIZE --on DIR to list the ways to free space, least loss first.";
         Some(Finding::new(FindingCode::Volume, Severity::Fatal, text).next(next))
     }
@@ -75,8 +70,7 @@ impl VolumeRow {
     /// Returns how much larger its indexes look than they are, in bytes.
     pub fn sparse_indexes(&self) -> u64 {
         let logs = self.facts.usage.logs.iter();
-        logs.map(|log| log.indexes.len.saturating_sub(log.indexes.allocated))
-            .sum()
+        logs.map(|log| log.indexes.len.saturating_sub(log.indexes.allocated)).sum()
     }
 
     /// Returns the bytes of `.log` files that have no block.
@@ -91,9 +85,7 @@ impl VolumeRow {
 
     /// Returns whether the broker has too little free space to start.
     pub fn is_full(&self) -> bool {
-        self.facts
-            .space
-            .is_some_and(|space| space.free < MIN_STARTUP_BYTES)
+        self.facts.space.is_some_and(|space| space.free < MIN_STARTUP_BYTES)
     }
 }
 
@@ -110,22 +102,13 @@ pub struct VolumeReport {
 
 impl VolumeReport {
     /// Analyzes `facts`. A volume counts as full at `full_at` percent.
-    pub fn of(
-        facts: Vec<VolumeFacts>,
-        samples: &[UsedSample],
-        now: Timestamp,
-        full_at: u64,
-    ) -> Self {
+    pub fn of(facts: Vec<VolumeFacts>, samples: &[UsedSample], now: Timestamp, full_at: u64) -> Self {
         let mut rows: Vec<VolumeRow> = facts.into_iter().map(row).collect();
         share(&mut rows);
         balance(&mut rows);
         grow(&mut rows, samples, now, full_at);
         place(&mut rows);
-        Self {
-            rows,
-            at: now,
-            full_at,
-        }
+        Self { rows, at: now, full_at }
     }
 
     /// Returns whether every dir was inspected completely.
@@ -141,10 +124,7 @@ impl VolumeReport {
             if let Some(full) = row.full_finding() {
                 findings.push(full);
             } else if space.used_percent() >= self.full_at {
-                findings.push(volume(
-                    Severity::Warning,
-                    format!("The volume is {}% full.", space.used_percent()),
-                ));
+                findings.push(volume(Severity::Warning, format!("The volume is {}% full.", space.used_percent())));
             }
             if space.free_inodes.is_some_and(|free| free < 16) {
                 findings.push(
@@ -163,10 +143,8 @@ impl VolumeReport {
                 );
             }
             if space.reserved() >= MIN_REPORTED_BYTES {
-                findings.push(volume(
-                    Severity::Routine,
-                    format!("{} is reserved for root.", size_text(space.reserved())),
-                ));
+                findings
+                    .push(volume(Severity::Routine, format!("{} is reserved for root.", size_text(space.reserved()))));
             }
         }
         if row.facts.options.split(',').any(is_quota) {
@@ -215,21 +193,12 @@ impl VolumeReport {
                 }),
             );
         }
-        for entry in row
-            .facts
-            .usage
-            .foreign
-            .iter()
-            .filter(|entry| entry.stops_boot)
-        {
+        for entry in row.facts.usage.foreign.iter().filter(|entry| entry.stops_boot) {
             findings.push(
                 Finding::new(
                     FindingCode::ForeignName,
                     Severity::Fatal,
-                    format!(
-                        "The broker will not start: directory \"{}\" is not a partition.",
-                        entry.name
-                    ),
+                    format!("The broker will not start: directory \"{}\" is not a partition.", entry.name),
                 )
                 .file(entry.name.clone())
                 .next("Move it out of the log dir."),
@@ -250,8 +219,7 @@ impl VolumeReport {
         for log in &row.facts.usage.logs {
             if let Some(error) = &log.error {
                 findings.push(
-                    Finding::new(FindingCode::Unreadable, Severity::Warning, error.clone())
-                        .file(log.name.clone()),
+                    Finding::new(FindingCode::Unreadable, Severity::Warning, error.clone()).file(log.name.clone()),
                 );
             }
             let gaps = log.gaps.findings().into_iter();
@@ -308,44 +276,27 @@ fn share(rows: &mut [VolumeRow]) {
         .map(|row| {
             let usage = &row.facts.usage;
             let is_known = usage.is_whole && !row.has_unreadable_parts();
-            (
-                row.facts.volume.clone(),
-                row.facts.dir.clone(),
-                row.kafka(),
-                is_known,
-            )
+            (row.facts.volume.clone(), row.facts.dir.clone(), row.kafka(), is_known)
         })
         .collect();
     for (number, row) in rows.iter_mut().enumerate() {
         let Some(volume) = &row.facts.volume else {
             continue;
         };
-        let same = || {
-            seen.iter()
-                .filter(|(other, ..)| other.as_ref() == Some(volume))
-        };
-        let first = seen
-            .iter()
-            .position(|(other, ..)| other.as_ref() == Some(volume));
+        let same = || seen.iter().filter(|(other, ..)| other.as_ref() == Some(volume));
+        let first = seen.iter().position(|(other, ..)| other.as_ref() == Some(volume));
         if let Some(first) = first.filter(|first| *first < number) {
             row.shares_with = seen.get(first).map(|(_, dir, ..)| dir.clone());
         }
         if same().all(|(.., is_known)| *is_known) {
             let kafka: u64 = same().map(|(_, _, kafka, _)| kafka).sum();
-            row.foreign = row
-                .facts
-                .space
-                .map(|space| space.used().saturating_sub(kafka));
+            row.foreign = row.facts.space.map(|space| space.used().saturating_sub(kafka));
         }
     }
 }
 
 fn balance(rows: &mut [VolumeRow]) {
-    let sizes: Vec<u64> = rows
-        .iter()
-        .filter(|row| row.facts.volume.is_some())
-        .map(VolumeRow::kafka)
-        .collect();
+    let sizes: Vec<u64> = rows.iter().filter(|row| row.facts.volume.is_some()).map(VolumeRow::kafka).collect();
     let (count, sum) = (sizes.len() as u64, sizes.iter().sum::<u64>());
     if count < 2 || sum == 0 {
         return;
@@ -365,22 +316,14 @@ fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at:
                 sum.minutes = sum.minutes.saturating_add(log.written.minutes);
                 sum.day = sum.day.saturating_add(log.written.day);
             }
-            (
-                row.facts.volume.clone(),
-                row.facts.usage.is_whole && !row.has_unreadable_parts(),
-                sum,
-            )
+            (row.facts.volume.clone(), row.facts.usage.is_whole && !row.has_unreadable_parts(), sum)
         })
         .collect();
     for row in rows {
         let (Some(volume), Some(space)) = (&row.facts.volume, row.facts.space) else {
             continue;
         };
-        let same = || {
-            written
-                .iter()
-                .filter(|(other, ..)| other.as_ref() == Some(volume))
-        };
+        let same = || written.iter().filter(|(other, ..)| other.as_ref() == Some(volume));
         let all = same().all(|(_, whole, _)| *whole).then(|| {
             same().fold(Written::default(), |sum, (.., of)| Written {
                 minutes: sum.minutes.saturating_add(of.minutes),
@@ -388,9 +331,7 @@ fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at:
             })
         });
         let free = space.free_below(full_at);
-        for (window, (growth_of, full_in)) in
-            row.growth.iter_mut().zip(&mut row.full_in).enumerate()
-        {
+        for (window, (growth_of, full_in)) in row.growth.iter_mut().zip(&mut row.full_in).enumerate() {
             *growth_of = growth(samples, (volume, space.used(), now), all, window);
             let rate = growth_of.and_then(|growth| u64::try_from(growth.bytes_per_s).ok());
             *full_in = match rate.filter(|rate| *rate > 0) {
@@ -404,12 +345,12 @@ fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at:
 /// Kafka places a new replica on the dir with the fewest logs, current and future ones; where all are cordoned, on the first.
 fn place(rows: &mut [VolumeRow]) {
     let logs = |row: &VolumeRow| {
-        let counted = row.facts.usage.logs.iter().filter(|log| {
-            matches!(
-                log.kind,
-                UsageKind::Topics | UsageKind::Internal | UsageKind::FutureDirs
-            )
-        });
+        let counted = row
+            .facts
+            .usage
+            .logs
+            .iter()
+            .filter(|log| matches!(log.kind, UsageKind::Topics | UsageKind::Internal | UsageKind::FutureDirs));
         counted.count()
     };
     let can_take = |row: &VolumeRow| row.state == DirState::Online && row.facts.usage.is_whole;
@@ -417,14 +358,9 @@ fn place(rows: &mut [VolumeRow]) {
     if rows.len() < 2 {
         return;
     }
-    let fewest = offered
-        .min_by_key(|(_, row)| logs(row))
-        .map(|(number, _)| number);
+    let fewest = offered.min_by_key(|(_, row)| logs(row)).map(|(number, _)| number);
     let first = || rows.iter().position(|row| row.state == DirState::Cordoned);
-    if let Some(row) = fewest
-        .or_else(first)
-        .and_then(|number| rows.get_mut(number))
-    {
+    if let Some(row) = fewest.or_else(first).and_then(|number| rows.get_mut(number)) {
         row.takes_next = true;
     }
 }
@@ -433,19 +369,15 @@ fn problem(problem: &DirProblem) -> Finding {
     let dir = |severity, text: String| Finding::new(FindingCode::LogDir, severity, text);
     match problem {
         DirProblem::Missing { cause } if permission_denied(cause).is_some() => {
-            Finding::new(FindingCode::Unreadable, Severity::Warning, cause.clone())
-                .next(rights::access_advice())
+            Finding::new(FindingCode::Unreadable, Severity::Warning, cause.clone()).next(rights::access_advice())
         }
-        DirProblem::Missing { cause } => dir(Severity::Fatal, cause.clone())
-            .next("Mount or repair the volume, or remove the dir from log.dirs."),
-        DirProblem::NotMounted { mount_point } => dir(
-            Severity::Fatal,
-            format!(
-                "{} is in /etc/fstab but is not mounted.",
-                mount_point.display()
-            ),
-        )
-        .next(format!("mount {}", shell::quote(mount_point))),
+        DirProblem::Missing { cause } => {
+            dir(Severity::Fatal, cause.clone()).next("Mount or repair the volume, or remove the dir from log.dirs.")
+        }
+        DirProblem::NotMounted { mount_point } => {
+            dir(Severity::Fatal, format!("{} is in /etc/fstab but is not mounted.", mount_point.display()))
+                .next(format!("mount {}", shell::quote(mount_point)))
+        }
         DirProblem::Offline { since, cause } => dir(
             Severity::Loss,
             format!(
@@ -464,23 +396,21 @@ fn problem(problem: &DirProblem) -> Finding {
              if it holds the metadata log."
                 .to_owned(),
         )
-        .next("If dmesg shows disk errors, first stop the broker and copy the partitions off with krescue evacuate. \
-             Then repair the file system, and mount it read-write."),
+        .next(
+            "If dmesg shows disk errors, first stop the broker and copy the partitions off with krescue evacuate. \
+             Then repair the file system, and mount it read-write.",
+        ),
         DirProblem::Failing { errors, last } => dir(
             Severity::Loss,
-            format!(
-                "The kernel reports {} on this device. Latest: {last}",
-                counted(errors, "I/O error")
-            ),
+            format!("The kernel reports {} on this device. Latest: {last}", counted(errors, "I/O error")),
         )
         .next(
             "Replace the device. Do not start Kafka 4.x on it: an I/O error during recovery \
              empties segments.",
         ),
-        DirProblem::Cordoned => dir(
-            Severity::Routine,
-            "The log dir is cordoned. Kafka places no new replicas on it.".to_owned(),
-        ),
+        DirProblem::Cordoned => {
+            dir(Severity::Routine, "The log dir is cordoned. Kafka places no new replicas on it.".to_owned())
+        }
     }
 }
 
@@ -508,10 +438,7 @@ mod tests {
             }),
             device_bytes: None,
             problems,
-            usage: DirUsage {
-                is_whole: true,
-                ..DirUsage::default()
-            },
+            usage: DirUsage { is_whole: true, ..DirUsage::default() },
             held: vec![],
         }
     }
@@ -519,28 +446,14 @@ mod tests {
     /// Each state has a finding. With several problems, the worst sets the state and all are reported.
     #[test]
     fn the_worst_problem_sets_the_state() {
-        let missing = || DirProblem::Missing {
-            cause: "no such dir".to_owned(),
-        };
-        let not_mounted = || DirProblem::NotMounted {
-            mount_point: "/var/lib/k2".into(),
-        };
-        let failing = || DirProblem::Failing {
-            errors: 3,
-            last: "sector 8 of sdb".to_owned(),
-        };
-        let offline = || DirProblem::Offline {
-            since: Some(Timestamp(0)),
-            cause: Some("No space left on device".to_owned()),
-        };
+        let missing = || DirProblem::Missing { cause: "no such dir".to_owned() };
+        let not_mounted = || DirProblem::NotMounted { mount_point: "/var/lib/k2".into() };
+        let failing = || DirProblem::Failing { errors: 3, last: "sector 8 of sdb".to_owned() };
+        let offline =
+            || DirProblem::Offline { since: Some(Timestamp(0)), cause: Some("No space left on device".to_owned()) };
         for (problems, state, severity, expected) in [
             (vec![], DirState::Online, None, ""),
-            (
-                vec![missing()],
-                DirState::Missing,
-                Some(Severity::Fatal),
-                "no such dir",
-            ),
+            (vec![missing()], DirState::Missing, Some(Severity::Fatal), "no such dir"),
             (
                 vec![not_mounted(), missing()],
                 DirState::NotMounted,
@@ -553,12 +466,7 @@ mod tests {
                 Some(Severity::Loss),
                 "The kernel reports 3 I/O errors on this device. Latest: sector 8 of sdb",
             ),
-            (
-                vec![failing(), offline()],
-                DirState::Offline,
-                Some(Severity::Loss),
-                ": No space left on device",
-            ),
+            (vec![failing(), offline()], DirState::Offline, Some(Severity::Loss), ": No space left on device"),
             (
                 vec![DirProblem::ReadOnly, DirProblem::Cordoned],
                 DirState::ReadOnly,
@@ -574,20 +482,14 @@ mod tests {
             assert_eq!(findings.len(), count, "{findings:?}");
             let worst = findings.iter().map(|finding| finding.severity).max();
             assert_eq!(worst, severity);
-            let reported = findings
-                .iter()
-                .any(|finding| finding.text.contains(expected));
+            let reported = findings.iter().any(|finding| finding.text.contains(expected));
             assert!(reported || expected.is_empty(), "{findings:?}");
         }
     }
 
     #[test]
     fn a_volume_counts_as_full_at_the_share_that_is_asked_for() {
-        let sample = |at, used: u64| UsedSample {
-            at: Timestamp(at),
-            volume: "/a".to_owned(),
-            used: used * GIB,
-        };
+        let sample = |at, used: u64| UsedSample { at: Timestamp(at), volume: "/a".to_owned(), used: used * GIB };
         // 6 GiB in the last 10 minutes: 80 GiB of 100 are used now.
         let now = Timestamp(600_000);
         let samples = [sample(0, 74)];
@@ -613,10 +515,7 @@ mod tests {
             findings.map(|of| of.text).collect::<String>()
         };
         assert_eq!(reported("rw,noquota", 0), "");
-        assert_eq!(
-            reported("rw", 5 * GIB),
-            format!("{} is reserved for root.", size_text(5 * GIB))
-        );
+        assert_eq!(reported("rw", 5 * GIB), format!("{} is reserved for root.", size_text(5 * GIB)));
         for options in ["rw,usrquota", "prjquota,rw", "rw,usrjquota=aquota.user"] {
             assert!(reported(options, 0).contains("with quotas"), "{options}");
         }

@@ -1,8 +1,6 @@
 //! The short form of a loss account, for a dialog that has the long form behind a key.
 
-use super::{
-    cause_lines, caveat_lines, copies_lines, count_text, groups_line, offline_lines, weighed,
-};
+use super::{cause_lines, caveat_lines, copies_lines, count_text, groups_line, offline_lines, weighed};
 use crate::plan::loss::{Cause, Copies, Count, LossAccount, LossEntry, RecordState};
 use crate::present::plan_line::{PlanLine, Tone, line};
 
@@ -32,11 +30,7 @@ fn common_copies(account: &LossAccount) -> Option<PlanLine> {
         Copies::None => "No other copy has these records.",
         Copies::Unknown => "It is unknown whether another replica has them.",
         Copies::Proved => {
-            return Some(line(
-                "Replicas",
-                Tone::Good,
-                "Kafka refetches them from the leader.",
-            ));
+            return Some(line("Replicas", Tone::Good, "Kafka refetches them from the leader."));
         }
     };
     Some(line("Replicas", Tone::Danger, text))
@@ -49,9 +43,7 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
     let all = |state| deleted.clone().all(|it| it.state == state);
     match lost.clone().next() {
         Some(first) if first.on_all_replicas => format!("All replicas delete {count}."),
-        Some(_) if lost.clone().all(|it| it.state == RecordState::Replica) => {
-            "Deleted this broker's copy.".to_owned()
-        }
+        Some(_) if lost.clone().all(|it| it.state == RecordState::Replica) => "Deleted this broker's copy.".to_owned(),
         Some(_) => format!("Deleted {count}."),
         None if deleted.clone().next().is_none() => "Deleted no record.".to_owned(),
         None if all(RecordState::Expired) => "The deleted records had expired.".to_owned(),

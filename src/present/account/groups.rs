@@ -9,19 +9,14 @@ use crate::present::loss::MAX_NAMES;
 use crate::present::plan_line::{PlanLine, Tone, line};
 
 pub(super) fn groups_line(account: &LossAccount) -> Option<PlanLine> {
-    let entries: Vec<_> = weighed(account)
-        .filter(|it| it.other_copies != Copies::Proved)
-        .collect();
+    let entries: Vec<_> = weighed(account).filter(|it| it.other_copies != Copies::Proved).collect();
     entries.first()?;
     let is_complete = entries.iter().all(|it| it.groups_complete);
     let (tone, text) = match (groups_text(&entries), is_complete) {
         (Some(text), true) => (Tone::Warn, text),
         (Some(text), false) => (Tone::Warn, format!("{text} Other groups are unknown.")),
         (None, true) => (Tone::Plain, "No consumer group is affected.".to_owned()),
-        (None, false) => (
-            Tone::Plain,
-            "It is unknown which groups are affected.".to_owned(),
-        ),
+        (None, false) => (Tone::Plain, "It is unknown which groups are affected.".to_owned()),
     };
     Some(line("Groups", tone, text))
 }
@@ -39,11 +34,10 @@ pub(super) fn groups_text(entries: &[&LossEntry]) -> Option<String> {
         });
         (of_entries.map(|it| it.group.as_str())).collect::<BTreeSet<_>>()
     };
-    let names =
-        |groups: BTreeSet<&str>| (!groups.is_empty()).then(|| short_list(groups, MAX_NAMES));
+    let names = |groups: BTreeSet<&str>| (!groups.is_empty()).then(|| short_list(groups, MAX_NAMES));
     let unread = groups(GroupEffect::Unread, true);
-    let in_doubt = names(&groups(GroupEffect::Unread, false) - &unread)
-        .map(|it| format!("Possibly not read yet by {it}."));
+    let in_doubt =
+        names(&groups(GroupEffect::Unread, false) - &unread).map(|it| format!("Possibly not read yet by {it}."));
     let unread = names(unread).map(|it| format!("Not read yet by {it}."));
     let beyond = names(groups(GroupEffect::BeyondEnd, true))
         .map(|it| format!("Committed beyond the new end, and can skip new records: {it}. Once the partition has a leader, run krescue groups --reset."));
@@ -72,9 +66,6 @@ mod tests {
             groups_text(&[&entry]).unwrap()
         };
         assert_eq!(text(Some(20)), "Not read yet by before, inside.");
-        assert_eq!(
-            text(None),
-            "Not read yet by before. Possibly not read yet by inside."
-        );
+        assert_eq!(text(None), "Not read yet by before. Possibly not read yet by inside.");
     }
 }

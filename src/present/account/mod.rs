@@ -12,13 +12,10 @@ pub(crate) use self::outlook::{lost_before, outlook, outranked_text};
 use super::loss::{MAX_NAMES, names_text};
 use super::plan_line::{PlanLine, Tone, line};
 use super::text::{self, capitalized, plural};
-use crate::plan::loss::{
-    Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked,
-};
+use crate::plan::loss::{Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::terms::Order;
 
-const NO_HIGH_WATERMARK: &str =
-    "Whether the partitions without a checkpointed high watermark have lost their ends.";
+const NO_HIGH_WATERMARK: &str = "Whether the partitions without a checkpointed high watermark have lost their ends.";
 
 /// Returns a number of records with its certainty: `at least 100 records`.
 pub(crate) fn count_text(count: Count) -> String {
@@ -41,11 +38,7 @@ fn total_text(entries: &[&LossEntry]) -> String {
     let bounded = Count::total(bounded.filter(|it| matches!(it.count, Count::AtMost(_))));
     match (total, bounded) {
         (Count::AtLeast(_), Count::AtMost(more)) => {
-            format!(
-                "{}, and up to {} more,",
-                count_text(total),
-                text::count(more)
-            )
+            format!("{}, and up to {} more,", count_text(total), text::count(more))
         }
         _ => count_text(total),
     }
@@ -55,14 +48,8 @@ fn total_text(entries: &[&LossEntry]) -> String {
 pub(crate) fn entry_text(entry: &LossEntry) -> String {
     let offsets = match (entry.first_offset, entry.last_offset) {
         _ if entry.state == RecordState::Replica => None,
-        (Some(first), Some(last)) if first == last => {
-            Some(format!("offset {}", text::offset(first)))
-        }
-        (Some(first), Some(last)) => Some(format!(
-            "offsets {} to {}",
-            text::offset(first),
-            text::offset(last)
-        )),
+        (Some(first), Some(last)) if first == last => Some(format!("offset {}", text::offset(first))),
+        (Some(first), Some(last)) => Some(format!("offsets {} to {}", text::offset(first), text::offset(last))),
         (Some(first), None) => Some(format!("from offset {}", text::offset(first))),
         (None, _) => None,
     };
@@ -74,10 +61,7 @@ pub(crate) fn entry_text(entry: &LossEntry) -> String {
     };
     let size = (entry.bytes > 0 && !is_cleaned_up(entry)).then(|| text::bytes(entry.bytes));
     let accepted = entry.accepted.then(|| "accepted".to_owned());
-    let details: Vec<_> = [offsets, state, size, accepted]
-        .into_iter()
-        .flatten()
-        .collect();
+    let details: Vec<_> = [offsets, state, size, accepted].into_iter().flatten().collect();
     let name = &entry.partition;
     let what = match (entry.state, entry.count) {
         (RecordState::Replica, _) => format!("this broker's replica of {name}"),
@@ -101,11 +85,7 @@ fn entries_text(all: &[&LossEntry]) -> String {
     // A segment below the log start offset has no records left to count.
     let mut counted = all.to_vec();
     counted.retain(|it| !is_cleaned_up(it) || it.first_offset.is_some());
-    let entries = if counted.is_empty() {
-        all
-    } else {
-        counted.as_slice()
-    };
+    let entries = if counted.is_empty() { all } else { counted.as_slice() };
     if entries.len() < MAX_NAMES {
         let each: Vec<_> = entries.iter().map(|it| entry_text(it)).collect();
         return each.join(" and ");
@@ -189,12 +169,7 @@ fn caveat_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     } else if account.unchecked.contains(&Unchecked::LogEnds) && !account.entries.is_empty() {
         lines.push(line("Unknown", Tone::Warn, NO_HIGH_WATERMARK));
     }
-    let shown = [
-        Unchecked::Config,
-        Unchecked::RecordSizes,
-        Unchecked::Transactions,
-    ]
-    .into_iter();
+    let shown = [Unchecked::Config, Unchecked::RecordSizes, Unchecked::Transactions].into_iter();
     let shown = shown.filter(|it| account.unchecked.contains(it));
     lines.extend(shown.map(|it| line("Unknown", Tone::Warn, unchecked_text(it))));
     lines
@@ -206,11 +181,7 @@ fn may_hang(account: &LossAccount) -> Option<String> {
     let open: Vec<_> = lost.filter(|it| it.open_transaction.is_some()).collect();
     let place = match open.as_slice() {
         [] => return None,
-        [one] => format!(
-            "{} (from offset {})",
-            one.partition,
-            text::offset(one.open_transaction?)
-        ),
+        [one] => format!("{} (from offset {})", one.partition, text::offset(one.open_transaction?)),
         all => partitions_of(all),
     };
     Some(format!("a transaction may hang in {place}"))
@@ -218,12 +189,7 @@ fn may_hang(account: &LossAccount) -> Option<String> {
 
 /// Returns one line for each cause, and one for the other copies.
 pub(crate) fn record_lines(account: &LossAccount) -> Vec<PlanLine> {
-    [
-        cause_lines(account),
-        copies_lines(account),
-        offline_lines(account),
-    ]
-    .concat()
+    [cause_lines(account), copies_lines(account), offline_lines(account)].concat()
 }
 
 fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
@@ -233,8 +199,7 @@ fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
         let Some(cause) = of_cause.first().map(|it| it.cause) else {
             continue;
         };
-        let (expired, others): (Vec<_>, Vec<_>) =
-            (of_cause.iter()).partition(|it| it.state == RecordState::Expired);
+        let (expired, others): (Vec<_>, Vec<_>) = (of_cause.iter()).partition(|it| it.state == RecordState::Expired);
         let what = capitalized(&match (others.as_slice(), expired.as_slice()) {
             ([], all) | (all, []) => entries_text(all),
             (others, expired) => format!("{}, and {}", entries_text(others), entries_text(expired)),
@@ -279,9 +244,7 @@ pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
         let broker = replica.broker;
         let dir = match replica.log_dirs.as_slice() {
             _ if !replica.broker_running => {
-                let text = format!(
-                    "Broker {broker} is down, so this frees nothing there until it runs again."
-                );
+                let text = format!("Broker {broker} is down, so this frees nothing there until it runs again.");
                 return line("Not freed", Tone::Warn, text);
             }
             [dir] => format!("Log dir {dir}"),
@@ -299,9 +262,7 @@ pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
 fn unchecked_text(unchecked: Unchecked) -> &'static str {
     match unchecked {
         Unchecked::Batches => "What startup cuts from partitions that were not read.",
-        Unchecked::FlushedBatches => {
-            "Damage in the segments that startup skips. krescue verify reads them."
-        }
+        Unchecked::FlushedBatches => "Damage in the segments that startup skips. krescue verify reads them.",
         Unchecked::LogEnds => NO_HIGH_WATERMARK,
         Unchecked::LostWrites => "Which other writes the host lost. No file shows that.",
         Unchecked::Transactions => "Whether a transaction loses its marker and hangs.",
@@ -337,8 +298,7 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
 pub(crate) fn further_lines(account: &LossAccount) -> Vec<PlanLine> {
     let is_summed = |cause| account.of_cause(cause).nth(MAX_NAMES - 1).is_some();
     let mut rest = account.clone();
-    rest.entries
-        .retain(|it| it.cause == Cause::OtherBrokers || is_summed(it.cause));
+    rest.entries.retain(|it| it.cause == Cause::OtherBrokers || is_summed(it.cause));
     detail_lines(&rest)
 }
 
@@ -354,58 +314,35 @@ fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let with = |copies: Copies| -> Vec<&LossEntry> {
         let matching = weighed(account).filter(|it| it.other_copies == copies);
         let is_said = |it: &&LossEntry| {
-            it.on_all_replicas
-                || it.on_leader
-                || copies == Copies::None && spreading.contains(&*it.partition)
+            it.on_all_replicas || it.on_leader || copies == Copies::None && spreading.contains(&*it.partition)
         };
         matching.filter(|it| !is_said(it)).collect()
     };
-    let (none, unknown, proved) = (
-        with(Copies::None),
-        with(Copies::Unknown),
-        with(Copies::Proved),
-    );
+    let (none, unknown, proved) = (with(Copies::None), with(Copies::Unknown), with(Copies::Proved));
     let on_leader: Vec<_> = weighed(account).filter(|it| it.on_leader).collect();
     let everywhere: Vec<_> = weighed(account).filter(|it| it.on_all_replicas).collect();
     let sentence = |entries: &[&LossEntry], text: fn(String) -> String| {
         (!entries.is_empty()).then(|| text(partitions_of(entries)))
     };
     let sentences = [
-        sentence(&everywhere, |of| {
-            format!("All replicas of {of} delete these records, so no other copy remains.")
-        }),
-        sentence(&none, |of| {
-            format!("No other copy of {of} has these records.")
-        }),
-        sentence(&unknown, |of| {
-            format!("It is unknown whether another replica of {of} has them.")
-        }),
+        sentence(&everywhere, |of| format!("All replicas of {of} delete these records, so no other copy remains.")),
+        sentence(&none, |of| format!("No other copy of {of} has these records.")),
+        sentence(&unknown, |of| format!("It is unknown whether another replica of {of} has them.")),
         sentence(&on_leader, |of| {
             format!("The leader of {of} has records of this range, but Kafka does not fetch them.")
         }),
         sentence(&spread, |of| {
-            format!(
-                "Once this broker becomes leader, other replicas of {of} delete the same records."
-            )
+            format!("Once this broker becomes leader, other replicas of {of} delete the same records.")
         }),
     ];
     let sentences: Vec<_> = sentences.into_iter().flatten().collect();
-    let lossy =
-        (!sentences.is_empty()).then(|| line("Replicas", Tone::Danger, sentences.join(" ")));
-    let label = if lossy.is_some() {
-        "Refetch"
-    } else {
-        "Replicas"
-    };
+    let lossy = (!sentences.is_empty()).then(|| line("Replicas", Tone::Danger, sentences.join(" ")));
+    let label = if lossy.is_some() { "Refetch" } else { "Replicas" };
     let partly_lost: BTreeSet<_> = none.iter().map(|it| &it.partition).collect();
     let refetched = if proved.iter().any(|it| partly_lost.contains(&it.partition)) {
-        sentence(&proved, |of| {
-            format!("Kafka fetches only the other records of {of} again.")
-        })
+        sentence(&proved, |of| format!("Kafka fetches only the other records of {of} again."))
     } else {
-        sentence(&proved, |of| {
-            format!("Kafka fetches the records of {of} again from the leader.")
-        })
+        sentence(&proved, |of| format!("Kafka fetches the records of {of} again from the leader."))
     };
     let refetched = refetched.map(|text| line(label, Tone::Good, text));
     lossy.into_iter().chain(refetched).collect()
@@ -425,9 +362,7 @@ pub(crate) fn reports_after(account: &LossAccount) -> impl Iterator<Item = &'sta
     let mut groups = account.entries.iter().flat_map(|it| &it.groups);
     let is_beyond_end = groups.any(|it| it.effect == GroupEffect::BeyondEnd);
     let transactions = may_hang(account).map(|_| "transactions");
-    transactions
-        .into_iter()
-        .chain(is_beyond_end.then_some("groups"))
+    transactions.into_iter().chain(is_beyond_end.then_some("groups"))
 }
 
 /// Returns the warning that comes before a plan which loses data itself.
@@ -450,11 +385,6 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
         }
         entries => format!("This plan deleted {}.", entries_text(entries)),
     };
-    let others = outlook(account, None)
-        .into_iter()
-        .map(|it| text::sentence(&it));
-    std::iter::once(by_plan)
-        .chain(others)
-        .collect::<Vec<_>>()
-        .join(" ")
+    let others = outlook(account, None).into_iter().map(|it| text::sentence(&it));
+    std::iter::once(by_plan).chain(others).collect::<Vec<_>>().join(" ")
 }

@@ -13,31 +13,19 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
         let entries = account.of_cause(cause);
         let entries = entries.filter(|it| (it.other_copies == Copies::Proved) == is_proved);
         let entries: Vec<_> = entries.collect();
-        let is_first = cause != Cause::StartupRetention
-            && entries
-                .iter()
-                .any(|it| Some(it.partition.as_str()) == first);
+        let is_first =
+            cause != Cause::StartupRetention && entries.iter().any(|it| Some(it.partition.as_str()) == first);
         let is_avoidable = cause == Cause::StartupRecovery && !is_proved;
         (!entries.is_empty()).then(|| ((!is_avoidable, !is_first), text(brief(&entries))))
     };
     let statements = [
-        statement(Cause::StartupRecovery, false, |it| {
-            format!("Kafka would delete {it}")
-        }),
+        statement(Cause::StartupRecovery, false, |it| format!("Kafka would delete {it}")),
         statement(Cause::AlreadyLost, false, |it| has_lost(&it)),
-        statement(Cause::StartupTruncation, false, |it| {
-            format!("Kafka will truncate {it} to follow the leader")
-        }),
-        statement(Cause::StartupRecovery, true, |it| {
-            format!("Kafka would delete and refetch {it}")
-        }),
-        statement(Cause::AlreadyLost, true, |it| {
-            format!("Kafka will fetch {it} from the leader")
-        }),
+        statement(Cause::StartupTruncation, false, |it| format!("Kafka will truncate {it} to follow the leader")),
+        statement(Cause::StartupRecovery, true, |it| format!("Kafka would delete and refetch {it}")),
+        statement(Cause::AlreadyLost, true, |it| format!("Kafka will fetch {it} from the leader")),
         may_hang(account).map(|text| ((true, true), text)),
-        statement(Cause::StartupRetention, false, |it| {
-            format!("retention will delete {it}")
-        }),
+        statement(Cause::StartupRetention, false, |it| format!("retention will delete {it}")),
     ];
     let mut statements: Vec<_> = statements.into_iter().flatten().collect();
     statements.order_by_key(|(is_later, _)| *is_later);
@@ -47,9 +35,7 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
 /// Returns the statement about the counted records that are gone already and cannot be fetched again.
 pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
     let lost = account.of_cause(Cause::AlreadyLost);
-    let lost: Vec<_> = lost
-        .filter(|it| it.other_copies != Copies::Proved)
-        .collect();
+    let lost: Vec<_> = lost.filter(|it| it.other_copies != Copies::Proved).collect();
     let is_counted = |it: &&LossEntry| matches!(it.count, Count::Exact(1..) | Count::AtLeast(1..));
     (lost.iter().any(is_counted)).then(|| has_lost(&brief(&lost)))
 }
@@ -102,18 +88,10 @@ mod tests {
     fn a_loss_that_can_be_prevented_comes_before_one_that_kafka_refetches() {
         let cut = |name, other_copies| LossEntry {
             other_copies,
-            ..LossEntry::new(
-                name,
-                (Some(Offset(0)), Some(Offset(9))),
-                Cause::StartupRecovery,
-                RecordState::Valid,
-            )
+            ..LossEntry::new(name, (Some(Offset(0)), Some(Offset(9))), Cause::StartupRecovery, RecordState::Valid)
         };
         let mut account = LossAccount::default();
-        account.merge([
-            cut("clicks-0", Copies::Proved),
-            cut("ledger-0", Copies::None),
-        ]);
+        account.merge([cut("clicks-0", Copies::Proved), cut("ledger-0", Copies::None)]);
         let statements = outlook(&account, Some("clicks-0"));
         assert!(statements[0].ends_with("ledger-0"), "{statements:?}");
     }

@@ -12,14 +12,10 @@ use crate::terms::Timestamp;
 /// Returns why a broker has freed nothing, or when it will free more.
 pub(crate) fn remark(result: &BrokerResult) -> Option<String> {
     if let Some(pending) = result.pending {
-        let when = pending.until.map_or_else(
-            || "later".to_owned(),
-            |at| format!("at {} UTC", clock(at, &TimeZone::UTC)),
-        );
+        let when =
+            pending.until.map_or_else(|| "later".to_owned(), |at| format!("at {} UTC", clock(at, &TimeZone::UTC)));
         let size = bytes(pending.bytes);
-        return Some(format!(
-            "{size} will be freed {when} (file.delete.delay.ms)"
-        ));
+        return Some(format!("{size} will be freed {when} (file.delete.delay.ms)"));
     }
     let reason = match result.reason? {
         NothingFreed::BrokerDown => "the broker is down, and deletes only after it has started",
@@ -53,15 +49,11 @@ pub(crate) fn summary(freeing: &Freeing, brokers: &[BrokerResult], now: Timestam
     let freed = brokers.iter();
     let freed = freed.map(|of| format!("{} on broker {}", known(of.freed), of.broker));
     let freed = freed.collect::<Vec<_>>().join(", ");
-    let expected = so_far.promised.map_or_else(String::new, |promised| {
-        format!(" (expected at most {} each)", bytes(promised))
-    });
+    let expected =
+        so_far.promised.map_or_else(String::new, |promised| format!(" (expected at most {} each)", bytes(promised)));
     let pending = brokers.iter().filter(|it| it.pending.is_some());
     let last = pending.max_by_key(|it| it.pending.map(|pending| pending.until));
-    let status = match (
-        last.and_then(|it| Some((it.broker, remark(it)?))),
-        &freeing.stays,
-    ) {
+    let status = match (last.and_then(|it| Some((it.broker, remark(it)?))), &freeing.stays) {
         (Some((broker, remark)), _) => format!("On broker {broker}, {remark}"),
         (None, Some(_)) => "Deletion has finished".to_owned(),
         (None, None) => {

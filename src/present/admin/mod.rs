@@ -31,18 +31,13 @@ const MAX_OFFSET_CHANGES: usize = 24;
 
 /// Returns a plan as plain lines of text.
 pub fn plan_lines(hash: &str, plan: &LivePlan) -> Vec<String> {
-    let mut lines = vec![
-        format!("PLAN {} · class {:?}", short_hash(hash), plan.class()),
-        format!("  {}", plan.description()),
-    ];
+    let mut lines =
+        vec![format!("PLAN {} · class {:?}", short_hash(hash), plan.class()), format!("  {}", plan.description())];
     let loss = account::admin_lines(&LossAccount::of_admin_plan(plan));
     let mut rows: Vec<_> = loss.into_iter().map(|it| (it.label, it.text)).collect();
     rows.extend(report::plan_effects(plan));
     if plan.can_be_restored() {
-        let text = format!(
-            "the old value is saved: krescue {}",
-            restore_arguments(plan)
-        );
+        let text = format!("the old value is saved: krescue {}", restore_arguments(plan));
         rows.push(("Undo", text));
     }
     for (label, text) in rows {
@@ -69,9 +64,7 @@ fn mirrors_below(mirrors: &LiveMirrors) -> Vec<String> {
             || format!("is not known to have any of {partition}"),
             |copied| format!("has {partition} up to offset {}", offset(copied)),
         );
-        let last_sync = below
-            .last_sync
-            .map(|at| format!("{} UTC", date_time(at, &TimeZone::UTC)));
+        let last_sync = below.last_sync.map(|at| format!("{} UTC", date_time(at, &TimeZone::UTC)));
         format!(
             "cluster {mirror} {copied}, so it may miss {} (last offset sync: {})",
             plural(below.uncopied, "offset", "offsets"),
@@ -95,10 +88,7 @@ pub(crate) fn offset_changes(plan: &LivePlan) -> Vec<String> {
         let before = change.before.as_ref();
         let before = before.map_or_else(|| "none".to_owned(), |it| offset(it.offset));
         let after = offset(change.to.offset);
-        format!(
-            "{} in {}: {before} -> {after}",
-            change.group, change.partition
-        )
+        format!("{} in {}: {before} -> {after}", change.group, change.partition)
     });
     changes.collect()
 }
@@ -109,9 +99,7 @@ pub(crate) fn moves(plan: &LivePlan) -> Vec<String> {
         return Vec::new();
     };
     let moves = planned.moves.iter();
-    moves
-        .map(|it| move_text(&it.partition, it.bytes, &it.from, &it.to))
-        .collect()
+    moves.map(|it| move_text(&it.partition, it.bytes, &it.from, &it.to)).collect()
 }
 
 /// Returns what else the operator should know before applying a plan.
@@ -121,33 +109,24 @@ pub(crate) fn notes(plan: &LivePlan) -> Vec<String> {
 
 /// Explains how much and how soon Kafka frees.
 pub(crate) fn deletion_notes(plan: &LivePlan) -> Vec<String> {
-    let whole_segments = (plan.loss.bytes > Some(0)).then_some(
-        "Each replica frees at most this size, because Kafka deletes whole segments only.",
-    );
+    let whole_segments = (plan.loss.bytes > Some(0))
+        .then_some("Each replica frees at most this size, because Kafka deletes whole segments only.");
     let is_delayed = matches!(&plan.act, LiveAction::TopicConfigs { changes, .. }
         if !plan.loses_nothing() && changes.iter().all(|it| it.key != "file.delete.delay.ms"));
     let delay = is_delayed.then_some(
         "Kafka removes the files 60 s after its retention check, by default. To skip the wait, also set \
          file.delete.delay.ms=0.",
     );
-    whole_segments
-        .into_iter()
-        .chain(delay)
-        .map(str::to_owned)
-        .collect()
+    whole_segments.into_iter().chain(delay).map(str::to_owned).collect()
 }
 
 /// Returns the side effects of a plan.
 pub(crate) fn warnings(plan: &LivePlan) -> Vec<String> {
-    let recreated = plan.made_anew.then_some(
-        "The topic was deleted and created again. The saved values belong to the earlier topic.",
-    );
+    let recreated = plan
+        .made_anew
+        .then_some("The topic was deleted and created again. The saved values belong to the earlier topic.");
     let of_action = match &plan.act {
-        LiveAction::ProducerQuota {
-            client_id: None,
-            bytes_per_s: Some(_),
-            ..
-        } => Some(
+        LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. } => Some(
             "It slows the producers of every topic, on each broker separately. --client-id limits one client only.",
         ),
         LiveAction::ProducerQuota { .. } => Some(
@@ -178,14 +157,7 @@ pub fn what_if_arguments(plan: &LivePlan) -> Option<String> {
         .filter(|change| matches!(change.key.as_str(), "retention.ms" | "retention.bytes"))
         .filter_map(|change| Some(format!("{}={}", change.key, change.value.as_ref()?)))
         .collect();
-    (!limits.is_empty()).then(|| {
-        shell::join([
-            "segments",
-            &format!("{topic}-0"),
-            "--what-if",
-            &limits.join(","),
-        ])
-    })
+    (!limits.is_empty()).then(|| shell::join(["segments", &format!("{topic}-0"), "--what-if", &limits.join(",")]))
 }
 
 /// Returns the risk of a plan as a short label.
@@ -223,15 +195,12 @@ pub fn loss_phrase(plan: &LivePlan) -> String {
 pub fn restore_arguments(plan: &LivePlan) -> String {
     match &plan.act {
         LiveAction::TopicConfigs { topic, .. } => {
-            format!(
-                "retention {topic} --restore",
-                topic = shell::quote(shell::name_argument(topic))
-            )
+            format!("retention {topic} --restore", topic = shell::quote(shell::name_argument(topic)))
         }
         LiveAction::ProducerQuota { client_id, .. } => {
-            let client = client_id.as_ref().map_or_else(String::new, |id| {
-                format!(" {}", shell::quote_option("--client-id", id))
-            });
+            let client = client_id
+                .as_ref()
+                .map_or_else(String::new, |id| format!(" {}", shell::quote_option("--client-id", id)));
             format!("quota --restore{client}")
         }
         LiveAction::GroupPositions(positions) => format!(
@@ -307,12 +276,7 @@ pub fn outcome_lines(
 ) -> Vec<(OutcomeKind, &'static str, String)> {
     let brokers = freeing.map_or_else(Vec::new, |it| BrokerResult::all(&it.so_far));
     let freeing = freeing.map(|it| (it, brokers.as_slice()));
-    result_lines(
-        (plan, &LossAccount::of_admin_plan(plan)),
-        done,
-        freeing,
-        now,
-    )
+    result_lines((plan, &LossAccount::of_admin_plan(plan)), done, freeing, now)
 }
 
 /// Like [`outcome_lines`], with the account that was shown with the plan.

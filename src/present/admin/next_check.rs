@@ -7,10 +7,8 @@ const NEXT_CHECK: &str = "each broker's next retention check";
 
 /// Returns when the brokers apply a changed retention config.
 pub fn next_check_text(every_ms: Option<u64>) -> String {
-    let when = every_ms.map_or_else(
-        || "at an unknown time".to_owned(),
-        |ms| format!("within {}", duration(ms.div_ceil(1000))),
-    );
+    let when = every_ms
+        .map_or_else(|| "at an unknown time".to_owned(), |ms| format!("within {}", duration(ms.div_ceil(1000))));
     format!("{NEXT_CHECK} runs {when} (log.retention.check.interval.ms)")
 }
 

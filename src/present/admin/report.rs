@@ -1,9 +1,6 @@
 //! The parts of a command's output about a change to the running cluster, or about a topic's retention config.
 
-use super::{
-    MAX_OFFSET_CHANGES, MAX_RISKS, mirrors_below, notes, offset_changes, unchecked_groups,
-    unchecked_mirrors,
-};
+use super::{MAX_OFFSET_CHANGES, MAX_RISKS, mirrors_below, notes, offset_changes, unchecked_groups, unchecked_mirrors};
 use crate::plan::{KeyChange, LiveAction, LivePlan};
 use crate::present::text::{bytes, duration, offset, plural, rate, sentence};
 
@@ -14,21 +11,13 @@ pub(crate) fn plan_title(plan: &LivePlan) -> String {
             format!("Restore the previous config of topic {topic}.")
         }
         LiveAction::TopicConfigs { topic, .. } => format!("Change the config of topic {topic}."),
-        LiveAction::DeleteRecords {
-            partition, before, ..
-        } => format!(
-            "Delete the records of {partition} before offset {}.",
-            offset(*before)
-        ),
-        LiveAction::ProducerQuota {
-            client_id,
-            bytes_per_s,
-            ..
-        } => {
-            let clients = client_id.as_ref().map_or_else(
-                || "each client without its own quota".to_owned(),
-                |id| format!("client {id}"),
-            );
+        LiveAction::DeleteRecords { partition, before, .. } => {
+            format!("Delete the records of {partition} before offset {}.", offset(*before))
+        }
+        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+            let clients = client_id
+                .as_ref()
+                .map_or_else(|| "each client without its own quota".to_owned(), |id| format!("client {id}"));
             match bytes_per_s {
                 Some(limit) => format!("Limit {clients} to writing {}.", rate(*limit)),
                 None => format!("Remove the producer quota of {clients}."),
@@ -46,19 +35,12 @@ pub(crate) fn plan_title(plan: &LivePlan) -> String {
 pub(crate) fn changed_values(plan: &LivePlan) -> Vec<String> {
     match &plan.act {
         LiveAction::TopicConfigs { changes, .. } => changes.iter().map(config_change).collect(),
-        LiveAction::DeleteRecords {
-            before, log_start, ..
-        } => {
+        LiveAction::DeleteRecords { before, log_start, .. } => {
             let (old, new) = (offset(*log_start), offset(*before.max(log_start)));
             vec![format!("log start offset: {old} → {new}")]
         }
-        LiveAction::ProducerQuota {
-            bytes_per_s,
-            before,
-            ..
-        } => {
-            let [old, new] =
-                [*before, *bytes_per_s].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
+        LiveAction::ProducerQuota { bytes_per_s, before, .. } => {
+            let [old, new] = [*before, *bytes_per_s].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
             vec![format!("producer_byte_rate: {old} → {new}")]
         }
         LiveAction::MoveReplica { .. }
@@ -119,9 +101,7 @@ pub(crate) fn readable_value(key: &str, value: &str) -> Option<String> {
         return (name == "retention").then(|| "unlimited".to_owned());
     };
     match unit {
-        "ms" if number > 0 && number.is_multiple_of(86_400_000) => {
-            Some(plural(number / 86_400_000, "day", "days"))
-        }
+        "ms" if number > 0 && number.is_multiple_of(86_400_000) => Some(plural(number / 86_400_000, "day", "days")),
         "ms" if number >= 1000 => Some(duration(number / 1000)),
         "bytes" if number >= 1024 => Some(bytes(number)),
         _ => None,
@@ -166,14 +146,10 @@ pub(crate) fn retention_summary(topic: &str, configs: &[TopicConfigValue]) -> St
         config.map(|config| config.value.as_str())
     };
     let Some(policy) = value("cleanup.policy") else {
-        return format!(
-            "The retention of topic {topic} is unknown: no cleanup.policy was reported."
-        );
+        return format!("The retention of topic {topic} is unknown: no cleanup.policy was reported.");
     };
     if !policy.split(',').any(|word| word.trim() == "delete") {
-        return format!(
-            "Retention does not apply to topic {topic}: cleanup.policy is \"{policy}\"."
-        );
+        return format!("Retention does not apply to topic {topic}: cleanup.policy is \"{policy}\".");
     }
     let limit = |key: &str, kind: &str, unit: &str, scope: &str| match value(key) {
         None => format!("an unknown {kind} limit"),

@@ -18,9 +18,7 @@ pub(crate) fn lasts_text(inflow: &Inflow, freed: u64) -> Option<String> {
 /// Returns the same as a sentence, with the rate.
 pub(crate) fn lasts_sentence(inflow: &Inflow, freed: u64) -> Option<String> {
     let (rate, lasts) = (bytes(inflow.bytes_per_second), lasts_text(inflow, freed)?);
-    let topic = inflow
-        .growing_topic()
-        .map(|it| format!(", and topic {it} grew most"));
+    let topic = inflow.growing_topic().map(|it| format!(", and topic {it} grew most"));
     let then = if freed > 0 { " then" } else { "" };
     Some(format!(
         "Producers last wrote {rate}/s{}. At that rate the free space{then} {lasts}.",

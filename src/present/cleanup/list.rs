@@ -100,15 +100,13 @@ impl Row<'_> {
         };
         match &way.action {
             WayAction::Backup { plan, .. } => format!("plan {}", short_hash(plan)),
-            WayAction::Files {
-                dir, names, kind, ..
-            } => match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
-                Some(name) => name.clone(),
-                None => dir.display().to_string(),
-            },
-            WayAction::Move { partition, .. } | WayAction::Replica { partition, .. } => {
-                partition.to_string()
+            WayAction::Files { dir, names, kind, .. } => {
+                match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
+                    Some(name) => name.clone(),
+                    None => dir.display().to_string(),
+                }
             }
+            WayAction::Move { partition, .. } | WayAction::Replica { partition, .. } => partition.to_string(),
         }
     }
 }
@@ -121,8 +119,7 @@ pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
     let indexed: Vec<(usize, Row<'_>)> = rows.iter().copied().enumerate().collect();
     let mut ranked = Vec::new();
     for group in indexed.chunk_by(|a, b| a.1.order() == b.1.order()) {
-        let (marked, others): (Vec<_>, Vec<_>) =
-            group.iter().copied().partition(|it| it.1.is_marked());
+        let (marked, others): (Vec<_>, Vec<_>) = group.iter().copied().partition(|it| it.1.is_marked());
         let places = marked.into_iter().chain(others).enumerate();
         let places = places.filter(|(place, (_, row))| {
             *place == 0 || rows.len() <= count || row.is_marked() && row.risk().1 == Class::C
@@ -156,16 +153,8 @@ pub(crate) fn counts_text(rows: &[Row<'_>]) -> String {
 impl<'a> List<'a> {
     /// Returns the rows, least loss first.
     pub(crate) fn rows(&self) -> Vec<Row<'a>> {
-        let lines = self
-            .lines
-            .iter()
-            .enumerate()
-            .map(|(at, it)| Row::Line(at, it));
-        let ways = self
-            .ways
-            .iter()
-            .enumerate()
-            .map(|(at, it)| Row::Way(at, it));
+        let lines = self.lines.iter().enumerate().map(|(at, it)| Row::Line(at, it));
+        let ways = self.ways.iter().enumerate().map(|(at, it)| Row::Way(at, it));
         let mut rows: Vec<Row<'a>> = lines.chain(ways).collect();
         rows.order_by_key(|row| row.order());
         rows
@@ -183,9 +172,7 @@ impl<'a> List<'a> {
         let own = Some(line.marked).filter(|it| *it > 0);
         let before = self.lines.iter();
         let before = before.filter(|it| it.is_same_partition(line) && it.log_start.is_some());
-        let before = before
-            .filter(|it| it.cost < line.cost)
-            .map(|it| it.pieces.len());
+        let before = before.filter(|it| it.cost < line.cost).map(|it| it.pieces.len());
         let count = before.sum::<usize>() + own.unwrap_or(line.pieces.len());
         RowName::Segments(line.dir_name.clone(), count)
     }
@@ -197,9 +184,7 @@ impl<'a> List<'a> {
             Row::Way(_, way) => way,
         };
         Some(match &way.action {
-            WayAction::Backup { at, .. } | WayAction::Files { modified: at, .. } => {
-                age(*at, self.now)
-            }
+            WayAction::Backup { at, .. } | WayAction::Files { modified: at, .. } => age(*at, self.now),
             WayAction::Move { to, .. } => {
                 let from = way.partition().and_then(|(from, _)| from.file_name());
                 let name = to.file_name().filter(|it| Some(*it) != from);
@@ -211,9 +196,7 @@ impl<'a> List<'a> {
 
     fn line_remark(&self, line: &FreeLine) -> Option<&'static str> {
         match (line.cost, record_risk(&self.candidates?, line)) {
-            (DeletionCost::PastRetention, _) if self.is_deleted_by_leader(line) => {
-                Some("gone on the leader")
-            }
+            (DeletionCost::PastRetention, _) if self.is_deleted_by_leader(line) => Some("gone on the leader"),
             (_, Some(RecordRisk::Read)) => Some("read"),
             (_, Some(RecordRisk::SoleCopyRead)) => Some("only known copy, read"),
             (_, Some(RecordRisk::SoleCopyUnread)) => Some("only known copy"),
@@ -253,13 +236,9 @@ impl<'a> List<'a> {
 
 /// Ranks the marked segments of a line of valid records, or its first segment if none is marked.
 pub(super) fn record_risk(candidates: &Candidates<'_>, line: &FreeLine) -> Option<RecordRisk> {
-    let end = line
-        .next_start()
-        .or_else(|| line.pieces.first()?.next_offset)?;
+    let end = line.next_start().or_else(|| line.pieces.first()?.next_offset)?;
     let name = DirName::parse(&line.dir_name);
-    let partition = name
-        .partition()
-        .filter(|_| line.cost == DeletionCost::Records)?;
+    let partition = name.partition().filter(|_| line.cost == DeletionCost::Records)?;
     Some(candidates.risk(partition, end))
 }
 
@@ -274,13 +253,7 @@ fn kind_text(kind: OtherFileKind, count: usize) -> String {
 
 /// Names files that are not Kafka's, with their kind, size and age.
 pub(crate) fn files_text(way: &Way, now: Timestamp) -> String {
-    let WayAction::Files {
-        dir,
-        names,
-        kind,
-        modified,
-    } = &way.action
-    else {
+    let WayAction::Files { dir, names, kind, modified } = &way.action else {
         return way.name().to_string();
     };
     let path = match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
@@ -299,10 +272,7 @@ pub(crate) fn files_text(way: &Way, now: Timestamp) -> String {
 fn way_details(way: &Way, now: Timestamp) -> Vec<(&'static str, String)> {
     let (loses, after) = match &way.action {
         WayAction::Backup { plan, .. } => (
-            format!(
-                "the undo of plan {}, and the bytes that it removed",
-                short_hash(plan)
-            ),
+            format!("the undo of plan {}, and the bytes that it removed", short_hash(plan)),
             "Kafka starts as usual".to_owned(),
         ),
         WayAction::Files { kind, .. } => (
@@ -310,8 +280,7 @@ fn way_details(way: &Way, now: Timestamp) -> Vec<(&'static str, String)> {
             format!(
                 "{}a backup moves it to the quarantine, and without one it is deleted",
                 match kind {
-                    OtherFileKind::Unknown =>
-                        "krescue does not know whether another program needs it; ",
+                    OtherFileKind::Unknown => "krescue does not know whether another program needs it; ",
                     _ => "",
                 }
             ),
@@ -320,19 +289,9 @@ fn way_details(way: &Way, now: Timestamp) -> Vec<(&'static str, String)> {
             "nothing, because the copy is compared before the original is deleted".to_owned(),
             format!("Kafka serves {partition} from {}", to.display()),
         ),
-        WayAction::Replica {
-            partition,
-            leader,
-            refetch,
-            ..
-        } => (
-            format!(
-                "this broker's copy of {partition}; its leader, broker {leader}, has every record"
-            ),
-            format!(
-                "Kafka fetches it again, which takes back {} of the freed space",
-                bytes(*refetch)
-            ),
+        WayAction::Replica { partition, leader, refetch, .. } => (
+            format!("this broker's copy of {partition}; its leader, broker {leader}, has every record"),
+            format!("Kafka fetches it again, which takes back {} of the freed space", bytes(*refetch)),
         ),
     };
     vec![("Loses", loses), ("After", after)]

@@ -15,15 +15,13 @@ pub(crate) fn what(way: &LiveWay) -> String {
             let row = Row::Way(0, files);
             format!("delete {} ({})", row.place(), row.what())
         }
-        LiveStep::Balance { moves, .. } => format!(
-            "move {} to other log dirs",
-            plural(*moves, "partition", "partitions")
-        ),
+        LiveStep::Balance { moves, .. } => {
+            format!("move {} to other log dirs", plural(*moves, "partition", "partitions"))
+        }
         LiveStep::Move { partition, to, .. } => format!("move {partition} to {}", to.display()),
-        LiveStep::LocalRetention { topic, bytes } => format!(
-            "limit {topic} to {} on disk per partition",
-            text::bytes(*bytes)
-        ),
+        LiveStep::LocalRetention { topic, bytes } => {
+            format!("limit {topic} to {} on disk per partition", text::bytes(*bytes))
+        }
         LiveStep::Roll { topic } => format!("roll the active segments of {topic}"),
         LiveStep::Retention { topic, bytes } => {
             format!("limit {topic} to {} per partition", text::bytes(*bytes))
@@ -78,17 +76,8 @@ pub(crate) fn risk(way: &LiveWay) -> (&'static str, Class) {
 
 /// Returns a row as the action of a next step.
 pub(crate) fn action(way: &LiveWay) -> String {
-    let loss = if way.loses_records() {
-        "deletes its oldest records and "
-    } else {
-        ""
-    };
-    format!(
-        "{}, which {loss}frees {} {}",
-        what(way),
-        frees(way),
-        when(way)
-    )
+    let loss = if way.loses_records() { "deletes its oldest records and " } else { "" };
+    format!("{}, which {loss}frees {} {}", what(way), frees(way), when(way))
 }
 
 /// Returns a sentence about the space that Kafka is already freeing.

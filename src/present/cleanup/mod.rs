@@ -10,9 +10,7 @@ pub(crate) mod summary;
 use crate::format::argument::{parse_percent, share_of};
 use crate::log::UsageKind;
 use crate::plan::Class;
-use crate::plan::cleanup::{
-    Alternative, AlternativeAction, Choices, DeletionCost, RowName, groups_text,
-};
+use crate::plan::cleanup::{Alternative, AlternativeAction, Choices, DeletionCost, RowName, groups_text};
 use crate::plan::retention::parse_retention_bytes;
 
 use super::confirm::class_word;
@@ -44,9 +42,7 @@ pub fn parse_target(text: &str) -> Result<u64, String> {
     match parse_retention_bytes(text) {
         Ok(bytes) if bytes > 0 => Ok(bytes.unsigned_abs()),
         Ok(_) => Err("The amount must be more than 0.".to_owned()),
-        Err(_) => Err(format!(
-            "\"{text}\" is not a size. Type a number and a unit, such as 500k or 1.5 GiB."
-        )),
+        Err(_) => Err(format!("\"{text}\" is not a size. Type a number and a unit, such as 500k or 1.5 GiB.")),
     }
 }
 
@@ -115,19 +111,14 @@ pub fn loses(line: &FreeLine) -> String {
         DeletionCost::Uploaded => "nothing, because the records are in tiered storage".to_owned(),
         DeletionCost::Stray => "a replica that is not in the metadata".to_owned(),
         DeletionCost::PastRetention => "only records that retention would delete anyway".to_owned(),
-        DeletionCost::Records if line.marked == 0 => {
-            "nothing while no segment is selected".to_owned()
-        }
+        DeletionCost::Records if line.marked == 0 => "nothing while no segment is selected".to_owned(),
         DeletionCost::Records => format!("{} of valid records", text::bytes(line.lost())),
     }
 }
 
 /// Returns which consumer groups have not read the marked pieces of a line; `None` for stale files.
 pub fn groups(line: &FreeLine) -> Option<String> {
-    if matches!(
-        line.cost,
-        DeletionCost::Leftover(_) | DeletionCost::Stray | DeletionCost::Uploaded
-    ) {
+    if matches!(line.cost, DeletionCost::Leftover(_) | DeletionCost::Stray | DeletionCost::Uploaded) {
         return None;
     }
     if line.groups_unasked {
@@ -135,9 +126,7 @@ pub fn groups(line: &FreeLine) -> Option<String> {
     }
     Some(match line.groups_below() {
         None => "unknown, because this host has no usable __consumer_offsets".to_owned(),
-        Some(below) if below.is_empty() => {
-            "no group known on this host still needs these records".to_owned()
-        }
+        Some(below) if below.is_empty() => "no group known on this host still needs these records".to_owned(),
         Some(below) => format!("still unread by {}", groups_text(&below)),
     })
 }
@@ -148,10 +137,7 @@ pub fn way(way: &Alternative) -> (String, String) {
         AlternativeAction::Shorten { topic, limits } => {
             let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
             (
-                format!(
-                    "shorten the retention of {topic} to {}",
-                    text::duration(ms / 1000)
-                ),
+                format!("shorten the retention of {topic} to {}", text::duration(ms / 1000)),
                 format!(
                     "krescue cleanup --past-retention {topic} --what-if {limits}",
                     topic = shell::quote(shell::name_argument(topic))
@@ -175,13 +161,10 @@ pub fn startup_effect(line: &FreeLine) -> String {
         (DeletionCost::Leftover(UsageKind::FutureDirs), _) => {
             "Kafka starts the move again if it is still wanted".to_owned()
         }
-        (DeletionCost::Leftover(UsageKind::IndexCache), _) => {
-            "Kafka fetches it from remote storage again".to_owned()
-        }
+        (DeletionCost::Leftover(UsageKind::IndexCache), _) => "Kafka fetches it from remote storage again".to_owned(),
         (DeletionCost::Leftover(_) | DeletionCost::Stray, _) => "Kafka starts as usual".to_owned(),
         (DeletionCost::Uploaded, _) => {
-            "the log start offset stays, and consumers read these records from tiered storage"
-                .to_owned()
+            "the log start offset stays, and consumers read these records from tiered storage".to_owned()
         }
         (_, Some(start)) => format!(
             "the partition starts at offset {}; if this broker leads it, the followers delete the same records",
@@ -205,21 +188,10 @@ pub fn startup_needs(offer: &FreeOffer) -> String {
 /// Returns how much space startup will still lack once `freed` bytes are deleted, or `None` if that is enough.
 /// `blocking` is what the volume lacks without headroom, if that is known.
 #[cfg(feature = "tui")]
-pub(crate) fn still_missing(
-    offer: &FreeOffer,
-    blocking: Option<u64>,
-    freed: u64,
-) -> Option<String> {
+pub(crate) fn still_missing(offer: &FreeOffer, blocking: Option<u64>, freed: u64) -> Option<String> {
     let free = offer.space?.free.saturating_add(freed);
-    let missing = blocking.map_or(offer.boot_free.saturating_sub(free), |it| {
-        it.saturating_sub(freed)
-    });
-    (missing > 0).then(|| {
-        format!(
-            "{} more must be freed before Kafka can start",
-            text::bytes(missing)
-        )
-    })
+    let missing = blocking.map_or(offer.boot_free.saturating_sub(free), |it| it.saturating_sub(freed));
+    (missing > 0).then(|| format!("{} more must be freed before Kafka can start", text::bytes(missing)))
 }
 
 /// A note below the lines of the form, with the command that it suggests.
@@ -237,15 +209,8 @@ impl Note {
 
 /// Returns the warnings of an offer, the other ways to free space, and the stale files that are kept.
 pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
-    let note = |label, text: String, command| Note {
-        label,
-        text,
-        command,
-    };
-    let warnings = offer
-        .notes
-        .iter()
-        .map(|it| note(Note::WARNING, finding_sentence(it), None));
+    let note = |label, text: String, command| Note { label, text, command };
+    let warnings = offer.notes.iter().map(|it| note(Note::WARNING, finding_sentence(it), None));
     let costless = offer.costless.iter();
     let costless = costless.map(|it| note("Or", sentence(&it.text), Some(it.next.clone())));
     let ways = offer.ways.iter().map(|it| {
@@ -255,11 +220,7 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
             AlternativeAction::Move { .. } => class_word(None),
             AlternativeAction::Shorten { .. } => class_word(Some(it.class)),
         };
-        note(
-            "Or",
-            format!("Free {freed}: {what} ({risk})."),
-            Some(command),
-        )
+        note("Or", format!("Free {freed}: {what} ({risk})."), Some(command))
     });
     let kept = offer.kept.iter().take(MAX_KEPT_NOTES).map(|it| {
         let (name, size) = (short_dir(&it.dir_name), text::bytes(it.allocated));
@@ -267,17 +228,9 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     });
     let more = (offer.kept.len() > MAX_KEPT_NOTES).then(|| {
         let text = format!("{} more dirs are kept.", offer.kept.len() - MAX_KEPT_NOTES);
-        note(
-            "Kept",
-            text,
-            Some("krescue cleanup --stale-files".to_owned()),
-        )
+        note("Kept", text, Some("krescue cleanup --stale-files".to_owned()))
     });
-    let startup = note(
-        Note::STARTUP,
-        format!("Kafka {}.", startup_needs(offer)),
-        None,
-    );
+    let startup = note(Note::STARTUP, format!("Kafka {}.", startup_needs(offer)), None);
     let all = warnings.chain(costless).chain(ways).chain(kept).chain(more);
     all.chain([startup]).collect()
 }
@@ -326,12 +279,7 @@ pub(crate) fn arguments_with_choices(request: &CleanupRequest, choices: &Choices
         words.extend(shell::option("--also", kinds.join(",")));
     }
     words.extend(choices.is_lossless.then(|| "--lossless".to_owned()));
-    words.extend(
-        choices
-            .topic
-            .iter()
-            .flat_map(|it| shell::option("--from-topic", it)),
-    );
+    words.extend(choices.topic.iter().flat_map(|it| shell::option("--from-topic", it)));
     rows.dedup();
     words.extend(rows.iter().flat_map(|row| shell::option("--select", row)));
     words
@@ -352,12 +300,7 @@ mod tests {
 
     #[test]
     fn a_proposed_size_can_be_typed() {
-        for (bytes, want) in [
-            (184 << 30, "184GiB"),
-            (5 << 30, "5120MiB"),
-            (2 << 10, "2KiB"),
-            (7, "7"),
-        ] {
+        for (bytes, want) in [(184 << 30, "184GiB"), (5 << 30, "5120MiB"), (2 << 10, "2KiB"), (7, "7")] {
             assert_eq!(size(bytes), want);
             assert_eq!(parse_target(want), Ok(bytes), "{want}");
         }

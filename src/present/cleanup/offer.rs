@@ -7,8 +7,8 @@ use super::list::record_risk;
 use crate::log::Finding;
 use crate::plan::GroupBelow;
 use crate::plan::cleanup::{
-    Alternative, Candidates, CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits,
-    OtherWays, StaleFiles, StaleProof,
+    Alternative, Candidates, CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, OtherWays,
+    StaleFiles, StaleProof,
 };
 use crate::plan::volumes::SpaceFacts;
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
@@ -53,11 +53,7 @@ pub struct FreeLine {
 impl FreeLine {
     /// Returns the bytes that its marked pieces free.
     pub fn freed(&self) -> u64 {
-        self.pieces
-            .iter()
-            .take(self.marked)
-            .map(|of| of.freed)
-            .sum()
+        self.pieces.iter().take(self.marked).map(|of| of.freed).sum()
     }
 
     /// Returns the bytes that all of it would free.
@@ -68,12 +64,7 @@ impl FreeLine {
     /// Returns the bytes of valid records that deleting its marked pieces loses.
     pub fn lost(&self) -> u64 {
         match self.cost {
-            DeletionCost::Records => self
-                .pieces
-                .iter()
-                .take(self.marked)
-                .map(|of| of.bytes)
-                .sum(),
+            DeletionCost::Records => self.pieces.iter().take(self.marked).map(|of| of.bytes).sum(),
             _ => 0,
         }
     }
@@ -98,10 +89,7 @@ impl FreeLine {
     /// Returns the line with all of its pieces marked.
     #[must_use]
     pub fn whole_line(&self) -> Self {
-        Self {
-            marked: self.pieces.len(),
-            ..self.clone()
-        }
+        Self { marked: self.pieces.len(), ..self.clone() }
     }
 
     pub(crate) fn is_same_partition(&self, other: &Self) -> bool {
@@ -169,11 +157,7 @@ pub fn free_lines(
             log_dir: of.log_dir.clone(),
             dir_name: of.dir_name.clone(),
             cost: DeletionCost::Leftover(of.kind),
-            pieces: vec![FreePiece {
-                freed: of.allocated,
-                bytes: of.log_bytes,
-                next_offset: None,
-            }],
+            pieces: vec![FreePiece { freed: of.allocated, bytes: of.log_bytes, next_offset: None }],
             marked: usize::from(chosen.choices.contains(&CleanupChoice::Leftover(number))),
             log_start: None,
             elsewhere: None,
@@ -192,39 +176,26 @@ pub fn free_lines(
             (chosen.harmless_cost(number), first, count.min(past)),
             (DeletionCost::Records, rest, count.saturating_sub(past)),
         ];
-        free.extend(
-            parts
-                .into_iter()
-                .filter(|(_, segments, _)| !segments.is_empty())
-                .map(|(cost, segments, marked)| FreeLine {
+        free.extend(parts.into_iter().filter(|(_, segments, _)| !segments.is_empty()).map(
+            |(cost, segments, marked)| {
+                FreeLine {
                     log_dir: log.log_dir.clone(),
                     dir_name: log.dir_name.clone(),
                     cost,
                     pieces: segments
                         .iter()
-                        .map(|of| FreePiece {
-                            freed: of.freed,
-                            bytes: of.bytes,
-                            next_offset: Some(of.next_offset),
-                        })
+                        .map(|of| FreePiece { freed: of.freed, bytes: of.bytes, next_offset: Some(of.next_offset) })
                         .collect(),
                     marked,
                     log_start: Some(log.log_start_offset),
                     elsewhere: replicas.clone(),
-                    groups: segments
-                        .last()
-                        .and_then(|of| groups.below(&log.topic_partition, of.next_offset)),
+                    groups: segments.last().and_then(|of| groups.below(&log.topic_partition, of.next_offset)),
                     groups_unasked: groups.is_unasked,
-                }),
-        );
+                }
+            },
+        ));
     }
-    free.order_by_key(|line| {
-        (
-            line.cost.class(),
-            std::cmp::Reverse(line.freed()),
-            std::cmp::Reverse(line.whole()),
-        )
-    });
+    free.order_by_key(|line| (line.cost.class(), std::cmp::Reverse(line.freed()), std::cmp::Reverse(line.whole())));
     let mut unmarked = 0;
     free.retain(|line| {
         unmarked += usize::from(line.marked == 0);
@@ -291,9 +262,7 @@ impl CleanupCandidates {
 
     /// Returns the bytes of the stale files, or else of the segments past retention. A proposal never loses valid records.
     pub(crate) fn safe_amount(&self) -> Option<u64> {
-        let stale = self
-            .list()
-            .select_for(crate::plan::cleanup::CleanupGoal::Leftovers);
+        let stale = self.list().select_for(crate::plan::cleanup::CleanupGoal::Leftovers);
         let expired = |log: &FreeableLog| -> u64 {
             let segments = log.segments.iter().take_while(|it| it.past_retention);
             segments.map(|it| it.freed).sum()

@@ -6,9 +6,7 @@ use super::request::CleanupAsk;
 use super::short_dir;
 use crate::log::UsageKind;
 use crate::plan::Class;
-use crate::plan::cleanup::{
-    CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, StaleFiles, StaleProof,
-};
+use crate::plan::cleanup::{CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, StaleFiles, StaleProof};
 use crate::present::text::{bytes, plural};
 use crate::terms::Order;
 
@@ -27,16 +25,13 @@ pub(crate) struct DeletionGroup<'a> {
 impl DeletionGroup<'_> {
     /// Returns what the group contains: "42 stale .deleted files in 4 partitions".
     pub(crate) fn text(&self) -> String {
-        let segments =
-            |one, many| format!("{} in {}", plural(self.count, one, many), place(&self.dirs));
+        let segments = |one, many| format!("{} in {}", plural(self.count, one, many), place(&self.dirs));
         match self.cost {
             DeletionCost::Leftover(kind) => usage_text(kind, self.count, &self.dirs),
             DeletionCost::Stray => usage_text(UsageKind::StrayDirs, self.count, &self.dirs),
             DeletionCost::Uploaded => segments("uploaded segment", "uploaded segments"),
             DeletionCost::PastRetention => segments("expired segment", "expired segments"),
-            DeletionCost::Records => {
-                segments("segment of valid records", "segments of valid records")
-            }
+            DeletionCost::Records => segments("segment of valid records", "segments of valid records"),
         }
     }
 }
@@ -90,12 +85,7 @@ impl<'a> CleanupSummary<'a> {
         let groups = &mut self.selected;
         let Some(group) = groups.iter_mut().find(|group| group.cost == cost) else {
             let dirs = vec![dir];
-            return groups.push(DeletionGroup {
-                cost,
-                count,
-                freed,
-                dirs,
-            });
+            return groups.push(DeletionGroup { cost, count, freed, dirs });
         };
         group.count += count;
         group.freed = group.freed.saturating_add(freed);
@@ -119,23 +109,13 @@ pub(crate) fn usage_text(kind: UsageKind, files: u64, dirs: &[&str]) -> String {
     let in_dirs = |one, many| format!("{} in {}", plural(files, one, many), place(dirs));
     match kind {
         UsageKind::Topics => whole_dirs("partition", "partitions"),
-        UsageKind::Internal => whole_dirs(
-            "partition of an internal topic",
-            "partitions of internal topics",
-        ),
+        UsageKind::Internal => whole_dirs("partition of an internal topic", "partitions of internal topics"),
         UsageKind::Metadata => "the cluster metadata log".to_owned(),
-        UsageKind::DeleteDirs => whole_dirs(
-            "deleted partition (-delete dir)",
-            "deleted partitions (-delete dirs)",
-        ),
-        UsageKind::StrayDirs => whole_dirs(
-            "stray partition (-stray dir)",
-            "stray partitions (-stray dirs)",
-        ),
-        UsageKind::FutureDirs => whole_dirs(
-            "unfinished replica move (-future dir)",
-            "unfinished replica moves (-future dirs)",
-        ),
+        UsageKind::DeleteDirs => whole_dirs("deleted partition (-delete dir)", "deleted partitions (-delete dirs)"),
+        UsageKind::StrayDirs => whole_dirs("stray partition (-stray dir)", "stray partitions (-stray dirs)"),
+        UsageKind::FutureDirs => {
+            whole_dirs("unfinished replica move (-future dir)", "unfinished replica moves (-future dirs)")
+        }
         UsageKind::DeletedFiles => in_dirs("stale .deleted file", "stale .deleted files"),
         UsageKind::CleanedFiles => in_dirs("stale .cleaned file", "stale .cleaned files"),
         UsageKind::SwapFiles => in_dirs(".swap file", ".swap files"),

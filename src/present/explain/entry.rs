@@ -70,11 +70,7 @@ pub(super) fn parse(file: &'static str) -> Vec<Entry> {
 fn parse_entry(block: &'static str) -> Option<Entry> {
     let (header, body) = block.split_once('\n')?;
     let mut names = header.split_whitespace();
-    let mut entry = Entry {
-        code: names.next()?,
-        aliases: names.collect(),
-        ..Entry::default()
-    };
+    let mut entry = Entry { code: names.next()?, aliases: names.collect(), ..Entry::default() };
     let unwrapped = body.replace("\n  ", " ");
     for line in unwrapped.lines().filter(|line| !line.is_empty()) {
         entry.add(line);
@@ -96,17 +92,9 @@ mod tests {
             title: "T".into(),
             meaning: "M more.".into(),
             kafka: "K".into(),
-            fix: vec![
-                Step::Text("F".into()),
-                Step::Command("ls -l".into()),
-                Step::Text("G".into()),
-            ],
+            fix: vec![Step::Text("F".into()), Step::Command("ls -l".into()), Step::Text("G".into())],
         };
-        let two = Entry {
-            code: "two",
-            title: "U".into(),
-            ..Entry::default()
-        };
+        let two = Entry { code: "two", title: "U".into(), ..Entry::default() };
         assert_eq!(parse(file), [one, two]);
     }
 }

@@ -39,11 +39,7 @@ macro_rules! group {
         Group {
             name: $name,
             title: $title,
-            entries: entry::parse(include_str!(concat!(
-                "../../../assets/explain/",
-                $name,
-                ".txt"
-            ))),
+            entries: entry::parse(include_str!(concat!("../../../assets/explain/", $name, ".txt"))),
         }
     };
 }
@@ -70,9 +66,7 @@ pub(crate) fn groups() -> &'static [Group] {
 
 /// Returns every entry with its group.
 pub(crate) fn entries() -> impl Iterator<Item = (&'static Group, &'static Entry)> {
-    groups()
-        .iter()
-        .flat_map(|group| group.entries.iter().map(move |entry| (group, entry)))
+    groups().iter().flat_map(|group| group.entries.iter().map(move |entry| (group, entry)))
 }
 
 /// Returns the entry with this code or alias. Case, the separator between words and surrounding brackets are ignored.
@@ -99,10 +93,7 @@ pub(crate) fn suggestions(code: &str) -> Vec<&'static str> {
 
 /// Returns the letters and digits of `code` in lower case, with `_` between its words.
 fn normalize(code: &str) -> String {
-    let words: Vec<&str> = code
-        .split(|c: char| !c.is_alphanumeric())
-        .filter(|word| !word.is_empty())
-        .collect();
+    let words: Vec<&str> = code.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
     words.join("_").to_lowercase()
 }
 
@@ -117,10 +108,7 @@ mod tests {
         for (_, entry) in entries() {
             let texts = [&entry.title, &entry.meaning, &entry.kafka];
             assert!(texts.iter().all(|text| !text.is_empty()), "{entry:?}");
-            assert!(
-                matches!(entry.fix.first(), Some(Step::Text(_))),
-                "{entry:?}"
-            );
+            assert!(matches!(entry.fix.first(), Some(Step::Text(_))), "{entry:?}");
         }
     }
 

@@ -31,24 +31,14 @@ pub struct ClusterHealth {
 
 impl ClusterHealth {
     pub(crate) fn of(facts: &ClusterFacts) -> Self {
-        let here = || {
-            facts
-                .rows
-                .iter()
-                .filter(|row| Some(row.broker) == facts.node_id)
-        };
-        let listed = facts
-            .brokers
-            .iter()
-            .find(|(id, _)| Some(*id) == facts.node_id);
+        let here = || facts.rows.iter().filter(|row| Some(row.broker) == facts.node_id);
+        let listed = facts.brokers.iter().find(|(id, _)| Some(*id) == facts.node_id);
         let partitions = facts.rows.chunk_by(|a, b| a.partition == b.partition);
         let incomplete = partitions.filter(|rows| rows.iter().any(|row| !row.is_in_sync()));
         let is_alive = |id: &i32| facts.brokers.iter().any(|(alive, _)| alive == id);
         let holders = facts.rows.iter().map(|row| row.broker);
         Self {
-            dead_peer: holders
-                .filter(|id| Some(*id) != facts.node_id && !is_alive(id))
-                .min(),
+            dead_peer: holders.filter(|id| Some(*id) != facts.node_id && !is_alive(id)).min(),
             sums: facts.sums(),
             membership: match listed {
                 Some((_, None)) => Membership::Active,
@@ -56,11 +46,7 @@ impl ClusterHealth {
                 None if here().next().is_some() => Membership::Fenced,
                 None => Membership::Unknown,
             },
-            brokers_up: facts
-                .brokers
-                .iter()
-                .filter(|(_, failure)| failure.is_none())
-                .count() as u64,
+            brokers_up: facts.brokers.iter().filter(|(_, failure)| failure.is_none()).count() as u64,
             under_replicated: incomplete.count() as u64,
             behind_here: here().filter(|row| !row.is_in_sync()).count() as u64,
         }
@@ -68,8 +54,7 @@ impl ClusterHealth {
 
     /// Checks whether a broker came or went, or under-replication began or ended.
     pub(crate) fn differs_from(&self, other: &Self) -> bool {
-        self.brokers_up != other.brokers_up
-            || (self.under_replicated == 0) != (other.under_replicated == 0)
+        self.brokers_up != other.brokers_up || (self.under_replicated == 0) != (other.under_replicated == 0)
     }
 
     /// Checks whether partitions have gained or lost their leader.

@@ -41,19 +41,8 @@ pub(crate) struct DiagnosisFields {
 }
 
 impl Diagnosis {
-    pub(crate) fn new(
-        code: &'static str,
-        harm: Harm,
-        reason: impl Into<String>,
-        step: impl Into<String>,
-    ) -> Self {
-        Self {
-            code,
-            harm,
-            reason: reason.into(),
-            step: NextStep::outside(Some(code), step),
-            on_screen: None,
-        }
+    pub(crate) fn new(code: &'static str, harm: Harm, reason: impl Into<String>, step: impl Into<String>) -> Self {
+        Self { code, harm, reason: reason.into(), step: NextStep::outside(Some(code), step), on_screen: None }
     }
 
     pub(crate) fn with_step(self, step: NextStep) -> Self {
@@ -61,10 +50,7 @@ impl Diagnosis {
     }
 
     pub(crate) fn on_screen(self, key: Option<char>, words: impl Into<String>) -> Self {
-        Self {
-            on_screen: Some((key, words.into())),
-            ..self
-        }
+        Self { on_screen: Some((key, words.into())), ..self }
     }
 
     /// Returns the step, followed by its command if it is a plan.
@@ -77,11 +63,6 @@ impl Diagnosis {
     }
 
     pub(crate) fn fields(&self) -> DiagnosisFields {
-        DiagnosisFields {
-            code: self.code,
-            harm: self.harm,
-            text: self.reason.clone(),
-            next: self.step.fields(),
-        }
+        DiagnosisFields { code: self.code, harm: self.harm, text: self.reason.clone(), next: self.step.fields() }
     }
 }

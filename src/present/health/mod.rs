@@ -79,21 +79,18 @@ impl Label {
 
     pub(crate) fn urgency(self) -> Urgency {
         match self {
-            Self::Healthy
-            | Self::Running
-            | Self::Started
-            | Self::NoBroker
-            | Self::Start(StartVerdict::SafeToStart) => Urgency::Fine,
+            Self::Healthy | Self::Running | Self::Started | Self::NoBroker | Self::Start(StartVerdict::SafeToStart) => {
+                Urgency::Fine
+            }
             Self::Checking | Self::Starting | Self::Stopping => Urgency::Busy,
             Self::Start(StartVerdict::StartWithCare)
             | Self::CatchingUp
             | Self::DiskFilling
             | Self::Degraded
             | Self::Unknown => Urgency::Work,
-            Self::Start(StartVerdict::DoNotStart)
-            | Self::CrashLoop
-            | Self::StartupFailed
-            | Self::DiskFull => Urgency::Danger,
+            Self::Start(StartVerdict::DoNotStart) | Self::CrashLoop | Self::StartupFailed | Self::DiskFull => {
+                Urgency::Danger
+            }
         }
     }
 }
@@ -208,10 +205,8 @@ impl HealthStep {
             Self::FollowStartup => ("Wait, and follow the startup", "watch"),
             Self::SeeLosses => ("Follow the startup", "watch"),
             Self::RecoverOffline(stop) => {
-                let stop = stop.as_ref().map_or_else(
-                    || " and whatever restarts it".to_owned(),
-                    |it| format!(" ({it})"),
-                );
+                let stop =
+                    stop.as_ref().map_or_else(|| " and whatever restarts it".to_owned(), |it| format!(" ({it})"));
                 return Some(format!(
                     "Stop the broker{stop}, then recover it offline: {krescue} recover --hand-over clean"
                 ));

@@ -14,19 +14,14 @@ pub(crate) fn flapping(follower: i32, stalls: &Recurrence) -> Diagnosis {
         0 => String::new(),
         seconds => format!(" in {}", duration(seconds)),
     };
-    let reason = format!(
-        "Broker {follower} keeps leaving the ISR: {} times{span}.",
-        stalls.count()
-    );
+    let reason = format!("Broker {follower} keeps leaving the ISR: {} times{span}.", stalls.count());
     let step = format!(
         "Find what stalls broker {follower}: pauses in its GC log, a busy disk (iostat -x 1), or its network. Stop no \
          other broker until then. If the stalls cannot be avoided, raise replica.lag.time.max.ms and \
          broker.session.timeout.ms above their length."
     );
-    Diagnosis::new("isr_flapping", Harm::Risk, reason, step).on_screen(
-        None,
-        format!("check broker {follower} for GC pauses, a busy disk or a bad network."),
-    )
+    Diagnosis::new("isr_flapping", Harm::Risk, reason, step)
+        .on_screen(None, format!("check broker {follower} for GC pauses, a busy disk or a bad network."))
 }
 
 /// `seconds` is the time since the follower left. It is `None` for a log alone, where Kafka 4.4 shows no return.
@@ -45,11 +40,7 @@ pub(crate) fn cannot_connect(leader: i32, fetches: &FailedFetches) -> Diagnosis 
     let (why, what, other) = match fetches.failure {
         ConnectFailure::HostName => {
             let host = address.rsplit_once(':').map_or(address, |it| it.0);
-            (
-                format!("The name {host} does not resolve"),
-                format!("make {host} resolve on this host"),
-                or_listener,
-            )
+            (format!("The name {host} does not resolve"), format!("make {host} resolve on this host"), or_listener)
         }
         ConnectFailure::Network => (
             format!("The connection to {address} fails"),
@@ -64,8 +55,7 @@ pub(crate) fn cannot_connect(leader: i32, fetches: &FailedFetches) -> Diagnosis 
     };
     let reason = format!("This broker cannot fetch from broker {leader}. {why}.");
     let step = sentence(&format!("{what}{other}"));
-    Diagnosis::new("leader_unreachable", Harm::Risk, reason, step)
-        .on_screen(None, format!("{what}."))
+    Diagnosis::new("leader_unreachable", Harm::Risk, reason, step).on_screen(None, format!("{what}."))
 }
 
 /// What keeps the ISR of a partition too small.
@@ -90,27 +80,20 @@ pub(crate) fn writes_refused(
             format!(", and broker {id} is down"),
             format!("run krescue preflight on broker {id}, then start that broker."),
         ),
-        Shortfall::Behind(id) => (
-            format!(", and broker {id} is behind"),
-            format!("run krescue status on the host of broker {id}."),
-        ),
+        Shortfall::Behind(id) => {
+            (format!(", and broker {id} is behind"), format!("run krescue status on the host of broker {id}."))
+        }
         Shortfall::Replicas(count) => (
             format!(", but the replication factor is {count}"),
             "add replicas, or lower min.insync.replicas.".to_owned(),
         ),
-        Shortfall::Unknown => (
-            String::new(),
-            "bring back the replicas that `krescue replicas` lists.".to_owned(),
-        ),
+        Shortfall::Unknown => (String::new(), "bring back the replicas that `krescue replicas` lists.".to_owned()),
     };
     let reason = format!(
         "Writes are refused: min.insync.replicas is {min_isr}{why}. This affects {}.",
         short_list(partitions, 3)
     );
-    let step = format!(
-        "{} To accept writes now, with fewer copies: {lower}",
-        capitalized(&what)
-    );
+    let step = format!("{} To accept writes now, with fewer copies: {lower}", capitalized(&what));
     Diagnosis::new("writes_refused", Harm::Outage, reason, step).on_screen(None, what)
 }
 
@@ -131,24 +114,14 @@ pub(crate) fn perhaps_throttled(replicas: u64, measure: &str) -> Diagnosis {
     let reason = format!(
         "A replication throttle applies to {replicas} not in sync. krescue cannot reach the cluster to measure its effect."
     );
-    Diagnosis::new(
-        "throttled",
-        Harm::Note,
-        reason,
-        format!("See how to connect: {measure}"),
-    )
+    Diagnosis::new("throttled", Harm::Note, reason, format!("See how to connect: {measure}"))
 }
 
 /// Returns the command that makes one `change` to the settings of each topic. `connection` has the tool's options.
 pub(crate) fn alter_topics(connection: &str, topics: &[&str], change: &str) -> String {
-    let command =
-        |topic: &str| format!("kafka-configs.sh {connection} --alter --topic={topic} {change}");
+    let command = |topic: &str| format!("kafka-configs.sh {connection} --alter --topic={topic} {change}");
     match topics {
         [topic] => command(&shell::quote(topic)),
-        _ => format!(
-            "`for topic in {}; do {}; done`",
-            shell::join(topics),
-            command("\"$topic\"")
-        ),
+        _ => format!("`for topic in {}; do {}; done`", shell::join(topics), command("\"$topic\"")),
     }
 }

@@ -10,12 +10,8 @@ use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::{DirState, Pressure};
 use crate::present::pressure::{filling_text, with_cause};
 use crate::present::replicas;
-use crate::present::startup::crash_loop::{
-    forecast_report, is_kill_ahead, recovery_killer, without_label,
-};
-use crate::present::text::{
-    bytes, clock, count, first_sentence, percent, plural, progress, sentence,
-};
+use crate::present::startup::crash_loop::{forecast_report, is_kill_ahead, recovery_killer, without_label};
+use crate::present::text::{bytes, clock, count, first_sentence, percent, plural, progress, sentence};
 use crate::present::urgency::Urgency;
 
 /// What a rule is about. The problems of one area follow from each other, so only the worst is named.
@@ -42,9 +38,7 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Records, |facts| diagnosed(facts, Harm::Loss)),
     (Area::Space, full_volume),
     (Area::Disk, failed_volume),
-    (Area::Cluster, |facts| {
-        diagnosed(facts, Harm::Outage).filter(|_| soon_full(facts).is_none())
-    }),
+    (Area::Cluster, |facts| diagnosed(facts, Harm::Outage).filter(|_| soon_full(facts).is_none())),
     (Area::Cluster, absent),
     (Area::Cluster, unavailable),
     (Area::Space, soon_full),
@@ -62,9 +56,7 @@ const WAIT_FOR_SYNC: &str = "wait until the replicas are in sync.";
 
 impl Health {
     pub(crate) fn of(facts: &HealthFacts<'_>) -> Self {
-        let mut found = RULES
-            .iter()
-            .filter_map(|(area, rule)| Some((*area, rule(facts)?)));
+        let mut found = RULES.iter().filter_map(|(area, rule)| Some((*area, rule(facts)?)));
         let worst = found.next().map(|(area, mut worst)| {
             if let Some((_, second)) = found.find(|it| area != Area::Process && it.0 != area) {
                 worst.reason = format!("{} Also: {}", worst.reason, first_sentence(&second.reason));
@@ -84,19 +76,11 @@ impl Health {
 }
 
 fn verdict(label: Label, reason: impl Into<String>, step: HealthStep) -> Health {
-    Health {
-        label,
-        urgency: label.urgency(),
-        reason: reason.into(),
-        step,
-    }
+    Health { label, urgency: label.urgency(), reason: reason.into(), step }
 }
 
 fn danger(label: Label, reason: String, step: HealthStep) -> Health {
-    Health {
-        urgency: Urgency::Danger,
-        ..verdict(label, reason, step)
-    }
+    Health { urgency: Urgency::Danger, ..verdict(label, reason, step) }
 }
 
 fn answer<'a>(facts: &HealthFacts<'a>) -> Option<&'a ClusterHealth> {
@@ -112,43 +96,28 @@ fn see_replicas(then: &str) -> HealthStep {
 
 fn forbidden_startup(facts: &HealthFacts<'_>) -> Option<Health> {
     let check = facts.check?;
-    let reason = format!(
-        "This startup is not safe. {}",
-        check.hazard(&facts.activity)?.reason
-    );
+    let reason = format!("This startup is not safe. {}", check.hazard(&facts.activity)?.reason);
     let step = HealthStep::StopNow(stop_now(check.stop_command.as_deref(), check.pid));
     Some(danger(Label::Starting, reason, step))
 }
 
 /// A timeout or a probe ends the recovery before it is done. Each startup begins it again.
 fn doomed_recovery(facts: &HealthFacts<'_>) -> Option<Health> {
-    let Activity::Starting(Startup {
-        report,
-        history,
-        zone,
-    }) = &facts.activity
-    else {
+    let Activity::Starting(Startup { report, history, zone }) = &facts.activity else {
         return None;
     };
-    let forecast =
-        may_recover(report, facts.check).then(|| forecast_report(report, history, None))?;
+    let forecast = may_recover(report, facts.check).then(|| forecast_report(report, history, None))?;
     let (label, reason) = match (forecast.killed, forecast.crash_loop) {
         (Some(_), Some(text)) => (Label::CrashLoop, sentence(without_label(&text))),
         (Some(kill), None) => {
             let (at, now) = (clock(kill.at, zone), activity(report));
-            (
-                Label::Starting,
-                format!("The broker will be killed at {at} by {}. {now}", kill.who),
-            )
+            (Label::Starting, format!("The broker will be killed at {at} by {}. {now}", kill.who))
         }
         // By its estimate, this startup ends in time.
         (None, _) if report.progress.is_some_and(|it| it.left.is_some()) => return None,
         (None, _) => {
             let is_ahead = is_kill_ahead(history, report.at.0.saturating_sub(report.began?.0));
-            (
-                Label::CrashLoop,
-                recovery_killer(history).filter(|_| is_ahead)?,
-            )
+            (Label::CrashLoop, recovery_killer(history).filter(|_| is_ahead)?)
         }
     };
     let stop = facts.check.and_then(|it| it.stop_command.clone());
@@ -163,20 +132,14 @@ fn cannot_register(facts: &HealthFacts<'_>) -> Option<Health> {
 
 /// Earlier failures are no reason to stop a startup. Only this one can show whether an unknown cause remains.
 fn after_failures(facts: &HealthFacts<'_>) -> Option<Health> {
-    let Activity::Starting(Startup {
-        report, history, ..
-    }) = &facts.activity
-    else {
+    let Activity::Starting(Startup { report, history, .. }) = &facts.activity else {
         return None;
     };
     let text = forecast_report(report, history, None).crash_loop?;
     let mut latest = history.failed.iter().rev().take(2);
     let (label, reason) = if latest.all(|it| is_overcome(it, report, facts.check)) {
         let (now, failed) = (activity(report), history.failed.len());
-        (
-            Label::Starting,
-            format!("{now} The cause of the {failed} failed startups before it is gone."),
-        )
+        (Label::Starting, format!("{now} The cause of the {failed} failed startups before it is gone."))
     } else {
         let text = sentence(without_label(&text));
         (Label::CrashLoop, format!("{text} This one may succeed."))
@@ -187,11 +150,7 @@ fn after_failures(facts: &HealthFacts<'_>) -> Option<Health> {
 fn not_serving(facts: &HealthFacts<'_>) -> Option<Health> {
     let (label, reason, step) = match &facts.activity {
         Activity::Serving => return None,
-        Activity::Starting(it) => (
-            Label::Starting,
-            activity(it.report),
-            HealthStep::FollowStartup,
-        ),
+        Activity::Starting(it) => (Label::Starting, activity(it.report), HealthStep::FollowStartup),
         Activity::Launching => {
             let reason = "The JVM is running. Kafka has not begun to load its partitions.";
             (Label::Starting, reason.into(), HealthStep::FollowStartup)
@@ -207,10 +166,7 @@ fn not_serving(facts: &HealthFacts<'_>) -> Option<Health> {
             HealthStep::Plain("wait for its job.".to_owned()),
         ),
     };
-    Some(Health {
-        urgency: Urgency::Busy,
-        ..verdict(label, reason, step)
-    })
+    Some(Health { urgency: Urgency::Busy, ..verdict(label, reason, step) })
 }
 
 fn activity(report: &BootReport) -> String {
@@ -230,9 +186,7 @@ fn activity(report: &BootReport) -> String {
             let progress = progress(percent(done, total), left.map(|ms| ms.div_ceil(1000)));
             format!("Kafka is {verb} {subject}{progress}.")
         }
-        BootPhase::CatchingUp => {
-            "The partitions are loaded. Kafka is joining the cluster.".to_owned()
-        }
+        BootPhase::CatchingUp => "The partitions are loaded. Kafka is joining the cluster.".to_owned(),
         BootPhase::Opening | BootPhase::Ended => {
             "The partitions are loaded. Kafka is opening its listeners.".to_owned()
         }
@@ -245,10 +199,7 @@ fn full_volume(facts: &HealthFacts<'_>) -> Option<Health> {
         let effect = "Kafka has taken it offline, and runs no retention there.";
         (effect, HealthStep::FreeSpace)
     } else {
-        (
-            "Kafka takes a full log dir offline.",
-            HealthStep::FreeWhileServed,
-        )
+        ("Kafka takes a full log dir offline.", HealthStep::FreeWhileServed)
     };
     let reason = format!("{} has {} free. {effect}", dir.name, bytes(free));
     let explained = dir.pressure.as_ref().map(|it| with_cause(&reason, it));
@@ -265,10 +216,7 @@ fn failed_volume(facts: &HealthFacts<'_>) -> Option<Health> {
 }
 
 fn filling(facts: &HealthFacts<'_>, applies: fn(&Pressure) -> bool) -> Option<Health> {
-    let dirs = facts
-        .dirs
-        .iter()
-        .filter_map(|it| Some((it, it.pressure.as_ref()?)));
+    let dirs = facts.dirs.iter().filter_map(|it| Some((it, it.pressure.as_ref()?)));
     let dirs = dirs.filter(|(dir, it)| dir.state != DirState::Offline && it.is_tight());
     let urgent = dirs.clone().find(|it| applies(it.1))?;
     let (dir, pressure) = dirs.min_by_key(|it| it.1.rank())?;
@@ -278,11 +226,7 @@ fn filling(facts: &HealthFacts<'_>, applies: fn(&Pressure) -> bool) -> Option<He
         reason = format!("{reason} {}", first_sentence(&second));
     }
 
-    Some(verdict(
-        Label::DiskFilling,
-        reason,
-        HealthStep::FreeWhileServed,
-    ))
+    Some(verdict(Label::DiskFilling, reason, HealthStep::FreeWhileServed))
 }
 
 fn soon_full(facts: &HealthFacts<'_>) -> Option<Health> {
@@ -293,10 +237,7 @@ fn soon_full(facts: &HealthFacts<'_>) -> Option<Health> {
 fn diagnosed(facts: &HealthFacts<'_>, harm: Harm) -> Option<Health> {
     let is_due = |it: Harm| it == harm || (it, harm) == (Harm::Outage, Harm::Risk);
     let found = facts.diagnoses.iter().find(|it| is_due(it.harm))?;
-    let (reason, step) = (
-        found.reason.clone(),
-        HealthStep::Diagnosed(Box::new(found.clone())),
-    );
+    let (reason, step) = (found.reason.clone(), HealthStep::Diagnosed(Box::new(found.clone())));
     Some(match found.harm {
         Harm::Loss | Harm::Outage => danger(Label::Degraded, reason, step),
         Harm::Risk | Harm::Upkeep | Harm::Note => verdict(Label::Degraded, reason, step),
@@ -313,28 +254,14 @@ fn stuck(facts: &HealthFacts<'_>) -> Option<Health> {
         Cause::Throttled { .. } | Cause::SlowerThanLeader { .. } => is_never,
         _ => false,
     };
-    let mut rows = facts
-        .replicas
-        .iter()
-        .filter(|it| it.in_sync_in == InSyncIn::Never);
-    let found = rows.find_map(|row| {
-        Some((
-            row.broker,
-            row.causes
-                .iter()
-                .find(|it| **it != Cause::UncleanElection)
-                .filter(lasts)?,
-        ))
-    });
+    let mut rows = facts.replicas.iter().filter(|it| it.in_sync_in == InSyncIn::Never);
+    let found = rows
+        .find_map(|row| Some((row.broker, row.causes.iter().find(|it| **it != Cause::UncleanElection).filter(lasts)?)));
     let (reason, then) = match found {
-        Some((id, cause)) => (
-            format!("Broker {id} does not catch up: {}.", replicas::cause(cause)),
-            replicas::remedy(cause),
-        ),
-        None if is_never => (
-            "The replicas here do not catch up.".to_owned(),
-            "select a replica to see its cause.",
-        ),
+        Some((id, cause)) => {
+            (format!("Broker {id} does not catch up: {}.", replicas::cause(cause)), replicas::remedy(cause))
+        }
+        None if is_never => ("The replicas here do not catch up.".to_owned(), "select a replica to see its cause."),
         None => return None,
     };
     Some(verdict(Label::Degraded, reason, see_replicas(then)))
@@ -372,20 +299,16 @@ fn catching_up(facts: &HealthFacts<'_>) -> Option<Health> {
             Some(InSyncIn::Seconds(seconds)) => progress(None, Some(seconds)),
             _ => String::new(),
         };
-        let peer = health
-            .dead_peer
-            .map_or_else(String::new, |id| format!(", and broker {id} is down"));
+        let peer = health.dead_peer.map_or_else(String::new, |id| format!(", and broker {id} is down"));
         is_catching_up.then(|| format!("{behind} not in sync yet{left}{peer}."))?
     } else {
         let seen = facts.catch_up.as_ref().filter(|seen| seen.is_behind())?;
         match seen.fenced {
             None => "The broker is up, but has not registered with the controller.".to_owned(),
             Some(true) => "The broker is up, but the controller still fences it.".to_owned(),
-            Some(false) => format!(
-                "{} of {} not in sync yet.",
-                count(seen.not_in_sync),
-                partitions_are(seen.partitions)
-            ),
+            Some(false) => {
+                format!("{} of {} not in sync yet.", count(seen.not_in_sync), partitions_are(seen.partitions))
+            }
         }
     };
     let warning = "Do not stop another broker yet.";
@@ -398,10 +321,7 @@ fn under_replicated(facts: &HealthFacts<'_>) -> Option<Health> {
     let count = Some(answer(facts)?.under_replicated).filter(|count| *count > 0)?;
     let reason = format!("{} under-replicated.", partitions_are(count));
     let (purpose, then) = match answer(facts)?.dead_peer {
-        Some(id) => (
-            format!("to see broker {id}, which is down."),
-            format!("start broker {id}."),
-        ),
+        Some(id) => (format!("to see broker {id}, which is down."), format!("start broker {id}.")),
         None => ("to see who is behind.".to_owned(), WAIT_FOR_SYNC.to_owned()),
     };
     let warning = "Do not stop this broker yet.";
@@ -436,9 +356,7 @@ fn without_problems(facts: &HealthFacts<'_>) -> Health {
             let reason = "The broker is running. Asking the cluster about its replicas.";
             return verdict(Label::Checking, reason, HealthStep::Nothing);
         }
-        ClusterAnswer::Unreachable => {
-            "krescue cannot reach the cluster, so the replicas' state is unknown."
-        }
+        ClusterAnswer::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
         ClusterAnswer::Current(_) if facts.has_hidden_topics => {
             "ACLs hide some topics, so the state of their replicas is unknown."
         }

@@ -37,10 +37,7 @@ impl StartupCheck {
 
     /// Works like [`Self::hazard`] for a startup whose progress is known.
     pub(crate) fn hazard_at(&self, report: &BootReport) -> Option<&Hazard> {
-        let mut hazards = self
-            .hazards
-            .iter()
-            .filter(|_| report.phase <= BootPhase::Loading);
+        let mut hazards = self.hazards.iter().filter(|_| report.phase <= BootPhase::Loading);
         hazards.find(|it| !it.needs_recovery || may_recover(report, Some(self)))
     }
 }
@@ -56,30 +53,20 @@ pub(super) fn may_recover(report: &BootReport, check: Option<&StartupCheck>) -> 
 }
 
 /// Checks for evidence that the startup of `report` will not end as `earlier` did. Nothing forbids that startup.
-pub(super) fn is_overcome(
-    earlier: &Attempt,
-    report: &BootReport,
-    check: Option<&StartupCheck>,
-) -> bool {
+pub(super) fn is_overcome(earlier: &Attempt, report: &BootReport, check: Option<&StartupCheck>) -> bool {
     // A broker loads its partitions even while the controller refuses it.
-    if matches!(&earlier.end, BootEnd::Died { cause } if CauseKind::of(cause) == CauseKind::Registration)
-    {
+    if matches!(&earlier.end, BootEnd::Died { cause } if CauseKind::of(cause) == CauseKind::Registration) {
         return report.phase > BootPhase::CatchingUp;
     }
     let (done, total) = earlier.logs;
     let was_loaded = total > 0 && done >= total;
-    let is_further =
-        !was_loaded && (report.phase > BootPhase::Loading || total == 0 && report.logs().0 > 0);
+    let is_further = !was_loaded && (report.phase > BootPhase::Loading || total == 0 && report.logs().0 > 0);
     is_further
         || match &earlier.end {
             // The preflight rules see each of these causes while it lasts.
             BootEnd::Died { cause } => {
                 use CauseKind::{Access, Files, Lock, MapCount, OpenFiles, Volume};
-                check.is_some()
-                    && matches!(
-                        CauseKind::of(cause),
-                        Volume | Lock | Access | Files | OpenFiles | MapCount
-                    )
+                check.is_some() && matches!(CauseKind::of(cause), Volume | Lock | Access | Files | OpenFiles | MapCount)
             }
             BootEnd::Stopped { .. } if total == 0 => true,
             _ => done < total && !may_recover(report, check),
@@ -88,14 +75,10 @@ pub(super) fn is_overcome(
 
 /// Returns the remedy for a known exception of the broker's registration, while the startup has got no further.
 pub(super) fn registration_remedy(facts: &HealthFacts<'_>) -> Option<&'static str> {
-    if !matches!(&facts.activity, Activity::Starting(it) if it.report.phase == BootPhase::Starting)
-    {
+    if !matches!(&facts.activity, Activity::Starting(it) if it.report.phase == BootPhase::Starting) {
         return None;
     }
-    let failed = facts
-        .startup_problems
-        .iter()
-        .filter(|it| it.is_failed_registration());
+    let failed = facts.startup_problems.iter().filter(|it| it.is_failed_registration());
     let cause = failed.rev().find_map(|it| it.cause.as_deref())?;
     Signature::of(cause)?.next.as_deref()
 }

@@ -29,14 +29,7 @@ pub(crate) struct MirrorFinding {
 
 impl MirrorFinding {
     pub(crate) fn warning(code: &'static str, text: impl Into<String>) -> Self {
-        Self {
-            code,
-            severity: FindingLevel::Warning,
-            flow: None,
-            place: None,
-            text: text.into(),
-            next: None,
-        }
+        Self { code, severity: FindingLevel::Warning, flow: None, place: None, text: text.into(), next: None }
     }
 
     pub(crate) fn of_lint(lint: &Lint) -> Self {
@@ -75,12 +68,10 @@ pub(crate) fn read_problems(facts: &Facts) -> Vec<MirrorFinding> {
     let mut findings = vec![];
     for (alias, cause) in &facts.unreached {
         let text = format!("the cluster could not be read, so the result leaves it out: {cause}");
-        findings.push(
-            MirrorFinding::warning("cluster_unreachable", text)
-                .at(alias)
-                .with_next(format!(
-                    "if the cluster is down, read its log dirs instead: --cluster {alias}=DIR[,DIR]", alias = shell::quote_display(&alias))),
-        );
+        findings.push(MirrorFinding::warning("cluster_unreachable", text).at(alias).with_next(format!(
+            "if the cluster is down, read its log dirs instead: --cluster {alias}=DIR[,DIR]",
+            alias = shell::quote_display(&alias)
+        )));
     }
     for (alias, cluster) in &facts.clusters {
         for finding in &cluster.findings {
@@ -99,34 +90,22 @@ pub(crate) fn read_problems(facts: &Facts) -> Vec<MirrorFinding> {
 }
 
 /// Reports a partition that was not read, with the brokers that have a replica of it.
-fn missing_partition(
-    alias: &str,
-    cluster: &ClusterFacts,
-    missing: &MissingPartition,
-) -> MirrorFinding {
+fn missing_partition(alias: &str, cluster: &ClusterFacts, missing: &MissingPartition) -> MirrorFinding {
     let replica = |id: &i32| {
         let source = cluster.sources.iter().find(|it| it.node_id == Some(*id));
         let topic = cluster.topic(&missing.topic);
         let dir = topic.and_then(|it| it.directories.get(&missing.partition)?.get(id));
-        let dir = dir.map_or_else(String::new, |dir| {
-            format!(", in the log dir whose meta.properties has directory.id={dir}")
-        });
+        let dir = dir
+            .map_or_else(String::new, |dir| format!(", in the log dir whose meta.properties has directory.id={dir}"));
         let host = cluster.metadata.as_ref().and_then(|it| it.hosts.get(id));
         let host = host.map_or("unknown host", String::as_str);
         match source {
-            Some(source) => format!(
-                "broker {id} ({}, not found in {}){dir}",
-                source.host,
-                source.places.join(", ")
-            ),
+            Some(source) => format!("broker {id} ({}, not found in {}){dir}", source.host, source.places.join(", ")),
             None => format!("broker {id} ({host}, log dirs not read){dir}"),
         }
     };
     let replicas: Vec<String> = missing.brokers.iter().map(replica).collect();
-    let text = format!(
-        "this partition was not read. The cluster metadata places it on {}",
-        replicas.join(" and on ")
-    );
+    let text = format!("this partition was not read. The cluster metadata places it on {}", replicas.join(" and on "));
     MirrorFinding::warning("partition_missing", text)
         .at(format!("{alias} {}-{}", missing.topic, missing.partition))
         .with_next(format!(

@@ -53,11 +53,8 @@ impl Loss {
             return Self::Unknown;
         };
         let unread = position.upstream.zip(lag.source);
-        let unread = unread
-            .and_then(|(commit, (_, end))| u64::try_from(end.0.saturating_sub(commit.0)).ok());
-        let has_gap = |note: &PositionNote| {
-            matches!(note, PositionNote::BeforeStart | PositionNote::TargetReset)
-        };
+        let unread = unread.and_then(|(commit, (_, end))| u64::try_from(end.0.saturating_sub(commit.0)).ok());
+        let has_gap = |note: &PositionNote| matches!(note, PositionNote::BeforeStart | PositionNote::TargetReset);
         let was_purged_unread = purged(lag) > 0 && unread.is_none_or(|unread| unread > behind);
         let is_complete = !was_purged_unread && !position.notes.iter().any(has_gap);
         Self::of(behind.min(unread.unwrap_or(behind)), is_complete)
@@ -87,21 +84,14 @@ pub(crate) struct FlowFigures {
 impl FlowFigures {
     pub(crate) fn new(flow: &MirrorFlow) -> Self {
         let (status, lags) = (&flow.status, flow.status.partitions.iter());
-        let by_name = lags
-            .clone()
-            .map(|it| ((it.topic.as_str(), it.partition), it));
+        let by_name = lags.clone().map(|it| ((it.topic.as_str(), it.partition), it));
         let by_name: HashMap<_, _> = by_name.collect();
-        let of_group = |it: &FailoverPosition| {
-            Loss::of_group(it, by_name.get(&(it.topic.as_str(), it.partition)).copied())
-        };
+        let of_group =
+            |it: &FailoverPosition| Loss::of_group(it, by_name.get(&(it.topic.as_str(), it.partition)).copied());
         let mut worst: Vec<_> = lags.clone().map(Loss::of_partition).enumerate().collect();
         worst.order_by_key(|(_, loss)| std::cmp::Reverse(loss.rank()));
         Self {
-            worst: worst
-                .iter()
-                .take(MAX_WORST)
-                .map(|(index, _)| *index)
-                .collect(),
+            worst: worst.iter().take(MAX_WORST).map(|(index, _)| *index).collect(),
             loss: Loss::of_flow(status),
             purged: lags.clone().map(purged).fold(0, u64::saturating_add),
             max_behind: lags.filter_map(|it| it.behind).max().unwrap_or(0),

@@ -12,8 +12,8 @@ use std::sync::Arc;
 pub(crate) use loss::{FlowFigures, Loss};
 
 use crate::mirror::{
-    Facts, FailoverPosition, Flow, FlowName, FlowState, FlowStatus, Lint, LintSeverity,
-    VersionSource, failover_positions, flow_status, lint, version_of,
+    Facts, FailoverPosition, Flow, FlowName, FlowState, FlowStatus, Lint, LintSeverity, VersionSource,
+    failover_positions, flow_status, lint, version_of,
 };
 use crate::terms::{KafkaVersion, Timestamp};
 
@@ -75,8 +75,7 @@ impl MirrorFlow {
     /// Describes where a group resumes in a partition. The text is empty if the group does not read it.
     pub fn position_text(&self, group: &str, topic: &str, partition: i32) -> String {
         let mut positions = self.positions.iter();
-        let found = positions
-            .find(|it| it.group == group && it.topic == topic && it.partition == partition);
+        let found = positions.find(|it| it.group == group && it.topic == topic && it.partition == partition);
         found.map(text::position).unwrap_or_default()
     }
 }
@@ -91,9 +90,7 @@ impl MirrorState {
     pub(crate) fn stalled_since(&self, flow: &MirrorFlow) -> Option<Timestamp> {
         let status = &flow.status;
         let heartbeat = status.heartbeat.or(status.worker_heartbeat)?;
-        let last = status
-            .last_sync
-            .map_or(heartbeat, |sync| sync.max(heartbeat));
+        let last = status.last_sync.map_or(heartbeat, |sync| sync.max(heartbeat));
         (self.read_at?.0.saturating_sub(last.0) > STALLED_MS).then_some(last)
     }
 
@@ -101,9 +98,10 @@ impl MirrorState {
     pub fn new(facts: &Facts, flows: &[Flow], given: Option<KafkaVersion>) -> Self {
         let found = lint(facts, flows);
         let sources = facts.clusters.iter().flat_map(|(alias, cluster)| {
-            cluster.sources.iter().map(move |source| {
-                format!("{alias}: {} on {}", source.places.join(", "), source.host)
-            })
+            cluster
+                .sources
+                .iter()
+                .map(move |source| format!("{alias}: {} on {}", source.places.join(", "), source.host))
         });
         let unreached = facts.unreached.keys();
         let unreached = unreached.map(|alias| format!("{alias}{UNREACHED}"));
@@ -131,12 +129,7 @@ impl MirrorState {
 
     /// Returns the numbers of errors and of warnings.
     pub fn lint_counts(&self) -> (usize, usize) {
-        let count = |severity| {
-            self.lints
-                .iter()
-                .filter(|it| it.severity() == severity)
-                .count()
-        };
+        let count = |severity| self.lints.iter().filter(|it| it.severity() == severity).count();
         (count(LintSeverity::Error), count(LintSeverity::Warning))
     }
 

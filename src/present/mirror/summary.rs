@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use super::loss::{Loss, purged};
 use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
-    FailoverPosition, Flow, FlowState, FlowStatus, PartitionLag, Translation, TranslationReason,
-    VersionSource,
+    FailoverPosition, Flow, FlowState, FlowStatus, PartitionLag, Translation, TranslationReason, VersionSource,
 };
 use crate::present::text::{age, count, duration, offset, plural, span};
 use crate::terms::{Offset, Timestamp};
@@ -59,10 +58,9 @@ pub(crate) fn rate_text(rate: &FlowRate) -> String {
         LagTrend::Stalled => "Copying has stalled".to_owned(),
         LagTrend::Growing => format!("The lag grows by {}/s", records(gap.div_ceil(60))),
         LagTrend::Steady => "The lag does not shrink".to_owned(),
-        LagTrend::Shrinking => format!(
-            "The lag will be gone in about {}",
-            duration(rate.lag.saturating_mul(60).div_ceil(gap.max(1)))
-        ),
+        LagTrend::Shrinking => {
+            format!("The lag will be gone in about {}", duration(rate.lag.saturating_mul(60).div_ceil(gap.max(1))))
+        }
     };
     format!(
         "{trend}. In {}, producers write {}/s and the mirror copies {}/s.",
@@ -102,34 +100,22 @@ pub(crate) fn purged_text(flow: &Flow, status: &FlowStatus) -> Option<String> {
 /// Returns a sentence with the number of groups that have a resume offset in each of their partitions.
 pub(crate) fn groups_headline(positions: &[FailoverPosition]) -> String {
     let groups = |keep: fn(&&FailoverPosition) -> bool| {
-        let names: BTreeSet<&str> = positions
-            .iter()
-            .filter(keep)
-            .map(|it| it.group.as_str())
-            .collect();
+        let names: BTreeSet<&str> = positions.iter().filter(keep).map(|it| it.group.as_str()).collect();
         names.len() as u64
     };
     match (groups(|_| true), groups(|it| it.position.is_none())) {
         (0, _) => "No committed offsets or checkpoints were found for this flow.".to_owned(),
-        (all, 0) => format!(
-            "All resume offsets are known for {}.",
-            plural(all, "group", "groups")
-        ),
-        (all, incomplete) => format!(
-            "Some resume offsets are missing for {} of {}.",
-            count(incomplete),
-            plural(all, "group", "groups")
-        ),
+        (all, 0) => format!("All resume offsets are known for {}.", plural(all, "group", "groups")),
+        (all, incomplete) => {
+            format!("Some resume offsets are missing for {} of {}.", count(incomplete), plural(all, "group", "groups"))
+        }
     }
 }
 
 /// Returns when retention deletes the first record of a partition that is not copied. It is empty if that is unknown.
 pub(crate) fn retention_deadline(lag: &PartitionLag, now: Timestamp) -> String {
     if purged(lag) > 0 {
-        return format!(
-            "{} already deleted",
-            plural(purged(lag), "offset", "offsets")
-        );
+        return format!("{} already deleted", plural(purged(lag), "offset", "offsets"));
     }
     let no_deadline = || match lag.behind {
         Some(0) => "all copied".to_owned(),
@@ -137,11 +123,7 @@ pub(crate) fn retention_deadline(lag: &PartitionLag, now: Timestamp) -> String {
     };
     lag.retention.first().map_or_else(no_deadline, |(at, by)| {
         let when = span(now, at).map_or_else(|| "now".to_owned(), |left| format!("in {left}"));
-        let assumed = if lag.retention.is_assumed() {
-            ", 7 days assumed"
-        } else {
-            ""
-        };
+        let assumed = if lag.retention.is_assumed() { ", 7 days assumed" } else { "" };
         format!("{when} (by {}{assumed})", by.label())
     })
 }
@@ -160,21 +142,19 @@ pub(crate) fn translation_reason(it: &Translation) -> String {
             offset(checkpoint.upstream)
         ),
         (TranslationReason::CheckpointStays, None) => "The existing checkpoint is kept.".to_owned(),
-        (TranslationReason::TooOld, _) => {
-            "The commit is older than every remaining offset sync.".to_owned()
-        }
+        (TranslationReason::TooOld, _) => "The commit is older than every remaining offset sync.".to_owned(),
         (TranslationReason::NoSync, _) => "The partition has no offset sync.".to_owned(),
         (TranslationReason::SyncsUnknown, _) => "The offset syncs topic was not read.".to_owned(),
         (TranslationReason::NotEmitted, _) => "The flow writes no checkpoints.".to_owned(),
         (TranslationReason::TakenOver, _) => {
-            "The partition has no offset sync, so releases up to 3.2 copy the offset untranslated."
-                .to_owned()
+            "The partition has no offset sync, so releases up to 3.2 copy the offset untranslated.".to_owned()
         }
     }
 }
 
 /// Explains why the REPLAYED column can be unknown.
-pub(crate) const REPLAYED_UNKNOWN: &str = "REPLAYED is unknown if the commit on the source, the resume offset or an earlier offset sync is missing.";
+pub(crate) const REPLAYED_UNKNOWN: &str =
+    "REPLAYED is unknown if the commit on the source, the resume offset or an earlier offset sync is missing.";
 
 /// Returns the maximum number of records that a group reads twice.
 pub(crate) fn replayed(records: Option<u64>) -> String {
@@ -194,8 +174,7 @@ pub(crate) fn offset_or_unknown(at: Option<Offset>) -> String {
 }
 
 pub(crate) fn age_or_unknown(at: Option<Timestamp>, now: Timestamp) -> String {
-    at.filter(|at| at.0 >= 0)
-        .map_or_else(|| UNKNOWN.to_owned(), |at| age(at, now))
+    at.filter(|at| at.0 >= 0).map_or_else(|| UNKNOWN.to_owned(), |at| age(at, now))
 }
 
 /// Returns the labels and ages of the newest offset sync, checkpoint and heartbeat.

@@ -32,10 +32,7 @@ pub(crate) fn partition(lag: &PartitionLag, now: Timestamp) -> String {
             None => "now".to_owned(),
             Some(left) => format!("in {left} at the earliest"),
         };
-        let assumed = lag
-            .retention
-            .is_assumed()
-            .then_some(" (assuming Kafka's default of 7 days)");
+        let assumed = lag.retention.is_assumed().then_some(" (assuming Kafka's default of 7 days)");
         let (by, assumed) = (by.label(), assumed.unwrap_or_default());
         format!("Retention by {by} may delete uncopied records {when}{assumed}.")
     });

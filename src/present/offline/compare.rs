@@ -14,13 +14,8 @@ use crate::present::text::{self, with_period};
 use crate::terms::{Order, TopicPartition};
 
 /// The options, in the order that decides between equal losses. A gap in the offsets is worse than a shorter log.
-pub(crate) const OPTIONS: [OnLoss; 5] = [
-    OnLoss::Salvage,
-    OnLoss::SetAside,
-    OnLoss::LikeKafka,
-    OnLoss::CutHere,
-    OnLoss::Leave,
-];
+pub(crate) const OPTIONS: [OnLoss; 5] =
+    [OnLoss::Salvage, OnLoss::SetAside, OnLoss::LikeKafka, OnLoss::CutHere, OnLoss::Leave];
 
 /// What is shown for an option that only a clean shutdown marker allows. No trial has one.
 const NEEDS_MARKER: &str =
@@ -35,10 +30,8 @@ fn is_cut_in_last_segment(log: &PartitionPlan) -> bool {
 
 /// Checks whether a decision might repair a partition of a scan.
 fn is_damaged(log: &PartitionPlan) -> bool {
-    matches!(
-        log.verdict,
-        Verdict::Ask(_) | Verdict::Refused { .. } | Verdict::Salvage(_)
-    ) || log.findings.iter().any(|it| it.damage.is_some())
+    matches!(log.verdict, Verdict::Ask(_) | Verdict::Refused { .. } | Verdict::Salvage(_))
+        || log.findings.iter().any(|it| it.damage.is_some())
 }
 
 /// A damaged partition of a scan, with its log dir.
@@ -95,10 +88,8 @@ fn problem(log: &PartitionPlan) -> String {
     }
     let mut findings = log.findings.iter();
     let worst = findings.find(|finding| finding.severity >= Severity::Loss);
-    worst.map_or_else(
-        || "Kafka would delete valid records at startup.".to_owned(),
-        |finding| with_period(&finding.text),
-    )
+    worst
+        .map_or_else(|| "Kafka would delete valid records at startup.".to_owned(), |finding| with_period(&finding.text))
 }
 
 /// The plans that try each option.
@@ -110,10 +101,7 @@ struct Trials<'a> {
 impl Trials<'_> {
     /// Returns the options, best first; `None` if there is nothing to choose.
     fn options(&self, dir: &Path, scanned: &PartitionPlan) -> Option<Vec<Repair>> {
-        let trials = self
-            .tried
-            .iter()
-            .filter(|(option, _)| may_apply(*option, scanned));
+        let trials = self.tried.iter().filter(|(option, _)| may_apply(*option, scanned));
         let mut options: Vec<Repair> = trials
             .filter_map(|(option, plan)| {
                 let logs = &plan.log_dirs.iter().find(|it| it.path == dir)?.partitions;
@@ -151,14 +139,8 @@ impl Trials<'_> {
 
     fn repair(&self, option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> Repair {
         let loss = LossAccount::of_log(log, self.holders);
-        let is_refetched = loss
-            .of_cause(Cause::Plan)
-            .any(|it| it.other_copies == Copies::Proved);
-        let then = if is_refetched && option != OnLoss::SetAside {
-            " The leader has these records."
-        } else {
-            ""
-        };
+        let is_refetched = loss.of_cause(Cause::Plan).any(|it| it.other_copies == Copies::Proved);
+        let then = if is_refetched && option != OnLoss::SetAside { " The leader has these records." } else { "" };
         let is_followed = decision(log) == Some(option);
         let needs_marker = !is_followed
             && option == OnLoss::Leave
@@ -171,12 +153,7 @@ impl Trials<'_> {
         } else {
             Err(with_period(&why_not(option, log)))
         };
-        Repair {
-            decision: option,
-            loss,
-            outcome,
-            needs_marker,
-        }
+        Repair { decision: option, loss, outcome, needs_marker }
     }
 }
 
@@ -184,9 +161,7 @@ impl Trials<'_> {
 fn rank(option: &Repair) -> impl Ord + use<> {
     let entries = option.loss.entries.iter().filter(|it| it.is_data_loss());
     let valid = entries.filter(|it| it.state == RecordState::Valid);
-    let valid = valid.fold(0_u64, |sum, it| {
-        sum.saturating_add(it.valid_records.unwrap_or(u64::MAX))
-    });
+    let valid = valid.fold(0_u64, |sum, it| sum.saturating_add(it.valid_records.unwrap_or(u64::MAX)));
     // A lower bound must not win against the exact count of the same records.
     let most = match option.lost() {
         Count::Exact(records) | Count::AtMost(records) => records,
@@ -208,19 +183,11 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
             let source = ask.replicas.as_ref().map_or_else(String::new, |replicas| {
                 let leader = replicas.leader.filter(|id| Some(*id) != replicas.broker);
                 let leader = leader.map_or("the leader".to_owned(), |id| format!("broker {id}"));
-                format!(
-                    " from {leader} (in sync {})",
-                    age_text(replicas.as_of, plan.now)
-                )
+                format!(" from {leader} (in sync {})", age_text(replicas.as_of, plan.now))
             });
             format!("Kafka copies {}{source}.", text::bytes(ask.lost_bytes))
         }
-        OnLoss::CutHere
-            if log
-                .findings
-                .iter()
-                .any(|it| it.code == FindingCode::DecisionTaken) =>
-        {
+        OnLoss::CutHere if log.findings.iter().any(|it| it.code == FindingCode::DecisionTaken) => {
             "Keeps the later segments. Leaves a gap in the offsets.".to_owned()
         }
         OnLoss::CutHere => "Deletes the rest of the damaged segment.".to_owned(),
@@ -231,9 +198,7 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
                 0 => size,
                 count => format!("{size} with {}", text::plural(count, "segment", "segments")),
             };
-            let end = log.log_end_offset.map_or_else(String::new, |end| {
-                format!(" New end: {}.", text::offset(end))
-            });
+            let end = log.log_end_offset.map_or_else(String::new, |end| format!(" New end: {}.", text::offset(end)));
             format!("Deletes {deleted}.{end}")
         }
     }
@@ -244,9 +209,7 @@ fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
     let mut findings = log.findings.iter();
     let refusal = findings.find(|finding| finding.code == FindingCode::DecisionRefused);
     match (refusal, &log.verdict) {
-        (_, Verdict::Ask(ask))
-            if let (OnLoss::SetAside, Some(why)) = (option, &ask.no_set_aside) =>
-        {
+        (_, Verdict::Ask(ask)) if let (OnLoss::SetAside, Some(why)) = (option, &ask.no_set_aside) => {
             text::sentence(why)
         }
         (Some(finding), _) if option == OnLoss::Salvage => {
@@ -254,9 +217,7 @@ fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
         }
         (Some(finding), _) => finding.text.clone(),
         (None, Verdict::Refused { cause } | Verdict::Unreadable { cause }) => cause.clone(),
-        (None, _) if option == OnLoss::Salvage => {
-            "No damaged range was found that a salvage can repair".to_owned()
-        }
+        (None, _) if option == OnLoss::Salvage => "No damaged range was found that a salvage can repair".to_owned(),
         (None, _) => "The partition changed since the scan".to_owned(),
     }
 }

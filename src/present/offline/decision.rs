@@ -9,10 +9,7 @@ use crate::present::text;
 use crate::terms::TopicPartition;
 
 /// Says what startup would delete, if `plan` has open decisions.
-pub(crate) fn start_warning(
-    plan: &RecoveryPlan,
-    holders: &dyn Fn(&TopicPartition) -> Holders,
-) -> Option<String> {
+pub(crate) fn start_warning(plan: &RecoveryPlan, holders: &dyn Fn(&TopicPartition) -> Holders) -> Option<String> {
     let is_open = |log: &&PartitionPlan| matches!(&log.verdict, Verdict::Ask(ask) if !ask.accepted);
     let open = || plan.partitions().filter(is_open);
     let mut loss = LossAccount::default();
@@ -29,9 +26,7 @@ pub(crate) fn start_warning(
 /// Returns the records and the bytes that Kafka or the plan cuts from `log`, as the loss account counts them.
 pub(super) fn cut_of(log: &PartitionPlan) -> (Count, u64) {
     let loss = LossAccount::of_log(log, &|_| Holders::default());
-    let cuts = loss
-        .of_cause(Cause::Plan)
-        .chain(loss.of_cause(Cause::StartupRecovery));
+    let cuts = loss.of_cause(Cause::Plan).chain(loss.of_cause(Cause::StartupRecovery));
     (Count::total(cuts.clone()), cuts.map(|it| it.bytes).sum())
 }
 

@@ -23,10 +23,9 @@ pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
         _ if !has_work(plan) => row("Changes", summary::nothing_to_do(plan)),
         _ if plan.undoes.is_some() => undo(plan),
         PlanKind::CleanUp => cleanup(plan),
-        PlanKind::Mend if plan.accepts_losses() => row(
-            "Changes",
-            "Records your decision, so that the verdict allows the start.".to_owned(),
-        ),
+        PlanKind::Mend if plan.accepts_losses() => {
+            row("Changes", "Records your decision, so that the verdict allows the start.".to_owned())
+        }
         PlanKind::Mend => row("Fixes", fixes(plan)),
         PlanKind::Metadata(_) => metadata_repair(plan),
         PlanKind::Move if let Some(it) = plan.evacuation() => super::evacuation::effect(it),
@@ -50,20 +49,10 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     };
     let mut lines = vec![line("Frees", Tone::Good, freed)];
     if plan.has_move() {
-        lines.push(line(
-            "Moves",
-            Tone::Plain,
-            first_few(&move_sentences(plan), 4),
-        ));
+        lines.push(line("Moves", Tone::Plain, first_few(&move_sentences(plan), 4)));
     }
-    let others = plan
-        .partitions()
-        .filter(|it| it.is_outside() && it.purged_plan().is_none());
-    let files = others.flat_map(|log| {
-        log.steps
-            .iter()
-            .map(|it| format!("{}{}", log.dir_name, it.file))
-    });
+    let others = plan.partitions().filter(|it| it.is_outside() && it.purged_plan().is_none());
+    let files = others.flat_map(|log| log.steps.iter().map(|it| format!("{}{}", log.dir_name, it.file)));
     let files: Vec<String> = files.collect();
     if !files.is_empty() {
         let (verb, to) = match plan.quarantine {
@@ -71,22 +60,12 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
             None => ("Deletes", ""),
         };
         let names: Vec<&str> = files.iter().map(String::as_str).collect();
-        lines.push(line(
-            "Other files",
-            Tone::Warn,
-            format!("{verb} {}{to}.", names_text(&names)),
-        ));
+        lines.push(line("Other files", Tone::Warn, format!("{verb} {}{to}.", names_text(&names))));
     }
-    let purged: Vec<&str> = plan
-        .partitions()
-        .filter_map(|it| it.purged_plan())
-        .map(short_hash)
-        .collect();
+    let purged: Vec<&str> = plan.partitions().filter_map(|it| it.purged_plan()).map(short_hash).collect();
     if !purged.is_empty() {
-        let text = format!(
-            "Deletes the backup of plan {}. What it holds cannot be restored afterwards.",
-            names_text(&purged)
-        );
+        let text =
+            format!("Deletes the backup of plan {}. What it holds cannot be restored afterwards.", names_text(&purged));
         lines.push(line("Ends undo", Tone::Warn, text));
     }
     lines
@@ -105,15 +84,10 @@ fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
 pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let mut lines = Vec::new();
     let is_repair = matches!(plan.act, PlanKind::Metadata(_)) && plan.undoes.is_none();
-    let findings = plan
-        .partitions()
-        .filter(|_| is_repair)
-        .flat_map(|log| &log.findings);
+    let findings = plan.partitions().filter(|_| is_repair).flat_map(|log| &log.findings);
     for finding in findings.filter(|it| it.severity > Severity::Routine) {
         let (label, tone) = match finding.code {
-            FindingCode::MetadataLost if finding.severity > Severity::Warning => {
-                ("Loses", Tone::Danger)
-            }
+            FindingCode::MetadataLost if finding.severity > Severity::Warning => ("Loses", Tone::Danger),
             FindingCode::RetentionSuspended => ("Retention", Tone::Warn),
             _ => ("Note", Tone::Warn),
         };
@@ -126,17 +100,10 @@ pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
 fn undo(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let restores = match names_where(plan, is_changed).as_slice() {
         [] => "The log dirs' own files, as they were before that plan.".to_owned(),
-        names => format!(
-            "The files of {} and the checkpoints, as they were before that plan.",
-            names_text(names)
-        ),
+        names => format!("The files of {} and the checkpoints, as they were before that plan.", names_text(names)),
     };
-    let then =
-        "Problems that the plan repaired come back. Check the verdict before you start the broker.";
-    vec![
-        line("Restores", Tone::Plain, restores),
-        line("Then", Tone::Warn, then),
-    ]
+    let then = "Problems that the plan repaired come back. Check the verdict before you start the broker.";
+    vec![line("Restores", Tone::Plain, restores), line("Then", Tone::Warn, then)]
 }
 
 /// Explains why a truncation deletes more than was asked for.
@@ -155,10 +122,8 @@ pub(crate) fn rounding(log: &PartitionPlan) -> Option<String> {
 /// Checks whether a plan truncates or deletes a segment of a partition.
 pub fn shortens(plan: &PartitionPlan) -> bool {
     plan.steps.iter().any(|step| {
-        matches!(
-            step.action,
-            StepAction::Remove { .. } | StepAction::SetLen { .. }
-        ) && PartitionFile::parse(&step.file).is_log()
+        matches!(step.action, StepAction::Remove { .. } | StepAction::SetLen { .. })
+            && PartitionFile::parse(&step.file).is_log()
     })
 }
 
@@ -166,9 +131,8 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
     let is_recovered = |log: &PartitionPlan| log.verdict == Verdict::Recover;
     let trimmed = names_where(plan, |log| is_recovered(log) && shortens(log));
     let rebuilt = names_where(plan, |log| is_recovered(log) && !shortens(log));
-    let salvages: Vec<_> = salvaged(plan)
-        .map(|(log, salvage)| format!("{}: {}", log.dir_name, repairs_text(salvage)))
-        .collect();
+    let salvages: Vec<_> =
+        salvaged(plan).map(|(log, salvage)| format!("{}: {}", log.dir_name, repairs_text(salvage))).collect();
     let mut sentences = Vec::new();
     if !salvages.is_empty() {
         sentences.push(first_few(&salvages, MAX_NAMES));
@@ -190,10 +154,7 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
 
 /// Returns the last part of a log dir's path, unless another log dir of the plan has the same.
 pub(crate) fn dir_label(plan: &RecoveryPlan, path: &Path) -> String {
-    let same = plan
-        .log_dirs
-        .iter()
-        .filter(|it| it.path.file_name() == path.file_name());
+    let same = plan.log_dirs.iter().filter(|it| it.path.file_name() == path.file_name());
     let name = path.file_name().filter(|_| same.count() == 1);
     name.map_or(path, Path::new).display().to_string()
 }
@@ -226,13 +187,10 @@ fn fixes(plan: &RecoveryPlan) -> String {
         let fixes = dir.mends.iter();
         fixes.map(move |fix| format!("{label}: {} ({}).", recovery::mend(fix), fix.reason()))
     });
-    let of_partitions = plan
-        .partitions()
-        .filter(|log| is_changed(log))
-        .flat_map(|log| {
-            let (name, steps) = (&log.dir_name, log.steps.iter());
-            steps.map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
-        });
+    let of_partitions = plan.partitions().filter(|log| is_changed(log)).flat_map(|log| {
+        let (name, steps) = (&log.dir_name, log.steps.iter());
+        steps.map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
+    });
     first_few(&of_dirs.chain(of_partitions).collect::<Vec<_>>(), MAX_NAMES)
 }
 
@@ -250,18 +208,13 @@ pub(crate) fn remaining_problem(log: &PartitionPlan) -> Option<PlanLine> {
     let blocker = match &log.verdict {
         Verdict::Ask(ask) if !ask.accepted => Some(format!("{name} needs a decision.")),
         Verdict::Refused { cause } => Some(with_period(&format!("{name} is not changed: {cause}"))),
-        Verdict::Unreadable { cause } => {
-            Some(with_period(&format!("{name} cannot be read: {cause}")))
-        }
+        Verdict::Unreadable { cause } => Some(with_period(&format!("{name} cannot be read: {cause}"))),
         _ => None,
     };
     let tone = blocker.as_ref().map_or(Tone::Warn, |_| Tone::Danger);
     let refusals = log.findings.iter();
     let refusals = refusals.filter(|finding| finding.code == FindingCode::DecisionRefused);
-    let all = blocker
-        .into_iter()
-        .chain(refusals.map(|it| it.text.clone()))
-        .collect::<Vec<_>>();
+    let all = blocker.into_iter().chain(refusals.map(|it| it.text.clone())).collect::<Vec<_>>();
     (!all.is_empty()).then(|| line("Remains", tone, all.join(" ")))
 }
 
@@ -277,11 +230,7 @@ pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let size = text::bytes(reread);
     let (tone, text) = if !unmarked.is_empty() {
         let dirs = unmarked.join(" or ");
-        let others = if reread == 0 {
-            String::new()
-        } else {
-            format!(", and {size} of the others")
-        };
+        let others = if reread == 0 { String::new() } else { format!(", and {size} of the others") };
         let text = format!(
             "Kafka scans only the partitions that stay unrecovered{others}. They rule out a clean shutdown marker in \
              {dirs}, so the others there get a new, empty segment."
@@ -299,22 +248,17 @@ pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
 /// Returns the bytes of the recovered partitions that Kafka scans again despite their new recovery points.
 pub(crate) fn reread_bytes(plan: &RecoveryPlan) -> u64 {
     let dirs = plan.log_dirs.iter();
-    let unmarked =
-        dirs.filter(|dir| plan.act == PlanKind::Recover && dir.hand_over == HandOver::Verify);
+    let unmarked = dirs.filter(|dir| plan.act == PlanKind::Recover && dir.hand_over == HandOver::Verify);
     let logs = unmarked.flat_map(|dir| &dir.partitions);
-    logs.filter(|log| {
-        log.verdict.reaches_end() && !matches!(DirName::parse(&log.dir_name), DirName::Delete(_))
-    })
-    .filter_map(|log| Some(log.final_segment()?.1))
-    .sum()
+    logs.filter(|log| log.verdict.reaches_end() && !matches!(DirName::parse(&log.dir_name), DirName::Delete(_)))
+        .filter_map(|log| Some(log.final_segment()?.1))
+        .sum()
 }
 
 /// Describes how much Kafka reads at the next startup.
 pub(crate) fn startup_text(hand_over: HandOver) -> &'static str {
     match hand_over {
-        HandOver::None => {
-            "Kafka repeats the whole recovery, because the recovery points stay as they are."
-        }
+        HandOver::None => "Kafka repeats the whole recovery, because the recovery points stay as they are.",
         HandOver::Verify => "Kafka rechecks only the last segment of each recovered partition.",
         HandOver::Clean => "Kafka skips recovery, because the shutdown is marked as clean.",
     }

@@ -23,20 +23,15 @@ pub(super) fn effect(plan: Evacuation<'_>) -> Vec<PlanLine> {
         let here = || moves().filter(|it| it.to == target);
         let (count, size) = (here().count() as u64, here().map(|it| it.bytes).sum());
         let count = (count > 0).then(|| plural(count, "partition", "partitions"));
-        sentences
-            .extend(count.map(|it| format!("{it} ({}) to {}.", bytes(size), target.display())));
+        sentences.extend(count.map(|it| format!("{it} ({}) to {}.", bytes(size), target.display())));
     }
     let sole = moves().filter(|it| it.last_copy).count();
     if sole > 0 && sole < moves().count() {
-        sentences.push(format!(
-            "The {sole} without another in-sync replica come first."
-        ));
+        sentences.push(format!("The {sole} without another in-sync replica come first."));
     }
     let salvage = "If bytes of a segment cannot be read, a second plan salvages the copy and shows what is lost.";
-    let mut lines = vec![
-        line("Copies", Tone::Plain, sentences.join(" ")),
-        line("Bad sectors", Tone::Plain, salvage.to_owned()),
-    ];
+    let mut lines =
+        vec![line("Copies", Tone::Plain, sentences.join(" ")), line("Bad sectors", Tone::Plain, salvage.to_owned())];
     let emptied = plan.others.iter().flat_map(|dir| &dir.mends);
     let emptied = emptied.filter(|it| matches!(it, crate::plan::Repair::RenameDir { .. }));
     if let count @ 1.. = emptied.count() as u64 {

@@ -6,39 +6,18 @@ use crate::present::plan_line::Tone;
 use crate::present::text::plural;
 
 /// Returns the verb of a repair, its past tense, and its object.
-pub(crate) fn effect(
-    plan: &RecoveryPlan,
-    method: MetadataMethod,
-) -> (&'static str, &'static str, String) {
+pub(crate) fn effect(plan: &RecoveryPlan, method: MetadataMethod) -> (&'static str, &'static str, String) {
     let (verb, past, object) = match method {
-        MetadataMethod::RemoveFiles => {
-            ("remove", "Removed", "the damaged files of the metadata log")
+        MetadataMethod::RemoveFiles => ("remove", "Removed", "the damaged files of the metadata log"),
+        MetadataMethod::Refetch => {
+            ("replace", "Replaced", "this node's copy of the metadata log with the quorum leader's")
         }
-        MetadataMethod::Refetch => (
-            "replace",
-            "Replaced",
-            "this node's copy of the metadata log with the quorum leader's",
-        ),
-        MetadataMethod::Copy => (
-            "replace",
-            "Replaced",
-            "the metadata log with another node's copy",
-        ),
-        MetadataMethod::Merge | MetadataMethod::MergeWithLoss => (
-            "merge",
-            "Merged",
-            "the valid records of the metadata log into a new snapshot",
-        ),
-        MetadataMethod::Rebuild => (
-            "rebuild",
-            "Rebuilt",
-            "the metadata log from the partition dirs",
-        ),
-        MetadataMethod::SingleVoter => (
-            "rewrite",
-            "Rewrote",
-            "the metadata log for a quorum of only this node",
-        ),
+        MetadataMethod::Copy => ("replace", "Replaced", "the metadata log with another node's copy"),
+        MetadataMethod::Merge | MetadataMethod::MergeWithLoss => {
+            ("merge", "Merged", "the valid records of the metadata log into a new snapshot")
+        }
+        MetadataMethod::Rebuild => ("rebuild", "Rebuilt", "the metadata log from the partition dirs"),
+        MetadataMethod::SingleVoter => ("rewrite", "Rewrote", "the metadata log for a quorum of only this node"),
         MetadataMethod::RestoreStrays => {
             let strays = plural(restored_strays(plan), "stray partition", "stray partitions");
             return ("restore", "Restored", strays);
@@ -50,9 +29,7 @@ pub(crate) fn effect(
 /// Counts the `-stray` dirs that `plan` renames back.
 pub(crate) fn restored_strays(plan: &RecoveryPlan) -> u64 {
     let repairs = plan.log_dirs.iter().flat_map(|dir| &dir.mends);
-    repairs
-        .filter(|repair| repair.name().ends_with("-stray"))
-        .count() as u64
+    repairs.filter(|repair| repair.name().ends_with("-stray")).count() as u64
 }
 
 /// Returns the label, the tone and the explanation of a method's risk.
@@ -63,10 +40,8 @@ pub(crate) fn risk(method: MetadataMethod) -> (&'static str, Tone, &'static str)
             Tone::Danger,
             "Settings and access rules may be lost. The plan deletes no record of a topic.",
         ),
-        Class::A | Class::B => (
-            "No data loss",
-            Tone::Good,
-            "Only the metadata log and the names of stray dirs change.",
-        ),
+        Class::A | Class::B => {
+            ("No data loss", Tone::Good, "Only the metadata log and the names of stray dirs change.")
+        }
     }
 }

@@ -28,11 +28,7 @@ pub(crate) enum PartitionState {
 impl PartitionState {
     /// Returns the state of a partition after `--apply` found nothing to apply.
     pub(crate) fn without_job(log: &PartitionPlan) -> Self {
-        if log.verdict.reaches_end() {
-            Self::Finished
-        } else {
-            Self::Unfinished
-        }
+        if log.verdict.reaches_end() { Self::Finished } else { Self::Unfinished }
     }
 }
 
@@ -42,11 +38,7 @@ impl PartitionState {
 pub(crate) fn known_ends(log: &PartitionPlan, reached: PartitionState) -> [Option<Offset>; 2] {
     let is_undecided = matches!(&log.verdict, Verdict::Ask(ask) if !ask.accepted);
     let is_unfinished = reached == PartitionState::Unfinished && log.verdict != Verdict::Nothing;
-    if is_undecided || is_unfinished {
-        [None, None]
-    } else {
-        [log.log_start_offset, log.log_end_offset]
-    }
+    if is_undecided || is_unfinished { [None, None] } else { [log.log_start_offset, log.log_end_offset] }
 }
 
 /// Checks whether a log dir cannot be marked as clean although that was requested, because a partition stays unrecovered.
@@ -56,10 +48,7 @@ pub(crate) fn misses_clean_marker(plan: &RecoveryPlan, dir: &LogDirPlan) -> bool
 
 /// Returns the requested hand-over, or the weaker one that a log dir gets in its place.
 pub(crate) fn reached_hand_over(plan: &RecoveryPlan) -> HandOver {
-    let weaker = plan
-        .log_dirs
-        .iter()
-        .find(|dir| misses_clean_marker(plan, dir));
+    let weaker = plan.log_dirs.iter().find(|dir| misses_clean_marker(plan, dir));
     weaker.map_or(plan.hand_over, |dir| dir.hand_over)
 }
 
@@ -75,8 +64,7 @@ pub(crate) fn has_steps(plan: &RecoveryPlan) -> bool {
 
 /// Checks whether an apply changes anything.
 pub(crate) fn has_work(plan: &RecoveryPlan) -> bool {
-    let marks = |dir: &LogDirPlan| {
-        dir.recovery_points.is_some() || dir.hand_over == HandOver::Clean || dir.undo.is_some()
-    };
+    let marks =
+        |dir: &LogDirPlan| dir.recovery_points.is_some() || dir.hand_over == HandOver::Clean || dir.undo.is_some();
     has_steps(plan) || plan.log_dirs.iter().any(marks)
 }

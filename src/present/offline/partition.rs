@@ -32,24 +32,17 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
                 size if relocation.freed == 0 => {
                     format!("will be copied to {to} ({}).", bytes(size))
                 }
-                size => format!(
-                    "will be moved to {to}. {} will be copied and verified.",
-                    bytes(size)
-                ),
+                size => format!("will be moved to {to}. {} will be copied and verified.", bytes(size)),
             };
         }
         Verdict::Salvage(salvage) => format!("will be salvaged. {}", repairs_text(salvage)),
         Verdict::Ask(ask) => repair_text(log, ask),
         Verdict::Refused { cause } if act == PlanKind::Recover => {
-            return with_period(&format!(
-                "stays unchanged, because Kafka cannot load it: {cause}"
-            ));
+            return with_period(&format!("stays unchanged, because Kafka cannot load it: {cause}"));
         }
         Verdict::Refused { cause } => return with_period(&format!("stays unchanged: {cause}")),
         Verdict::Unreadable { cause } => {
-            return with_period(&format!(
-                "stays unchanged, because krescue cannot read it: {cause}"
-            ));
+            return with_period(&format!("stays unchanged, because krescue cannot read it: {cause}"));
         }
         Verdict::Skipped { why } => return with_period(&format!("is skipped: {why}")),
     };
@@ -70,9 +63,7 @@ fn repair_text(log: &PartitionPlan, ask: &LossDecision) -> String {
     match ask.decided {
         OnLoss::Leave => "keeps its damage, and no record is deleted (leave).".to_owned(),
         OnLoss::CutHere => format!("will lose {loss} and keep its later segments (cut-here)."),
-        OnLoss::SetAside => {
-            "will leave the log dir and be replaced by the leader's log (set-aside).".to_owned()
-        }
+        OnLoss::SetAside => "will leave the log dir and be replaced by the leader's log (set-aside).".to_owned(),
         _ if ask.accepted => {
             format!("will lose {loss}, as it would if Kafka started (like-kafka).")
         }
@@ -114,9 +105,7 @@ pub(crate) fn steps_text<'a>(steps: impl IntoIterator<Item = &'a [Step]>) -> Str
     }
     // Changes to segments come first, because only they affect records.
     counts.order_by_key(|(kind, _)| !kind.is_segment);
-    let part = |(kind, count): &(StepKind, u64)| {
-        format!("{} {}", kind.verb, plural(*count, kind.one, kind.many))
-    };
+    let part = |(kind, count): &(StepKind, u64)| format!("{} {}", kind.verb, plural(*count, kind.one, kind.many));
     counts.iter().map(part).collect::<Vec<_>>().join(", ")
 }
 
@@ -130,46 +119,21 @@ struct StepKind {
 }
 
 impl StepKind {
-    const TRUNCATE: Self = Self {
-        verb: "truncate",
-        one: "segment",
-        many: "segments",
-        is_segment: true,
-    };
+    const TRUNCATE: Self = Self { verb: "truncate", one: "segment", many: "segments", is_segment: true };
 
     fn of(step: &Step) -> Self {
         let is_segment = step.file.strip_suffix(".log").is_some();
-        let file = |verb| Self {
-            verb,
-            one: "file",
-            many: "files",
-            is_segment: false,
-        };
-        let directory = |verb| Self {
-            verb,
-            one: "directory",
-            many: "directories",
-            is_segment: false,
-        };
+        let file = |verb| Self { verb, one: "file", many: "files", is_segment: false };
+        let directory = |verb| Self { verb, one: "directory", many: "directories", is_segment: false };
         match step.action {
             StepAction::SetLen { .. } if is_segment => Self::TRUNCATE,
-            StepAction::Remove { .. } if is_segment => Self {
-                verb: "delete",
-                ..Self::TRUNCATE
-            },
-            StepAction::CopyPart {
-                ref source,
-                start: 0,
-                ..
-            } if *source == step.file => Self {
-                verb: "rewrite",
-                ..Self::TRUNCATE
-            },
+            StepAction::Remove { .. } if is_segment => Self { verb: "delete", ..Self::TRUNCATE },
+            StepAction::CopyPart { ref source, start: 0, .. } if *source == step.file => {
+                Self { verb: "rewrite", ..Self::TRUNCATE }
+            }
             StepAction::SetLen { .. } => file("resize"),
             StepAction::Remove { .. } => file("delete"),
-            StepAction::Write { .. }
-            | StepAction::CopyPart { .. }
-            | StepAction::Allocate { .. } => file("write"),
+            StepAction::Write { .. } | StepAction::CopyPart { .. } | StepAction::Allocate { .. } => file("write"),
             StepAction::CopyOut { .. } => file("copy"),
             StepAction::Rename { .. } => file("rename"),
             StepAction::Restore { .. } | StepAction::Append { .. } => file("restore"),

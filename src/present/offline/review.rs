@@ -4,9 +4,7 @@ use super::effect::{caveats, effect, next_startup, remains};
 use super::{has_work, metadata};
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
-use crate::plan::{
-    Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Step, TruncationTarget, Verdict,
-};
+use crate::plan::{Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Step, TruncationTarget, Verdict};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::{PlanSummary, class_word};
 use crate::present::loss::{decision, partitions};
@@ -89,14 +87,12 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
                 format!("Recover {object}")
             }
         }
-        (PlanKind::Truncate, [one]) if let Verdict::Truncate(cut) = &one.verdict => {
-            match cut.asked {
-                TruncationTarget::Offset(offset) => {
-                    format!("Truncate {object} at offset {}", text::offset(offset))
-                }
-                other => format!("Truncate {object} at {}", other.label()),
+        (PlanKind::Truncate, [one]) if let Verdict::Truncate(cut) = &one.verdict => match cut.asked {
+            TruncationTarget::Offset(offset) => {
+                format!("Truncate {object} at offset {}", text::offset(offset))
             }
-        }
+            other => format!("Truncate {object} at {}", other.label()),
+        },
         (PlanKind::Salvage, _) => format!("Salvage {object}"),
         (PlanKind::Truncate, _) => format!("Truncate {object}"),
         (PlanKind::CleanUp, _) => {
@@ -123,11 +119,7 @@ impl Risk {
         let data_loss = |explanation| (class_word(Some(Class::C)), Tone::Danger, explanation);
         let (label, tone, explanation) = match (class, plan.act) {
             _ if !has_work(plan) => ("No changes", Tone::Good, "The plan changes nothing."),
-            _ if plan.undoes.is_some() => (
-                "Restores files",
-                Tone::Warn,
-                "The files come from the backup.",
-            ),
+            _ if plan.undoes.is_some() => ("Restores files", Tone::Warn, "The files come from the backup."),
             _ if plan.accepts_losses() => {
                 data_loss("The records are gone already. Starting the broker makes that final.")
             }
@@ -142,11 +134,9 @@ impl Risk {
             }
             (Some(Class::A), PlanKind::Mend) => good("No record is touched."),
             (Some(Class::A), _) => good("Only files that can be rebuilt change, such as indexes."),
-            (Some(Class::B), _) if any(|log| decision(log) == Some(OnLoss::Leave)) => (
-                "Damage remains",
-                Tone::Warn,
-                "No valid record is deleted, but the damage stays in the partition.",
-            ),
+            (Some(Class::B), _) if any(|log| decision(log) == Some(OnLoss::Leave)) => {
+                ("Damage remains", Tone::Warn, "No valid record is deleted, but the damage stays in the partition.")
+            }
             (Some(Class::B), _) if any(|log| log.verdict.salvage().is_some()) => (
                 "Deletes no valid record",
                 Tone::Good,
@@ -158,8 +148,7 @@ impl Risk {
                 "Kafka would remove the same bytes at startup. No valid record was found in them.",
             ),
             (Some(Class::C), PlanKind::Recover)
-                if deleted().next().is_some()
-                    && deleted().all(|it| it.state == RecordState::Replica) =>
+                if deleted().next().is_some() && deleted().all(|it| it.state == RecordState::Replica) =>
             {
                 DROPS_REPLICA
             }
@@ -183,9 +172,7 @@ impl Risk {
 
     /// Returns the label, the class and the explanation as sentences.
     pub(crate) fn text(&self) -> String {
-        let class = self
-            .class
-            .map_or_else(String::new, |class| format!(" (class {class:?})"));
+        let class = self.class.map_or_else(String::new, |class| format!(" (class {class:?})"));
         format!("{}{class}. {}", self.label, self.explanation)
     }
 }
@@ -193,13 +180,9 @@ impl Risk {
 /// The label, the tone and the explanation of a risk.
 type RiskText = (&'static str, Tone, &'static str);
 
-const MOVED: &str =
-    "The original is removed only once the partition is complete in its new log dir.";
-const ONLY_COPY: RiskText = (
-    "Moves the only copy",
-    Tone::Warn,
-    "No record is deleted, but no other replica is known to be in sync.",
-);
+const MOVED: &str = "The original is removed only once the partition is complete in its new log dir.";
+const ONLY_COPY: RiskText =
+    ("Moves the only copy", Tone::Warn, "No record is deleted, but no other replica is known to be in sync.");
 const DROPS_REPLICA: RiskText = (
     "Deletes this replica",
     Tone::Warn,
@@ -219,60 +202,38 @@ fn cleanup_risk(plan: &RecoveryPlan) -> RiskText {
         };
         Some(match cost {
             _ if log.drops_replica() => (6, DROPS_REPLICA),
-            DeletionCost::Records | DeletionCost::Stray => (
-                7,
-                (
-                    loss,
-                    Tone::Danger,
-                    "Valid records are deleted from this broker.",
-                ),
-            ),
+            DeletionCost::Records | DeletionCost::Stray => {
+                (7, (loss, Tone::Danger, "Valid records are deleted from this broker."))
+            }
             DeletionCost::PastRetention => {
-                let explanation =
-                    "These segments are past retention, or their leader has deleted them.";
+                let explanation = "These segments are past retention, or their leader has deleted them.";
                 (4, (like_kafka, Tone::Warn, explanation))
             }
             _ if log.is_outside() => (3, good("No record in Kafka's logs is touched.")),
-            DeletionCost::Uploaded => (
-                1,
-                good("Kafka has uploaded these segments to tiered storage."),
-            ),
-            DeletionCost::Leftover(_) => {
-                (0, good("Kafka would delete these stale files by itself."))
-            }
+            DeletionCost::Uploaded => (1, good("Kafka has uploaded these segments to tiered storage.")),
+            DeletionCost::Leftover(_) => (0, good("Kafka would delete these stale files by itself.")),
         })
     };
-    let worst = plan
-        .partitions()
-        .filter_map(of_log)
-        .max_by_key(|(rank, _)| *rank);
+    let worst = plan.partitions().filter_map(of_log).max_by_key(|(rank, _)| *rank);
     worst.map_or(good("Only checkpoints change."), |(_, risk)| risk)
 }
 
 fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
     let (tone, text) = match &plan.quarantine {
         _ if plan.undoes.is_some() || !has_work(plan) => return None,
-        _ if plan.evacuation().is_some() => (
-            Tone::Plain,
-            "None is needed, because the source stays as it is.".to_owned(),
-        ),
-        _ if plan.has_move() && !plan.deletes_kept_data() => (
-            Tone::Plain,
-            "None. To undo the move, move the partition back.".to_owned(),
-        ),
+        _ if plan.evacuation().is_some() => {
+            (Tone::Plain, "None is needed, because the source stays as it is.".to_owned())
+        }
+        _ if plan.has_move() && !plan.deletes_kept_data() => {
+            (Tone::Plain, "None. To undo the move, move the partition back.".to_owned())
+        }
         Some(dir) if plan.act == PlanKind::CleanUp => {
             let bytes = plan.partitions().map(copied_bytes).sum();
             let (size, time) = (text::bytes(bytes), backup_time(bytes));
             let cost = format!("Copying {size} takes about {time}.");
-            (
-                Tone::Plain,
-                format!("In {}, so the plan can be undone. {cost}", dir.display()),
-            )
+            (Tone::Plain, format!("In {}, so the plan can be undone. {cost}", dir.display()))
         }
-        Some(dir) => (
-            Tone::Plain,
-            format!("In {}, so the plan can be undone.", dir.display()),
-        ),
+        Some(dir) => (Tone::Plain, format!("In {}, so the plan can be undone.", dir.display())),
         _ if plan.class() == Some(Class::C) => (Tone::Danger, NO_BACKUP.to_owned()),
         _ => (Tone::Plain, NO_BACKUP.to_owned()),
     };
@@ -281,10 +242,7 @@ fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
 
 /// Returns about what a cleanup copies of a partition. Indexes are left out, because most of their length can be a hole.
 fn copied_bytes(log: &PartitionPlan) -> u64 {
-    let steps = log
-        .steps
-        .iter()
-        .filter(|it| log.is_outside() || !it.file.contains("index"));
+    let steps = log.steps.iter().filter(|it| log.is_outside() || !it.file.contains("index"));
     steps.map(Step::removed_bytes).sum()
 }
 

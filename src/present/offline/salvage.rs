@@ -7,8 +7,7 @@ use crate::present::text::{plural, sentence};
 
 /// Returns the partitions that a plan salvages.
 pub(crate) fn salvaged(plan: &RecoveryPlan) -> impl Iterator<Item = (&PartitionPlan, &Salvage)> {
-    plan.partitions()
-        .filter_map(|log| Some((log, log.verdict.salvage()?)))
+    plan.partitions().filter_map(|log| Some((log, log.verdict.salvage()?)))
 }
 
 /// Checks whether records stay lost after the salvages of a plan.
@@ -32,25 +31,13 @@ pub(crate) fn repairs_text(salvage: &Salvage) -> String {
         }
     }
     let parts = [
-        (
-            "copies",
-            copied,
-            "range from a replica",
-            "ranges from a replica",
-        ),
+        ("copies", copied, "range from a replica", "ranges from a replica"),
         ("corrects", corrected, "corrupt batch", "corrupt batches"),
         ("drops", dropped, "damaged range", "damaged ranges"),
-        (
-            "restores",
-            markers,
-            "transaction marker",
-            "transaction markers",
-        ),
+        ("restores", markers, "transaction marker", "transaction markers"),
     ];
     let parts = parts.into_iter().filter(|(_, count, ..)| *count > 0);
-    let parts: Vec<_> = parts
-        .map(|(verb, count, one, many)| format!("{verb} {}", plural(count, one, many)))
-        .collect();
+    let parts: Vec<_> = parts.map(|(verb, count, one, many)| format!("{verb} {}", plural(count, one, many))).collect();
     if salvage.rewrites.is_empty() {
         return "Lists the aborted transactions in the transaction index again.".to_owned();
     } else if parts.is_empty() {

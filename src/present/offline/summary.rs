@@ -14,12 +14,7 @@ pub(crate) fn headline(plan: &RecoveryPlan, hash: &str) -> String {
         return nothing_to_do(plan);
     }
     let effect = Effect::of(plan);
-    format!(
-        "Plan {} will {} {}.",
-        short_hash(hash),
-        effect.verb,
-        effect.object
-    )
+    format!("Plan {} will {} {}.", short_hash(hash), effect.verb, effect.object)
 }
 
 /// Returns what a plan does, as a command.
@@ -69,11 +64,7 @@ impl Effect {
         let names: Vec<&str> = changed.map(|log| log.dir_name.as_str()).collect();
         let partitions = names_text(&names);
         if let Some(undone) = &plan.undoes {
-            let what = if names.is_empty() {
-                "the log dirs"
-            } else {
-                &partitions
-            };
+            let what = if names.is_empty() { "the log dirs" } else { &partitions };
             let object = format!("{what} to the state before plan {}", short_hash(undone));
             return effect("restore", "Restored", object);
         }
@@ -107,11 +98,7 @@ impl Effect {
             }
             PlanKind::Mend => {
                 let entries: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
-                let files = plural(
-                    entries as u64,
-                    "entry of a log dir",
-                    "entries of the log dirs",
-                );
+                let files = plural(entries as u64, "entry of a log dir", "entries of the log dirs");
                 let object = match (names.is_empty(), entries) {
                     (true, _) => files,
                     (false, 0) => partitions,
@@ -136,13 +123,9 @@ pub(super) fn nothing_to_do(plan: &RecoveryPlan) -> String {
         PlanKind::Salvage if super::salvage::loses_records(plan) => {
             "Records are missing, and a salvage cannot bring them back."
         }
-        PlanKind::Salvage => {
-            "Nothing to salvage: no damaged range was found. A torn tail is left to krescue recover."
-        }
+        PlanKind::Salvage => "Nothing to salvage: no damaged range was found. A torn tail is left to krescue recover.",
         PlanKind::Truncate => "Nothing to truncate.",
-        PlanKind::Move if plan.evacuation().is_some() => {
-            "Nothing to copy: every partition has its copy."
-        }
+        PlanKind::Move if plan.evacuation().is_some() => "Nothing to copy: every partition has its copy.",
         PlanKind::Move => "Nothing to move: the partition is already in that log dir.",
         PlanKind::CleanUp => "Nothing to delete.",
         PlanKind::Mend => "There is nothing that krescue can repair.",
@@ -165,22 +148,14 @@ pub(crate) fn unresolved(plan: &RecoveryPlan) -> Vec<String> {
         _ if plan.evacuation().is_some() => format!("This plan does not copy {names}."),
         _ => format!("krescue cannot change {names} safely."),
     });
-    let unreadable = names(|it| matches!(it, Verdict::Unreadable { .. }))
-        .map(|names| format!("krescue could not read {names}."));
-    [undecided, refused, unreadable]
-        .into_iter()
-        .flatten()
-        .collect()
+    let unreadable =
+        names(|it| matches!(it, Verdict::Unreadable { .. })).map(|names| format!("krescue could not read {names}."));
+    [undecided, refused, unreadable].into_iter().flatten().collect()
 }
 
 /// Returns the log end offset of the partition that `plan` truncates, as a sentence.
 pub(crate) fn new_log_end(plan: &RecoveryPlan) -> Option<String> {
-    let log = plan
-        .partitions()
-        .find(|log| matches!(log.verdict, Verdict::Truncate(_)))?;
+    let log = plan.partitions().find(|log| matches!(log.verdict, Verdict::Truncate(_)))?;
     let end = text::offset(log.log_end_offset?);
-    Some(with_period(&format!(
-        "The log end offset of {} is now {end}",
-        log.dir_name
-    )))
+    Some(with_period(&format!("The log end offset of {} is now {end}", log.dir_name)))
 }

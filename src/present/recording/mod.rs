@@ -50,12 +50,7 @@ pub struct Header {
 impl Header {
     /// Returns the first line of a recording of `host`.
     pub fn new(host: &str, at: Timestamp) -> Self {
-        Self {
-            recording: LAYOUT,
-            krescue: env!("CARGO_PKG_VERSION").to_owned(),
-            host: host.to_owned(),
-            at,
-        }
+        Self { recording: LAYOUT, krescue: env!("CARGO_PKG_VERSION").to_owned(), host: host.to_owned(), at }
     }
 
     /// Parses the first line.
@@ -64,8 +59,7 @@ impl Header {
     ///
     /// The line is not a header, or its format version is not supported.
     pub fn parse(line: &str) -> Result<Self, String> {
-        let header: Self = serde_json::from_str(line)
-            .map_err(|_| "the file has no recording header".to_owned())?;
+        let header: Self = serde_json::from_str(line).map_err(|_| "the file has no recording header".to_owned())?;
         if (OLDEST..=LAYOUT).contains(&header.recording) {
             return Ok(header);
         }
@@ -148,9 +142,7 @@ impl Recorded {
             Err(error) => error.to_string(),
         };
         match serde_json::from_str::<Other>(line) {
-            Ok(other) if other.kind.len() == 1 && !KINDS.iter().any(|kind| other.has(kind)) => {
-                Ok(None)
-            }
+            Ok(other) if other.kind.len() == 1 && !KINDS.iter().any(|kind| other.has(kind)) => Ok(None),
             _ => Err(wrong),
         }
     }

@@ -11,9 +11,7 @@ use crate::present::text::{self, count, plural, sentence};
 
 /// Returns the host, the start and the length of a recording, and how its last startup ended.
 pub(crate) fn headline(header: &Header, facts: &[Recorded], zone: &TimeZone) -> Vec<String> {
-    let ms = facts
-        .last()
-        .map_or(0, |last| last.at.0.saturating_sub(header.at.0));
+    let ms = facts.last().map_or(0, |last| last.at.0.saturating_sub(header.at.0));
     let mut lines = vec![format!(
         "Recording of {}, started {}, {} long.",
         header.host,
@@ -25,10 +23,7 @@ pub(crate) fn headline(header: &Header, facts: &[Recorded], zone: &TimeZone) -> 
         _ => None,
     });
     lines.extend(last_startup.map(|report| match &report.end {
-        Some(end) => format!(
-            "Result: {}",
-            sentence(&status::ended_by(end, report.kernel_kill.as_ref()))
-        ),
+        Some(end) => format!("Result: {}", sentence(&status::ended_by(end, report.kernel_kill.as_ref()))),
         None => "The recording ends before the startup does.".to_owned(),
     }));
     lines
@@ -45,10 +40,7 @@ pub(crate) fn describe(fact: &Fact, hidden: &HiddenTopics) -> Vec<String> {
             let logs = dirs.iter().flat_map(|dir| &dir.partitions);
             let partitions = logs.filter(|it| it.dir_name != METADATA_LOG_DIR).count() as u64;
             let partitions = plural(partitions, "partition", "partitions");
-            vec![format!(
-                "{partitions} in {}.",
-                plural(dirs.len() as u64, "log dir", "log dirs")
-            )]
+            vec![format!("{partitions} in {}.", plural(dirs.len() as u64, "log dir", "log dirs"))]
         }
         Fact::PastBoots(history) => Vec::from_iter(crash_loop::while_down(history)),
         Fact::Volumes(facts) => {
@@ -62,20 +54,13 @@ pub(crate) fn describe(fact: &Fact, hidden: &HiddenTopics) -> Vec<String> {
             })
             .collect()
         }
-        Fact::Found {
-            log_dir,
-            dir_name,
-            finding,
-        } => {
+        Fact::Found { log_dir, dir_name, finding } => {
             let place = log_dir.join(dir_name.as_deref().unwrap_or_default());
             vec![format!("{}: {}", place.display(), finding.text)]
         }
         Fact::Verified(verified) => {
             let partitions = plural(verified.logs, "partition", "partitions");
-            vec![format!(
-                "Verified {partitions}, {} with findings.",
-                count(verified.bad)
-            )]
+            vec![format!("Verified {partitions}, {} with findings.", count(verified.bad))]
         }
         Fact::Cluster(facts) => vec![replicas::state_with_hidden(facts, hidden)],
         Fact::ClusterLost { cause } => vec![format!("No broker responds: {cause}")],

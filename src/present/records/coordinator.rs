@@ -37,18 +37,13 @@ impl Coordinator {
     }
 
     /// Returns `None` if the key is malformed or of an unknown kind.
-    pub(crate) fn decode(
-        self,
-        key: Option<&[u8]>,
-        value: Option<&[u8]>,
-    ) -> Option<CoordinatorRecord> {
+    pub(crate) fn decode(self, key: Option<&[u8]>, value: Option<&[u8]>) -> Option<CoordinatorRecord> {
         let value = value.filter(|it| it.len() <= DUMPED_METADATA_RECORD.len());
         match self {
             Self::Group => group_record(key?, value),
             Self::Transaction => Some(CoordinatorRecord {
                 name: TRANSACTION_TYPE,
-                key: Row::new("key")
-                    .with("transactional_id", transactional_id(key?, None).ok()??.0),
+                key: Row::new("key").with("transactional_id", transactional_id(key?, None).ok()??.0),
                 value: value.and_then(transaction_value),
             }),
         }
@@ -73,18 +68,11 @@ impl CoordinatorRecord {
 fn transaction_value(value: &[u8]) -> Option<Row> {
     let it = TransactionValue::decode(value)?;
     // The text repeats each topic, so it can be far longer than the record.
-    let text_len: usize = it
-        .partitions
-        .iter()
-        .map(|(topic, _)| topic.len() + size_of::<String>())
-        .sum();
+    let text_len: usize = it.partitions.iter().map(|(topic, _)| topic.len() + size_of::<String>()).sum();
     if text_len > DUMPED_METADATA_RECORD.len() {
         return None;
     }
-    let partitions = it
-        .partitions
-        .iter()
-        .map(|(topic, number)| format!("{topic}-{number}"));
+    let partitions = it.partitions.iter().map(|(topic, number)| format!("{topic}-{number}"));
     let row = Row::new("value")
         .with("state", it.state)
         .with("producer_id", it.producer_id)
@@ -93,18 +81,13 @@ fn transaction_value(value: &[u8]) -> Option<Row> {
         .with("timeout_ms", it.timeout_ms)
         .with("start_timestamp", it.start_timestamp)
         .with("update_timestamp", it.update_timestamp);
-    Some(
-        it.tagged
-            .into_iter()
-            .fold(row, |row, (name, value)| row.with(name, value)),
-    )
+    Some(it.tagged.into_iter().fold(row, |row, (name, value)| row.with(name, value)))
 }
 
 /// Returns the name of a kind of record, the string after the group in its key, and the epoch that starts its value.
 fn group_layout(kind: i16) -> Option<(&'static str, Option<&'static str>, Option<&'static str>)> {
     let member = Some("member");
-    let [of_group, of_assignment, of_member] =
-        ["group_epoch", "assignment_epoch", "member_epoch"].map(Some);
+    let [of_group, of_assignment, of_member] = ["group_epoch", "assignment_epoch", "member_epoch"].map(Some);
     Some(match kind {
         0 => ("LegacyOffsetCommit", Some("topic"), None),
         1 => (COMMIT_TYPE, Some("topic"), None),
@@ -160,14 +143,9 @@ fn group_value(kind: i16, epoch: Option<&'static str>, value: &[u8]) -> Option<R
         }
         2 => {
             let it = ClassicGroupValue::decode(value).ok()?;
-            row.with("generation", it.generation)
-                .with("protocol_type", it.protocol_type)
-                .with("client_ids", it.members)
+            row.with("generation", it.generation).with("protocol_type", it.protocol_type).with("client_ids", it.members)
         }
         // Only version 0 of these values exists.
-        _ => row.with(
-            epoch?,
-            Cursor::new(value.strip_prefix(&[0, 0])?).i32().ok()?,
-        ),
+        _ => row.with(epoch?, Cursor::new(value.strip_prefix(&[0, 0])?).i32().ok()?),
     })
 }

@@ -7,8 +7,8 @@ use crate::format::control_record::ControlType;
 use crate::format::file_name::METADATA_TOPIC;
 use crate::format::harmless::shown_setting;
 use crate::format::metadata_record::{
-    MetadataRecord, ResourceType, decode_kraft_version, decode_leader_change,
-    decode_snapshot_header, decode_voters, record_type_name,
+    MetadataRecord, ResourceType, decode_kraft_version, decode_leader_change, decode_snapshot_header, decode_voters,
+    record_type_name,
 };
 use crate::format::record::Record;
 use crate::format::record_batch::BatchHeader;
@@ -16,11 +16,7 @@ use crate::present::dump::Row;
 use crate::terms::{Uuid, limits};
 
 /// Returns the key and the value of one of Kafka's own records as text. A value of `None` is shown as it is stored.
-pub(crate) fn decoded(
-    topic: &str,
-    header: &BatchHeader,
-    record: &Record<'_>,
-) -> Option<(String, Option<String>)> {
+pub(crate) fn decoded(topic: &str, header: &BatchHeader, record: &Record<'_>) -> Option<(String, Option<String>)> {
     // A metadata record can hold a secret, so its bytes are not shown even if they cannot be decoded.
     let of_row = |row: Result<Row, String>| {
         let value = row.map_or_else(|cause| cause, |row| row.fields_text(2));
@@ -40,9 +36,7 @@ pub(crate) fn decoded(
 }
 
 pub(crate) fn base_row(kind: &'static str, record: &Record<'_>) -> Row {
-    Row::new(kind)
-        .with("offset", record.offset)
-        .with("timestamp", record.timestamp)
+    Row::new(kind).with("offset", record.offset).with("timestamp", record.timestamp)
 }
 
 pub(crate) fn control_row(record: &Record<'_>) -> Result<Row, String> {
@@ -57,20 +51,12 @@ pub(crate) fn control_row(record: &Record<'_>) -> Result<Row, String> {
             cursor.i16().map_err(fail)?;
             row.with("coordinator_epoch", cursor.i32().map_err(fail)?)
         }
-        ControlType::LeaderChange => row.with(
-            "leader_id",
-            decode_leader_change(value).map_err(fail)?.leader_id,
-        ),
+        ControlType::LeaderChange => row.with("leader_id", decode_leader_change(value).map_err(fail)?.leader_id),
         ControlType::SnapshotHeader => {
             let header = decode_snapshot_header(value).map_err(fail)?;
-            row.with(
-                "last_contained_log_timestamp",
-                header.last_contained_log_timestamp,
-            )
+            row.with("last_contained_log_timestamp", header.last_contained_log_timestamp)
         }
-        ControlType::KRaftVersion => {
-            row.with("kraft_version", decode_kraft_version(value).map_err(fail)?)
-        }
+        ControlType::KRaftVersion => row.with("kraft_version", decode_kraft_version(value).map_err(fail)?),
         ControlType::KRaftVoters => {
             let voters = decode_voters(value).map_err(fail)?;
             let voters: Vec<_> = voters.iter().map(ToString::to_string).collect();
@@ -82,24 +68,16 @@ pub(crate) fn control_row(record: &Record<'_>) -> Result<Row, String> {
 
 pub(crate) fn metadata_row(record: &Record<'_>) -> Result<Row, String> {
     let value = record.value.unwrap_or_default();
-    let fail =
-        |error: crate::format::FormatError| format!("record at offset {}: {error}", record.offset);
+    let fail = |error: crate::format::FormatError| format!("record at offset {}: {error}", record.offset);
     let kind = MetadataRecord::decode_type(value).map_err(fail)?;
     let name = record_type_name(kind.key).map_or_else(|| kind.key.to_string(), str::to_owned);
-    let row = base_row("metadata_record", record)
-        .with("type", name)
-        .with("version", kind.version);
-    Ok(metadata_fields(
-        row,
-        MetadataRecord::decode(value).map_err(fail)?,
-    ))
+    let row = base_row("metadata_record", record).with("type", name).with("version", kind.version);
+    Ok(metadata_fields(row, MetadataRecord::decode(value).map_err(fail)?))
 }
 
 fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
     match record {
-        MetadataRecord::Topic { name, topic_id } => row
-            .with("name", name)
-            .with("topic_id", topic_id.to_string()),
+        MetadataRecord::Topic { name, topic_id } => row.with("name", name).with("topic_id", topic_id.to_string()),
         MetadataRecord::RemoveTopic { topic_id } => row.with("topic_id", topic_id.to_string()),
         MetadataRecord::Partition(it) => row
             .with("topic_id", it.topic_id.to_string())
@@ -122,9 +100,8 @@ fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
             .with("elr", it.elr)
             .with("last_known_elr", it.last_known_elr),
         MetadataRecord::ClientQuota(it) => {
-            let part = |(kind, name): &(String, Option<String>)| {
-                format!("{kind}={}", name.as_deref().unwrap_or("<default>"))
-            };
+            let part =
+                |(kind, name): &(String, Option<String>)| format!("{kind}={}", name.as_deref().unwrap_or("<default>"));
             row.with("entity", it.entity.iter().map(part).collect::<Vec<_>>())
                 .with("key", it.key.as_str())
                 .with("value", it.value.map(|value| value.to_string()))
@@ -149,9 +126,7 @@ fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
             .with("fenced", it.fenced)
             .with("log_dirs", uuids(&it.log_dirs)),
         MetadataRecord::UnregisterBroker { broker_id } => row.with("broker_id", broker_id),
-        MetadataRecord::FenceBroker { broker_id, fenced } => {
-            row.with("broker_id", broker_id).with("fenced", fenced)
-        }
+        MetadataRecord::FenceBroker { broker_id, fenced } => row.with("broker_id", broker_id).with("fenced", fenced),
         MetadataRecord::BrokerRegistrationChange(it) => row
             .with("broker_id", it.broker_id)
             .with("broker_epoch", it.broker_epoch)

@@ -152,14 +152,10 @@ impl Entry {
         let batch = self.batch()?;
         let (size, position) = (text::bytes(batch.size), text::count(batch.position));
         let Some(header) = batch.header else {
-            return Some(format!(
-                "Message in an old format, {size} at byte {position}."
-            ));
+            return Some(format!("Message in an old format, {size} at byte {position}."));
         };
-        let mut facts = vec![
-            format!("Compression {}", batch.codec()),
-            format!("leader epoch {}", header.partition_leader_epoch),
-        ];
+        let mut facts =
+            vec![format!("Compression {}", batch.codec()), format!("leader epoch {}", header.partition_leader_epoch)];
         facts.extend(batch.producer().map(|id| format!("producer {id}")));
         facts.extend(batch.transaction().map(|_| match self.outcome {
             Some(Outcome::Committed) => "committed".to_owned(),
@@ -167,10 +163,7 @@ impl Entry {
             None => "in a transaction whose marker is not nearby".to_owned(),
         }));
         let offsets = offsets_text(header.base_offset, Some(header.last_offset()));
-        Some(format!(
-            "Batch of {offsets}, {size} at byte {position}. {}.",
-            facts.join(", ")
-        ))
+        Some(format!("Batch of {offsets}, {size} at byte {position}. {}.", facts.join(", ")))
     }
 }
 
@@ -188,12 +181,8 @@ pub(crate) fn offsets_text(first: Offset, last: Option<Offset>) -> String {
 pub(crate) fn loss_labels(loss: &LossEntry) -> (&'static str, &'static str) {
     let is_refetched = loss.other_copies == Copies::Proved;
     match (loss.cause, loss.state) {
-        (Cause::Plan, _) if is_refetched => {
-            ("to refetch", "The plan deletes, and Kafka refetches,")
-        }
-        (Cause::StartupRecovery, _) if is_refetched => {
-            ("to refetch", "Kafka would delete and refetch")
-        }
+        (Cause::Plan, _) if is_refetched => ("to refetch", "The plan deletes, and Kafka refetches,"),
+        (Cause::StartupRecovery, _) if is_refetched => ("to refetch", "Kafka would delete and refetch"),
         (Cause::AlreadyLost, _) if is_refetched => ("to refetch", "Kafka will refetch"),
         (_, RecordState::Uncommitted) => ("to abort", "The plan aborts this producer's records at"),
         (Cause::Plan, _) => ("to delete", "The plan deletes"),
@@ -208,9 +197,7 @@ pub(crate) fn loss_labels(loss: &LossEntry) -> (&'static str, &'static str) {
 pub(crate) fn readers_text(commits: &BTreeMap<String, Offset>, offset: Offset) -> String {
     const MAX_NAMES: usize = 3;
     let part = |(label, has_read): (&str, bool)| {
-        let groups = commits
-            .iter()
-            .filter(|(_, next)| (**next > offset) == has_read);
+        let groups = commits.iter().filter(|(_, next)| (**next > offset) == has_read);
         let mut names: Vec<_> = groups.map(|(group, _)| group.clone()).collect();
         let more = names.len().saturating_sub(MAX_NAMES);
         names.truncate(MAX_NAMES);

@@ -27,12 +27,7 @@ impl Payload {
     /// Keeps at most `limit` of `bytes`.
     pub(crate) fn new(bytes: Option<&[u8]>, limit: usize) -> Self {
         let head = bytes.map_or(&[][..], |it| it.get(..limit).unwrap_or(it));
-        Self {
-            head: head.to_vec(),
-            len: bytes.map(<[u8]>::len),
-            may_have_schema: true,
-            decoded_from: None,
-        }
+        Self { head: head.to_vec(), len: bytes.map(<[u8]>::len), may_have_schema: true, decoded_from: None }
     }
 
     /// Notes the record's topic. Kafka and MirrorMaker 2 start their own records with a version, which is no schema id.
@@ -111,9 +106,7 @@ impl Payload {
             (None, Some(id)) => (format!("binary, schema id {id}"), hex_dump(&self.head)),
             (None, None) => ("binary".to_owned(), hex_dump(&self.head)),
         };
-        let (format, len) = self
-            .decoded_from
-            .map_or((format.as_str(), len), |it| ("decoded", it));
+        let (format, len) = self.decoded_from.map_or((format.as_str(), len), |it| ("decoded", it));
         let mut label = format!("{format}, {}", text::bytes(len as u64));
         if self.is_cut() {
             let shown = text::bytes(self.head.len() as u64);
@@ -145,8 +138,7 @@ fn hex_dump(bytes: &[u8]) -> Vec<String> {
 }
 
 fn is_json(text: &str) -> bool {
-    text.trim_start().starts_with(['{', '['])
-        && serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok()
+    text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok()
 }
 
 /// Indents valid JSON. Parsing it would reorder the fields and round large numbers.
@@ -222,10 +214,7 @@ mod tests {
 
     #[test]
     fn binary_is_hex_and_a_cut_character_is_still_text() {
-        assert_eq!(
-            of(b"\0\0\0\0\x2a\x0c").preview(),
-            "(schema id 42) 0x00 00 00 00 2a 0c"
-        );
+        assert_eq!(of(b"\0\0\0\0\x2a\x0c").preview(), "(schema id 42) 0x00 00 00 00 2a 0c");
         assert_eq!(of(&1_796_047_351_000_i64.to_be_bytes()).schema_id(), None);
         assert_eq!(Payload::new(Some("aä".as_bytes()), 2).preview(), "a");
         assert_eq!(of(b"a\x1b[2J\tb").preview(), r"a\x1b[2J\tb");
@@ -234,22 +223,14 @@ mod tests {
     #[test]
     fn kafkas_own_records_have_no_schema_id() {
         let id = |topic| of(b"\0\0\0\0\x2a\x0c").of_topic(topic).schema_id();
-        let own = [
-            "__consumer_offsets",
-            "__share_group_state",
-            "heartbeats",
-            "east.checkpoints.internal",
-        ];
+        let own = ["__consumer_offsets", "__share_group_state", "heartbeats", "east.checkpoints.internal"];
         assert_eq!(own.map(id), [None; 4]);
         assert_eq!(id("orders"), Some(42));
     }
 
     #[test]
     fn decoded_text_is_labelled_with_the_stored_size() {
-        assert_eq!(
-            of(b"state Empty").decoded_from(Some(b"abc")).full().0,
-            "decoded, 3 B"
-        );
+        assert_eq!(of(b"state Empty").decoded_from(Some(b"abc")).full().0, "decoded, 3 B");
     }
 
     proptest! {

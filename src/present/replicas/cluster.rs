@@ -7,8 +7,7 @@ use crate::present::replicas::facts::{ClusterFacts, ClusterTotals, ReplicaForeca
 use crate::present::text::{age, count, duration, plural};
 use crate::terms::Timestamp;
 
-pub(crate) const HIDDEN_TOPICS_REMEDY: &str =
-    "Use a principal with Describe on all topics: --command-config FILE.";
+pub(crate) const HIDDEN_TOPICS_REMEDY: &str = "Use a principal with Describe on all topics: --command-config FILE.";
 
 /// Returns the state of the cluster after the name of a scope and the age of the sample.
 pub fn title(facts: &ClusterFacts, scope: &str, now: Timestamp) -> String {
@@ -29,8 +28,7 @@ pub(crate) fn state_with_hidden(facts: &ClusterFacts, hidden: &HiddenTopics) -> 
         brokers = format!("{brokers} ({silent})");
     }
     let (sums, hidden) = (facts.sums(), hidden_text(hidden));
-    let has_problems =
-        sums.out_of_sync + sums.under_min_isr + sums.without_leader + sums.only_here > 0;
+    let has_problems = sums.out_of_sync + sums.under_min_isr + sums.without_leader + sums.only_here > 0;
     let state = (has_problems || hidden.is_none()).then(|| state_text(&sums));
     let truncation = truncation_summary(facts.forecasts.values());
     let parts = [Some(brokers), hidden, state, truncation];
@@ -51,10 +49,7 @@ pub(super) fn hidden_cause(hidden: &HiddenTopics) -> Option<String> {
     let at_least = if hidden.may_be_more { "at least " } else { "" };
     let others = match hidden.topics.len() - 1 {
         0 => String::new(),
-        count => format!(
-            " and {}",
-            plural(count as u64, "other topic", "other topics")
-        ),
+        count => format!(" and {}", plural(count as u64, "other topic", "other topics")),
     };
     Some(format!(
         "ACLs hide {at_least}{} ({}{others})",
@@ -66,12 +61,7 @@ pub(super) fn hidden_cause(hidden: &HiddenTopics) -> Option<String> {
 /// Returns the active controller, the voters that stopped fetching, and how many more may fail.
 pub fn quorum(quorum: &Quorum) -> String {
     let voters: Vec<i32> = quorum.voters.iter().map(|voter| voter.id).collect();
-    let mut text = format!(
-        "Quorum: controller {} (epoch {}), voters {}.",
-        quorum.leader,
-        quorum.epoch,
-        ids(&voters)
-    );
+    let mut text = format!("Quorum: controller {} (epoch {}), voters {}.", quorum.leader, quorum.epoch, ids(&voters));
     let (Some(current), Some(may_fail)) = (quorum.current_voters(), quorum.may_fail()) else {
         return text;
     };
@@ -83,10 +73,7 @@ pub fn quorum(quorum: &Quorum) -> String {
     }
     match may_fail {
         0 => format!("{text} If one more fails, no controller can be elected."),
-        more => format!(
-            "{text} {} may fail.",
-            plural(more as u64, "voter", "voters")
-        ),
+        more => format!("{text} {} may fail.", plural(more as u64, "voter", "voters")),
     }
 }
 
@@ -102,22 +89,15 @@ pub(crate) fn features_text(facts: &ClusterFacts) -> Option<String> {
 }
 
 /// Returns what this host's replicas will truncate in total, or `None` if they truncate nothing.
-pub fn truncation_summary<'a>(
-    forecasts: impl Iterator<Item = &'a ReplicaForecast>,
-) -> Option<String> {
+pub fn truncation_summary<'a>(forecasts: impl Iterator<Item = &'a ReplicaForecast>) -> Option<String> {
     let (mut records, mut committed) = (0_u64, 0_u64);
     for it in forecasts {
         records = records.saturating_add(it.forecast.records);
         committed = committed.saturating_add(it.forecast.acknowledged);
     }
     let loss = match committed {
-        0 => {
-            "None is known to be committed, but writes with acks=1 among them are lost.".to_owned()
-        }
-        some => format!(
-            "This is data loss: {} committed.",
-            plural(some, "record was", "records were")
-        ),
+        0 => "None is known to be committed, but writes with acks=1 among them are lost.".to_owned(),
+        some => format!("This is data loss: {} committed.", plural(some, "record was", "records were")),
     };
     (records > 0).then(|| format!("{} {loss}", truncation_text(records)))
 }
@@ -132,29 +112,18 @@ pub fn state_text(sums: &ClusterTotals) -> String {
     let partitions = |number| plural(number, "partition", "partitions");
     let mut parts = Vec::new();
     if sums.without_leader > 0 {
-        parts.push(format!(
-            "{} without a leader",
-            partitions(sums.without_leader)
-        ));
+        parts.push(format!("{} without a leader", partitions(sums.without_leader)));
     }
     if sums.out_of_sync > 0 {
-        let left = sums
-            .in_sync_in
-            .map(|it| format!(" (~{} left)", duration(it)));
+        let left = sums.in_sync_in.map(|it| format!(" (~{} left)", duration(it)));
         let replicas = plural(sums.out_of_sync, "replica", "replicas");
-        parts.push(format!(
-            "{replicas} not in sync{}",
-            left.unwrap_or_default()
-        ));
+        parts.push(format!("{replicas} not in sync{}", left.unwrap_or_default()));
     }
     if sums.under_min_isr > 0 {
         parts.push(format!("{} below min ISR", count(sums.under_min_isr)));
     }
     if sums.only_here > 0 {
-        parts.push(format!(
-            "{} in sync only on this broker",
-            partitions(sums.only_here)
-        ));
+        parts.push(format!("{} in sync only on this broker", partitions(sums.only_here)));
     }
     if parts.is_empty() {
         return format!("{}, all in sync", partitions(sums.partitions));

@@ -55,9 +55,7 @@ impl ClusterFacts {
     /// Returns the ids of the listed or assigned brokers that reported no log dir, in ascending order.
     pub fn without_volumes(&self) -> Vec<i32> {
         let listed = self.brokers.iter().map(|(id, _)| *id);
-        let mut ids: BTreeSet<i32> = listed
-            .chain(self.rows.iter().map(|row| row.broker))
-            .collect();
+        let mut ids: BTreeSet<i32> = listed.chain(self.rows.iter().map(|row| row.broker)).collect();
         for volume in &self.volumes {
             ids.remove(&volume.broker);
         }
@@ -66,10 +64,7 @@ impl ClusterFacts {
 
     /// Counts the problems. This walks all rows.
     pub fn sums(&self) -> ClusterTotals {
-        let mut sums = ClusterTotals {
-            in_sync_in: Some(0),
-            ..ClusterTotals::default()
-        };
+        let mut sums = ClusterTotals { in_sync_in: Some(0), ..ClusterTotals::default() };
         let mut last: Option<&TopicPartition> = None;
         for row in &self.rows {
             if last != Some(&row.partition) {

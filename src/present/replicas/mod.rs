@@ -81,11 +81,7 @@ pub(crate) fn eta_text(eta: InSyncIn) -> String {
 /// Returns broker ids as Kafka's tools write them, or `none`.
 pub fn ids(list: &[i32]) -> String {
     let ids: Vec<_> = list.iter().map(ToString::to_string).collect();
-    if ids.is_empty() {
-        "none".to_owned()
-    } else {
-        ids.join(",")
-    }
+    if ids.is_empty() { "none".to_owned() } else { ids.join(",") }
 }
 
 /// Returns the facts about a replica in one line: its truncation, the state of its partition, and why it lags.
@@ -167,14 +163,8 @@ pub fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
 
 fn truncation_advice(forecast: &ReplicaForecast) -> Vec<(String, Advice)> {
     let mut lines = match truncation_note(forecast) {
-        Some(text) => vec![
-            (format!("At startup Kafka {text}."), Advice::Says),
-            (COPY_FIRST.to_owned(), Advice::Next),
-        ],
-        None => vec![(
-            "The log does not diverge from the leader's.".to_owned(),
-            Advice::Says,
-        )],
+        Some(text) => vec![(format!("At startup Kafka {text}."), Advice::Says), (COPY_FIRST.to_owned(), Advice::Next)],
+        None => vec![("The log does not diverge from the leader's.".to_owned(), Advice::Says)],
     };
     if forecast.is_recovered {
         let text = "Log recovery at startup may truncate a damaged tail.";
@@ -195,8 +185,7 @@ pub fn cause(cause: &Cause) -> String {
         Cause::LeaderSilent => "the leader does not answer".to_owned(),
         Cause::NoLeader => "no leader".to_owned(),
         Cause::UncleanElection => {
-            "unclean election is allowed: if the last in-sync replica fails, records are lost"
-                .to_owned()
+            "unclean election is allowed: if the last in-sync replica fails, records are lost".to_owned()
         }
         Cause::Throttled { rate: per_second } => {
             format!("a replication throttle of {} is set", rate(*per_second))
@@ -207,23 +196,18 @@ pub fn cause(cause: &Cause) -> String {
             count(rounded(*appends))
         ),
         Cause::StandsStill { seconds } => {
-            format!(
-                "the follower has fetched nothing for {}",
-                duration(*seconds)
-            )
+            format!("the follower has fetched nothing for {}", duration(*seconds))
         }
         Cause::LeaderCorrupt { leader, offset: at } => format!(
             "the follower is stuck, because its leader, broker {leader}, has a corrupt batch at offset {}",
             offset(*at)
         ),
-        Cause::AheadOfLeader { records } => format!(
-            "the follower is {} ahead of its leader and will truncate",
-            plural(*records, "record", "records")
-        ),
-        Cause::NotTakenIn { seconds } => format!(
-            "the follower has had all records for {} but is not in the ISR",
-            duration(*seconds)
-        ),
+        Cause::AheadOfLeader { records } => {
+            format!("the follower is {} ahead of its leader and will truncate", plural(*records, "record", "records"))
+        }
+        Cause::NotTakenIn { seconds } => {
+            format!("the follower has had all records for {} but is not in the ISR", duration(*seconds))
+        }
         Cause::Refused { error } => format!("the broker answers with {error}"),
     }
 }
@@ -248,9 +232,7 @@ pub fn remedy(cause: &Cause) -> &'static str {
         Cause::Throttled { .. } => {
             "If no reassignment is running, remove the throttle with kafka-reassign-partitions.sh --verify or kafka-configs.sh --alter --delete-config."
         }
-        Cause::SlowerThanLeader { .. } => {
-            "Limit the producers with client quotas, or raise num.replica.fetchers."
-        }
+        Cause::SlowerThanLeader { .. } => "Limit the producers with client quotas, or raise num.replica.fetchers.",
         Cause::StandsStill { .. } => {
             "Search server.log for \"marked as failed\" or RecordTooLargeException. A restart or a new leader restarts the fetcher."
         }
@@ -268,12 +250,10 @@ pub fn remedy(cause: &Cause) -> &'static str {
 /// Returns the remedy on the host of the affected broker, if it differs.
 pub(crate) fn remedy_here(cause: &Cause) -> Option<&'static str> {
     match cause {
-        Cause::BrokerGone => {
-            Some("This is this host's broker. Run krescue preflight before you start it.")
+        Cause::BrokerGone => Some("This is this host's broker. Run krescue preflight before you start it."),
+        Cause::DirOffline { .. } => {
+            Some("Run krescue status on this host. The dir stays offline until the broker restarts.")
         }
-        Cause::DirOffline { .. } => Some(
-            "Run krescue status on this host. The dir stays offline until the broker restarts.",
-        ),
         _ => None,
     }
 }
@@ -317,11 +297,7 @@ pub(crate) fn log_text(row: &ReplicaRow) -> String {
     }));
     let mut text = text::sentence(&parts.join(", "));
     if let Some(per_second) = row.records_per_s {
-        let verb = if row.is_leader() {
-            "Appends"
-        } else {
-            "Fetches"
-        };
+        let verb = if row.is_leader() { "Appends" } else { "Fetches" };
         text = format!("{text} {verb} {} records/s.", count(rounded(per_second)));
     }
     if row.lag_ms.is_some_and(|ms| ms > 0) {
@@ -336,12 +312,7 @@ pub fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(Stri
     let notes = partition_notes(row).into_iter().map(|it| fact(&it));
     let truncation = forecast.map(truncation_advice).unwrap_or_default();
     let causes = row.causes.iter();
-    let causes = causes.flat_map(|it| {
-        [
-            fact(&cause(it)),
-            (remedy_of(row, it).to_owned(), Advice::Next),
-        ]
-    });
+    let causes = causes.flat_map(|it| [fact(&cause(it)), (remedy_of(row, it).to_owned(), Advice::Next)]);
     let commands = leader_repair(row).into_iter().flatten();
     let commands = commands.map(|command| (command, Advice::Next));
     let all = notes.chain(truncation).chain(causes).chain(commands);
@@ -351,13 +322,8 @@ pub fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(Stri
 /// Returns the commands that verify and repair the leader, if a replica is stuck on a corrupt batch there.
 pub(crate) fn leader_repair(row: &ReplicaRow) -> Option<[String; 2]> {
     let mut causes = row.causes.iter();
-    causes
-        .any(|it| matches!(it, Cause::LeaderCorrupt { .. }))
-        .then(|| {
-            let partition = shell::quote_display(&row.partition);
-            [
-                format!("krescue verify --partition {partition}"),
-                format!("krescue salvage {partition}"),
-            ]
-        })
+    causes.any(|it| matches!(it, Cause::LeaderCorrupt { .. })).then(|| {
+        let partition = shell::quote_display(&row.partition);
+        [format!("krescue verify --partition {partition}"), format!("krescue salvage {partition}")]
+    })
 }

@@ -7,9 +7,7 @@ use serde::Serialize;
 use super::cluster::hidden_cause;
 use super::facts::{ClusterFacts, ReplicaForecast};
 use super::{cause, missing_fact, partition_notes, remedy_here, remedy_of, truncation_note};
-use crate::observe::cluster::{
-    BrokerVolume, Cause, ClusterSample, HiddenTopics, InSyncIn, Quorum, ReplicaRow,
-};
+use crate::observe::cluster::{BrokerVolume, Cause, ClusterSample, HiddenTopics, InSyncIn, Quorum, ReplicaRow};
 use crate::plan::Reassignment;
 use crate::present::health::diagnosis::Diagnosis;
 use crate::present::leaders::{brokers, reassignment_text};
@@ -131,11 +129,7 @@ impl ReplicaReport {
         let totals = self.totals();
         let mut problems = Vec::new();
         let mut add = |urgency, label, text: String| {
-            problems.push(Problem {
-                urgency,
-                label,
-                text,
-            });
+            problems.push(Problem { urgency, label, text });
         };
         if totals.without_leader > 0 {
             let subject = plural(totals.without_leader, "partition has", "partitions have");
@@ -153,34 +147,18 @@ impl ReplicaReport {
             add(Urgency::Work, "UNDER-REPLICATED", text);
         }
         if !self.reassignments.is_empty() {
-            let subject = plural(
-                self.reassignments.len() as u64,
-                "partition is",
-                "partitions are",
-            );
-            let down = self
-                .reassignments
-                .iter()
-                .flat_map(|it| it.down.iter().copied());
+            let subject = plural(self.reassignments.len() as u64, "partition is", "partitions are");
+            let down = self.reassignments.iter().flat_map(|it| it.down.iter().copied());
             let down: BTreeSet<i32> = down.collect();
-            let stuck =
-                (!down.is_empty()).then(|| format!(" That cannot end without {}.", brokers(down)));
+            let stuck = (!down.is_empty()).then(|| format!(" That cannot end without {}.", brokers(down)));
             let text = format!("{subject} being reassigned.{}", stuck.unwrap_or_default());
             add(Urgency::Work, "REASSIGNING", text);
         }
         if totals.offline > 0 {
             let subject = plural(totals.offline, "replica is", "replicas are");
             let is_counted = self.rows.iter().all(|it| !(it.offline && it.is_in_sync()));
-            let overlap = if is_counted {
-                " (included in those that are not in sync)"
-            } else {
-                ""
-            };
-            add(
-                Urgency::Work,
-                "DEGRADED",
-                format!("{subject} offline{overlap}."),
-            );
+            let overlap = if is_counted { " (included in those that are not in sync)" } else { "" };
+            add(Urgency::Work, "DEGRADED", format!("{subject} offline{overlap}."));
         }
         if totals.only_one_in_sync > 0 {
             let subject = plural(totals.only_one_in_sync, "partition has", "partitions have");
@@ -211,48 +189,27 @@ impl ReplicaReport {
             rows.extend(troubled.filter(|it| !(has_follower && it.is_leader() && it.is_in_sync())));
         }
         rows.order_by_key(|row| {
-            (
-                row.leader.is_some(),
-                row.is_under_min_isr() != Some(true),
-                std::cmp::Reverse(row.lag_records),
-            )
+            (row.leader.is_some(), row.is_under_min_isr() != Some(true), std::cmp::Reverse(row.lag_records))
         });
         rows
     }
 
     /// Returns why a replica lags, what it will truncate, and the state of its partition.
     pub(crate) fn notes(&self, row: &ReplicaRow) -> Vec<ReplicaNote> {
-        let causes = row
-            .causes
-            .iter()
-            .map(|it| (cause(it), Some(self.remedy(row, it))));
+        let causes = row.causes.iter().map(|it| (cause(it), Some(self.remedy(row, it))));
         let unexplained = missing_fact(row).map(|text| (text.to_owned(), None));
         let truncation = self.forecast(row).and_then(truncation_note);
-        let truncation =
-            truncation.map(|text| (format!("at startup Kafka {text}"), Some(super::COPY_FIRST)));
+        let truncation = truncation.map(|text| (format!("at startup Kafka {text}"), Some(super::COPY_FIRST)));
         let facts = partition_notes(row).into_iter().map(|text| (text, None));
-        let moved = self
-            .reassignment(row)
-            .map(|it| (reassignment_text(it), None));
-        let all = causes
-            .chain(moved)
-            .chain(unexplained)
-            .chain(truncation)
-            .chain(facts);
-        all.map(|(text, remedy)| ReplicaNote { text, remedy })
-            .collect()
+        let moved = self.reassignment(row).map(|it| (reassignment_text(it), None));
+        let all = causes.chain(moved).chain(unexplained).chain(truncation).chain(facts);
+        all.map(|(text, remedy)| ReplicaNote { text, remedy }).collect()
     }
 
     /// Converts the report into the sample that the dashboard shows and records, and the hidden topics.
-    pub(crate) fn into_facts(
-        self,
-        found_by: String,
-        features: BTreeMap<String, i16>,
-    ) -> (ClusterFacts, HiddenTopics) {
+    pub(crate) fn into_facts(self, found_by: String, features: BTreeMap<String, i16>) -> (ClusterFacts, HiddenTopics) {
         let brokers = self.sample.brokers.iter();
-        let log_dirs = brokers
-            .clone()
-            .filter_map(|(id, broker)| Some((*id, broker.log_dirs.as_deref()?)));
+        let log_dirs = brokers.clone().filter_map(|(id, broker)| Some((*id, broker.log_dirs.as_deref()?)));
         let facts = ClusterFacts {
             at: self.sample.at,
             took_ms: self.sample.took_ms,
@@ -308,12 +265,6 @@ impl CatchUpProgress {
         } else if lagging.iter().any(|row| row.in_sync_in == InSyncIn::Never) {
             parts.push("not catching up".to_owned());
         }
-        Self {
-            replicas,
-            in_sync,
-            lag_records,
-            seconds_left,
-            text: parts.join(", "),
-        }
+        Self { replicas, in_sync, lag_records, seconds_left, text: parts.join(", ") }
     }
 }

@@ -68,10 +68,7 @@ impl Advice {
                 let (cause, keep) = old_timestamps(log, write, now)?;
                 (cause, [Some(keep), broker_time(log, settings)])
             }
-            Surprise::FutureTimestamp {
-                segment,
-                delete_before,
-            } => {
+            Surprise::FutureTimestamp { segment, delete_before } => {
                 let delete = delete_before.map(|offset| delete_obstacle(log, offset));
                 let cause = future_timestamp(log, segment)?;
                 (cause, [delete, broker_time(log, settings)])
@@ -81,11 +78,7 @@ impl Advice {
                 (cause, [Some(roll), None])
             }
         };
-        Some(Self {
-            surprise,
-            cause,
-            steps: steps.into_iter().flatten().collect(),
-        })
+        Some(Self { surprise, cause, steps: steps.into_iter().flatten().collect() })
     }
 }
 
@@ -129,10 +122,7 @@ fn future_timestamp(log: &RetainedLog, index: usize) -> Option<String> {
 
 fn delete_obstacle(log: &RetainedLog, before: Offset) -> Step {
     Step {
-        text: format!(
-            "To unblock retention, delete the records before offset {}.",
-            text::offset(before)
-        ),
+        text: format!("To unblock retention, delete the records before offset {}.", text::offset(before)),
         change: Change::Plan(AdminRequest::DeleteRecords {
             partition: log.facts.topic_partition.clone(),
             to: RecordsTo::Offset(before),
@@ -148,18 +138,11 @@ fn broker_time(log: &RetainedLog, settings: &SettingsTable) -> Option<Step> {
         text: format!(
             "To prevent it, set {assignment}. New records then get the broker's time, which consumers see too."
         ),
-        change: Change::Setting {
-            topic: topic.clone(),
-            assignment,
-        },
+        change: Change::Setting { topic: topic.clone(), assignment },
     })
 }
 
-fn active_segment(
-    log: &RetainedLog,
-    judged: &LogRetention,
-    now: Timestamp,
-) -> Option<(String, Step)> {
+fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<(String, Step)> {
     let (facts, rolls_at) = (&log.facts, judged.active_rolls_at?);
     let is_all = facts.segments.last()?.bytes == facts.bytes();
     let share = if is_all { "All" } else { "Almost all" };
@@ -185,10 +168,7 @@ fn active_segment(
             "To compact sooner, set {assignment}. A new record then rolls a segment that is older than {}.",
             span(Some(lag))
         ),
-        change: Change::Setting {
-            topic: facts.topic_partition.topic.clone(),
-            assignment,
-        },
+        change: Change::Setting { topic: facts.topic_partition.topic.clone(), assignment },
     };
     Some((cause, step))
 }

@@ -1,28 +1,17 @@
 //! The full reason for the verdict on one segment, in sentences.
 
 use crate::plan::retention::{
-    HostRetention, LogRetention, RetainedLog, RetentionReason, RetentionVerdict, SegmentRetention,
-    StaleSegment, StaleSegmentKind, TimeSource,
+    HostRetention, LogRetention, RetainedLog, RetentionReason, RetentionVerdict, SegmentRetention, StaleSegment,
+    StaleSegmentKind, TimeSource,
 };
 use crate::present::retention::fate::Fate;
-use crate::present::retention::{
-    backlog, day, margin, optional_offset, policy, roll_time, span, suffix,
-};
+use crate::present::retention::{backlog, day, margin, optional_offset, policy, roll_time, span, suffix};
 use crate::present::text;
 use crate::terms::Timestamp;
 
 /// Explains the verdict on segment `index`.
-pub(crate) fn explain_segment(
-    host: &HostRetention,
-    log: &RetainedLog,
-    judged: &LogRetention,
-    index: usize,
-) -> String {
-    let Some((segment, facts)) = judged
-        .segments
-        .get(index)
-        .zip(log.facts.segments.get(index))
-    else {
+pub(crate) fn explain_segment(host: &HostRetention, log: &RetainedLog, judged: &LogRetention, index: usize) -> String {
+    let Some((segment, facts)) = judged.segments.get(index).zip(log.facts.segments.get(index)) else {
         return String::new();
     };
     let mut sentences = vec![match (segment.verdict, segment.reason) {
@@ -60,30 +49,16 @@ fn unknown(verdict: RetentionVerdict) -> String {
 fn deleted(host: &HostRetention, log: &RetainedLog, segment: &SegmentRetention) -> String {
     let cause = |reason| match reason {
         RetentionReason::Time => {
-            format!(
-                "Its newest record is {} older than retention.ms allows.",
-                span(segment.over_ms)
-            )
+            format!("Its newest record is {} older than retention.ms allows.", span(segment.over_ms))
         }
-        RetentionReason::Size => format!(
-            "Without it, the partition is still {} larger than retention.bytes.",
-            margin(segment.over_bytes)
-        ),
-        _ => format!(
-            "All its records are before the log start offset, {}.",
-            text::offset(log.facts.log_start_offset)
-        ),
+        RetentionReason::Size => {
+            format!("Without it, the partition is still {} larger than retention.bytes.", margin(segment.over_bytes))
+        }
+        _ => format!("All its records are before the log start offset, {}.", text::offset(log.facts.log_start_offset)),
     };
-    let when = if host.is_served {
-        "at its next retention check"
-    } else {
-        "at its first retention check after startup"
-    };
-    let causes: Vec<_> = [segment.reason]
-        .into_iter()
-        .chain(segment.also)
-        .map(cause)
-        .collect();
+    let when =
+        if host.is_served { "at its next retention check" } else { "at its first retention check after startup" };
+    let causes: Vec<_> = [segment.reason].into_iter().chain(segment.also).map(cause).collect();
     format!("Kafka deletes this segment {when}. {}", causes.join(" "))
 }
 
@@ -155,12 +130,7 @@ fn compacted(log: &RetainedLog, judged: &LogRetention) -> String {
     }
 }
 
-fn kept(
-    log: &RetainedLog,
-    judged: &LogRetention,
-    segment: &SegmentRetention,
-    now: Timestamp,
-) -> String {
+fn kept(log: &RetainedLog, judged: &LogRetention, segment: &SegmentRetention, now: Timestamp) -> String {
     match segment.reason {
         _ if segment.held_by.is_some() => format!(
             "This segment has not expired. It also waits for segment {}, because Kafka deletes the oldest segments first.",
@@ -168,13 +138,8 @@ fn kept(
         ),
         RetentionReason::Active => {
             let roll = match judged.active_rolls_at {
-                Some(at) if at > now => format!(
-                    " It rolls {}, or when it is full.",
-                    roll_time(judged, at, now)
-                ),
-                Some(_) => {
-                    " It is older than segment.ms, so it rolls at the next append.".to_owned()
-                }
+                Some(at) if at > now => format!(" It rolls {}, or when it is full.", roll_time(judged, at, now)),
+                Some(_) => " It is older than segment.ms, so it rolls at the next append.".to_owned(),
                 None => String::new(),
             };
             format!("This is the active segment, which takes new records.{roll}")
@@ -187,24 +152,15 @@ fn kept(
             "Kafka keeps this segment until the partition has grown by {} (retention.bytes).",
             margin(segment.over_bytes)
         ),
-        RetentionReason::Policy => format!(
-            "Retention limits do not apply, because cleanup.policy is {}.",
-            policy(log.limits.policy)
-        ),
-        RetentionReason::Compacted => {
-            "The log cleaner has already compacted this segment.".to_owned()
+        RetentionReason::Policy => {
+            format!("Retention limits do not apply, because cleanup.policy is {}.", policy(log.limits.policy))
         }
-        RetentionReason::CompactionLag => {
-            "This segment is too new to be compacted (min.compaction.lag.ms).".to_owned()
-        }
+        RetentionReason::Compacted => "The log cleaner has already compacted this segment.".to_owned(),
+        RetentionReason::CompactionLag => "This segment is too new to be compacted (min.compaction.lag.ms).".to_owned(),
         RetentionReason::Unlimited => {
-            "Kafka keeps this segment forever: the topic has no time limit and no size limit."
-                .to_owned()
+            "Kafka keeps this segment forever: the topic has no time limit and no size limit.".to_owned()
         }
-        other => format!(
-            "This segment is kept by {}.",
-            crate::present::retention::reason(other)
-        ),
+        other => format!("This segment is kept by {}.", crate::present::retention::reason(other)),
     }
 }
 
@@ -218,10 +174,9 @@ pub(crate) fn explain_stale_file(
     let age = now.0.saturating_sub(file.changed_at.0).max(0);
     let left = log.config.file_delete_delay_ms.value.saturating_sub(age);
     let rest = match (file.kind, is_broker_running) {
-        (StaleSegmentKind::Deleted, true) if left >= 0 => &format!(
-            "Kafka removes it in {} (file.delete.delay.ms).",
-            span(Some(left))
-        ),
+        (StaleSegmentKind::Deleted, true) if left >= 0 => {
+            &format!("Kafka removes it in {} (file.delete.delay.ms).", span(Some(left)))
+        }
         (StaleSegmentKind::Deleted, true) => {
             "Its removal is overdue, because the broker was stopped in between. Kafka removes it at the next startup."
         }
@@ -231,16 +186,8 @@ pub(crate) fn explain_stale_file(
         (StaleSegmentKind::Cleaned, true) => {
             "A compaction is writing it or was interrupted. Kafka removes it at the next startup."
         }
-        (StaleSegmentKind::Cleaned, false) => {
-            "A compaction was interrupted. Kafka removes it at the next startup."
-        }
-        (StaleSegmentKind::Swap, _) => {
-            "At the next startup, it replaces the segments that it was made from."
-        }
+        (StaleSegmentKind::Cleaned, false) => "A compaction was interrupted. Kafka removes it at the next startup.",
+        (StaleSegmentKind::Swap, _) => "At the next startup, it replaces the segments that it was made from.",
     };
-    format!(
-        "This {} file is {} old. {rest}",
-        suffix(file.kind),
-        span(Some(age))
-    )
+    format!("This {} file is {} old. {rest}", suffix(file.kind), span(Some(age)))
 }

@@ -2,9 +2,7 @@
 
 use std::ops::AddAssign;
 
-use crate::plan::retention::{
-    Amount, LogRetention, RetainedLog, RetentionReason, RetentionVerdict,
-};
+use crate::plan::retention::{Amount, LogRetention, RetainedLog, RetentionReason, RetentionVerdict};
 
 /// What the map shows for a segment. Each segment has exactly one fate. The most urgent fate sorts first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,15 +23,8 @@ pub(crate) enum Fate {
 }
 
 impl Fate {
-    pub(crate) const ALL: [Self; 7] = [
-        Self::Delete,
-        Self::Soon,
-        Self::Blocked,
-        Self::Unknown,
-        Self::Compact,
-        Self::Keep,
-        Self::Active,
-    ];
+    pub(crate) const ALL: [Self; 7] =
+        [Self::Delete, Self::Soon, Self::Blocked, Self::Unknown, Self::Compact, Self::Keep, Self::Active];
 
     /// Returns the fate of segment `index`.
     pub(crate) fn of(judged: &LogRetention, index: usize) -> Self {
@@ -67,16 +58,10 @@ pub(crate) struct Tally {
 
 impl Tally {
     pub(crate) fn of(log: &RetainedLog, judged: &LogRetention) -> Self {
-        let mut tally = Self {
-            unknown_partitions: u64::from(!log.limits.evidence.is_sufficient()),
-            ..Self::default()
-        };
+        let mut tally = Self { unknown_partitions: u64::from(!log.limits.evidence.is_sufficient()), ..Self::default() };
         for (index, segment) in log.facts.segments.iter().enumerate() {
             if let Some(amount) = tally.amounts.get_mut(Fate::of(judged, index) as usize) {
-                *amount += Amount {
-                    segments: 1,
-                    bytes: segment.bytes,
-                };
+                *amount += Amount { segments: 1, bytes: segment.bytes };
             }
         }
         if judged.log_start_offset <= log.facts.log_start_offset {
@@ -100,13 +85,7 @@ impl Tally {
     /// Returns the key by which rows are ranked, highest first.
     pub(crate) fn urgency(&self) -> [u64; 5] {
         let bytes = |fate| self.get(fate).bytes;
-        [
-            bytes(Fate::Delete),
-            bytes(Fate::Blocked),
-            bytes(Fate::Unknown),
-            bytes(Fate::Soon),
-            self.all().bytes,
-        ]
+        [bytes(Fate::Delete), bytes(Fate::Blocked), bytes(Fate::Unknown), bytes(Fate::Soon), self.all().bytes]
     }
 }
 

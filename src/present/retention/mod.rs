@@ -15,8 +15,8 @@ pub(crate) use settings::{high_watermark_text, limit_rows, limits_label, setting
 use std::fmt::Write as _;
 
 use crate::plan::retention::{
-    Amount, LogRetention, RetainedLog, RetentionReason, RetentionVerdict, SegmentFacts,
-    SegmentRetention, StaleSegment, StaleSegmentKind, TimeSource, TopicRetention,
+    Amount, LogRetention, RetainedLog, RetentionReason, RetentionVerdict, SegmentFacts, SegmentRetention, StaleSegment,
+    StaleSegmentKind, TimeSource, TopicRetention,
 };
 use crate::present::text;
 use crate::terms::{Offset, Timestamp};
@@ -76,12 +76,7 @@ pub fn segment(log: &RetainedLog, judged: &LogRetention, index: usize, now: Time
 }
 
 /// Returns the cause of a segment's verdict in a few words.
-pub(crate) fn cause(
-    log: &RetainedLog,
-    judged: &LogRetention,
-    index: usize,
-    now: Timestamp,
-) -> String {
+pub(crate) fn cause(log: &RetainedLog, judged: &LogRetention, index: usize, now: Timestamp) -> String {
     use RetentionReason as Reason;
     use RetentionVerdict::{Compact, Delete, Held};
     let Some(segment) = judged.segments.get(index) else {
@@ -118,11 +113,7 @@ pub(crate) fn cause(
 }
 
 /// Returns the details of what blocks a segment, in parentheses.
-pub(crate) fn blocker_details(
-    log: &RetainedLog,
-    segment: &SegmentRetention,
-    index: usize,
-) -> String {
+pub(crate) fn blocker_details(log: &RetainedLog, segment: &SegmentRetention, index: usize) -> String {
     let facts = &log.facts;
     let details = match (segment.reason, segment.held_by) {
         (RetentionReason::HighWatermark, _) => Some(format!(
@@ -133,10 +124,7 @@ pub(crate) fn blocker_details(
         (RetentionReason::FutureTimestamp | RetentionReason::OlderSegment, Some(base)) => {
             Some(format!("segment {}", text::offset(base)))
         }
-        (RetentionReason::FutureTimestamp, None) => facts
-            .segments
-            .get(index)
-            .map(|it| day(it.largest_timestamp)),
+        (RetentionReason::FutureTimestamp, None) => facts.segments.get(index).map(|it| day(it.largest_timestamp)),
         (RetentionReason::CleanerOff, _) => Some("log.cleaner.enable=false".to_owned()),
         (RetentionReason::CleanerGaveUp, _) => log.gave_up.as_ref().map(|it| it.at.clone()),
         (RetentionReason::OpenTransaction, _) => facts.open_transaction.map(|open| {
@@ -244,10 +232,7 @@ pub(crate) fn optional_offset(offset: Option<Offset>) -> String {
 
 /// Returns milliseconds as a duration without a sign.
 pub(crate) fn span(ms: Option<i64>) -> String {
-    ms.map_or_else(
-        || UNKNOWN.to_owned(),
-        |ms| text::duration(ms.unsigned_abs() / 1000),
-    )
+    ms.map_or_else(|| UNKNOWN.to_owned(), |ms| text::duration(ms.unsigned_abs() / 1000))
 }
 
 /// Returns bytes as a size without a sign.

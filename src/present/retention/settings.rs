@@ -4,9 +4,7 @@ use std::fmt::Write as _;
 
 use super::UNKNOWN;
 use crate::cluster::{CleanupPolicy, EffectiveSetting, LeveledValue, LogConfigValue};
-use crate::plan::retention::{
-    FactSources, HighWatermark, RetainedLog, RetentionLimits, TopicBudget,
-};
+use crate::plan::retention::{FactSources, HighWatermark, RetainedLog, RetentionLimits, TopicBudget};
 use crate::present::retention::limit_text::time_limit_text;
 use crate::present::text;
 use crate::terms::Timestamp;
@@ -24,11 +22,7 @@ pub fn policy(policy: CleanupPolicy) -> &'static str {
 /// Returns the retention limits and the cleanup policy of a partition, each with the level that set it.
 pub fn limits(log: &RetainedLog) -> String {
     let rows = limit_rows(log).map(|(key, value)| format!("{key} {value}"));
-    let tiered = if log.limits.tiered {
-        ". The topic is tiered, so these are its local limits."
-    } else {
-        ""
-    };
+    let tiered = if log.limits.tiered { ". The topic is tiered, so these are its local limits." } else { "" };
     format!("{}{tiered}", rows.join(", "))
 }
 
@@ -36,33 +30,16 @@ pub fn limits(log: &RetainedLog) -> String {
 pub(crate) fn limit_rows(log: &RetainedLog) -> [(&'static str, String); 3] {
     let (config, limits) = (&log.config, &log.limits);
     let limit = |is_known: bool, value: String, source: String| {
-        if is_known {
-            format!("{value} ({source})")
-        } else {
-            UNKNOWN.to_owned()
-        }
+        if is_known { format!("{value} ({source})") } else { UNKNOWN.to_owned() }
     };
     let size = u64::try_from(limits.retention_bytes);
     let size = size.map_or_else(|_| "unlimited".to_owned(), text::bytes);
     let time = time_limit_text(limits.retention_ms);
     let evidence = limits.evidence;
     [
-        (
-            "retention.ms",
-            limit(evidence.time_applies(), time, source(log.time_setting())),
-        ),
-        (
-            "retention.bytes",
-            limit(evidence.size_applies(), size, source(log.size_setting())),
-        ),
-        (
-            "cleanup.policy",
-            format!(
-                "{} ({})",
-                policy(limits.policy),
-                source(&config.cleanup_policy)
-            ),
-        ),
+        ("retention.ms", limit(evidence.time_applies(), time, source(log.time_setting()))),
+        ("retention.bytes", limit(evidence.size_applies(), size, source(log.size_setting()))),
+        ("cleanup.policy", format!("{} ({})", policy(limits.policy), source(&config.cleanup_policy))),
     ]
 }
 
@@ -75,15 +52,10 @@ pub(crate) fn limits_label(limits: &RetentionLimits) -> String {
     let parts = [
         limits.policy.compacts().then(|| "compact".to_owned()),
         is_limited(limits.retention_ms).then(|| time_limit_text(limits.retention_ms)),
-        is_limited(limits.retention_bytes)
-            .then(|| text::bytes(limits.retention_bytes.unsigned_abs())),
+        is_limited(limits.retention_bytes).then(|| text::bytes(limits.retention_bytes.unsigned_abs())),
     ];
     let parts: Vec<String> = parts.into_iter().flatten().collect();
-    if parts.is_empty() {
-        "unlimited".to_owned()
-    } else {
-        parts.join(", ")
-    }
+    if parts.is_empty() { "unlimited".to_owned() } else { parts.join(", ") }
 }
 
 /// Returns the high watermark with the kind of its source, because a checkpoint can differ from the value that Kafka will use.
@@ -108,16 +80,10 @@ pub fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) -> Stri
         Some(_) => dated("checkpointed", at),
         None => "no checkpoint file".to_owned(),
     };
-    let files = sources
-        .checkpoints
-        .get(&facts.log_dir)
-        .copied()
-        .unwrap_or_default();
+    let files = sources.checkpoints.get(&facts.log_dir).copied().unwrap_or_default();
     let high_watermark = match facts.high_watermark {
         HighWatermark::Told(_) => dated("from the leader", sources.asked),
-        HighWatermark::SoleInSync(_) => {
-            "expected, because this is the only in-sync replica".to_owned()
-        }
+        HighWatermark::SoleInSync(_) => "expected, because this is the only in-sync replica".to_owned(),
         HighWatermark::Checkpoint(_) => checkpoint(files.high_watermarks),
         HighWatermark::Unknown => "no source has it".to_owned(),
     };
@@ -164,22 +130,13 @@ pub fn budget(log: &RetainedLog) -> Option<String> {
 
 /// Returns a setting with its value, the level and the key that set it, and the values that it overrides.
 pub fn setting(of: &EffectiveSetting) -> String {
-    format!(
-        "{:<32} {:<20} {}",
-        of.name,
-        of.in_force.value,
-        setting_origin(of)
-    )
+    format!("{:<32} {:<20} {}", of.name, of.in_force.value, setting_origin(of))
 }
 
 /// Returns the level and the key that set a value, and the values that it overrides.
 pub(crate) fn setting_origin(of: &EffectiveSetting) -> String {
     let level = |value: &LeveledValue| {
-        if value.key == of.name {
-            value.source.to_string()
-        } else {
-            format!("{} {}", value.source, value.key)
-        }
+        if value.key == of.name { value.source.to_string() } else { format!("{} {}", value.source, value.key) }
     };
     let mut line = level(&of.in_force);
     for (index, value) in of.behind.iter().enumerate() {

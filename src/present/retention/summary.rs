@@ -37,21 +37,13 @@ impl RetentionSummary {
             (0, _) => {
                 format!("The retention of {unknown} is unknown, so Kafka may delete segments.")
             }
-            _ => format!(
-                "{check} at least {}.\nThe retention of {unknown} is unknown.",
-                amount(delete)
-            ),
+            _ => format!("{check} at least {}.\nThe retention of {unknown} is unknown.", amount(delete)),
         }];
         if next_day.segments > 0 {
-            lines.push(format!(
-                "Within 24 hours, Kafka {verb} also delete {}.",
-                amount(next_day)
-            ));
+            lines.push(format!("Within 24 hours, Kafka {verb} also delete {}.", amount(next_day)));
         }
         if !what_if.is_empty() {
-            lines.push(format!(
-                "This is a preview with {what_if}. No setting was changed."
-            ));
+            lines.push(format!("This is a preview with {what_if}. No setting was changed."));
         }
         lines.join("\n")
     }

@@ -18,14 +18,9 @@ const TOLERANCE_PERCENT: i64 = 25;
 /// The ms that a JVM may take to log its first line.
 const JVM_START_MS: u64 = 10_000;
 /// What to raise if the kernel kills the broker.
-const MORE_MEMORY: &str =
-    "the memory limit (MemoryMax=, resources.limits.memory), or lower the heap (KAFKA_HEAP_OPTS)";
+const MORE_MEMORY: &str = "the memory limit (MemoryMax=, resources.limits.memory), or lower the heap (KAFKA_HEAP_OPTS)";
 /// The assumed read rate of a log dir's disk, in bytes per second.
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "a whole, positive constant"
-)]
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole, positive constant")]
 const DISK_RATE: u64 = ASSUMED_RATES.disk as u64;
 
 /// What is known about the current startup.
@@ -80,11 +75,7 @@ pub struct Kill {
 
 /// Returns the forecast for a startup that is in progress or has just ended.
 pub fn forecast(prospect: &ForecastInput<'_>) -> Forecast {
-    let mut foresight = Forecast {
-        killed: kill(prospect),
-        limit: possible_kill(prospect),
-        ..Forecast::default()
-    };
+    let mut foresight = Forecast { killed: kill(prospect), limit: possible_kill(prospect), ..Forecast::default() };
     foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref());
     foresight.advice = advice(prospect, foresight.killed.as_ref());
     foresight
@@ -97,10 +88,7 @@ pub fn forecast_report(report: &BootReport, history: &History, rate: Option<u64>
         history,
         began: report.began,
         now: report.at,
-        left: report
-            .progress
-            .and_then(|progress| progress.left)
-            .filter(|_| loading),
+        left: report.progress.and_then(|progress| progress.left).filter(|_| loading),
         offline: offline(report, rate),
     });
     foresight.limit.take_if(|_| !loading);
@@ -110,13 +98,7 @@ pub fn forecast_report(report: &BootReport, history: &History, rate: Option<u64>
 /// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
 pub fn while_down(history: &History) -> Option<String> {
     let failed = &history.failed;
-    (failed.len() >= 2).then(|| {
-        format!(
-            "{LABEL}{} failed startups in a row, {}",
-            failed.len(),
-            ends(failed)
-        )
-    })
+    (failed.len() >= 2).then(|| format!("{LABEL}{} failed startups in a row, {}", failed.len(), ends(failed)))
 }
 
 /// Returns the description of a crash loop for a screen that shows the label by itself.
@@ -132,9 +114,7 @@ fn offline(report: &BootReport, rate: Option<u64>) -> Option<(u64, Basis)> {
     }
     let left = progress.bytes_total.saturating_sub(progress.bytes_done);
     let seconds = u64::try_from(progress.left?.likely_ms / 1000).ok()?;
-    let as_broker = progress
-        .bytes_total
-        .checked_div(left.checked_div(seconds)?)?;
+    let as_broker = progress.bytes_total.checked_div(left.checked_div(seconds)?)?;
     let dirs = report.dirs.iter().filter_map(|dir| dir.progress);
     let by_disk = dirs.map(|dir| dir.bytes_total / DISK_RATE).max()?;
     Some(if progress.on_processor && by_disk < as_broker {
@@ -156,11 +136,7 @@ fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
 
 /// Checks whether a startup of `age` ms can still end as the last recoveries did. If it outlives them, the limit was raised.
 pub(crate) fn is_kill_ahead(history: &History, age: i64) -> bool {
-    let latest = |lived: i64| {
-        lived
-            .saturating_add(lived / 4)
-            .saturating_add_unsigned(JVM_START_MS)
-    };
+    let latest = |lived: i64| lived.saturating_add(lived / 4).saturating_add_unsigned(JVM_START_MS);
     killed_recoveries(history).is_some_and(|it| age <= latest(it))
 }
 
@@ -180,12 +156,8 @@ fn killed_recoveries(history: &History) -> Option<i64> {
 pub(crate) fn recovery_killer(history: &History) -> Option<String> {
     let (ms, who, _) = limit(history, 2)?;
     // A limit that is much longer has been raised since, or did not end them.
-    i64::try_from(ms)
-        .ok()
-        .filter(|ms| *ms > 0 && is_kill_ahead(history, *ms))?;
-    Some(format!(
-        "Log recovery keeps being killed by {who}. Each startup begins it again."
-    ))
+    i64::try_from(ms).ok().filter(|ms| *ms > 0 && is_kill_ahead(history, *ms))?;
+    Some(format!("Log recovery keeps being killed by {who}. Each startup begins it again."))
 }
 
 /// Returns the next limit of a startup whose end is unknown. One earlier startup is enough, because a pod keeps no more.
@@ -218,11 +190,7 @@ fn kill_by((ms, who, setting): Limit<'_>, began: Timestamp, needs: u64) -> Kill 
             "the limit that kills the broker (a pod's startupProbe or a unit's TimeoutStartSec) to more than {minutes} min"
         ),
     };
-    Kill {
-        at: Timestamp(began.0.saturating_add_unsigned(ms)),
-        who,
-        raise,
-    }
+    Kill { at: Timestamp(began.0.saturating_add_unsigned(ms)), who, raise }
 }
 
 /// What can be raised.
@@ -239,11 +207,7 @@ type Limit<'a> = (u64, String, Setting<'a>);
 /// Checks whether out-of-memory kills explain the startups that ended without a message.
 fn lacks_memory(history: &History) -> bool {
     let supervision = &history.supervision;
-    let silent = history
-        .failed
-        .iter()
-        .filter(|of| of.end == BootEnd::Killed)
-        .count();
+    let silent = history.failed.iter().filter(|of| of.end == BootEnd::Killed).count();
     let in_cgroup = supervision.cgroup.as_ref().and_then(|of| of.oom_kills);
     silent > 0 && (in_cgroup > Some(0) || supervision.kills.len() >= silent)
 }
@@ -280,11 +244,7 @@ fn limit(history: &History, at_least: usize) -> Option<Limit<'_>> {
         1 => "startup".to_owned(),
         more => format!("{more} startups"),
     };
-    Some((
-        ms,
-        format!("{who} ended the previous {startups} after about {age}"),
-        setting,
-    ))
+    Some((ms, format!("{who} ended the previous {startups} after about {age}"), setting))
 }
 
 fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
@@ -293,55 +253,33 @@ fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
         return None;
     }
     let first = failed.first().and_then(|attempt| attempt.began);
-    let last = failed
-        .last()
-        .and_then(|attempt| Some(attempt.began?.0 + attempt.lasted_ms?));
+    let last = failed.last().and_then(|attempt| Some(attempt.began?.0 + attempt.lasted_ms?));
     let span = first.zip(last).map(|(first, last)| last - first.0);
     let within = span
         .and_then(|ms| u64::try_from(ms / 1000).ok())
-        .map_or_else(String::new, |seconds| {
-            format!(" in {}", text::duration(seconds))
-        });
-    let mut sentence = format!(
-        "{LABEL}{} failed startups{within}, {}",
-        failed.len(),
-        ends(failed)
-    );
+        .map_or_else(String::new, |seconds| format!(" in {}", text::duration(seconds)));
+    let mut sentence = format!("{LABEL}{} failed startups{within}, {}", failed.len(), ends(failed));
     let supervision = &prospect.history.supervision;
-    if let Some(kills) = supervision
-        .cgroup
-        .as_ref()
-        .and_then(|group| group.oom_kills)
+    if let Some(kills) = supervision.cgroup.as_ref().and_then(|group| group.oom_kills)
         && kills > 0
     {
-        sentence = format!(
-            "{sentence}. Its cgroup had {} for memory",
-            text::plural(kills, "kill", "kills")
-        );
+        sentence = format!("{sentence}. Its cgroup had {} for memory", text::plural(kills, "kill", "kills"));
     }
     let needs = prospect.began.zip(prospect.left).map(|(began, left)| {
-        let ms = prospect
-            .now
-            .0
-            .saturating_sub(began.0)
-            .saturating_add(left.likely_ms);
+        let ms = prospect.now.0.saturating_sub(began.0).saturating_add(left.likely_ms);
         text::duration(u64::try_from(ms / 1000).unwrap_or(0))
     });
     sentence = match (kill, needs) {
-        (Some(kill), Some(needs)) => format!(
-            "{sentence}. This startup needs {needs} and will be killed by {}",
-            kill.who
-        ),
+        (Some(kill), Some(needs)) => {
+            format!("{sentence}. This startup needs {needs} and will be killed by {}", kill.who)
+        }
         (None, Some(needs)) => format!("{sentence}. This startup needs about {needs}"),
         _ => sentence,
     };
     if let Some(unit) = &supervision.unit
         && let (Some(burst), Some(ms)) = (unit.burst.filter(|burst| *burst > 0), unit.burst_ms)
     {
-        sentence = format!(
-            "{sentence}. systemd gives up after {burst} starts in {}",
-            text::duration(ms / 1000)
-        );
+        sentence = format!("{sentence}. systemd gives up after {burst} starts in {}", text::duration(ms / 1000));
     }
     Some(sentence)
 }
@@ -372,9 +310,7 @@ fn advice(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
     if !lacks_memory(prospect.history) {
         return advice;
     }
-    let advice = advice
-        .map(|advice| format!(". Otherwise, {advice}"))
-        .unwrap_or_default();
+    let advice = advice.map(|advice| format!(". Otherwise, {advice}")).unwrap_or_default();
     Some(format!(
         "memory: the kernel killed a Java process for lack of memory. If that was this broker, raise {MORE_MEMORY}{advice}"
     ))
@@ -387,27 +323,19 @@ fn comparison(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
         None => return Some(advice),
         Some((_, Basis::Measured)) => String::new(),
         Some((_, Basis::BrokerPace)) => "the broker's own read rate, ".to_owned(),
-        Some((_, Basis::UsualDisk)) => format!(
-            "{} MB/s per log dir, because the broker is CPU-bound, and ",
-            DISK_RATE / 1_000_000
-        ),
+        Some((_, Basis::UsualDisk)) => {
+            format!("{} MB/s per log dir, because the broker is CPU-bound, and ", DISK_RATE / 1_000_000)
+        }
     };
     let restart = text::duration(RESTART_S);
-    Some(format!(
-        "{advice} (assumed: {basis}{restart} to stop and start)"
-    ))
+    Some(format!("{advice} (assumed: {basis}{restart} to stop and start)"))
 }
 
 /// Compares the rest of this startup with a shutdown, an offline recovery and a startup that recovers nothing.
 fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
     let left = u64::try_from(prospect.left?.likely_ms).ok()?.div_ceil(1000);
-    let offline = prospect
-        .offline
-        .map(|(seconds, _)| seconds.saturating_add(RESTART_S));
-    let offline_text = offline.map_or_else(
-        || "an unknown time".to_owned(),
-        |s| format!("about {}", text::duration(s)),
-    );
+    let offline = prospect.offline.map(|(seconds, _)| seconds.saturating_add(RESTART_S));
+    let offline_text = offline.map_or_else(|| "an unknown time".to_owned(), |s| format!("about {}", text::duration(s)));
     let stop = "Stopping discards all progress";
     if kill.is_some() {
         return Some(format!(
@@ -435,26 +363,14 @@ mod tests {
     const MIN: i64 = 60_000;
 
     fn attempt(began_min: i64, lasted_min: i64, done: u64, end: BootEnd) -> Attempt {
-        Attempt {
-            began: Some(LineTime(began_min * MIN)),
-            lasted_ms: Some(lasted_min * MIN),
-            logs: (done, 400),
-            end,
-        }
+        Attempt { began: Some(LineTime(began_min * MIN)), lasted_ms: Some(lasted_min * MIN), logs: (done, 400), end }
     }
 
     fn killed_twice() -> History {
         History {
             failed: vec![
                 attempt(0, 15, 230, BootEnd::Killed),
-                attempt(
-                    16,
-                    15,
-                    234,
-                    BootEnd::Stopped {
-                        signal: "SIGTERM".to_owned(),
-                    },
-                ),
+                attempt(16, 15, 234, BootEnd::Stopped { signal: "SIGTERM".to_owned() }),
             ],
             supervision: Supervision::default(),
         }
@@ -465,11 +381,7 @@ mod tests {
             history,
             began: Some(Timestamp(0)),
             now: Timestamp(2 * MIN),
-            left: Some(TimeEstimate {
-                least_ms: left_min * MIN,
-                likely_ms: left_min * MIN,
-                most_ms: left_min * MIN,
-            }),
+            left: Some(TimeEstimate { least_ms: left_min * MIN, likely_ms: left_min * MIN, most_ms: left_min * MIN }),
             offline: Some((600, Basis::Measured)),
         }
     }
@@ -492,21 +404,13 @@ mod tests {
         let seen = forecast(&prospect(&history, 29));
         let kill = seen.killed.unwrap();
         assert_eq!(kill.at, Timestamp(15 * MIN));
-        assert!(
-            kill.raise
-                .contains("systemctl edit kafka.service: [Service] TimeoutStartSec=62min"),
-            "{kill:?}"
-        );
+        assert!(kill.raise.contains("systemctl edit kafka.service: [Service] TimeoutStartSec=62min"), "{kill:?}");
         assert_eq!(
             seen.crash_loop.unwrap(),
             "CRASH LOOP: 2 failed startups in 31 min, each killed at about 57 % of its partitions. This startup needs \
              31 min and will be killed by TimeoutStartSec=15 min of kafka.service. systemd gives up after 5 starts in 1 h 0 min"
         );
-        assert!(
-            seen.advice
-                .unwrap()
-                .starts_with("this startup will not finish")
-        );
+        assert!(seen.advice.unwrap().starts_with("this startup will not finish"));
     }
 
     #[test]
@@ -515,10 +419,7 @@ mod tests {
         history.supervision.unit = Some(unit("simple"));
         history.supervision.in_pod = true;
         let kill = forecast(&prospect(&history, 29)).killed.unwrap();
-        assert!(
-            kill.who.starts_with("a probe") && kill.raise.contains("failureThreshold: 372"),
-            "{kill:?}"
-        );
+        assert!(kill.who.starts_with("a probe") && kill.raise.contains("failureThreshold: 372"), "{kill:?}");
         // It is done before that.
         assert_eq!(forecast(&prospect(&history, 5)).killed, None);
     }
@@ -529,26 +430,14 @@ mod tests {
         history.failed[1].lasted_ms = Some(3 * MIN);
         let seen = forecast(&prospect(&history, 29));
         assert_eq!(seen.killed, None);
-        assert!(
-            seen.crash_loop
-                .unwrap()
-                .ends_with("This startup needs about 31 min")
-        );
+        assert!(seen.crash_loop.unwrap().ends_with("This startup needs about 31 min"));
     }
 
     #[test]
     fn one_failed_startup_is_no_loop_and_memory_is_named() {
         let mut history = killed_twice();
-        history.supervision.cgroup = Some(Cgroup {
-            oom_kills: Some(2),
-            ..Cgroup::default()
-        });
-        assert!(
-            forecast(&prospect(&history, 5))
-                .crash_loop
-                .unwrap()
-                .contains("2 kills for memory")
-        );
+        history.supervision.cgroup = Some(Cgroup { oom_kills: Some(2), ..Cgroup::default() });
+        assert!(forecast(&prospect(&history, 5)).crash_loop.unwrap().contains("2 kills for memory"));
         history.failed.pop();
         assert_eq!(forecast(&prospect(&history, 5)).crash_loop, None);
     }
@@ -558,15 +447,11 @@ mod tests {
         let history = History::default();
         // 11 min with the restart.
         let long = forecast(&prospect(&history, 90)).advice.unwrap();
-        assert!(
-            long.starts_with("recovering offline is faster: about 11 min instead of 1 h 30 min"),
-            "{long}"
-        );
+        assert!(long.starts_with("recovering offline is faster: about 11 min instead of 1 h 30 min"), "{long}");
         let short = forecast(&prospect(&history, 5)).advice.unwrap();
         assert!(
             short.starts_with("wait: the startup needs 5 min more")
-                && short
-                    .ends_with("Stopping discards all progress (assumed: 1 min to stop and start)"),
+                && short.ends_with("Stopping discards all progress (assumed: 1 min to stop and start)"),
             "{short}"
         );
     }
@@ -575,10 +460,7 @@ mod tests {
     fn kills_for_memory_are_not_blamed_on_a_probe() {
         let mut history = killed_twice();
         history.supervision.in_pod = true;
-        history.supervision.cgroup = Some(Cgroup {
-            oom_kills: Some(2),
-            ..Cgroup::default()
-        });
+        history.supervision.cgroup = Some(Cgroup { oom_kills: Some(2), ..Cgroup::default() });
         let seen = forecast(&prospect(&history, 29));
         let kill = seen.killed.unwrap();
         assert!(kill.who.starts_with("lack of memory"), "{kill:?}");

@@ -18,11 +18,7 @@ pub fn kill_risks(history: &History) -> Vec<String> {
             1 => "once".to_owned(),
             more => format!("{more} times"),
         };
-        let limit = if last.by_cgroup {
-            "at its cgroup's limit"
-        } else {
-            "when the host's memory was full"
-        };
+        let limit = if last.by_cgroup { "at its cgroup's limit" } else { "when the host's memory was full" };
         found.push(format!(
             "the kernel killed java for memory {times} since the host started, most recently pid {} {limit}",
             last.pid
@@ -31,17 +27,12 @@ pub fn kill_risks(history: &History) -> Vec<String> {
     if let Some(group) = &supervision.cgroup
         && let Some(max) = group.memory_max
     {
-        let now = group
-            .memory_now
-            .map_or_else(|| "an unknown share".to_owned(), text::bytes);
+        let now = group.memory_now.map_or_else(|| "an unknown share".to_owned(), text::bytes);
         let kills = match group.oom_kills {
             Some(0) | None => String::new(),
             Some(kills) => format!(", {} so far", text::plural(kills, "kill", "kills")),
         };
-        found.push(format!(
-            "the memory limit of its cgroup ({now} of {} used{kills})",
-            text::bytes(max)
-        ));
+        found.push(format!("the memory limit of its cgroup ({now} of {} used{kills})", text::bytes(max)));
     }
     if let Some(unit) = &supervision.unit {
         if let Some((ms, key)) = unit.deadline() {
@@ -54,10 +45,7 @@ pub fn kill_risks(history: &History) -> Vec<String> {
                 Some(restarts) => format!(", restarted {restarts} times so far"),
             };
             let span = text::duration(ms / 1000);
-            found.push(format!(
-                "systemd stops restarting {} after {burst} starts in {span}{restarts}",
-                unit.name
-            ));
+            found.push(format!("systemd stops restarting {} after {burst} starts in {span}{restarts}", unit.name));
         }
     }
     found
@@ -65,9 +53,8 @@ pub fn kill_risks(history: &History) -> Vec<String> {
 
 /// Detects a probe: each startup gets a signal after about the same time.
 fn probe(failed: &[Attempt], in_pod: bool) -> Option<String> {
-    let signaled = failed.iter().filter(
-        |attempt| matches!(&attempt.end, BootEnd::Stopped { signal } if signal == "SIGTERM"),
-    );
+    let signaled =
+        failed.iter().filter(|attempt| matches!(&attempt.end, BootEnd::Stopped { signal } if signal == "SIGTERM"));
     let ages: Vec<i64> = signaled.filter_map(|attempt| attempt.lasted_ms).collect();
     let (min, max) = (*ages.iter().min()?, *ages.iter().max()?);
     if ages.len() < 2 || (max - min) * 100 > max * TOLERANCE_PERCENT {
@@ -79,10 +66,7 @@ fn probe(failed: &[Attempt], in_pod: bool) -> Option<String> {
         "a probe or a supervisor"
     };
     let age = text::duration(u64::try_from(max / 1000).ok()?);
-    Some(format!(
-        "{who}: {} earlier startups got SIGTERM after about {age}",
-        ages.len()
-    ))
+    Some(format!("{who}: {} earlier startups got SIGTERM after about {age}", ages.len()))
 }
 
 #[cfg(test)]
@@ -91,34 +75,20 @@ mod tests {
     use crate::observe::{Cgroup, KernelKill, Supervision, UnitLimits};
 
     fn attempt(seconds: i64, end: BootEnd) -> Attempt {
-        Attempt {
-            began: None,
-            lasted_ms: Some(seconds * 1000),
-            logs: (1, 9),
-            end,
-        }
+        Attempt { began: None, lasted_ms: Some(seconds * 1000), logs: (1, 9), end }
     }
 
     fn stopped() -> BootEnd {
-        BootEnd::Stopped {
-            signal: "SIGTERM".to_owned(),
-        }
+        BootEnd::Stopped { signal: "SIGTERM".to_owned() }
     }
 
     #[test]
     fn startups_that_get_a_signal_after_the_same_time_point_to_a_probe() {
         let history = |failed: Vec<Attempt>, in_pod| History {
             failed,
-            supervision: Supervision {
-                in_pod,
-                ..Supervision::default()
-            },
+            supervision: Supervision { in_pod, ..Supervision::default() },
         };
-        let same = vec![
-            attempt(300, stopped()),
-            attempt(4, BootEnd::Killed),
-            attempt(310, stopped()),
-        ];
+        let same = vec![attempt(300, stopped()), attempt(4, BootEnd::Killed), attempt(310, stopped())];
         assert_eq!(
             kill_risks(&history(same.clone(), true)),
             [
@@ -126,9 +96,7 @@ mod tests {
                  after about 5 min 10 s"
             ]
         );
-        assert!(
-            kill_risks(&history(same, false))[0].starts_with("a probe or a supervisor: 2 earlier")
-        );
+        assert!(kill_risks(&history(same, false))[0].starts_with("a probe or a supervisor: 2 earlier"));
         let other = vec![attempt(10, stopped()), attempt(310, stopped())];
         assert_eq!(kill_risks(&history(other, true)), [""; 0]);
         let killed = vec![attempt(9, BootEnd::Killed), attempt(9, BootEnd::Killed)];
@@ -137,11 +105,7 @@ mod tests {
 
     #[test]
     fn kernel_cgroup_and_unit_are_reported() {
-        let kill = |pid, by_cgroup| KernelKill {
-            pid,
-            at_s: 7,
-            by_cgroup,
-        };
+        let kill = |pid, by_cgroup| KernelKill { pid, at_s: 7, by_cgroup };
         let history = History {
             failed: Vec::new(),
             supervision: Supervision {

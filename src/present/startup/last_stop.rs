@@ -89,25 +89,17 @@ impl LastStop {
         let at = date_time(run.at, zone);
         let (outcome, event) = event(run, &at);
         let (whole, short) = match &run.end {
-            RunEnd::Error(cause) => (
-                format!("{event}: {cause}"),
-                format!("{event}: {}", root_of(cause)),
-            ),
+            RunEnd::Error(cause) => (format!("{event}: {cause}"), format!("{event}: {}", root_of(cause))),
             RunEnd::Signal(_) | RunEnd::Silent => (event.clone(), event),
         };
         let more = [repeats(run), evidence(now, zone)].into_iter().flatten();
         let more = more.fold(String::new(), |text, more| format!("{text} {more}"));
         let text = format!("{}{more}", sentence(&whole));
-        let may_remain = matches!(
-            now,
-            CauseNow::Unknown | CauseNow::Heap(..) | CauseNow::Config(_)
-        );
+        let may_remain = matches!(now, CauseNow::Unknown | CauseNow::Heap(..) | CauseNow::Config(_));
         let next = may_remain.then(|| next(run, &source));
         let problem = next.as_ref().map(|next| Problem {
             rule: LAST_STOP,
-            ..Problem::new(code(&run.end), StartupEffect::Nothing, &text)
-                .severity(Severity::Warning)
-                .next(next)
+            ..Problem::new(code(&run.end), StartupEffect::Nothing, &text).severity(Severity::Warning).next(next)
         });
         let is_error = matches!(run.end, RunEnd::Error(_));
         let is_outdated = matches!(now, CauseNow::Outdated(_));
@@ -119,8 +111,7 @@ impl LastStop {
             next,
             problem,
             brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
-            is_cause_gone: *now == CauseNow::Gone
-                || *now == CauseNow::NoFailure && run.failed_startups > 1,
+            is_cause_gone: *now == CauseNow::Gone || *now == CauseNow::NoFailure && run.failed_startups > 1,
             series: FailureSeries {
                 failed: run.failed.clone(),
                 written_at: Some(run.written_at),
@@ -129,10 +120,7 @@ impl LastStop {
             is_error,
             // A line that is newer than its file has the time of another zone.
             served_until: Some(run.at).filter(|at| {
-                !is_error
-                    && !run.log_dirs.is_empty()
-                    && run.failed_startups == 0
-                    && at.0 <= run.written_at.0 + 1000
+                !is_error && !run.log_dirs.is_empty() && run.failed_startups == 0 && at.0 <= run.written_at.0 + 1000
             }),
         }
     }
@@ -143,29 +131,27 @@ impl LastStop {
             at: None,
             outcome: "unknown",
             source: None,
-            text: "Why the broker stopped is unknown, because krescue found no server log. To explain one, run: krescue \
+            text:
+                "Why the broker stopped is unknown, because krescue found no server log. To explain one, run: krescue \
                    watch --log FILE"
-                .to_owned(),
+                    .to_owned(),
             next: None,
             problem: None,
             brief: None,
             is_cause_gone: false,
             series: FailureSeries::default(),
-            is_error: false, served_until: None,
+            is_error: false,
+            served_until: None,
         }
     }
 
     /// Describes a broker whose server log `source` cannot be read. The last startup may have failed.
     pub(crate) fn unreadable(source: String, error: &std::io::Error) -> Self {
-        let text = format!(
-            "Why the broker stopped is unknown, because krescue cannot read {source}: {error}."
-        );
+        let text = format!("Why the broker stopped is unknown, because krescue cannot read {source}: {error}.");
         let next = rights::access_advice();
         Self {
             source: Some(source),
-            problem: Some(
-                Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, &text).next(next),
-            ),
+            problem: Some(Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, &text).next(next)),
             next: Some(next.to_owned()),
             text,
             ..Self::without_log()
@@ -173,18 +159,8 @@ impl LastStop {
     }
 
     /// Makes a timeout of systemd the last stop. `problem` describes it, and counts only if the cause `remains`.
-    pub(crate) fn set_timeout(
-        &mut self,
-        timeout: UnitTimeout,
-        source: String,
-        problem: &Problem,
-        remains: bool,
-    ) {
-        let change = if remains {
-            ""
-        } else {
-            " That limit no longer applies."
-        };
+    pub(crate) fn set_timeout(&mut self, timeout: UnitTimeout, source: String, problem: &Problem, remains: bool) {
+        let change = if remains { "" } else { " That limit no longer applies." };
         self.at = Some(timeout.at.rfc3339());
         self.outcome = match timeout.phase {
             TimedPhase::StartPre => "startup_failed",
@@ -214,41 +190,25 @@ impl LastStop {
 fn event(run: &LastRun, at: &str) -> (&'static str, String) {
     match (&run.end, run.failed_startups > 0) {
         (RunEnd::Error(_), true) => ("startup_failed", format!("the last startup failed at {at}")),
-        (RunEnd::Error(_), false) => (
-            "crashed",
-            format!("the broker exited with an error at {at}"),
-        ),
-        (RunEnd::Signal(signal), true) => (
-            "startup_stopped",
-            format!("{signal} ended the last startup at {at}"),
-        ),
-        (RunEnd::Signal(signal), false) => {
-            ("stopped", format!("{signal} stopped the broker at {at}"))
-        }
+        (RunEnd::Error(_), false) => ("crashed", format!("the broker exited with an error at {at}")),
+        (RunEnd::Signal(signal), true) => ("startup_stopped", format!("{signal} ended the last startup at {at}")),
+        (RunEnd::Signal(signal), false) => ("stopped", format!("{signal} stopped the broker at {at}")),
         (RunEnd::Silent, true) => (
             "startup_killed",
-            format!(
-                "the last startup ended without a message at {at} or later: it was killed, or the host went down"
-            ),
+            format!("the last startup ended without a message at {at} or later: it was killed, or the host went down"),
         ),
         (RunEnd::Silent, false) => (
             "killed",
-            format!(
-                "the broker ended without a message at {at} or later: it was killed, or the host went down"
-            ),
+            format!("the broker ended without a message at {at} or later: it was killed, or the host went down"),
         ),
     }
 }
 
 /// Shortens a long error to its end, where the root cause is.
 fn root_of(cause: &str) -> String {
-    let fatal = crate::observe::server_log::errors_in(cause)
-        .next()
-        .unwrap_or(cause);
+    let fatal = crate::observe::server_log::errors_in(cause).next().unwrap_or(cause);
     let fits = |text: &&str| text.chars().count() <= MAX_BRIEF_CHARS;
-    let ends = fatal
-        .match_indices(": ")
-        .filter_map(|(at, _)| fatal.get(at + 2..));
+    let ends = fatal.match_indices(": ").filter_map(|(at, _)| fatal.get(at + 2..));
     let end = std::iter::once(fatal).chain(ends.clone()).find(fits);
     let shortened = || {
         let root = ends.last().unwrap_or(fatal).chars();
@@ -266,10 +226,9 @@ fn evidence(now: &CauseNow, zone: &TimeZone) -> Option<String> {
     Some(match now {
         CauseNow::NoFailure | CauseNow::Blocked | CauseNow::Unknown => return None,
         CauseNow::Gone => "That cause is gone.".to_owned(),
-        CauseNow::Outdated(at) => format!(
-            "The log dirs were written later, at {}, so this was not the last stop.",
-            date_time(*at, zone)
-        ),
+        CauseNow::Outdated(at) => {
+            format!("The log dirs were written later, at {}, so this was not the last stop.", date_time(*at, zone))
+        }
         CauseNow::Heap(limit, source) => format!("The heap is now {} ({source}).", bytes(*limit)),
         CauseNow::Config(Some(file)) => format!("{} has changed since.", file.display()),
         CauseNow::Config(None) => "The configuration file has not changed since.".to_owned(),
@@ -308,8 +267,5 @@ fn next(run: &LastRun, source: &str) -> String {
 /// remedy worked.
 pub(crate) fn remedy_then_start(problem: &Problem, start: Option<&str>) -> String {
     let command = start.map_or_else(|| ".".to_owned(), |start| format!(": {start}"));
-    format!(
-        "{} When that is done, start the broker{command}",
-        problem.finding.next
-    )
+    format!("{} When that is done, start the broker{command}", problem.finding.next)
 }

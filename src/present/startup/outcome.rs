@@ -103,13 +103,10 @@ impl Outcome {
                 format!("the broker started, and {signal} stopped it later")
             }
             AfterStart::LogEnded => {
-                "the broker started, and the log does not show whether it is still running"
-                    .to_owned()
+                "the broker started, and the log does not show whether it is still running".to_owned()
             }
             AfterStart::Exited => "the broker started, but its process has exited since".to_owned(),
-            AfterStart::Nothing | AfterStart::SyncUnknown => {
-                ended_by(&self.end, self.kernel_kill.as_ref())
-            }
+            AfterStart::Nothing | AfterStart::SyncUnknown => ended_by(&self.end, self.kernel_kill.as_ref()),
         }
     }
 
@@ -119,9 +116,7 @@ impl Outcome {
             let problems = plural(self.losses, "problem", "problems");
             let what = match self.outages {
                 0 => "data was lost",
-                all if all == self.losses => {
-                    "part of the broker is out of service, but Kafka reported no deleted data"
-                }
+                all if all == self.losses => "part of the broker is out of service, but Kafka reported no deleted data",
                 _ => "data was lost, and part of the broker is out of service",
             };
             format!("{what}: see the {problems} above")
@@ -130,18 +125,14 @@ impl Outcome {
             (BootEnd::Up, Evidence::NoLog) => {
                 Some("without its server log, it is unknown whether Kafka truncated any partition")
             }
-            (BootEnd::Killed, Evidence::Locks) => {
-                Some("no process holds the locks of the log dirs")
+            (BootEnd::Killed, Evidence::Locks) => Some("no process holds the locks of the log dirs"),
+            (BootEnd::Killed, Evidence::FileOnly) => {
+                Some("this is inferred from the log file alone, which is old and ends in the middle of the startup")
             }
-            (BootEnd::Killed, Evidence::FileOnly) => Some(
-                "this is inferred from the log file alone, which is old and ends in the middle of the startup",
-            ),
             (BootEnd::Killed, Evidence::PipeOnly) => Some(
                 "this is inferred from the end of the input: if the pipe broke or did not follow the log, the broker may still be starting",
             ),
-            (_, Evidence::Excerpt) => {
-                Some("the input has no timestamps, so it is unknown when this happened")
-            }
+            (_, Evidence::Excerpt) => Some("the input has no timestamps, so it is unknown when this happened"),
             _ => None,
         };
         let sync = (self.after == AfterStart::SyncUnknown).then_some(
@@ -163,15 +154,9 @@ impl Outcome {
             (_, AfterStart::Serving) => Some(("Check the broker on its host:", "krescue status")),
             (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) if self.losses == 0 => None,
             (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded | AfterStart::SyncUnknown) => {
-                Some((
-                    "Check the replicas in the running cluster:",
-                    "krescue replicas",
-                ))
+                Some(("Check the replicas in the running cluster:", "krescue replicas"))
             }
-            _ => Some((
-                "Check the broker before you start it again:",
-                "krescue preflight",
-            )),
+            _ => Some(("Check the broker before you start it again:", "krescue preflight")),
         }
     }
 }

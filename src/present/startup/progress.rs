@@ -13,21 +13,13 @@ const MAX_NORMAL_REFUSALS: u64 = 9;
 /// Returns what the broker is doing, as a lower-case fragment: `loading 120 of 400 partitions`.
 pub(crate) fn activity(report: &BootReport) -> String {
     let (done, all) = report.logs();
-    let partitions = format!(
-        "{} of {}",
-        count(done),
-        plural(all, "partition", "partitions")
-    );
-    let loaded = if all > 0 {
-        format!(" ({partitions} loaded)")
-    } else {
-        String::new()
-    };
+    let partitions = format!("{} of {}", count(done), plural(all, "partition", "partitions"));
+    let loaded = if all > 0 { format!(" ({partitions} loaded)") } else { String::new() };
     match (report.phase, &report.catch_up) {
         (BootPhase::Starting | BootPhase::CatchingUp, _) if report.refused > MAX_NORMAL_REFUSALS => {
-"refused by the controller again and again: check whether another broker has this node.id".to_owned()
-}
-(BootPhase::Starting, _) if report.refused > 0 => {
+            "refused by the controller again and again: check whether another broker has this node.id".to_owned()
+        }
+        (BootPhase::Starting, _) if report.refused > 0 => {
             "waiting for the previous session to expire, which is normal".to_owned()
         }
         (BootPhase::Starting, _) => "starting".to_owned(),
@@ -50,9 +42,7 @@ pub(crate) fn activity(report: &BootReport) -> String {
 pub(crate) fn fraction(report: &BootReport) -> Option<(u64, u64)> {
     let bytes = report.progress.map(|it| (it.bytes_done, it.bytes_total));
     let has_total = |(_, total): &(u64, u64)| *total > 0;
-    bytes
-        .filter(has_total)
-        .or(Some(report.logs()).filter(has_total))
+    bytes.filter(has_total).or(Some(report.logs()).filter(has_total))
 }
 
 /// Returns the percentage, the rate and the time left of a startup that is loading partitions.
@@ -83,34 +73,20 @@ pub(crate) fn details(report: &BootReport, zone: &TimeZone) -> Vec<String> {
     let mut lines = vec![];
     if let Some(progress) = report.progress.filter(|it| it.bytes_total > 0) {
         let read = text::bytes_of(progress.bytes_done, progress.bytes_total);
-        let left = progress
-            .left
-            .map(|left| format!(" Time left: {}.", status::end(left, report.at, zone)));
+        let left = progress.left.map(|left| format!(" Time left: {}.", status::end(left, report.at, zone)));
         lines.push(format!("Read {read}.{}", left.unwrap_or_default()));
     }
-    lines.extend(
-        report
-            .slowest()
-            .map(|dir| format!("The slowest log dir is {}.", dir.path)),
-    );
+    lines.extend(report.slowest().map(|dir| format!("The slowest log dir is {}.", dir.path)));
     match report.works.split_first() {
         Some((work, others)) => {
             let more = match others.len() as u64 {
                 0 => String::new(),
-                more => format!(
-                    ", and {}",
-                    plural(more, "more partition", "more partitions")
-                ),
+                more => format!(", and {}", plural(more, "more partition", "more partitions")),
             };
-            lines.push(format!(
-                "Recovering {} at segment {}{more}.",
-                work.name, work.base_offset
-            ));
+            lines.push(format!("Recovering {} at segment {}{more}.", work.name, work.base_offset));
         }
         None if (1..=MAX_NORMAL_REFUSALS).contains(&report.refused) => {
-            lines.push(
-                "The broker's previous session has not expired yet, which is normal.".to_owned(),
-            );
+            lines.push("The broker's previous session has not expired yet, which is normal.".to_owned());
         }
         None => {}
     }

@@ -1,8 +1,6 @@
 //! The remedies for failed startups. Kafka's and Java's exceptions often name neither the file nor the fix.
 
-use crate::observe::server_log::{
-    Boot, BootEnd, BootEvent, BootProblem, CauseKind, LOADING_FAULT, Signature,
-};
+use crate::observe::server_log::{Boot, BootEnd, BootEvent, BootProblem, CauseKind, LOADING_FAULT, Signature};
 
 const TRUNCATED_METADATA: &str = "Kafka truncated the metadata log, and topics created after that point may be lost. Kill the node now \
      (kill -9) and copy __cluster_metadata-0 with its *.deleted files: Kafka removes them after 60 seconds, or at the next \
@@ -16,9 +14,7 @@ pub fn remedy(text: &str) -> Option<&'static str> {
 /// Returns what to do at once about damage to the metadata log; `None` for any other trouble.
 pub(crate) fn urgent(trouble: &BootProblem) -> Option<&'static str> {
     match &trouble.event {
-        BootEvent::MetadataNotApplied { what } if what.starts_with(LOADING_FAULT) => {
-            remedy(LOADING_FAULT)
-        }
+        BootEvent::MetadataNotApplied { what } if what.starts_with(LOADING_FAULT) => remedy(LOADING_FAULT),
         event if event.truncates_metadata_log() && trouble.is_loss() => Some(TRUNCATED_METADATA),
         _ => None,
     }
@@ -32,9 +28,7 @@ pub fn after(boot: &Boot) -> Option<&'static str> {
     }
     metadata().or_else(|| {
         boot.troubles.iter().rev().find_map(|it| match &it.event {
-            BootEvent::Error(text) if CauseKind::of(text) == CauseKind::Registration => {
-                remedy(text)
-            }
+            BootEvent::Error(text) if CauseKind::of(text) == CauseKind::Registration => remedy(text),
             _ => remedy(it.cause.as_deref()?),
         })
     })

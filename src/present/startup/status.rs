@@ -49,13 +49,7 @@ impl TroubleText {
     }
 
     fn of_event(event: &BootEvent) -> Self {
-        let told = |code, text: String, next| Self {
-            code,
-            dir: None,
-            partition: None,
-            text,
-            next,
-        };
+        let told = |code, text: String, next| Self { code, dir: None, partition: None, text, next };
         match event {
             BootEvent::Cut {
                 log,
@@ -205,21 +199,13 @@ pub fn catch_up(seen: &CatchUp, now: Timestamp) -> String {
         None => "not registered yet",
     };
     let partitions = text::plural(seen.partitions, "partition", "partitions");
-    let first = seen
-        .first
-        .as_ref()
-        .map_or_else(String::new, |first| format!(" (such as {first})"));
+    let first = seen.first.as_ref().map_or_else(String::new, |first| format!(" (such as {first})"));
     let sync = match seen.not_in_sync {
         _ if seen.fenced.is_none() => format!("ISR of {partitions} unknown"),
         0 => format!("all {partitions} in sync"),
-        count => format!(
-            "{} of {partitions} not in sync yet{first}",
-            text::count(count)
-        ),
+        count => format!("{} of {partitions} not in sync yet{first}", text::count(count)),
     };
-    let age = seen
-        .as_of
-        .map_or_else(|| "age unknown".to_owned(), |at| text::age(at, now));
+    let age = seen.as_of.map_or_else(|| "age unknown".to_owned(), |at| text::age(at, now));
     format!("{state}, {sync} (metadata log, {age})")
 }
 
@@ -242,9 +228,7 @@ fn known_deletions(pass: &FirstPass) -> Option<String> {
         return None;
     }
     let named = pass.topics.iter().take(3);
-    let mut named: Vec<String> = named
-        .map(|(topic, bytes)| format!("{topic} {}", text::bytes(*bytes)))
-        .collect();
+    let mut named: Vec<String> = named.map(|(topic, bytes)| format!("{topic} {}", text::bytes(*bytes))).collect();
     if let Some(more) = pass.topics.len().checked_sub(3).filter(|more| *more > 0) {
         named.push(text::plural(more as u64, "more topic", "more topics"));
     }
@@ -270,28 +254,19 @@ pub fn phase(phase: BootPhase) -> &'static str {
 /// Describes the progress of a startup in one line: `loading 120 of 400 partitions (42%), about 18 min, until 14:20:31`.
 pub fn sentence(report: &BootReport, zone: &TimeZone) -> String {
     let activity = progress::activity(report);
-    let bytes = report
-        .progress
-        .filter(|it| it.bytes_total > 0 && report.phase == BootPhase::Loading);
+    let bytes = report.progress.filter(|it| it.bytes_total > 0 && report.phase == BootPhase::Loading);
     let Some(bytes) = bytes else {
         return activity;
     };
     let percent = text::percent(bytes.bytes_done, bytes.bytes_total).unwrap_or(0);
-    let left = bytes.left.map_or_else(
-        || "time left unknown".to_owned(),
-        |left| end(left, report.at, zone),
-    );
+    let left = bytes.left.map_or_else(|| "time left unknown".to_owned(), |left| end(left, report.at, zone));
     format!("{activity} ({percent}%), {left}")
 }
 
 /// Describes the progress of a startup like [`sentence`], and says whether it follows an unclean shutdown.
 pub fn situation(report: &BootReport, zone: &TimeZone) -> String {
     let is_unclean = report.dirs.iter().any(|dir| dir.unclean == Some(true));
-    let after = if is_unclean {
-        " after an unclean shutdown"
-    } else {
-        ""
-    };
+    let after = if is_unclean { " after an unclean shutdown" } else { "" };
     format!("the broker is starting{after}: {}", sentence(report, zone))
 }
 
@@ -315,27 +290,15 @@ pub fn spread(left: TimeEstimate) -> String {
 /// callers can detect a change.
 pub fn source_state(report: &BootReport) -> Vec<(&'static str, &'static str, Option<&str>, u64)> {
     let sources = report.sources.iter();
-    sources
-        .map(|of| {
-            (
-                of.source.name(),
-                provided(report, of.source),
-                of.trouble.as_deref(),
-                of.turned,
-            )
-        })
-        .collect()
+    sources.map(|of| (of.source.name(), provided(report, of.source), of.trouble.as_deref(), of.turned)).collect()
 }
 
 /// Returns the age of the byte progress once it is stale: `threads 12 s ago`.
 pub fn stale(report: &BootReport) -> Option<String> {
-    let by = report
-        .bytes_by
-        .filter(|_| report.phase == BootPhase::Loading)?;
+    let by = report.bytes_by.filter(|_| report.phase == BootPhase::Loading)?;
     let source = report.sources.iter().find(|of| of.source == by)?;
     let at = source.at?;
-    (report.at.0.saturating_sub(at.0) >= STALE_MS)
-        .then(|| format!("{} {}", by.name(), text::age(at, report.at)))
+    (report.at.0.saturating_sub(at.0) >= STALE_MS).then(|| format!("{} {}", by.name(), text::age(at, report.at)))
 }
 
 /// Returns the numbers that a source provides, in brackets.
@@ -352,11 +315,7 @@ fn provided(report: &BootReport, source: BootSource) -> &'static str {
 /// Returns where a report's numbers come from and how old they are: `threads (bytes) now, log (partitions) 3 s ago`.
 pub fn sources(report: &BootReport, now: Timestamp) -> String {
     let parts = report.sources.iter().map(|source| {
-        let name = format!(
-            "{}{}",
-            source.source.name(),
-            provided(report, source.source)
-        );
+        let name = format!("{}{}", source.source.name(), provided(report, source.source));
         let name = match source.turned {
             0 => name,
             1 => format!("{name} rotated once"),

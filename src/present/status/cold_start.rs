@@ -50,18 +50,11 @@ pub(crate) fn replica_lines(newest: &NewestLog) -> Vec<String> {
             0 => format!("ends in the older epoch {}", replica.leader_epoch.0),
             records => format!("is {} behind", plural(records, "offset", "offsets")),
         };
-        let risk = if replica.may_lead {
-            ", and could be elected leader"
-        } else {
-            ""
-        };
+        let risk = if replica.may_lead { ", and could be elected leader" } else { "" };
         format!("Broker {} {lag}{risk}.", replica.broker)
     }));
     if !newest.not_told.is_empty() {
-        lines.push(format!(
-            "The ISR also includes {}, whose status is missing.",
-            brokers(&newest.not_told)
-        ));
+        lines.push(format!("The ISR also includes {}, whose status is missing.", brokers(&newest.not_told)));
     }
     lines
 }
@@ -104,14 +97,7 @@ pub(crate) const REFILL_FIRST: &str = "No start order protects all records, so r
 /// Returns the command that refills a replica, for its own host.
 pub(crate) fn refill_command(refill: &Refill) -> String {
     let source = format!("{}:{}/", refill.from_host, refill.from_dir);
-    shell::join([
-        "rsync",
-        "-as",
-        "--delete",
-        "--",
-        &source,
-        &format!("{}/", refill.dir),
-    ])
+    shell::join(["rsync", "-as", "--delete", "--", &source, &format!("{}/", refill.dir)])
 }
 
 /// Returns the instruction that comes before the list of brokers.
@@ -152,10 +138,6 @@ pub(crate) fn risk_text(place: &StartupSlot) -> Option<String> {
 }
 
 fn brokers(broker_ids: &[i32]) -> String {
-    let noun = if broker_ids.len() == 1 {
-        "broker"
-    } else {
-        "brokers"
-    };
+    let noun = if broker_ids.len() == 1 { "broker" } else { "brokers" };
     format!("{noun} {}", ids_text(broker_ids))
 }

@@ -66,11 +66,7 @@ impl Host {
     /// Returns the host's Kafka release, unless krescue has only guessed it.
     pub(crate) fn release(&self) -> Option<KafkaVersion> {
         let is_known = !self.version_source.as_deref().is_some_and(is_guessed);
-        self.kafka_version
-            .as_ref()
-            .filter(|_| is_known)?
-            .parse()
-            .ok()
+        self.kafka_version.as_ref().filter(|_| is_known)?.parse().ok()
     }
 
     /// Returns a sort key that is greater for a worse host. A startup that deletes valid records is worse than one that

@@ -197,12 +197,7 @@ impl StatusLogDir {
 
     /// Drops the totals that are too low if some partitions cannot be read.
     pub(crate) fn without_sizes(self) -> Self {
-        Self {
-            segments: None,
-            bytes: None,
-            scan_bytes: None,
-            ..self
-        }
+        Self { segments: None, bytes: None, scan_bytes: None, ..self }
     }
 }
 

@@ -23,9 +23,7 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
     let mut gauges = Gauges {
         labels: format!(
             "node_id=\"{}\",cluster_id=\"{}\"",
-            subject
-                .node_id
-                .map_or_else(String::new, |id| id.to_string()),
+            subject.node_id.map_or_else(String::new, |id| id.to_string()),
             escape(subject.cluster_id.unwrap_or_default())
         ),
         text: String::new(),
@@ -35,23 +33,15 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
         Presence::Down => Some(false),
         Presence::Unknown { .. } => None,
     };
-    gauges.add(
-        "broker_running",
-        "Whether a broker is running on the log dirs.",
-        running,
-    );
+    gauges.add("broker_running", "Whether a broker is running on the log dirs.", running);
     gauges.add_labeled(
         "verdict",
         "The verdict on the broker, as a label.",
         [(label("verdict", &status.label.name()), Some(1))],
     );
     let counts = &status.preflight;
-    let by_severity = [
-        ("fatal", counts.fatal),
-        ("loss", counts.loss),
-        ("warning", counts.warning),
-        ("routine", counts.routine),
-    ];
+    let by_severity =
+        [("fatal", counts.fatal), ("loss", counts.loss), ("warning", counts.warning), ("routine", counts.routine)];
     gauges.add_labeled(
         "preflight_findings",
         "The number of preflight findings, by severity.",
@@ -96,15 +86,11 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
 }
 
 fn add_saved_scans(gauges: &mut Gauges, subject: &Subject<'_>) {
-    let dirs = subject
-        .crash_costs
-        .iter()
-        .map(|it| (label("dir", &it.dir.to_string_lossy()), it));
+    let dirs = subject.crash_costs.iter().map(|it| (label("dir", &it.dir.to_string_lossy()), it));
     gauges.add_labeled(
         "prescan_unscanned_bytes",
         "The unflushed bytes of a log dir that no saved scan covers.",
-        dirs.clone()
-            .map(|(dir, cost)| (dir, Some(cost.unscanned_bytes()))),
+        dirs.clone().map(|(dir, cost)| (dir, Some(cost.unscanned_bytes()))),
     );
     gauges.add_labeled(
         "prescan_age_seconds",
@@ -114,38 +100,14 @@ fn add_saved_scans(gauges: &mut Gauges, subject: &Subject<'_>) {
 }
 
 fn add_startup(gauges: &mut Gauges, status: &Status) {
-    gauges.add(
-        "broker_booting",
-        "Whether the broker is starting and does not accept clients yet.",
-        status.booting,
-    );
+    gauges.add("broker_booting", "Whether the broker is starting and does not accept clients yet.", status.booting);
     let Some(startup) = &status.boot else { return };
     for (name, help, value) in [
-        (
-            "boot_bytes_done",
-            "The bytes that the current startup has scanned.",
-            startup.bytes_done,
-        ),
-        (
-            "boot_bytes_total",
-            "The bytes that the current startup must scan.",
-            startup.bytes_total,
-        ),
-        (
-            "boot_bytes_per_second",
-            "The rate at which the current startup scans.",
-            startup.bytes_per_s,
-        ),
-        (
-            "boot_logs_done",
-            "The partitions that the current startup has loaded.",
-            Some(startup.logs_done),
-        ),
-        (
-            "boot_logs_total",
-            "The partitions that the current startup must load.",
-            Some(startup.logs_total),
-        ),
+        ("boot_bytes_done", "The bytes that the current startup has scanned.", startup.bytes_done),
+        ("boot_bytes_total", "The bytes that the current startup must scan.", startup.bytes_total),
+        ("boot_bytes_per_second", "The rate at which the current startup scans.", startup.bytes_per_s),
+        ("boot_logs_done", "The partitions that the current startup has loaded.", Some(startup.logs_done)),
+        ("boot_logs_total", "The partitions that the current startup must load.", Some(startup.logs_total)),
     ] {
         gauges.add(name, help, value);
     }
@@ -174,10 +136,8 @@ impl Gauges {
         help: &str,
         samples: impl IntoIterator<Item = (String, Option<T>)>,
     ) {
-        let known: Vec<(String, i128)> = samples
-            .into_iter()
-            .filter_map(|(label, value)| Some((label, value?.into())))
-            .collect();
+        let known: Vec<(String, i128)> =
+            samples.into_iter().filter_map(|(label, value)| Some((label, value?.into()))).collect();
         if known.is_empty() {
             return;
         }
@@ -198,9 +158,5 @@ fn label(name: &str, value: &str) -> String {
 /// Escapes a label's value. The format has no escape for control characters other than the newline, so they are shown as in text.
 fn escape(text: &str) -> String {
     let lines: Vec<_> = text.split('\n').map(printable).collect();
-    lines
-        .join("\n")
-        .replace('\\', "\\\\")
-        .replace('"', "\\\"")
-        .replace('\n', "\\n")
+    lines.join("\n").replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

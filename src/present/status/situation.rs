@@ -14,11 +14,7 @@ use crate::terms::rights;
 
 /// Describes whether the broker is running and, if it is stopped, how much startup will scan. `listing` has the names and sizes
 /// of the log dirs, and `unreadable` those that this user cannot read completely.
-pub(crate) fn state_text(
-    presence: &Presence,
-    listing: &RecoveryPlan,
-    unreadable: &[PathBuf],
-) -> String {
+pub(crate) fn state_text(presence: &Presence, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> String {
     match (presence, unreadable.first()) {
         (Presence::Running { pid: Some(pid) }, _) => format!("The broker is running (pid {pid})."),
         (Presence::Running { pid: None }, _) => {
@@ -29,9 +25,9 @@ pub(crate) fn state_text(
             dir.display(),
             rights::access_advice()
         ),
-        (Presence::Unknown { why }, None) => with_period(&format!(
-            "It is unknown whether the broker is running: {why}"
-        )),
+        (Presence::Unknown { why }, None) => {
+            with_period(&format!("It is unknown whether the broker is running: {why}"))
+        }
         (Presence::Down, None) => stopped_text(listing),
     }
 }
@@ -63,22 +59,13 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
 /// Describes the first problem of the preflight rules that loses data or prevents startup, or else the first fatal problem
 /// among `others`.
 pub(crate) fn failure(by_rules: &[Problem], others: &[Problem]) -> Option<String> {
-    let serious = by_rules
-        .iter()
-        .find(|it| it.finding.severity >= Severity::Loss);
-    let fatal = || {
-        others
-            .iter()
-            .find(|it| it.finding.severity == Severity::Fatal)
-    };
+    let serious = by_rules.iter().find(|it| it.finding.severity >= Severity::Loss);
+    let fatal = || others.iter().find(|it| it.finding.severity == Severity::Fatal);
     let problem = serious.or_else(fatal)?;
     let outcome = match problem.finding.severity {
         Severity::Fatal => failure_text(problem),
         _ if problem.finding.survives_startup() => "some of its records are damaged",
         _ => "Kafka would lose data",
     };
-    Some(format!(
-        "The broker is stopped, and {outcome}. {}",
-        with_period(&problem_text(problem))
-    ))
+    Some(format!("The broker is stopped, and {outcome}. {}", with_period(&problem_text(problem))))
 }

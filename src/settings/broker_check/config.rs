@@ -32,11 +32,7 @@ pub(super) struct Config {
 
 impl Config {
     /// Takes the last value of each key, and checks each value that the release knows.
-    pub(super) fn parse(
-        release: &'static Release,
-        file: &Properties,
-        overrides: &[(String, String)],
-    ) -> Self {
+    pub(super) fn parse(release: &'static Release, file: &Properties, overrides: &[(String, String)]) -> Self {
         let in_file = file.entries.iter().map(|entry| {
             let origin = match entry.line {
                 0 => ConfigOrigin::Nowhere,
@@ -45,15 +41,9 @@ impl Config {
             (entry.key.as_str(), (entry.value.as_str(), origin))
         });
         let overrides = overrides.iter();
-        let overrides =
-            overrides.map(|(key, value)| (key.as_str(), (value.as_str(), ConfigOrigin::Override)));
+        let overrides = overrides.map(|(key, value)| (key.as_str(), (value.as_str(), ConfigOrigin::Override)));
         let written: BTreeMap<_, _> = in_file.chain(overrides).collect();
-        let mut config = Self {
-            release,
-            settings: BTreeMap::new(),
-            mistyped: BTreeSet::new(),
-            issues: Vec::new(),
-        };
+        let mut config = Self { release, settings: BTreeMap::new(), mistyped: BTreeSet::new(), issues: Vec::new() };
         for (key, (text, origin)) in &written {
             let resolved = provider::resolve(text, &|key| Some(written.get(key)?.0));
             config.add(key, text, *origin, resolved);
@@ -64,24 +54,14 @@ impl Config {
         config
     }
 
-    fn add(
-        &mut self,
-        key: &str,
-        written: &str,
-        origin: ConfigOrigin,
-        resolved: Result<String, Unresolved>,
-    ) {
+    fn add(&mut self, key: &str, written: &str, origin: ConfigOrigin, resolved: Result<String, Unresolved>) {
         // Java's `trim` removes control characters too, but no Unicode spaces.
         let trim = |text: &str| text.trim_matches(|it| it <= ' ').to_owned();
         // A unit's command line may name variables that systemd replaces.
         let has_variable = origin == ConfigOrigin::Override && written.contains(['$', '%']);
         let value = resolved.as_deref().ok().filter(|_| !has_variable).map(trim);
         let is_unknown = value.is_none();
-        let setting = Setting {
-            written: trim(written),
-            value,
-            origin,
-        };
+        let setting = Setting { written: trim(written), value, origin };
         self.settings.insert(key.to_owned(), setting);
         let kind = self.release.keys().get(key).map(|key| key.kind);
         if let Err(Unresolved::MissingFile(path)) = resolved {
@@ -129,9 +109,7 @@ impl Config {
     /// Returns the keys that are set and start with `prefix`.
     pub(super) fn keys_with_prefix(&self, prefix: &str) -> Vec<String> {
         let keys = self.settings.keys();
-        keys.filter(|key| key.starts_with(prefix))
-            .cloned()
-            .collect()
+        keys.filter(|key| key.starts_with(prefix)).cloned().collect()
     }
 
     /// Returns the value or the default of `key`, which is empty if there is neither. Returns `None` if the value is unknown or
@@ -162,8 +140,8 @@ impl Config {
         let mut entries: Vec<String> = Vec::new();
         // From 4.2 on Kafka drops repeated entries of the lists that it validates.
         let definition = self.release.keys().get(key);
-        let drops_repeats = self.release.is_at_least(4, 2)
-            && definition.is_some_and(|key| key.rule("no-empty-entry").is_some());
+        let drops_repeats =
+            self.release.is_at_least(4, 2) && definition.is_some_and(|key| key.rule("no-empty-entry").is_some());
         for entry in value::split_list(&text) {
             let is_dropped = drops_repeats && entries.iter().any(|of| of == entry);
             if !entry.is_empty() && !is_dropped {
@@ -188,10 +166,7 @@ impl Config {
 
     /// Rejects the value of `key` because it is not `expected`.
     pub(super) fn expect(&mut self, key: &str, expected: &str) {
-        let text = format!(
-            "{} is invalid: Kafka expects {expected}.",
-            self.describe(key)
-        );
+        let text = format!("{} is invalid: Kafka expects {expected}.", self.describe(key));
         let written = self.settings.get(key).map(|it| it.written.as_str());
         let next = written.and_then(likely_mistake);
         self.reject(key, text, next.unwrap_or("Correct the value."));
@@ -211,11 +186,7 @@ impl Config {
 
     /// Makes the value of `key` unknown, so that later checks skip it.
     pub(super) fn forget(&mut self, key: &str) {
-        let missing = || Setting {
-            written: String::new(),
-            value: None,
-            origin: ConfigOrigin::Nowhere,
-        };
+        let missing = || Setting { written: String::new(), value: None, origin: ConfigOrigin::Nowhere };
         let setting = self.settings.entry(key.to_owned());
         setting.or_insert_with(missing).value = None;
     }

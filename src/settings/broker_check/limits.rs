@@ -10,22 +10,10 @@ use crate::format::java;
 const AT_MOST: [(&str, &str); 6] = [
     ("replica.fetch.wait.max.ms", "replica.socket.timeout.ms"),
     ("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
-    (
-        "group.streams.num.standby.replicas",
-        "group.streams.max.standby.replicas",
-    ),
-    (
-        "group.streams.num.warmup.replicas",
-        "group.streams.max.warmup.replicas",
-    ),
-    (
-        "group.streams.min.task.offset.interval.ms",
-        "group.streams.task.offset.interval.ms",
-    ),
-    (
-        "offsets.commit.required.acks",
-        "offsets.topic.replication.factor",
-    ),
+    ("group.streams.num.standby.replicas", "group.streams.max.standby.replicas"),
+    ("group.streams.num.warmup.replicas", "group.streams.max.warmup.replicas"),
+    ("group.streams.min.task.offset.interval.ms", "group.streams.task.offset.interval.ms"),
+    ("offsets.commit.required.acks", "offsets.topic.replication.factor"),
 ];
 
 /// Settings `group.TYPE.NAME` that must be between `group.TYPE.min.NAME` and `group.TYPE.max.NAME`.
@@ -39,19 +27,12 @@ const GROUP_SETTINGS: [&str; 6] = [
 ];
 
 /// Keys with a minimum that their definition does not have.
-const MINIMUMS: [(&str, i64); 4] = [
-    ("log.roll.ms", 1),
-    ("log.roll.jitter.ms", 0),
-    ("log.cleaner.threads", 1),
-    ("offsets.commit.required.acks", -1),
-];
+const MINIMUMS: [(&str, i64); 4] =
+    [("log.roll.ms", 1), ("log.roll.jitter.ms", 0), ("log.cleaner.threads", 1), ("offsets.commit.required.acks", -1)];
 
 /// The same for the components of a broker. With a smaller value it fails or never registers with the controller.
-const BROKER_MINIMUMS: [(&str, i64); 3] = [
-    ("log.flush.interval.ms", 0),
-    ("initial.broker.registration.timeout.ms", 1),
-    ("server.max.startup.time.ms", 1),
-];
+const BROKER_MINIMUMS: [(&str, i64); 3] =
+    [("log.flush.interval.ms", 0), ("initial.broker.registration.timeout.ms", 1), ("server.max.startup.time.ms", 1)];
 
 pub(super) fn check(config: &mut Config) {
     for (key, min) in MINIMUMS {
@@ -68,11 +49,7 @@ pub(super) fn check(config: &mut Config) {
     named_values(config);
     let role = Role::of(config);
     if role.is_some_and(|role| role != Role::ZooKeeperBroker) {
-        at_most(
-            config,
-            "metadata.log.segment.min.bytes",
-            "metadata.log.segment.bytes",
-        );
+        at_most(config, "metadata.log.segment.min.bytes", "metadata.log.segment.bytes");
     }
     if role.is_some_and(Role::is_broker) {
         for (key, min) in BROKER_MINIMUMS {
@@ -81,11 +58,7 @@ pub(super) fn check(config: &mut Config) {
         if !config.is_set("log.flush.interval.ms") {
             at_least(config, "log.flush.scheduler.interval.ms", 0);
         }
-        at_most(
-            config,
-            "log.cleaner.min.compaction.lag.ms",
-            "log.cleaner.max.compaction.lag.ms",
-        );
+        at_most(config, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
         if config.is_enabled("remote.log.storage.system.enable") {
             tiered_storage(config);
         }
@@ -114,11 +87,7 @@ fn less_than(config: &mut Config, lower: &str, upper: &str) -> Option<()> {
 
 /// Rejects the one of two keys that is set, or the first.
 fn conflict(config: &mut Config, first: &str, relation: &str, second: &str) {
-    let text = format!(
-        "{} {relation} {}.",
-        config.describe(first),
-        config.describe(second)
-    );
+    let text = format!("{} {relation} {}.", config.describe(first), config.describe(second));
     let key = if config.is_set(first) { first } else { second };
     config.reject(key, text, "Change one of the two.");
 }
@@ -135,18 +104,13 @@ fn groups(config: &mut Config) {
             less_than(config, &heartbeat, &format!("{group}.session.timeout.ms"));
         }
     }
-    at_most(
-        config,
-        "group.share.max.size",
-        "group.share.max.share.sessions",
-    );
+    at_most(config, "group.share.max.size", "group.share.max.share.sessions");
     let key = "share.coordinator.snapshot.update.records.per.snapshot";
     if config.number(key).is_some_and(|records| records > 500) {
         config.expect(key, "at most 500");
     }
     let key = "group.share.assignors";
-    if config.release.keys().contains_key(key) && config.list(key).is_some_and(|all| all.len() != 1)
-    {
+    if config.release.keys().contains_key(key) && config.list(key).is_some_and(|all| all.len() != 1) {
         config.expect(key, "exactly one assignor");
     }
     let key = "group.coordinator.rebalance.protocols";
@@ -172,47 +136,21 @@ fn retention(config: &mut Config) {
 
 fn cleaner_buffer(config: &mut Config) -> Option<()> {
     let (buffer, threads) = ("log.cleaner.dedupe.buffer.size", "log.cleaner.threads");
-    if config
-        .number(buffer)?
-        .checked_div(config.number(threads)?)?
-        <= 1 << 20
-    {
-        conflict(
-            config,
-            buffer,
-            "must be more than 1 MiB for each of",
-            threads,
-        );
+    if config.number(buffer)?.checked_div(config.number(threads)?)? <= 1 << 20 {
+        conflict(config, buffer, "must be more than 1 MiB for each of", threads);
     }
     Some(())
 }
 
 fn sockets(config: &mut Config) {
-    if config
-        .number("queued.max.request.bytes")
-        .is_some_and(|bytes| bytes > 0)
-    {
-        at_most(
-            config,
-            "socket.request.max.bytes",
-            "queued.max.request.bytes",
-        );
+    if config.number("queued.max.request.bytes").is_some_and(|bytes| bytes > 0) {
+        at_most(config, "socket.request.max.bytes", "queued.max.request.bytes");
     }
-    if config
-        .number("connections.max.idle.ms")
-        .is_some_and(|idle| idle >= 0)
-    {
-        less_than(
-            config,
-            "connection.failed.authentication.delay.ms",
-            "connections.max.idle.ms",
-        );
+    if config.number("connections.max.idle.ms").is_some_and(|idle| idle >= 0) {
+        less_than(config, "connection.failed.authentication.delay.ms", "connections.max.idle.ms");
     }
     for key in ["socket.receive.buffer.bytes", "socket.send.buffer.bytes"] {
-        if config
-            .number(key)
-            .is_some_and(|bytes| bytes == 0 || bytes < -1)
-        {
+        if config.number(key).is_some_and(|bytes| bytes == 0 || bytes < -1) {
             config.expect(key, "at least 1, or -1 for the default of the system");
         }
     }
@@ -225,10 +163,7 @@ fn connection_overrides(config: &mut Config) -> Option<()> {
         let (host, count) = entry.rsplit_once(':').unwrap_or_default();
         is_host(host.trim()) && java::parse_i32(count.trim()).is_some()
     };
-    if !split_list(text.trim_end_matches([',', ' ', '\t']))
-        .into_iter()
-        .all(is_valid)
-    {
+    if !split_list(text.trim_end_matches([',', ' ', '\t'])).into_iter().all(is_valid) {
         config.expect(key, "a comma-separated list of HOST:COUNT");
     } else if text.is_empty() {
         at_least(config, "max.connections.per.ip", 1);
@@ -238,18 +173,13 @@ fn connection_overrides(config: &mut Config) -> Option<()> {
 
 /// Checks the keys whose values select a variant that the definition does not list.
 fn named_values(config: &mut Config) {
-    let codecs = [
-        "offsets.topic.compression.codec",
-        "share.coordinator.state.topic.compression.codec",
-    ];
+    let codecs = ["offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec"];
     for key in codecs {
         if config.number(key).is_some_and(|id| !(0..=4).contains(&id)) {
             config.expect(key, "a number from 0 to 4");
         }
     }
-    let level = config
-        .text("metrics.recording.level")
-        .map(|level| level.to_uppercase());
+    let level = config.text("metrics.recording.level").map(|level| level.to_uppercase());
     if level.is_some_and(|level| !["INFO", "DEBUG", "TRACE"].contains(&level.as_str())) {
         config.expect("metrics.recording.level", "one of INFO, DEBUG, TRACE");
     }
@@ -257,18 +187,10 @@ fn named_values(config: &mut Config) {
 
 fn tiered_storage(config: &mut Config) {
     if !config.is_set("remote.log.storage.manager.class.name") {
-        config.require(
-            "remote.log.storage.manager.class.name",
-            "Tiered storage needs it.",
-        );
+        config.require("remote.log.storage.manager.class.name", "Tiered storage needs it.");
     }
-    let bytes = config
-        .number("log.retention.bytes")
-        .map(|bytes| ("log.retention.bytes", bytes));
-    let totals = [
-        ("log.local.retention.ms", retention_time(config)),
-        ("log.local.retention.bytes", bytes),
-    ];
+    let bytes = config.number("log.retention.bytes").map(|bytes| ("log.retention.bytes", bytes));
+    let totals = [("log.local.retention.ms", retention_time(config)), ("log.local.retention.bytes", bytes)];
     for (local_key, total) in totals {
         if let (Some(local), Some((total_key, total))) = (config.number(local_key), total)
             && total >= 0

@@ -31,19 +31,13 @@ impl Listener {
     fn parse(text: &str) -> Option<Self> {
         let (name, address) = text.rsplit_once("://")?;
         let (host, port) = split_address(address)?;
-        Some(Self {
-            name: name.to_uppercase(),
-            host: host.to_owned(),
-            port,
-        })
+        Some(Self { name: name.to_uppercase(), host: host.to_owned(), port })
     }
 
     /// Returns whether the two cannot both be bound. An IPv4 and an IPv6 address may share a port.
     fn collides_with(&self, other: &Self) -> bool {
         let is_ipv4 = |of: &Self| of.host.parse().ok().map(|ip: IpAddr| ip.is_ipv4());
-        let families_differ = is_ipv4(self)
-            .zip(is_ipv4(other))
-            .is_some_and(|(a, b)| a != b);
+        let families_differ = is_ipv4(self).zip(is_ipv4(other)).is_some_and(|(a, b)| a != b);
         self.port != 0 && self.port == other.port && !families_differ
     }
 }
@@ -86,10 +80,7 @@ impl Network {
             protocols: protocols?,
         };
         if network.controller_names.is_empty() && network.needs_controllers(config) {
-            config.require(
-                CONTROLLER_NAMES,
-                "Kafka needs it to talk to the controllers.",
-            );
+            config.require(CONTROLLER_NAMES, "Kafka needs it to talk to the controllers.");
             return None;
         }
         network.add_default_protocols(config)?;
@@ -97,10 +88,7 @@ impl Network {
         let bound = network.bound.iter().map(|listener| (LISTENERS, listener));
         let mut all = bound.chain(advertised.map(|listener| (ADVERTISED, listener)));
         if let Some((key, _)) = all.find(|(_, it)| !network.protocols.contains_key(&it.name)) {
-            let expected = format!(
-                "each listener name to be in {}",
-                config.describe(PROTOCOL_MAP)
-            );
+            let expected = format!("each listener name to be in {}", config.describe(PROTOCOL_MAP));
             config.expect(key, &expected);
             return None;
         }
@@ -123,8 +111,7 @@ impl Network {
                 config.expect(CONTROLLER_NAMES, "each name only once");
                 return None;
             }
-            self.protocols
-                .extend(names.map(|name| (name.clone(), "PLAINTEXT".to_owned())));
+            self.protocols.extend(names.map(|name| (name.clone(), "PLAINTEXT".to_owned())));
         }
         Some(())
     }
@@ -143,10 +130,7 @@ impl Network {
             Some(advertised) => (ADVERTISED, advertised),
             None => (LISTENERS, &self.bound),
         };
-        (
-            key,
-            all.iter().filter(|it| !self.is_controller(it)).collect(),
-        )
+        (key, all.iter().filter(|it| !self.is_controller(it)).collect())
     }
 
     /// Checks `listener.name.NAME.KEY` and `listener.name.NAME.MECHANISM.KEY` of each listener, and its key stores.
@@ -160,11 +144,7 @@ impl Network {
                     config.check_value(&name, key);
                 }
             }
-            if self
-                .protocols
-                .get(&listener.name)
-                .is_some_and(|it| it.ends_with("SSL"))
-            {
+            if self.protocols.get(&listener.name).is_some_and(|it| it.ends_with("SSL")) {
                 check_store(config, &prefix, "ssl.keystore.location");
                 check_store(config, &prefix, "ssl.truststore.location");
             }
@@ -186,9 +166,7 @@ impl Network {
         let has_repeats = bound > self.bound.len() && config.release.is_at_least(3, 9);
         let listeners = config.describe(LISTENERS);
         let expected = match self.role {
-            _ if !self.needs_controllers(config) && !names.is_empty() => {
-                "no value in ZooKeeper mode".to_owned()
-            }
+            _ if !self.needs_controllers(config) && !names.is_empty() => "no value in ZooKeeper mode".to_owned(),
             Role::Broker if bound > 0 => {
                 format!("no name from {listeners} on a node without the controller role")
             }
@@ -198,9 +176,7 @@ impl Network {
             Role::Controller | Role::Combined if bound < names.len() => {
                 format!("names from {listeners}, in upper case")
             }
-            Role::Controller
-                if !self.bound.iter().all(|it| self.is_controller(it)) || has_repeats =>
-            {
+            Role::Controller if !self.bound.iter().all(|it| self.is_controller(it)) || has_repeats => {
                 format!("all names of {listeners} on a node without the broker role")
             }
             _ => return Some(()),
@@ -214,80 +190,41 @@ impl Network {
         let advertised = || self.advertised.iter().flatten();
         let is_before_3_9 = !config.release.is_at_least(3, 9) && self.role != Role::ZooKeeperBroker;
         if is_before_3_9 && self.role == Role::Controller && self.advertised.is_some() {
-            config.expect(
-                key,
-                "no value on a node without the broker role before release 3.9",
-            );
+            config.expect(key, "no value on a node without the broker role before release 3.9");
         } else if is_before_3_9 && advertised().any(|it| self.is_controller(it)) {
             config.expect(key, "no controller listener before release 3.9");
-        } else if advertised()
-            .chain(announced.iter().copied())
-            .any(|it| it.host == "0.0.0.0")
-        {
-            let text = format!(
-                "{} would announce 0.0.0.0, which Kafka does not allow.",
-                config.describe(key)
-            );
-            config.reject(
-                key,
-                text,
-                "Set advertised.listeners to an address that clients can reach.",
-            );
+        } else if advertised().chain(announced.iter().copied()).any(|it| it.host == "0.0.0.0") {
+            let text = format!("{} would announce 0.0.0.0, which Kafka does not allow.", config.describe(key));
+            config.reject(key, text, "Set advertised.listeners to an address that clients can reach.");
         } else if self.role.is_broker() && announced.is_empty() {
             config.expect(key, "a listener that is not in controller.listener.names");
         } else if self.role.is_broker() && !announced.iter().all(|it| self.is_bound(&it.name)) {
-            config.expect(
-                key,
-                &format!("only listener names from {}", config.describe(LISTENERS)),
-            );
+            config.expect(key, &format!("only listener names from {}", config.describe(LISTENERS)));
         }
     }
 
     fn check_inter_broker(&self, config: &mut Config) -> Option<()> {
         let is_named = config.is_set(INTER_BROKER_NAME);
         if is_named && config.is_set(INTER_BROKER_PROTOCOL) {
-            let text = format!(
-                "{INTER_BROKER_NAME} and {INTER_BROKER_PROTOCOL} are both set. Kafka allows only one."
-            );
+            let text = format!("{INTER_BROKER_NAME} and {INTER_BROKER_PROTOCOL} are both set. Kafka allows only one.");
             config.reject(INTER_BROKER_PROTOCOL, text, "Remove one of the two.");
             return None;
         }
-        let key = if is_named {
-            INTER_BROKER_NAME
-        } else {
-            INTER_BROKER_PROTOCOL
-        };
+        let key = if is_named { INTER_BROKER_NAME } else { INTER_BROKER_PROTOCOL };
         let name = config.text(key)?.to_uppercase();
-        let protocol = if is_named {
-            self.protocols.get(&name)
-        } else {
-            Some(&name)
-        };
+        let protocol = if is_named { self.protocols.get(&name) } else { Some(&name) };
         let Some(protocol) = protocol else {
-            config.expect(
-                key,
-                &format!("a name from {}", config.describe(PROTOCOL_MAP)),
-            );
+            config.expect(key, &format!("a name from {}", config.describe(PROTOCOL_MAP)));
             return None;
         };
         let (list, announced) = self.announced();
         config.text(list)?;
         let is_announced = |name: &str| announced.iter().any(|it| it.name == name);
         if self.role.is_broker() && !is_announced(&name) {
-            let text = format!(
-                "{} does not name a broker listener of {}.",
-                config.describe(key),
-                config.describe(list)
-            );
-            config.reject(
-                key,
-                text,
-                &format!("Set {INTER_BROKER_NAME} to the listener that other brokers use."),
-            );
-        } else if is_named
-            && self.controller_names.contains(&name)
-            && config.release.is_at_least(4, 0)
-        {
+            let text =
+                format!("{} does not name a broker listener of {}.", config.describe(key), config.describe(list));
+            config.reject(key, text, &format!("Set {INTER_BROKER_NAME} to the listener that other brokers use."));
+        } else if is_named && self.controller_names.contains(&name) && config.release.is_at_least(4, 0) {
             config.expect(key, "a name that is not in controller.listener.names");
         } else if protocol.starts_with("SASL") {
             check_mechanism(config, &name);
@@ -297,10 +234,7 @@ impl Network {
             if self.role != Role::ZooKeeperBroker {
                 config.expect(CONTROL_PLANE, "no such setting in KRaft mode");
             } else if control_plane == name || !is_announced(&control_plane) {
-                config.expect(
-                    CONTROL_PLANE,
-                    "an advertised listener other than the inter-broker one",
-                );
+                config.expect(CONTROL_PLANE, "an advertised listener other than the inter-broker one");
             }
         }
         Some(())
@@ -359,10 +293,7 @@ fn parse_protocols(config: &mut Config) -> Option<BTreeMap<String, String>> {
     };
     let protocols: Option<_> = entries.into_iter().map(parse).collect();
     if protocols.is_none() {
-        let expected = format!(
-            "a comma-separated list of NAME:PROTOCOL, with one of {}",
-            PROTOCOLS.join(", ")
-        );
+        let expected = format!("a comma-separated list of NAME:PROTOCOL, with one of {}", PROTOCOLS.join(", "));
         config.expect(PROTOCOL_MAP, &expected);
     }
     protocols
@@ -381,11 +312,7 @@ fn controller_names(config: &Config) -> Option<Vec<String>> {
 /// Returns `key` with the listener's prefix if that is set, else `key`.
 fn for_listener(config: &Config, prefix: &str, key: &str) -> String {
     let prefixed = format!("{prefix}{key}");
-    if config.is_set(&prefixed) {
-        prefixed
-    } else {
-        key.to_owned()
-    }
+    if config.is_set(&prefixed) { prefixed } else { key.to_owned() }
 }
 
 fn check_store(config: &mut Config, prefix: &str, key: &str) -> Option<()> {
@@ -394,10 +321,7 @@ fn check_store(config: &mut Config, prefix: &str, key: &str) -> Option<()> {
     let path = Path::new(&path);
     let has_own_factory = config.is_set(&for_listener(config, prefix, "ssl.engine.factory.class"));
     if path.is_absolute() && !has_own_factory && path.try_exists().is_ok_and(|exists| !exists) {
-        let text = format!(
-            "{} names a file that does not exist, and a TLS listener needs it.",
-            config.describe(&key)
-        );
+        let text = format!("{} names a file that does not exist, and a TLS listener needs it.", config.describe(&key));
         config.reject(&key, text, "Restore the file, or correct the path.");
     }
     Some(())

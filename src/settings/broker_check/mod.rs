@@ -83,12 +83,7 @@ impl ConfigCheck {
     /// Takes the bytes of a `server.properties` and the `--override` values of the broker's command line.
     pub fn new(bytes: &[u8], overrides: Vec<(String, String)>) -> Self {
         let (file, malformed_line) = super::properties::parse_leniently(bytes);
-        Self {
-            file,
-            malformed_line,
-            overrides,
-            jar_dirs: Vec::new(),
-        }
+        Self { file, malformed_line, overrides, jar_dirs: Vec::new() }
     }
 
     /// Reads the file at `path`. Plug-ins are looked for in `jar_dirs`, and in the `libs` folder of the installation that
@@ -102,24 +97,14 @@ impl ConfigCheck {
         let homes = path.ancestors().skip(2).take(2);
         jar_dirs.extend(homes.map(|home| home.join("libs")));
         jar_dirs.dedup();
-        Ok(Self {
-            jar_dirs,
-            ..Self::new(&bytes, overrides)
-        })
+        Ok(Self { jar_dirs, ..Self::new(&bytes, overrides) })
     }
 
     /// Takes settings whose lines are unknown.
     pub(crate) fn of_settings(settings: impl IntoIterator<Item = (String, String)>) -> Self {
-        let property = |(key, value)| crate::format::properties::Property {
-            key,
-            value,
-            line: 0,
-        };
+        let property = |(key, value)| crate::format::properties::Property { key, value, line: 0 };
         let entries = settings.into_iter().map(property).collect();
-        Self {
-            file: Properties { entries },
-            ..Self::default()
-        }
+        Self { file: Properties { entries }, ..Self::default() }
     }
 
     /// Returns the issues that Kafka `version` has with the configuration.
@@ -138,15 +123,13 @@ impl ConfigCheck {
         plugins::check(&mut config, &self.jar_dirs);
         let mut issues = config.into_issues();
         if (version.major, version.minor) != (release.version.major, release.version.minor) {
-            let unsure = issues.iter_mut().filter(|issue| {
-                issue.kind == ConfigIssueKind::Rejected && !mistyped.contains(&issue.key)
-            });
+            let unsure = issues
+                .iter_mut()
+                .filter(|issue| issue.kind == ConfigIssueKind::Rejected && !mistyped.contains(&issue.key));
             for issue in unsure {
                 issue.kind = ConfigIssueKind::Suspicious;
-                issue.text = format!(
-                    "{} That is the rule of Kafka {release}; the rules of {version} are unknown.",
-                    issue.text
-                );
+                issue.text =
+                    format!("{} That is the rule of Kafka {release}; the rules of {version} are unknown.", issue.text);
             }
         }
         issues
@@ -155,22 +138,15 @@ impl ConfigCheck {
     /// Returns the issues if the release is only known to be between `oldest` and `newest`.
     ///
     /// A setting counts as rejected only if all of these releases reject it.
-    pub(crate) fn issues_between(
-        &self,
-        oldest: KafkaVersion,
-        newest: KafkaVersion,
-    ) -> Vec<ConfigIssue> {
+    pub(crate) fn issues_between(&self, oldest: KafkaVersion, newest: KafkaVersion) -> Vec<ConfigIssue> {
         let releases = Release::between(oldest, newest).rev();
-        let results: Vec<_> = releases
-            .map(|release| (release, self.issues(release.version)))
-            .collect();
+        let results: Vec<_> = releases.map(|release| (release, self.issues(release.version))).collect();
         let mut merged: Vec<ConfigIssue> = Vec::new();
         for issue in results.iter().flat_map(|(_, issues)| issues) {
             if merged.iter().any(|known| known.key == issue.key) {
                 continue;
             }
-            let rejects =
-                |of: &ConfigIssue| of.key == issue.key && of.kind == ConfigIssueKind::Rejected;
+            let rejects = |of: &ConfigIssue| of.key == issue.key && of.kind == ConfigIssueKind::Rejected;
             let rejecting = results.iter().rev();
             let rejecting: Vec<String> = rejecting
                 .filter(|(_, issues)| issues.iter().any(rejects))
@@ -197,8 +173,7 @@ fn malformed_escape(line: usize) -> ConfigIssue {
         kind: ConfigIssueKind::Rejected,
         key: String::new(),
         origin: ConfigOrigin::Line(line),
-        text: "The line has \\u without four hex digits after it, so Java cannot load the file."
-            .to_owned(),
+        text: "The line has \\u without four hex digits after it, so Java cannot load the file.".to_owned(),
         next: "Write each backslash of the value twice.".to_owned(),
     }
 }

@@ -36,9 +36,7 @@ pub(super) fn check(config: &mut Config, jar_dirs: &[PathBuf]) {
     let providers = config.list("config.providers").unwrap_or_default();
     keys.retain(|key| match known.get(key.as_str()) {
         Some(found) => found.kind == Type::Class || CLASS_NAMES.contains(&key.as_str()),
-        None => providers
-            .iter()
-            .any(|name| *key == format!("config.providers.{name}.class")),
+        None => providers.iter().any(|name| *key == format!("config.providers.{name}.class")),
     });
     for key in keys {
         let default = known.get(key.as_str()).and_then(|key| key.default);
@@ -62,10 +60,7 @@ fn zookeeper_authorizer(config: &mut Config) {
         && config.release.has_plugin(ZOOKEEPER_AUTHORIZER)
         && Role::of(config).is_some_and(|it| it != Role::ZooKeeperBroker)
     {
-        let text = format!(
-            "{} needs ZooKeeper, but this node is in KRaft mode.",
-            config.describe(AUTHORIZER)
-        );
+        let text = format!("{} needs ZooKeeper, but this node is in KRaft mode.", config.describe(AUTHORIZER));
         config.reject(AUTHORIZER, text, USE_KRAFT_AUTHORIZER);
     }
 }
@@ -74,15 +69,9 @@ fn zookeeper_authorizer(config: &mut Config) {
 fn report_missing(config: &mut Config, key: &str, class: &str) {
     let is_of_kafka = class.starts_with("kafka.") || class.starts_with("org.apache.kafka.");
     let (kind, found) = if is_of_kafka || !class.contains('.') {
-        (
-            ConfigIssueKind::Suspicious,
-            format!("that Kafka {} does not have", config.release),
-        )
+        (ConfigIssueKind::Suspicious, format!("that Kafka {} does not have", config.release))
     } else {
-        (
-            ConfigIssueKind::Unverified,
-            "that krescue did not find".to_owned(),
-        )
+        (ConfigIssueKind::Unverified, "that krescue did not find".to_owned())
     };
     let text = format!(
         "{} names a class {found}. The broker starts only if the class is on its class path.",
@@ -110,7 +99,6 @@ fn read_tail(path: &Path) -> Option<Vec<u8>> {
     let file = File::open(path).ok()?;
     let len = file.metadata().ok()?.len();
     let mut tail = vec![0; usize::try_from(len.min(JAR_TAIL)).ok()?];
-    file.read_exact_at(&mut tail, len.saturating_sub(JAR_TAIL))
-        .ok()?;
+    file.read_exact_at(&mut tail, len.saturating_sub(JAR_TAIL)).ok()?;
     Some(tail)
 }

@@ -14,25 +14,12 @@ pub(super) enum Unresolved {
 /// Returns `value` with its placeholders replaced. `setting` returns the other settings of the configuration.
 ///
 /// As in Kafka, a placeholder stays as it is if its provider is not declared or does not have the key.
-pub(super) fn resolve<'a>(
-    value: &str,
-    setting: &dyn Fn(&str) -> Option<&'a str>,
-) -> Result<String, Unresolved> {
-    let providers = Providers {
-        setting: &|key| setting(key).map(str::to_owned),
-        variable: &|_| None,
-        cwd: None,
-    };
-    replace(value, |name, address| {
-        match providers.look_up(name, address) {
-            Ok(found) => Ok(Some(found)),
-            Err(provider::Unresolved::Undeclared | provider::Unresolved::MissingKey { .. }) => {
-                Ok(None)
-            }
-            Err(provider::Unresolved::MissingFile(path)) => Err(Unresolved::MissingFile(path)),
-            Err(provider::Unresolved::Plugin(_) | provider::Unresolved::OutOfReach(_)) => {
-                Err(Unresolved::Unknown)
-            }
-        }
+pub(super) fn resolve<'a>(value: &str, setting: &dyn Fn(&str) -> Option<&'a str>) -> Result<String, Unresolved> {
+    let providers = Providers { setting: &|key| setting(key).map(str::to_owned), variable: &|_| None, cwd: None };
+    replace(value, |name, address| match providers.look_up(name, address) {
+        Ok(found) => Ok(Some(found)),
+        Err(provider::Unresolved::Undeclared | provider::Unresolved::MissingKey { .. }) => Ok(None),
+        Err(provider::Unresolved::MissingFile(path)) => Err(Unresolved::MissingFile(path)),
+        Err(provider::Unresolved::Plugin(_) | provider::Unresolved::OutOfReach(_)) => Err(Unresolved::Unknown),
     })
 }

@@ -69,10 +69,7 @@ fn mode(config: &mut Config) -> Option<()> {
         config.forget(ROLES);
     } else if !config.release.is_at_least(4, 0) {
         if !has_zookeeper {
-            config.require(
-                ROLES,
-                "Kafka needs it in KRaft mode, or zookeeper.connect in ZooKeeper mode.",
-            );
+            config.require(ROLES, "Kafka needs it in KRaft mode, or zookeeper.connect in ZooKeeper mode.");
         }
     } else if has_zookeeper {
         let text = "The configuration has zookeeper.connect and no process.roles, but Kafka 4 has no ZooKeeper mode.";
@@ -86,34 +83,22 @@ fn mode(config: &mut Config) -> Option<()> {
 
 /// Returns the key that holds the node's id. Each of the two stands in for the other.
 pub(super) fn id_key(config: &Config) -> &'static str {
-    if !config.is_set("node.id") && config.is_set("broker.id") {
-        "broker.id"
-    } else {
-        "node.id"
-    }
+    if !config.is_set("node.id") && config.is_set("broker.id") { "broker.id" } else { "node.id" }
 }
 
 fn node_id(config: &mut Config) -> Option<()> {
     let key = id_key(config);
     let role = Role::of(config)?;
     if !config.is_set(key) && role != Role::ZooKeeperBroker {
-        config.require(
-            key,
-            "Kafka needs it in KRaft mode. meta.properties in a log dir has the id.",
-        );
+        config.require(key, "Kafka needs it in KRaft mode. meta.properties in a log dir has the id.");
     }
     let id = config.number(key)?;
     if config.is_set("broker.id") && config.number("broker.id")? != id {
         let expected = format!("the same value as {}", config.describe(key));
         config.expect("broker.id", &expected);
     }
-    let generates_id =
-        role == Role::ZooKeeperBroker && config.is_enabled("broker.id.generation.enable");
-    let min = if generates_id && !config.is_enabled(MIGRATION) {
-        -1
-    } else {
-        0
-    };
+    let generates_id = role == Role::ZooKeeperBroker && config.is_enabled("broker.id.generation.enable");
+    let min = if generates_id && !config.is_enabled(MIGRATION) { -1 } else { 0 };
     if id < min {
         config.expect(key, &format!("at least {min}"));
     } else if generates_id && id > config.number("reserved.broker.max.id")? {
@@ -129,20 +114,14 @@ fn quorum(config: &mut Config, version: KafkaVersion) -> Option<()> {
         return None;
     }
     if role == Role::Broker && config.is_enabled("controller.quorum.auto.join.enable") {
-        config.expect(
-            "controller.quorum.auto.join.enable",
-            "false on a node without the controller role",
-        );
+        config.expect("controller.quorum.auto.join.enable", "false on a node without the controller role");
     }
     let voters = config.list(VOTERS)?;
     if voters.is_empty() {
         if !config.release.is_at_least(3, 9) {
             config.require(VOTERS, "Kafka needs it to find the controllers.");
         } else if config.list(BOOTSTRAP_SERVERS)?.is_empty() {
-            config.require(
-                VOTERS,
-                &format!("Kafka needs it, or {BOOTSTRAP_SERVERS}, to find the controllers."),
-            );
+            config.require(VOTERS, &format!("Kafka needs it, or {BOOTSTRAP_SERVERS}, to find the controllers."));
         }
         return None;
     }
@@ -156,16 +135,8 @@ fn quorum(config: &mut Config, version: KafkaVersion) -> Option<()> {
         Role::Broker if is_voter && version.major >= 3 => "lacks the controller role, but is",
         _ => return None,
     };
-    let text = format!(
-        "The node with {} {mistake} one of {}.",
-        config.describe(key),
-        config.describe(VOTERS)
-    );
-    config.reject(
-        VOTERS,
-        text,
-        &format!("Correct {VOTERS}, {ROLES} or {key}."),
-    );
+    let text = format!("The node with {} {mistake} one of {}.", config.describe(key), config.describe(VOTERS));
+    config.reject(VOTERS, text, &format!("Correct {VOTERS}, {ROLES} or {key}."));
     Some(())
 }
 
@@ -179,20 +150,14 @@ fn features_of_mode(config: &mut Config) -> Option<()> {
         if version.starts_with(['0', '1', '2']) || version == "3.0-IV0" {
             config.expect(PROTOCOL, "at least 3.0 in KRaft mode");
         }
-    } else if config.release.is_at_least(3, 8)
-        && config.list(REBALANCE)?.iter().any(|it| it == "consumer")
-    {
+    } else if config.release.is_at_least(3, 8) && config.list(REBALANCE)?.iter().any(|it| it == "consumer") {
         config.expect(REBALANCE, "a list without consumer in ZooKeeper mode");
     }
     Some(())
 }
 
 fn log_dirs(config: &mut Config) -> Option<()> {
-    let key = if config.is_set("log.dirs") {
-        "log.dirs"
-    } else {
-        "log.dir"
-    };
+    let key = if config.is_set("log.dirs") { "log.dirs" } else { "log.dir" };
     let dirs = config.list(key)?;
     if dirs.is_empty() {
         config.expect(key, "at least one directory");
@@ -204,14 +169,8 @@ fn log_dirs(config: &mut Config) -> Option<()> {
     if paths.len() < dirs.len() {
         config.expect(key, "each directory only once");
     }
-    if dirs.len() > 1
-        && !config.release.is_at_least(3, 8)
-        && config.is_enabled("remote.log.storage.system.enable")
-    {
-        config.expect(
-            key,
-            "only one directory with tiered storage before release 3.8",
-        );
+    if dirs.len() > 1 && !config.release.is_at_least(3, 8) && config.is_enabled("remote.log.storage.system.enable") {
+        config.expect(key, "only one directory with tiered storage before release 3.8");
     }
     let cordoned = config.list("cordoned.log.dirs")?;
     let is_valid = cordoned == ["*"] || cordoned.iter().all(|dir| dirs.contains(dir));

@@ -50,9 +50,7 @@ pub(super) fn likely_mistake(value: &str) -> Option<&'static str> {
             "Kafka replaces ${NAME:...} only if NAME is in config.providers and the provider has the value. \
              Correct that, or write the value itself.",
         )
-    } else if number_then(|suffix| {
-        suffix.starts_with(['.', 'e', 'E']) && suffix.contains(['e', 'E'])
-    }) {
+    } else if number_then(|suffix| suffix.starts_with(['.', 'e', 'E']) && suffix.contains(['e', 'E'])) {
         Some("Write the number in full, without an exponent. In a Helm chart, put it in quotes.")
     } else if number_then(|suffix| suffix.chars().all(|it| it.is_ascii_alphabetic())) {
         Some("Write a plain number in the unit of the key: Kafka does not accept a unit after it.")

@@ -19,17 +19,11 @@ pub(super) struct Mismatch {
 /// Checks `value`, which is trimmed.
 pub(super) fn check(key: &Key, value: &str) -> Result<(), Mismatch> {
     if let Some(expected) = wrong_type(key.kind, value) {
-        return Err(Mismatch {
-            expected,
-            is_mistyped: true,
-        });
+        return Err(Mismatch { expected, is_mistyped: true });
     }
     match broken_rule(key, value) {
         None => Ok(()),
-        Some(expected) => Err(Mismatch {
-            expected,
-            is_mistyped: false,
-        }),
+        Some(expected) => Err(Mismatch { expected, is_mistyped: false }),
     }
 }
 
@@ -46,9 +40,7 @@ fn wrong_type(kind: Type, value: &str) -> Option<String> {
         }
     };
     match kind {
-        Type::Boolean => parse_boolean(value)
-            .is_none()
-            .then(|| "true or false".to_owned()),
+        Type::Boolean => parse_boolean(value).is_none().then(|| "true or false".to_owned()),
         Type::Short => integer(i16::MIN.into(), i16::MAX.into()),
         Type::Int => integer(i32::MIN.into(), i32::MAX.into()),
         Type::Long => integer(i64::MIN, i64::MAX),
@@ -64,58 +56,26 @@ fn broken_rule(key: &Key, value: &str) -> Option<String> {
         _ => vec![value],
     };
     let each = |is_valid: &dyn Fn(&str) -> bool, expected: String| {
-        let list = if key.kind == Type::List {
-            "a comma-separated list in which each entry is "
-        } else {
-            ""
-        };
+        let list = if key.kind == Type::List { "a comma-separated list in which each entry is " } else { "" };
         (!entries.iter().all(|entry| is_valid(entry))).then(|| format!("{list}{expected}"))
     };
     let one_of = |valid: &str| format!("one of {}", valid.replace(',', ", "));
     let rule = |name, broken: &dyn Fn(&str) -> Option<String>| broken(key.rule(name)?);
     rule("range", &|ranges| outside(ranges, value))
-        .or_else(|| {
-            rule("not-empty", &|_| {
-                value
-                    .is_empty()
-                    .then(|| "a value that is not empty".to_owned())
-            })
-        })
-        .or_else(|| {
-            rule("in", &|valid| {
-                each(&|it| valid.split(',').any(|of| of == it), one_of(valid))
-            })
-        })
+        .or_else(|| rule("not-empty", &|_| value.is_empty().then(|| "a value that is not empty".to_owned())))
+        .or_else(|| rule("in", &|valid| each(&|it| valid.split(',').any(|of| of == it), one_of(valid))))
         .or_else(|| {
             rule("in-any-case", &|valid| {
-                each(
-                    &|it| valid.split(',').any(|of| of.eq_ignore_ascii_case(it)),
-                    one_of(valid),
-                )
+                each(&|it| valid.split(',').any(|of| of.eq_ignore_ascii_case(it)), one_of(valid))
             })
         })
-        .or_else(|| {
-            rule("no-empty-entry", &|_| {
-                each(&|it| !it.is_empty(), "not empty".to_owned())
-            })
-        })
-        .or_else(|| {
-            rule("voters", &|_| {
-                each(&|it| parse_voter(it).is_some(), "ID@HOST:PORT".to_owned())
-            })
-        })
-        .or_else(|| {
-            rule("addresses", &|_| {
-                each(&|it| parse_port(it).is_some(), "HOST:PORT".to_owned())
-            })
-        })
+        .or_else(|| rule("no-empty-entry", &|_| each(&|it| !it.is_empty(), "not empty".to_owned())))
+        .or_else(|| rule("voters", &|_| each(&|it| parse_voter(it).is_some(), "ID@HOST:PORT".to_owned())))
+        .or_else(|| rule("addresses", &|_| each(&|it| parse_port(it).is_some(), "HOST:PORT".to_owned())))
         .or_else(|| {
             rule("version", &|valid| {
                 let is_valid = |it: &str| valid.split(',').any(|of| of == short_version(it));
-                each(
-                    &is_valid,
-                    "a protocol version that this release knows".to_owned(),
-                )
+                each(&is_valid, "a protocol version that this release knows".to_owned())
             })
         })
 }
@@ -125,8 +85,7 @@ fn outside(ranges: &str, value: &str) -> Option<String> {
     let number = parse_double(value)?;
     let bounds = || ranges.split(',').filter_map(|range| range.split_once(".."));
     let is_outside = |(min, max): (&str, &str)| {
-        min.parse().is_ok_and(|min: f64| number < min)
-            || max.parse().is_ok_and(|max: f64| number > max)
+        min.parse().is_ok_and(|min: f64| number < min) || max.parse().is_ok_and(|max: f64| number > max)
     };
     let describe = |bounds| match bounds {
         (min, "") => format!("at least {min}"),
@@ -154,8 +113,7 @@ pub(super) fn parse_boolean(value: &str) -> Option<bool> {
 /// every range.
 fn parse_double(value: &str) -> Option<f64> {
     static HEXADECIMAL: LazyLock<Option<Regex>> = LazyLock::new(|| {
-        Regex::new(r"^0[xX]([[:xdigit:]]+\.?[[:xdigit:]]*|\.[[:xdigit:]]+)[pP][+-]?[0-9]+[fFdD]?$")
-            .ok()
+        Regex::new(r"^0[xX]([[:xdigit:]]+\.?[[:xdigit:]]*|\.[[:xdigit:]]+)[pP][+-]?[0-9]+[fFdD]?$").ok()
     });
     let unsigned = value.strip_prefix(['+', '-']).unwrap_or(value);
     if matches!(unsigned, "NaN" | "Infinity") {
@@ -166,10 +124,7 @@ fn parse_double(value: &str) -> Option<f64> {
     }
     let decimal = value.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(value);
     let is_decimal = |it: char| it.is_ascii_digit() || "+-.eE".contains(it);
-    decimal
-        .chars()
-        .all(is_decimal)
-        .then(|| decimal.parse().ok())?
+    decimal.chars().all(is_decimal).then(|| decimal.parse().ok())?
 }
 
 /// Splits a list at its commas. Empty entries stay.
@@ -178,9 +133,7 @@ pub(super) fn split_list(value: &str) -> Vec<&str> {
         return Vec::new();
     }
     let entries = value.split(',');
-    entries
-        .map(|entry| entry.trim_matches(java::is_whitespace))
-        .collect()
+    entries.map(|entry| entry.trim_matches(java::is_whitespace)).collect()
 }
 
 pub(super) fn is_class_name(name: &str) -> bool {
@@ -192,8 +145,7 @@ pub(super) fn is_class_name(name: &str) -> bool {
 
 /// Returns whether Kafka accepts the characters of a host name or an IP address.
 pub(super) fn is_host(host: &str) -> bool {
-    host.chars()
-        .all(|it| it.is_ascii_alphanumeric() || "-%._:".contains(it))
+    host.chars().all(|it| it.is_ascii_alphanumeric() || "-%._:".contains(it))
 }
 
 /// Splits `HOST:PORT`. The host loses the brackets of an IPv6 address.

@@ -20,19 +20,9 @@ const FAILURES: [&str; 5] = [
     "non-zero return code",
 ];
 /// Words, in lower case, that show a failure if they follow the last line of a tool. Earlier, the tool has outlived it.
-const LAST_WORDS: [&str; 9] = [
-    "error",
-    "exception",
-    "killed",
-    "terminated",
-    "timed out",
-    "disconnect",
-    "broken pipe",
-    "closed by",
-    "reset by",
-];
-const FAILED: &str =
-    "the command that wrote this file failed, so settings may be missing; run it again";
+const LAST_WORDS: [&str; 9] =
+    ["error", "exception", "killed", "terminated", "timed out", "disconnect", "broken pipe", "closed by", "reset by"];
+const FAILED: &str = "the command that wrote this file failed, so settings may be missing; run it again";
 const CUT_OFF: &str = "this line is cut off or wrapped; save the whole output to the file";
 /// The longest topic name that Kafka accepts.
 const MAX_TOPIC_LEN: usize = 249;
@@ -79,36 +69,21 @@ pub(crate) struct ReplacedValue {
 impl TopicConfigFile {
     /// Reads and parses the file at `path`.
     pub(crate) fn read(path: &Path) -> Result<Self, SettingsError> {
-        let text = read_input_text(path, limits::TOPIC_CONFIG.len()).map_err(|source| {
-            SettingsError::Read {
-                path: path.to_owned(),
-                source,
-            }
-        })?;
+        let text = read_input_text(path, limits::TOPIC_CONFIG.len())
+            .map_err(|source| SettingsError::Read { path: path.to_owned(), source })?;
         let parsed = Self::parse(&text);
-        let file = parsed.map_err(|(line, cause)| SettingsError::TopicConfig {
-            path: path.to_owned(),
-            line,
-            cause,
-        })?;
-        Ok(Self {
-            path: path.to_owned(),
-            ..file
-        })
+        let file = parsed.map_err(|(line, cause)| SettingsError::TopicConfig { path: path.to_owned(), line, cause })?;
+        Ok(Self { path: path.to_owned(), ..file })
     }
 
     /// Returns the overrides by topic, without line numbers.
     pub(crate) fn overrides(&self) -> BTreeMap<String, Overrides> {
         let of_entry = |entry: &TopicEntry| {
             let values = entry.values.iter();
-            values
-                .map(|(key, set)| (key.clone(), set.value.clone()))
-                .collect()
+            values.map(|(key, set)| (key.clone(), set.value.clone())).collect()
         };
         let topics = self.topics.iter();
-        topics
-            .map(|(topic, entry)| (topic.clone(), of_entry(entry)))
-            .collect()
+        topics.map(|(topic, entry)| (topic.clone(), of_entry(entry))).collect()
     }
 
     /// Parses the text. An error is the line number, counted from 1, and the cause.
@@ -139,20 +114,14 @@ impl TopicConfigFile {
                 }
             } else if !line.is_empty() {
                 failed_at = None;
-                file.add_line(number, line, &mut heading)
-                    .map_err(|cause| (number, cause))?;
+                file.add_line(number, line, &mut heading).map_err(|cause| (number, cause))?;
             }
         }
         failed_at.map_or(Ok(file), |number| Err((number, FAILED.to_owned())))
     }
 
     /// Adds one line. `heading` is the topic of the `kafka-configs.sh` section that the line may belong to.
-    fn add_line<'a>(
-        &mut self,
-        number: usize,
-        line: &'a str,
-        heading: &mut Option<&'a str>,
-    ) -> Result<(), String> {
+    fn add_line<'a>(&mut self, number: usize, line: &'a str, heading: &mut Option<&'a str>) -> Result<(), String> {
         if let Some((pair, synonyms)) = line.split_once(" sensitive=") {
             let topic = heading.ok_or(
                 "this kafka-configs.sh line names no topic; keep the line \"Dynamic configs for topic NAME are:\" above it",
@@ -178,9 +147,8 @@ impl TopicConfigFile {
         if let Some((_, rest)) = line.split_once("Topic:") {
             return self.add_kafka_topics_line(number, rest);
         }
-        let (topic, list) = line
-            .split_once(char::is_whitespace)
-            .ok_or("not of the form TOPIC KEY=VALUE[,KEY=VALUE]")?;
+        let (topic, list) =
+            line.split_once(char::is_whitespace).ok_or("not of the form TOPIC KEY=VALUE[,KEY=VALUE]")?;
         self.add(number, topic, split_pairs(list)?, false)
     }
 
@@ -195,10 +163,7 @@ impl TopicConfigFile {
             }
             // The line of a partition carries no settings.
             None if rest.contains("Partition:") => Ok(()),
-            None => Err(
-                "this kafka-topics.sh line has no \"Configs:\" part; save the whole output"
-                    .to_owned(),
-            ),
+            None => Err("this kafka-topics.sh line has no \"Configs:\" part; save the whole output".to_owned()),
         }
     }
 
@@ -211,25 +176,15 @@ impl TopicConfigFile {
     ) -> Result<(), String> {
         check_topic_name(topic)?;
         let values = pairs.iter().map(|(key, value)| (*key, value.as_str()));
-        apply_overrides(LogConfig::default(), values)
-            .map_err(|(key, cause)| format!("{key}: {cause}"))?;
+        apply_overrides(LogConfig::default(), values).map_err(|(key, cause)| format!("{key}: {cause}"))?;
         let entry = self.topics.entry(topic.to_owned());
-        let entry = entry.or_insert_with(|| TopicEntry {
-            line,
-            ..TopicEntry::default()
-        });
+        let entry = entry.or_insert_with(|| TopicEntry { line, ..TopicEntry::default() });
         entry.from_kafka_tool |= from_kafka_tool;
         for (key, value) in pairs {
             if let Some(earlier) = entry.values.get(key).filter(|set| set.value != value) {
-                self.replaced.push(ReplacedValue {
-                    key: key.to_owned(),
-                    line: earlier.line,
-                    by_line: line,
-                });
+                self.replaced.push(ReplacedValue { key: key.to_owned(), line: earlier.line, by_line: line });
             }
-            entry
-                .values
-                .insert(key.to_owned(), LineValue { line, value });
+            entry.values.insert(key.to_owned(), LineValue { line, value });
         }
         Ok(())
     }
@@ -244,24 +199,15 @@ fn kafka_configs_heading(line: &str) -> Option<&str> {
 
 /// Checks whether `kafka-configs.sh` or `kafka-topics.sh` printed a line.
 fn is_tool_line(line: &str) -> bool {
-    line.contains("onfigs for ")
-        || line.contains(" sensitive=")
-        || line.contains("Topic:")
-        || line.contains("Configs:")
+    line.contains("onfigs for ") || line.contains(" sensitive=") || line.contains("Topic:") || line.contains("Configs:")
 }
 
 /// Checks whether a line is certainly neither a setting nor a part of one.
 fn is_other_output(line: &str) -> bool {
     let is_setting = |word: &str| {
         let key = word.split(['=', ':']).next().unwrap_or_default();
-        let is_key = key
-            .bytes()
-            .all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'.');
-        is_key
-            && (word.contains('=')
-                || [".ms", ".bytes", ".policy"]
-                    .iter()
-                    .any(|end| key.ends_with(end)))
+        let is_key = key.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'.');
+        is_key && (word.contains('=') || [".ms", ".bytes", ".policy"].iter().any(|end| key.ends_with(end)))
     };
     // A single word may be the end of a line that a terminal has wrapped.
     let is_fragment = !line.contains(char::is_whitespace)
@@ -283,8 +229,7 @@ fn is_logged_setting(line: &str) -> bool {
 /// Checks whether a value comes from the answering broker's own settings. The first synonym is the one in effect.
 fn is_broker_default(synonyms: &str) -> bool {
     synonyms.split_once("synonyms={").is_some_and(|(_, list)| {
-        !list.starts_with("DYNAMIC_TOPIC_CONFIG:")
-            && !list.starts_with("DYNAMIC_DEFAULT_BROKER_CONFIG:")
+        !list.starts_with("DYNAMIC_TOPIC_CONFIG:") && !list.starts_with("DYNAMIC_DEFAULT_BROKER_CONFIG:")
     })
 }
 
@@ -305,9 +250,7 @@ fn split_pairs(list: &str) -> Result<Vec<(&str, String)>, String> {
     for part in parts.filter(|part| !part.is_empty()) {
         match (part.split_once('='), pairs.last_mut()) {
             (Some((_, value)), _) if value.contains('=') => {
-                return Err(format!(
-                    "{part:?} holds more than one setting; separate settings with commas"
-                ));
+                return Err(format!("{part:?} holds more than one setting; separate settings with commas"));
             }
             (Some(("", _)), _) => return Err(not_a_pair(part)),
             (Some((key, value)), _) => pairs.push((key.trim(), value.trim().to_owned())),
@@ -323,9 +266,7 @@ fn split_pairs(list: &str) -> Result<Vec<(&str, String)>, String> {
 
 /// Checks whether a key's value can contain commas. Some of Confluent's keys hold JSON.
 fn takes_list(key: &str) -> bool {
-    key.ends_with("cleanup.policy")
-        || key.ends_with(".throttled.replicas")
-        || key.starts_with("confluent.")
+    key.ends_with("cleanup.policy") || key.ends_with(".throttled.replicas") || key.starts_with("confluent.")
 }
 
 fn not_a_pair(part: &str) -> String {
@@ -421,24 +362,15 @@ mod tests {
             ("Topic: orders\tPartitionCount: 3\n", 1),
             ("a flush.ms=1\n  retention.ms=1 sensitive=false\n", 2),
             ("Dynamic configs for broker 1 are:\n", 1),
-            (
-                "Dynamic configs for topic a are:\nError while executing config command\n",
-                2,
-            ),
+            ("Dynamic configs for topic a are:\nError while executing config command\n", 2),
             ("Dynamic configs for topic a are:\n  retention.ms=2592\n", 2),
             ("Topic: a\tConfigs: retention.ms=2592\n000000\n", 2),
             ("Topic: a\tConfigs:\nb: retention.ms = 1\n", 2),
             ("Topic: a\tPartitionCount: 1\tConfigs: retention.ms=2592", 1),
             ("Topic: a\tConfigs: cleanup.policy=delete,\ncompact\n", 1),
-            (
-                "Dynamic configs for topic a are:\nerror: unexpected EOF\n",
-                2,
-            ),
+            ("Dynamic configs for topic a are:\nerror: unexpected EOF\n", 2),
             ("Dynamic configs for topic a are:\nKilled\nbash-5.1$\n", 2),
-            (
-                "Dynamic configs for topic a are:\nclient_loop: send disconnect: Broken pipe\n",
-                2,
-            ),
+            ("Dynamic configs for topic a are:\nclient_loop: send disconnect: Broken pipe\n", 2),
             ("retention.ms = 1\n", 1),
         ] {
             assert_eq!(TopicConfigFile::parse(text).unwrap_err().0, line, "{text}");

@@ -40,10 +40,7 @@ pub fn apply_overrides<'a>(
         let value = value.trim();
         let number = |at_least: i32| match value.parse::<i32>() {
             Ok(number) if number >= at_least => Ok(number),
-            _ => Err((
-                key.to_owned(),
-                format!("\"{value}\" is not an integer of at least {at_least}"),
-            )),
+            _ => Err((key.to_owned(), format!("\"{value}\" is not an integer of at least {at_least}"))),
         };
         match key {
             "index.interval.bytes" => config.index_interval_bytes = number(0)?,
@@ -96,14 +93,8 @@ mod tests {
     #[test]
     fn the_internal_segment_size_wins_in_any_order() {
         for pairs in [
-            [
-                ("segment.bytes", "1048576"),
-                ("internal.segment.bytes", "20000"),
-            ],
-            [
-                ("internal.segment.bytes", "20000"),
-                ("segment.bytes", "1048576"),
-            ],
+            [("segment.bytes", "1048576"), ("internal.segment.bytes", "20000")],
+            [("internal.segment.bytes", "20000"), ("segment.bytes", "1048576")],
         ] {
             let config = apply_overrides(LogConfig::default(), pairs).unwrap();
             assert_eq!(config.segment_bytes, 20_000);

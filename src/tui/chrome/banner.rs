@@ -44,16 +44,10 @@ impl Banner {
         let step = fit_step(&verdict, theme, (width, rows - 1));
 
         let rows = rows.saturating_sub(step.height(width)).max(1);
-        let badge = Span::styled(
-            format!(" {} ", verdict.label),
-            Theme::badge(theme.urgency(verdict.urgency)),
-        );
+        let badge = Span::styled(format!(" {} ", verdict.label), Theme::badge(theme.urgency(verdict.urgency)));
         let reason = |text: &str| {
             let mut prose = Prose::default();
-            prose.line(vec![
-                badge.clone(),
-                Span::styled(format!(" {text}"), theme.title),
-            ]);
+            prose.line(vec![badge.clone(), Span::styled(format!(" {text}"), theme.title)]);
             prose
         };
         let shown = fit_reason(&short(&verdict.brief), rows, |it| reason(it).height(width));
@@ -66,18 +60,13 @@ impl Banner {
         Self {
             reason: reason(&shown),
             step,
-            more: (verdict.has_more_problems || shown != verdict.reason)
-                .then(|| Line::from(vec![key, label])),
+            more: (verdict.has_more_problems || shown != verdict.reason).then(|| Line::from(vec![key, label])),
         }
     }
 
     /// Leaves only the verdict, because the keys of the step do not work in a dialog.
     pub(crate) fn without_keys(self) -> Self {
-        Self {
-            step: Prose::default(),
-            more: None,
-            ..self
-        }
+        Self { step: Prose::default(), more: None, ..self }
     }
 
     pub(crate) fn height(&self, width: u16) -> u16 {
@@ -93,19 +82,10 @@ impl Banner {
     /// Draws the key for the rest after the reason, or else after the step or the tabs. `area` covers all three.
     pub(crate) fn render_more(&self, area: Rect, buf: &mut Buffer) {
         let Some(more) = &self.more else { return };
-        let (width, height) = (
-            cells(more.width() + 2).min(area.width),
-            self.height(area.width),
-        );
+        let (width, height) = (cells(more.width() + 2).min(area.width), self.height(area.width));
         let ends = [self.reason.height(area.width), height, height + 1];
-        let places = ends.map(|end| {
-            Rect::new(area.right() - width, area.y + end - 1, width, 1).intersection(area)
-        });
-        let is_blank = |place: &Rect| {
-            place
-                .positions()
-                .all(|at| buf.cell(at).is_some_and(|it| it.symbol() == " "))
-        };
+        let places = ends.map(|end| Rect::new(area.right() - width, area.y + end - 1, width, 1).intersection(area));
+        let is_blank = |place: &Rect| place.positions().all(|at| buf.cell(at).is_some_and(|it| it.symbol() == " "));
         if let Some(place) = places.into_iter().find(is_blank) {
             clickable(place, Target::Key(KeyCode::Char(VERDICT_KEY)));
             more.clone().right_aligned().render(place, buf);
@@ -115,8 +95,7 @@ impl Banner {
 
 /// Returns the beginnings of `text` that end before a `separator`, longest first.
 fn beginnings<'a>(text: &'a str, separator: &'a str) -> impl Iterator<Item = &'a str> {
-    text.rmatch_indices(separator)
-        .filter_map(move |(at, _)| text.get(..at))
+    text.rmatch_indices(separator).filter_map(move |(at, _)| text.get(..at))
 }
 
 /// Returns as many sentences of the step as fit. Half a command could do harm, so none is ever cut.
@@ -127,20 +106,13 @@ fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> 
     }
     let step = |text: &str| {
         let mut prose = Prose::default();
-        prose.hanging(
-            vec![Span::styled("Next: ", theme.title)],
-            with_keys(text, theme),
-        );
-        prose.clickable(Target::Key(KeyCode::Char(
-            verdict.next.key.unwrap_or(VERDICT_KEY),
-        )));
+        prose.hanging(vec![Span::styled("Next: ", theme.title)], with_keys(text, theme));
+        prose.clickable(Target::Key(KeyCode::Char(verdict.next.key.unwrap_or(VERDICT_KEY))));
         prose
     };
     let parts = beginnings(text, ". ").chain(beginnings(text, ": ").last());
     let shortened = parts.map(|it| step(&format!("{it}. Press {VERDICT_KEY} for the rest.")));
-    let fitting = std::iter::once(step(text))
-        .chain(shortened)
-        .find(|it| it.height(width) <= rows);
+    let fitting = std::iter::once(step(text)).chain(shortened).find(|it| it.height(width) <= rows);
     fitting.unwrap_or_else(|| step(&format!("press {VERDICT_KEY} to read the step.")))
 }
 
@@ -151,10 +123,7 @@ fn fit_reason(text: &str, rows: u16, height: impl Fn(&str) -> u16) -> String {
     }
     let mut sentences = beginnings(text, ". ").map(|it| format!("{it}."));
     let mut words = beginnings(text, " ").map(|it| format!("{it} …"));
-    sentences
-        .find(|it| height(it) == rows)
-        .or_else(|| words.find(|it| height(it) <= rows))
-        .unwrap_or_default()
+    sentences.find(|it| height(it) == rows).or_else(|| words.find(|it| height(it) <= rows)).unwrap_or_default()
 }
 
 /// Shortens each name or path that would take much of a row of `width` cells.
@@ -162,10 +131,7 @@ fn with_short_names(text: &str, width: u16) -> String {
     let shorten = |word: &str| {
         let (name, end) = word.split_at(word.trim_end_matches([' ', '.', ',', ':']).len());
         let fifths = if name.contains('/') { 3 } else { 2 };
-        format!(
-            "{}{end}",
-            cut_middle(name, width.max(COLUMNS).div_ceil(5) * fifths)
-        )
+        format!("{}{end}", cut_middle(name, width.max(COLUMNS).div_ceil(5) * fifths))
     };
     text.split_inclusive(' ').map(shorten).collect()
 }

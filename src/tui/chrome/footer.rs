@@ -46,10 +46,7 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
         }
     };
     if let Some(notice) = &view.notice {
-        clickable(
-            text.text(&notice.text, theme.level(notice.level)),
-            &notice.text,
-        );
+        clickable(text.text(&notice.text, theme.level(notice.level)), &notice.text);
     }
     if let Some(hint) = hint.filter(|_| is_pane_in_front) {
         let mark = Span::styled("▸ ", theme.marked);
@@ -59,13 +56,7 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
 }
 
 /// Draws the keys of the pane and the global ones. An open dialog shows its own keys instead.
-pub(crate) fn render_keys(
-    state: &State,
-    of_pane: &[KeyHint],
-    theme: &Theme,
-    area: Rect,
-    buf: &mut Buffer,
-) {
+pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, area: Rect, buf: &mut Buffer) {
     if !state.view.overlays.is_empty() {
         return;
     }
@@ -94,19 +85,11 @@ pub(crate) fn render_keys(
         }
     }
     let layout = |count: usize| {
-        let hints: Vec<_> = optional
-            .iter()
-            .take(count)
-            .chain(&ALWAYS)
-            .copied()
-            .collect();
+        let hints: Vec<_> = optional.iter().take(count).chain(&ALWAYS).copied().collect();
         key_lines(&hints, area.width, theme)
     };
     let mut layouts = (0..=optional.len()).rev().map(layout);
-    if let Some(line) = layouts
-        .find(|lines| lines.len() == 1)
-        .and_then(|mut lines| lines.pop())
-    {
+    if let Some(line) = layouts.find(|lines| lines.len() == 1).and_then(|mut lines| lines.pop()) {
         clickable_keys(&line, area);
         line.render(area, buf);
     }
@@ -130,10 +113,7 @@ fn can_apply(state: &State, key: &str) -> bool {
         }
         "T" => is_stopped,
         "U" => {
-            let has_backup = world
-                .ended
-                .as_ref()
-                .is_some_and(|it| it.quarantine.is_some());
+            let has_backup = world.ended.as_ref().is_some_and(|it| it.quarantine.is_some());
             is_stopped && has_backup || is_live && !world.in_force.is_empty()
         }
         "V" | "W" | "F" => is_host,

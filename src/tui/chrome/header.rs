@@ -37,8 +37,7 @@ pub(crate) fn render_title(state: &State, theme: &Theme, area: Rect, buf: &mut B
         let spaced = kept.flat_map(|part| [Span::raw(" "), part.span.clone(), Span::raw(" ")]);
         spaced.collect()
     };
-    let fits =
-        |&keep: &u8| cells(line(&left, keep).width() + line(&right, keep).width()) <= area.width;
+    let fits = |&keep: &u8| cells(line(&left, keep).width() + line(&right, keep).width()) <= area.width;
     let keep = (0..=5).rev().find(fits).unwrap_or(0);
     line(&left, keep).render(area, buf);
     line(&right, keep).right_aligned().render(area, buf);
@@ -56,16 +55,8 @@ fn identity(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
         None => part(host, theme.title, 1),
     });
     if let Some(broker) = broker {
-        let guess = if is_guessed(&broker.version_source) {
-            " (guess)"
-        } else {
-            ""
-        };
-        parts.push(part(
-            format!("Kafka {}{guess}", broker.version),
-            theme.text,
-            5,
-        ));
+        let guess = if is_guessed(&broker.version_source) { " (guess)" } else { "" };
+        parts.push(part(format!("Kafka {}{guess}", broker.version), theme.text, 5));
     }
     if let Some((label, urgency)) = broker_state(state) {
         parts.push(part(label, theme.urgency(urgency), 2));
@@ -77,11 +68,7 @@ fn mode(state: &State, theme: &Theme) -> Vec<Part> {
     let clock = |at| text::clock(at, &state.setup.zone);
     let mut parts = Vec::new();
     if let Some(frozen) = &state.frozen {
-        parts.push(part(
-            format!("FROZEN at {}", clock(frozen.since)),
-            theme.warn,
-            0,
-        ));
+        parts.push(part(format!("FROZEN at {}", clock(frozen.since)), theme.warn, 0));
     }
     // A temporary setting on the cluster must be restored, whatever else the screen shows.
     if state.emergency_settings().next().is_some() {
@@ -121,19 +108,13 @@ pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Bu
             if pane == state.view.pane {
                 vec![Span::styled(format!(" {digit} {title} "), theme.tab)]
             } else {
-                let title = if names_all {
-                    format!("{title} ")
-                } else {
-                    String::new()
-                };
+                let title = if names_all { format!("{title} ") } else { String::new() };
                 let digit = Span::styled(format!(" {digit} "), theme.key);
                 vec![digit, Span::styled(title, theme.text)]
             }
         };
         let panes = state.tabs().into_iter();
-        panes
-            .map(|pane| (pane, Line::from(tab(pane))))
-            .collect::<Vec<_>>()
+        panes.map(|pane| (pane, Line::from(tab(pane)))).collect::<Vec<_>>()
     };
     let full_width: usize = tabs(true).iter().map(|(_, tab)| tab.width()).sum();
     let mut x = area.x;

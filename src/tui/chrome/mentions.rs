@@ -20,9 +20,7 @@ pub(super) fn first_key(text: &str) -> Option<KeyCode> {
 pub(crate) fn record(area: Rect, buf: &Buffer) {
     let letter = |cell: Option<&Cell>| cell?.symbol().chars().next();
     for row in area.rows() {
-        let letters = row
-            .positions()
-            .map(|at| letter(buf.cell(at)).unwrap_or(' '));
+        let letters = row.positions().map(|at| letter(buf.cell(at)).unwrap_or(' '));
         let letters: Vec<char> = letters.collect();
         for at in 0..letters.len() {
             if let Some((key, width)) = mention(&letters, at) {
@@ -42,9 +40,7 @@ fn mention(letters: &[char], at: usize) -> Option<(KeyCode, usize)> {
         return None;
     }
     let name = rest.strip_prefix(&[' '])?;
-    let name = name
-        .split(|it| matches!(it, ' ' | '.' | ',' | ';'))
-        .next()?;
+    let name = name.split(|it| matches!(it, ' ' | '.' | ',' | ';')).next()?;
     let key = match name {
         ['E', 'n', 't', 'e', 'r'] => KeyCode::Enter,
         ['E', 's', 'c'] => KeyCode::Esc,

@@ -25,15 +25,11 @@ pub(super) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
         match help_of(candidate) {
             Some(help) => {
                 let does = Span::styled(help.does, theme.text);
-                dialog
-                    .body
-                    .hanging(vec![mark, name, Span::raw(" ")], vec![does])
+                dialog.body.hanging(vec![mark, name, Span::raw(" ")], vec![does])
             }
             None => dialog.body.hanging(vec![mark], vec![name]),
         }
-        .clickable(Target::Row(
-            index.cast_signed() - line.picked.map_or(-1, usize::cast_signed),
-        ));
+        .clickable(Target::Row(index.cast_signed() - line.picked.map_or(-1, usize::cast_signed)));
     }
     dialog.keep_visible = line.picked;
     let name = line.input.value().split_whitespace().next();
@@ -43,14 +39,8 @@ pub(super) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
         dialog.pinned.text(help.usage(), theme.text);
     }
     let colon = Span::styled(":", theme.key);
-    dialog
-        .pinned
-        .hanging(vec![colon], input_spans(&line.input, theme));
-    dialog.keys = vec![
-        KeyHint::new("Tab", "Complete"),
-        KeyHint::new("Enter", "Run"),
-        CANCEL,
-    ];
+    dialog.pinned.hanging(vec![colon], input_spans(&line.input, theme));
+    dialog.keys = vec![KeyHint::new("Tab", "Complete"), KeyHint::new("Enter", "Run"), CANCEL];
     dialog
 }
 
@@ -60,9 +50,7 @@ pub(super) fn filter(input: &Input, state: &State, theme: &Theme) -> Dialog {
     dialog.anchor = Anchor::Bottom;
     dialog.badge = Some(Span::raw("Regular expression, ! inverts"));
     let slash = Span::styled("/", theme.key);
-    dialog
-        .pinned
-        .hanging(vec![slash], input_spans(input, theme));
+    dialog.pinned.hanging(vec![slash], input_spans(input, theme));
     let filter = match view.pane {
         PaneId::Segments => &view.segments.filter,
         PaneId::Volumes => &view.volumes.filter,
@@ -89,18 +77,11 @@ pub(super) fn commands(page: &CommandsPage, theme: &Theme) -> Dialog {
             dialog.keep_visible = Some(dialog.body.len());
         }
         let step = index.cast_signed() - page.selected.cast_signed();
-        dialog
-            .body
-            .text(command, style)
-            .clickable(Target::Act(Action::MoveBy(step)));
+        dialog.body.text(command, style).clickable(Target::Act(Action::MoveBy(step)));
     }
     let text = "The highlighted command is on the clipboard, if the terminal allows that.";
     dialog.pinned.text(text, theme.text);
-    dialog
-        .keys
-        .extend((page.commands.len() > 1).then_some(KeyHint::new("↑↓", "Copy another")));
-    dialog
-        .keys
-        .extend([KeyHint::new("M", "Mouse off or on"), BACK]);
+    dialog.keys.extend((page.commands.len() > 1).then_some(KeyHint::new("↑↓", "Copy another")));
+    dialog.keys.extend([KeyHint::new("M", "Mouse off or on"), BACK]);
     dialog
 }

@@ -16,69 +16,30 @@ const TERM_WIDTH: usize = 18;
 
 const DIALOG_KEYS: [(&str, &str); 9] = [
     ("↑ ↓ k j", "Move to another row, or scroll"),
-    (
-        "← →",
-        "Change the value of the row. Without one, go back or on",
-    ),
+    ("← →", "Change the value of the row. Without one, go back or on"),
     ("w", "Enable changes and go to the confirmation"),
     ("y", "Say yes to a plan or a question"),
     ("V", "Show the records that are lost"),
     ("d", "Show or hide the details"),
     ("c", "Show the plan as a shell command, and copy it"),
-    (
-        "A",
-        "Choose how much Kafka rechecks at startup after a recovery",
-    ),
+    ("A", "Choose how much Kafka rechecks at startup after a recovery"),
     ("Esc q", "Go back. A form keeps its values"),
 ];
 
 const GLOSSARY: [(&str, &str); 10] = [
-    (
-        "Plan",
-        "A list of changes. Nothing happens until you confirm it.",
-    ),
-    (
-        "Read-only",
-        "The state of every new session. Write mode ends after each applied plan.",
-    ),
-    (
-        "Needs a decision",
-        "Kafka would delete valid records at startup. R compares the repairs.",
-    ),
-    (
-        "No data loss",
-        "Only files that can be rebuilt change (class A). You confirm with y.",
-    ),
-    (
-        "Same as Kafka",
-        "Kafka would delete this data too (class B). If a record may be lost, you type what is asked.",
-    ),
-    (
-        "DATA LOSS",
-        "Valid records are deleted (class C). You type the loss.",
-    ),
-    (
-        "Quarantine",
-        "The folder with the backups that make undo possible.",
-    ),
-    (
-        "High watermark",
-        "The offset up to which all in-sync replicas have the records.",
-    ),
+    ("Plan", "A list of changes. Nothing happens until you confirm it."),
+    ("Read-only", "The state of every new session. Write mode ends after each applied plan."),
+    ("Needs a decision", "Kafka would delete valid records at startup. R compares the repairs."),
+    ("No data loss", "Only files that can be rebuilt change (class A). You confirm with y."),
+    ("Same as Kafka", "Kafka would delete this data too (class B). If a record may be lost, you type what is asked."),
+    ("DATA LOSS", "Valid records are deleted (class C). You type the loss."),
+    ("Quarantine", "The folder with the backups that make undo possible."),
+    ("High watermark", "The offset up to which all in-sync replicas have the records."),
     ("ISR", "The in-sync replicas of a partition."),
-    (
-        "Recovery point",
-        "The offset from which Kafka checks a partition after a crash.",
-    ),
+    ("Recovery point", "The offset from which Kafka checks a partition after a crash."),
 ];
 
-pub(super) fn dialog(
-    input: &Input,
-    scroll: usize,
-    of_pane: &[&Binding],
-    state: &State,
-    theme: &Theme,
-) -> Dialog {
+pub(super) fn dialog(input: &Input, scroll: usize, of_pane: &[&Binding], state: &State, theme: &Theme) -> Dialog {
     let entry = |(term, text): (&str, &str)| (term.to_owned(), text.to_owned());
     let key = |binding: &Binding| entry((binding.shown, binding.words));
     let commands = all_commands().map(|command| {
@@ -86,15 +47,9 @@ pub(super) fn dialog(
             "" => String::new(),
             arguments => format!(". Takes {arguments}"),
         };
-        (
-            format!(":{}", command.name),
-            format!("{}{usage}", command.does),
-        )
+        (format!(":{}", command.name), format!("{}{usage}", command.does))
     });
-    let everywhere = keymap::ROW
-        .iter()
-        .chain(&keymap::SORT)
-        .chain(&keymap::GLOBAL);
+    let everywhere = keymap::ROW.iter().chain(&keymap::SORT).chain(&keymap::GLOBAL);
     let mut sections: [(_, Vec<_>); 6] = [
         ("Actions", keymap::FORMS.iter().map(key).collect()),
         ("This pane", of_pane.iter().copied().map(key).collect()),

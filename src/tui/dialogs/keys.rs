@@ -58,9 +58,7 @@ fn is_text(overlay: &Overlay, state: &State, letter: char) -> bool {
         _ if let Some(prompt) = overlay.prompt() => is_answer(prompt, state, letter),
         Overlay::Command(_) | Overlay::Filter { .. } => true,
         Overlay::Help { input, .. } => !input.value().is_empty() || matches!(letter, 'd' | 'y'),
-        Overlay::FreeSpace(form) => {
-            form.fields.focus == FreeFocus::Amount && in_size(&form.fields.amount)
-        }
+        Overlay::FreeSpace(form) => form.fields.focus == FreeFocus::Amount && in_size(&form.fields.amount),
         Overlay::WhatIf if let Some(form) = &state.view.segments.form => match form.focus {
             FormRow::Scope => in_name(&form.scope_name),
             FormRow::Time => in_value(&form.time),
@@ -127,9 +125,7 @@ fn free_space_key(focus: FreeFocus, key: KeyEvent) -> Option<Action> {
 
 fn text_key(key: KeyEvent) -> Option<Action> {
     match key.code {
-        KeyCode::Down | KeyCode::Up | KeyCode::PageDown | KeyCode::PageUp => {
-            keymap::find(&keymap::MOVES, key, PAGE)
-        }
+        KeyCode::Down | KeyCode::Up | KeyCode::PageDown | KeyCode::PageUp => keymap::find(&keymap::MOVES, key, PAGE),
         _ => keymap::edit(key),
     }
 }

@@ -32,9 +32,7 @@ pub(super) fn actions(
 ) -> Dialog {
     let mut dialog = Dialog::new(format!("Actions for {}", menu::subject(state)), 96);
     if items.is_empty() {
-        dialog
-            .body
-            .text(refused.unwrap_or("This row has no actions."), theme.text);
+        dialog.body.text(refused.unwrap_or("This row has no actions."), theme.text);
         dialog.keys = vec![CLOSE];
         return dialog;
     }
@@ -47,8 +45,7 @@ pub(super) fn actions(
         let (mark, style) = row_mark(index == cursor, theme);
         let is_loss = item.class == class_word(Some(Class::C));
         let risk_style = if is_loss { theme.danger } else { theme.text };
-        let styled =
-            |text: String, own| Span::styled(text, if index == cursor { style } else { own });
+        let styled = |text: String, own| Span::styled(text, if index == cursor { style } else { own });
         dialog
             .body
             .line(vec![
@@ -92,25 +89,16 @@ pub(super) fn applied_plans(
         let when = text::age(item.at, state.now);
         let can_undo = item.why_not.as_ref().map_or("yes", |_| "no");
         let (title, backup) = match change_of(state, item) {
-            Some(plan) => (
-                text::capitalized(&readable_description(plan)),
-                "settings".to_owned(),
-            ),
+            Some(plan) => (text::capitalized(&readable_description(plan)), "settings".to_owned()),
             None => (title(item, state), text::bytes(item.bytes)),
         };
         let text = row(&title, &when, &backup, can_undo);
-        dialog
-            .body
-            .line(vec![mark, Span::styled(text, style)])
-            .clickable(Target::row(index, cursor));
+        dialog.body.line(vec![mark, Span::styled(text, style)]).clickable(Target::row(index, cursor));
     }
     dialog.keep_visible = Some(cursor + 1);
     dialog.keys = vec![CHOOSE, CANCEL];
     if let Some(item) = items.get(cursor) {
-        let (hash, when) = (
-            short_hash(&item.plan),
-            text::date_time(item.at, &state.setup.zone),
-        );
+        let (hash, when) = (short_hash(&item.plan), text::date_time(item.at, &state.setup.zone));
         let facts = match change_of(state, item) {
             Some(plan) => {
                 let limit = plan.topic().map_or("", |_| admin::NOT_RESTORED);
@@ -118,20 +106,14 @@ pub(super) fn applied_plans(
                     "Plan {hash}, applied to the running cluster on {when}. The undo sets the old values again. {limit}"
                 )
             }
-            None => format!(
-                "Plan {hash}, applied by {} on {when}. It changed {}.",
-                item.who,
-                partitions(item)
-            ),
+            None => format!("Plan {hash}, applied by {} on {when}. It changed {}.", item.who, partitions(item)),
         };
         dialog.pinned.text(facts, theme.text);
         if let Some(why) = &item.why_not {
             let text = with_period(&format!("It cannot be undone: {why}"));
             dialog.pinned.text(text, theme.warn);
         } else {
-            dialog
-                .keys
-                .insert(1, KeyHint::new("Enter", "Review the undo"));
+            dialog.keys.insert(1, KeyHint::new("Enter", "Review the undo"));
         }
     }
     dialog
@@ -143,13 +125,7 @@ fn title(item: &BackupFacts, state: &State) -> String {
 }
 
 fn partitions(item: &BackupFacts) -> String {
-    names_text(
-        &item
-            .partitions
-            .iter()
-            .map(String::as_str)
-            .collect::<Vec<_>>(),
-    )
+    names_text(&item.partitions.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
 pub(super) fn brokers(choices: &[BrokerChoice], cursor: usize, theme: &Theme) -> Dialog {
@@ -159,10 +135,7 @@ pub(super) fn brokers(choices: &[BrokerChoice], cursor: usize, theme: &Theme) ->
     for (index, choice) in choices.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
         let label = Span::styled(choice.label.clone(), theme.title.patch(style));
-        dialog
-            .body
-            .hanging(vec![mark], vec![label])
-            .clickable(Target::row(index, cursor));
+        dialog.body.hanging(vec![mark], vec![label]).clickable(Target::row(index, cursor));
         let dirs = choice.log_dirs.iter().map(|dir| dir.display().to_string());
         let dirs = dirs.collect::<Vec<_>>().join(", ");
         let facts = format!("Found through {}. Log dirs: {dirs}", choice.source);
@@ -172,10 +145,6 @@ pub(super) fn brokers(choices: &[BrokerChoice], cursor: usize, theme: &Theme) ->
             dialog.keep_visible = Some(dialog.body.len() - 1);
         }
     }
-    dialog.keys = vec![
-        CHOOSE,
-        KeyHint::new("Enter", "Open"),
-        KeyHint::new("q", "Quit"),
-    ];
+    dialog.keys = vec![CHOOSE, KeyHint::new("Enter", "Open"), KeyHint::new("q", "Quit")];
     dialog
 }

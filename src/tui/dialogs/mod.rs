@@ -58,16 +58,10 @@ pub(super) fn render(
         Overlay::Help { input, scroll } => help::dialog(input, *scroll, bindings, state, theme),
         Overlay::Command(line) => command::command(line, theme),
         Overlay::Filter { input, .. } => command::filter(input, state, theme),
-        Overlay::Acts {
-            items,
-            cursor,
-            refused,
-        } => lists::actions((items, *cursor), refused.as_deref(), state, theme, screen),
-        Overlay::Kept {
-            items,
-            cursor,
-            refused,
-        } => {
+        Overlay::Acts { items, cursor, refused } => {
+            lists::actions((items, *cursor), refused.as_deref(), state, theme, screen)
+        }
+        Overlay::Kept { items, cursor, refused } => {
             let mut dialog = lists::applied_plans(items, *cursor, state, theme, screen);
             if let Some(why) = refused {
                 dialog.pinned.text(why, theme.warn);
@@ -86,11 +80,7 @@ pub(super) fn render(
             OpenForm::Refused(refused) => next_step::refused(refused, theme),
         },
         Overlay::Quit => quit(state, theme),
-        Overlay::Lines {
-            title,
-            lines,
-            scroll,
-        } => viewer(title, lines, *scroll, theme),
+        Overlay::Lines { title, lines, scroll } => viewer(title, lines, *scroll, theme),
     };
     if dialog.fits(theme, screen) {
         dialog.render(theme, screen, buf);
@@ -115,21 +105,14 @@ fn quit(state: &State, theme: &Theme) -> Dialog {
                  the next start."
             ),
             &const {
-                [
-                    KeyHint::new("y", "Leave it running and quit"),
-                    KeyHint::new("t", "Stop it after this step and quit"),
-                ]
+                [KeyHint::new("y", "Leave it running and quit"), KeyHint::new("t", "Stop it after this step and quit")]
             },
         ),
         Some(_) => (
-            "A scan is running. It changes nothing, but its results are lost if you quit."
-                .to_owned(),
+            "A scan is running. It changes nothing, but its results are lost if you quit.".to_owned(),
             &const { [KeyHint::new("y", "End the scan and quit")] },
         ),
-        None => (
-            "The work has finished.".to_owned(),
-            &const { [KeyHint::new("q", "Quit")] },
-        ),
+        None => ("The work has finished.".to_owned(), &const { [KeyHint::new("q", "Quit")] }),
     };
     dialog.body.text(text, theme.text);
     dialog.keys = [keys, &[KeyHint::new("Esc", "Stay")]].concat();
@@ -157,10 +140,7 @@ fn add_labelled(body: &mut Prose, line: &PlanLine, theme: &Theme) {
 /// Adds a line whose label is padded to at least `label_width` characters.
 fn add_aligned(body: &mut Prose, line: &PlanLine, label_width: usize, theme: &Theme) {
     let label = Span::styled(format!("{:label_width$}", line.label), theme.title);
-    body.labelled(
-        label,
-        Span::styled(line.text.clone(), theme.tone(line.tone)),
-    );
+    body.labelled(label, Span::styled(line.text.clone(), theme.tone(line.tone)));
 }
 
 /// Returns the typed text with a cursor in it.
@@ -168,20 +148,12 @@ fn input_spans(input: &Input, theme: &Theme) -> Vec<Span<'static>> {
     let chars = || input.value().chars();
     let before: String = chars().take(input.cursor()).collect();
     let after: String = chars().skip(input.cursor()).collect();
-    vec![
-        Span::styled(before, theme.title),
-        Span::styled("▏", theme.key),
-        Span::styled(after, theme.title),
-    ]
+    vec![Span::styled(before, theme.title), Span::styled("▏", theme.key), Span::styled(after, theme.title)]
 }
 
 /// Returns the mark in front of a row, and the style of the row.
 fn row_mark(is_selected: bool, theme: &Theme) -> (Span<'static>, Style) {
-    if is_selected {
-        (Span::styled("› ", theme.key), theme.selected)
-    } else {
-        (Span::raw("  "), theme.text)
-    }
+    if is_selected { (Span::styled("› ", theme.key), theme.selected) } else { (Span::raw("  "), theme.text) }
 }
 
 /// Pads or shortens `text` to `columns` cells.

@@ -24,16 +24,11 @@ pub(super) fn version(form: &VersionForm, state: &State, theme: &Theme) -> Dialo
                 it: kafka_2.13-VERSION.jar. krescue supports 2.8 to 4.4.";
     dialog.body.text(text, theme.text);
     if let Some(broker) = &state.world.broker {
-        let guess = format!(
-            "So far krescue has used Kafka {} ({}).",
-            broker.version, broker.version_source
-        );
+        let guess = format!("So far krescue has used Kafka {} ({}).", broker.version, broker.version_source);
         dialog.body.text(guess, theme.dim);
     }
     let label = Span::styled("Version  ", theme.title);
-    dialog
-        .pinned
-        .hanging(vec![label], field_spans(&form.version, true, theme));
+    dialog.pinned.hanging(vec![label], field_spans(&form.version, true, theme));
     if let Some(why) = &form.error {
         dialog.pinned.text(why, theme.danger);
     }

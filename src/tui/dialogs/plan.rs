@@ -108,9 +108,7 @@ fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Th
     if state.may_keep(live) {
         dialog.keys.push(KeyHint::new("K", "Keep the change"));
     }
-    dialog
-        .keys
-        .extend([KeyHint::new("s", "Save the screen"), CLOSE]);
+    dialog.keys.extend([KeyHint::new("s", "Save the screen"), CLOSE]);
 }
 
 impl PlanView<'_> {
@@ -128,14 +126,7 @@ impl PlanView<'_> {
         match self.prompt {
             Some(prompt) => {
                 let meaning = review.confirmation.meaning.as_deref();
-                add_prompt(
-                    &mut dialog,
-                    prompt,
-                    ["Apply", "this plan"],
-                    meaning,
-                    self.state,
-                    theme,
-                );
+                add_prompt(&mut dialog, prompt, ["Apply", "this plan"], meaning, self.state, theme);
             }
             None => self.add_keys(&mut dialog, review),
         }
@@ -146,11 +137,7 @@ impl PlanView<'_> {
         let (text, theme, body) = (&review.text, self.theme, &mut dialog.body);
         let is_unfolded = review.unfolded != Unfolded::Nothing;
         let details = review.details.iter().filter(|_| is_unfolded);
-        let labels = review
-            .effect()
-            .iter()
-            .chain(details)
-            .map(|it| it.label.len());
+        let labels = review.effect().iter().chain(details).map(|it| it.label.len());
         let label_width = labels.max().unwrap_or(0);
         for line in review.effect() {
             add_aligned(body, line, label_width, theme);
@@ -169,10 +156,7 @@ impl PlanView<'_> {
         }
         body.blank();
         let mark = Span::styled(if is_unfolded { "▾ " } else { "▸ " }, theme.key);
-        body.hanging(
-            vec![mark],
-            vec![Span::styled(text.fold.clone(), theme.text)],
-        );
+        body.hanging(vec![mark], vec![Span::styled(text.fold.clone(), theme.text)]);
         body.clickable(Target::Key(KeyCode::Char('d')));
         match review.unfolded {
             Unfolded::Nothing => {}
@@ -194,10 +178,8 @@ impl PlanView<'_> {
             Unfolded::Nothing => "Details",
             Unfolded::Details | Unfolded::DetailsOnly => "Hide",
         };
-        let has_records = self
-            .state
-            .plan_loss()
-            .is_some_and(|it| it.entries.iter().any(|it| it.first_offset.is_some()));
+        let has_records =
+            self.state.plan_loss().is_some_and(|it| it.entries.iter().any(|it| it.first_offset.is_some()));
         let proceed = if self.state.session.is_armed() {
             KeyHint::new("Enter", "Continue")
         } else {
@@ -246,11 +228,7 @@ pub(super) fn add_prompt(
     dialog.title.push_str(&wait.content);
     let Phrase::Exactly(phrase) = &prompt.phrase else {
         let question = Span::styled(format!("{verb} {object}? y/N"), theme.title);
-        dialog.pinned.line(vec![
-            question,
-            wait,
-            Span::raw(format!(" {}", prompt.input.value())),
-        ]);
+        dialog.pinned.line(vec![question, wait, Span::raw(format!(" {}", prompt.input.value()))]);
         dialog.keys = vec![KeyHint::new("y", verb), CANCEL];
         return;
     };
@@ -266,8 +244,6 @@ pub(super) fn add_prompt(
         let text = " That does not match. Nothing was changed.";
         typed.push(Span::styled(text, theme.danger));
     }
-    dialog
-        .pinned
-        .hanging(vec![Span::styled("> ", theme.key)], typed);
+    dialog.pinned.hanging(vec![Span::styled("> ", theme.key)], typed);
     dialog.keys = vec![KeyHint::new("Enter", verb), CANCEL];
 }

@@ -34,10 +34,9 @@ pub(super) fn dialog(form: &RecoverForm, state: &State, theme: &Theme, screen: R
     let of_request = state.view.dialogs.progress;
     let (text, progress) = match form.step {
         Step::Choosing(index) => return choice(form, index, theme, screen),
-        Step::Scanning => (
-            "Waiting for the check to finish. This dialog continues by itself.",
-            scan_progress(state).or(of_request),
-        ),
+        Step::Scanning => {
+            ("Waiting for the check to finish. This dialog continues by itself.", scan_progress(state).or(of_request))
+        }
         Step::Comparing => ("Counting the records that each repair loses.", of_request),
         Step::Planning => return planning(state, theme, screen),
     };
@@ -54,13 +53,7 @@ fn scan_progress(state: &State) -> Option<(u64, u64)> {
     Some(state.world.running()?.progress.bytes())
 }
 
-fn waiting(
-    title: &str,
-    text: &str,
-    progress: Option<(u64, u64)>,
-    theme: &Theme,
-    screen: Rect,
-) -> Dialog {
+fn waiting(title: &str, text: &str, progress: Option<(u64, u64)>, theme: &Theme, screen: Rect) -> Dialog {
     let mut dialog = Dialog::new(title, 72);
     dialog.body.text(text, theme.text);
     if let Some((done, total)) = progress
@@ -92,11 +85,7 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
     dialog.body.text(&repair.problem, theme.text).blank();
 
     let last_column = if is_wide { "  WHAT HAPPENS" } else { "" };
-    let heading = format!(
-        "  {}{:>LOST_WIDTH$}{last_column}",
-        fit("OPTION", LABEL_WIDTH),
-        "RECORDS LOST"
-    );
+    let heading = format!("  {}{:>LOST_WIDTH$}{last_column}", fit("OPTION", LABEL_WIDTH), "RECORDS LOST");
     dialog.body.text(heading, theme.heading());
     for position in 0..repair.options.len() {
         add_option(&mut dialog.body, choice, position, is_wide, theme);
@@ -123,13 +112,7 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
     dialog
 }
 
-fn add_option(
-    body: &mut Prose,
-    choice: &RepairChoice,
-    position: usize,
-    is_wide: bool,
-    theme: &Theme,
-) {
+fn add_option(body: &mut Prose, choice: &RepairChoice, position: usize, is_wide: bool, theme: &Theme) {
     let Some(option) = choice.repairs.options.get(position) else {
         return;
     };
@@ -143,11 +126,7 @@ fn add_option(
         (Ok(_), _) if option.decision == OnLoss::Ask => (theme.title, theme.text),
         (Ok(_), _) => (theme.title, theme.danger),
     };
-    let best = if position == 0 && choice.repairs.best().is_some() {
-        " (best)"
-    } else {
-        ""
-    };
+    let best = if position == 0 && choice.repairs.best().is_some() { " (best)" } else { "" };
     let label = fit(&format!("{}{best}", option.label()), LABEL_WIDTH);
     let mut row = vec![
         mark,
@@ -158,12 +137,7 @@ fn add_option(
         row.push(Span::raw("  "));
         body.hanging(row, vec![outcome(option, theme)]);
     } else {
-        row.extend(
-            option
-                .outcome
-                .is_err()
-                .then(|| Span::styled("  Not available", theme.dim)),
-        );
+        row.extend(option.outcome.is_err().then(|| Span::styled("  Not available", theme.dim)));
         body.line(row);
     }
     body.clickable(Target::row(position, choice.selected));

@@ -61,11 +61,7 @@ pub(super) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
     }
     dialog.keep_visible = (form.status != FormStatus::Editing).then(|| dialog.body.len());
     dialog.body.hanging(vec![Span::raw("  ")], spans);
-    dialog.keys.extend(
-        route
-            .is_ok()
-            .then_some(KeyHint::new("Enter", "Review the plan")),
-    );
+    dialog.keys.extend(route.is_ok().then_some(KeyHint::new("Enter", "Review the plan")));
     dialog.keys.push(KeyHint::new("↑↓", "Move"));
     if matches!(form.focus, FormRow::Scope | FormRow::Backup) {
         dialog.keys.push(KeyHint::new("←→", "Change"));
@@ -95,26 +91,13 @@ impl FormView<'_> {
             (None, _) => Span::styled(format!("{partitions} on this broker"), theme.text),
         };
         self.add_field(body, FormRow::Scope, &form.scope_name, scope);
-        let time = self.note(
-            &typed.time(),
-            &form.time,
-            form.current_time,
-            time_limit_text,
-        );
+        let time = self.note(&typed.time(), &form.time, form.current_time, time_limit_text);
         self.add_field(body, FormRow::Time, &form.time, time);
-        let size = self.note(
-            &typed.size(),
-            &form.size,
-            form.current_size,
-            size_limit_text,
-        );
+        let size = self.note(&typed.size(), &form.size, form.current_size, size_limit_text);
         // The field has the exact value, and the pane a rounded one.
         let size = match form.current_size {
             CurrentLimit::Same(limit @ 1024..) if form.size.is_proposed() && limit % 1024 != 0 => {
-                Span::styled(
-                    format!("= {}", text::bytes(limit.unsigned_abs())),
-                    theme.text,
-                )
+                Span::styled(format!("= {}", text::bytes(limit.unsigned_abs())), theme.text)
             }
             _ => size,
         };
@@ -127,17 +110,8 @@ impl FormView<'_> {
                 FormRow::Backup => format!("{note} (Space changes this)"),
                 _ => note,
             };
-            let style = if form.copies == Copies::None || !room.fits() {
-                theme.warn
-            } else {
-                theme.text
-            };
-            self.add_field(
-                body,
-                FormRow::Backup,
-                &Field::proposed(value),
-                Span::styled(note, style),
-            );
+            let style = if form.copies == Copies::None || !room.fits() { theme.warn } else { theme.text };
+            self.add_field(body, FormRow::Backup, &Field::proposed(value), Span::styled(note, style));
         }
     }
 
@@ -169,10 +143,7 @@ impl FormView<'_> {
             FormRow::Backup => "Backup",
         };
         let label = if has_focus {
-            Span::styled(
-                format!("› {name:LABEL_WIDTH$}"),
-                theme.key.patch(theme.title),
-            )
+            Span::styled(format!("› {name:LABEL_WIDTH$}"), theme.key.patch(theme.title))
         } else {
             Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.text)
         };
@@ -181,13 +152,10 @@ impl FormView<'_> {
             spans.push(Span::styled("unchanged", theme.dim));
         }
         let used: usize = spans.iter().map(Span::width).sum();
-        spans.push(Span::raw(
-            " ".repeat(VALUE_WIDTH.saturating_sub(used).max(2)),
-        ));
+        spans.push(Span::raw(" ".repeat(VALUE_WIDTH.saturating_sub(used).max(2))));
         spans.push(note);
         let step = row as isize - self.form.focus as isize;
-        body.hanging(vec![label], spans)
-            .clickable(Target::Act(Action::Complete(step)));
+        body.hanging(vec![label], spans).clickable(Target::Act(Action::Complete(step)));
     }
 
     /// Adds what the typed limits would free. Without any, it adds what has expired.
@@ -197,17 +165,9 @@ impl FormView<'_> {
         };
         let (theme, impact) = (self.theme, &self.form.impact);
         let is_preview = self.state.view.segments.is_preview();
-        let name = if is_preview {
-            "Would delete"
-        } else {
-            "Expired now"
-        };
+        let name = if is_preview { "Would delete" } else { "Expired now" };
         let label = |name| vec![Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.title)];
-        let style = if impact.additional.segments > 0 {
-            theme.danger
-        } else {
-            theme.title
-        };
+        let style = if impact.additional.segments > 0 { theme.danger } else { theme.title };
         let amount = match self.state.world.presence() {
             Some(Presence::Running { .. }) => words::local_amount(impact.deleted),
             _ => words::amount(impact.deleted),
@@ -218,11 +178,7 @@ impl FormView<'_> {
             amount.push(Span::styled(format!(" (read {age})"), theme.warn));
         }
         body.hanging(label(name), amount);
-        let comparison = if is_preview {
-            words::comparison(impact)
-        } else {
-            words::exceptions(impact)
-        };
+        let comparison = if is_preview { words::comparison(impact) } else { words::exceptions(impact) };
         body.hanging(label(""), vec![Span::styled(comparison, theme.text)]);
     }
 }

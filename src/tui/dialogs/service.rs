@@ -32,22 +32,13 @@ pub(super) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
     (dialog.scroll, dialog.essential) = (form.scroll, 1);
     if let Some(command) = form.offer.as_ref().and_then(|it| it.command.as_ref()) {
         let command = Span::styled(command.to_string(), theme.title);
-        dialog
-            .pinned
-            .hanging(vec![Span::styled("$ ", theme.key)], vec![command]);
+        dialog.pinned.hanging(vec![Span::styled("$ ", theme.key)], vec![command]);
     }
     if let Some(why) = form.refusal(state) {
         dialog.pinned.text(why, theme.warn);
         dialog.keys = vec![CLOSE];
     } else if let Some(prompt) = &form.prompt {
-        add_prompt(
-            &mut dialog,
-            prompt,
-            ["Run", "this command"],
-            None,
-            state,
-            theme,
-        );
+        add_prompt(&mut dialog, prompt, ["Run", "this command"], None, state, theme);
     } else if form.order(state).is_none() {
         dialog.keys = vec![CANCEL];
     } else if state.session.is_armed() {
@@ -66,15 +57,9 @@ fn add_stop_check(body: &mut Prose, check: Option<&StopCheck>, theme: &Theme) {
     let findings = check.problems.iter().map(|it| &it.finding);
     let serious = findings.filter(|it| it.severity > Severity::Routine);
     let worst = serious.clone().map(|it| it.severity).max();
-    body.text(
-        &check.headline,
-        worst.map_or(theme.title, |it| theme.severity(it)),
-    );
+    body.text(&check.headline, worst.map_or(theme.title, |it| theme.severity(it)));
     for finding in serious {
         let text = format!("{} {}", finding_sentence(&finding.text), finding.next);
-        body.hanging(
-            vec![Span::styled("• ", theme.dim)],
-            vec![Span::styled(text, theme.text)],
-        );
+        body.hanging(vec![Span::styled("• ", theme.dim)], vec![Span::styled(text, theme.text)]);
     }
 }

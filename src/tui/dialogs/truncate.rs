@@ -40,10 +40,7 @@ pub(super) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialo
     if is_choosing {
         add_names(body, form, theme);
     } else {
-        add_note(
-            body,
-            vec![Span::styled(range_text(form, state), theme.text)],
-        );
+        add_note(body, vec![Span::styled(range_text(form, state), theme.text)]);
     }
     add_field(body, "Offset", &form.offset, !is_choosing, theme);
     let help = "The first offset to delete. Or type high-watermark, last-stable or epoch N.";
@@ -86,18 +83,12 @@ fn add_names(body: &mut Prose, form: &TruncateForm, theme: &Theme) {
     let names = form.matches.iter().enumerate();
     for (index, name) in names.skip(first).take(LISTED_NAMES) {
         let (_, style) = row_mark(index == form.selected, theme);
-        add_note(
-            body,
-            vec![Span::styled(cut_middle(name, NAME_WIDTH), style)],
-        );
+        add_note(body, vec![Span::styled(cut_middle(name, NAME_WIDTH), style)]);
         body.clickable(Target::row(index, form.selected));
     }
     let more = form.matches.len().saturating_sub(first + LISTED_NAMES);
     if more > 0 {
-        let text = format!(
-            "{} more. Type to narrow the list.",
-            text::count(more as u64)
-        );
+        let text = format!("{} more. Type to narrow the list.", text::count(more as u64));
         add_note(body, vec![Span::styled(text, theme.dim)]);
     }
 }
@@ -114,8 +105,8 @@ fn range_text(form: &TruncateForm, state: &State) -> String {
         return "The partition is empty.".to_owned();
     }
     let (first, last) = (text::offset(range.start), text::offset(range.end.plus(-1)));
-    let high_watermark = range.high_watermark.map_or_else(String::new, |offset| {
-        format!(" Checkpointed high watermark: {}.", text::offset(offset))
-    });
+    let high_watermark = range
+        .high_watermark
+        .map_or_else(String::new, |offset| format!(" Checkpointed high watermark: {}.", text::offset(offset)));
     format!("Offsets {first} to {last}.{high_watermark}")
 }

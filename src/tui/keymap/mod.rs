@@ -42,12 +42,7 @@ pub(super) const fn binding(
     words: &'static str,
     does: KeyEffect,
 ) -> Binding {
-    Binding {
-        keys,
-        shown,
-        words,
-        does,
-    }
+    Binding { keys, shown, words, does }
 }
 
 pub(super) const fn act(action: Action) -> KeyEffect {
@@ -61,227 +56,67 @@ pub use crate::tui::compat::keymap::*;
 
 /// Keys of every list.
 pub static MOVES: [Binding; 6] = [
-    binding(
-        &[Char('j'), Down],
-        "j ↓",
-        "Next row",
-        act(Action::MoveBy(1)),
-    ),
-    binding(
-        &[Char('k'), Up],
-        "k ↑",
-        "Previous row",
-        act(Action::MoveBy(-1)),
-    ),
+    binding(&[Char('j'), Down], "j ↓", "Next row", act(Action::MoveBy(1))),
+    binding(&[Char('k'), Up], "k ↑", "Previous row", act(Action::MoveBy(-1))),
     binding(&[PageDown], "PgDn", "Next page", KeyEffect::Page(1)),
     binding(&[PageUp], "PgUp", "Previous page", KeyEffect::Page(-1)),
-    binding(
-        &[Char('g'), Home],
-        "g Home",
-        "First row",
-        act(Action::First),
-    ),
+    binding(&[Char('g'), Home], "g Home", "First row", act(Action::First)),
     binding(&[Char('G'), End], "G End", "Last row", act(Action::Last)),
 ];
 
 /// Keys that mean the same on every pane.
 pub static GLOBAL: [Binding; 19] = [
-    binding(
-        &[Char('x')],
-        "x",
-        "List the actions for the selected row",
-        act(Action::OpenActs),
-    ),
-    binding(
-        &[Char(':')],
-        ":",
-        "Type a command (Tab completes it)",
-        act(Action::OpenCommand),
-    ),
+    binding(&[Char('x')], "x", "List the actions for the selected row", act(Action::OpenActs)),
+    binding(&[Char(':')], ":", "Type a command (Tab completes it)", act(Action::OpenCommand)),
     binding(&[Char('?')], "?", "Show this help", act(Action::OpenHelp)),
-    binding(
-        &[Char('c'), Char('y')],
-        "c",
-        "Show this screen as shell commands, and copy one",
-        act(Action::OpenLines),
-    ),
-    binding(
-        &[Char('r')],
-        "r",
-        "Read the log dirs again",
-        act(Action::Refresh),
-    ),
-    binding(
-        &[Char('p')],
-        "p",
-        "Freeze or unfreeze the screen; jobs continue",
-        act(Action::Freeze),
-    ),
-    binding(
-        &[Char('s')],
-        "s",
-        "Save the screen as text",
-        act(Action::SaveScreen),
-    ),
-    binding(
-        &[Char('1')],
-        "1",
-        "Overview",
-        act(Action::ShowPane(PaneId::Overview)),
-    ),
-    binding(
-        &[Char('2')],
-        "2",
-        "Recovery",
-        act(Action::ShowPane(PaneId::Recovery)),
-    ),
-    binding(
-        &[Char('3')],
-        "3",
-        "Segments and retention",
-        act(Action::ShowPane(PaneId::Segments)),
-    ),
-    binding(
-        &[Char('4')],
-        "4",
-        "Volumes and free space",
-        act(Action::ShowPane(PaneId::Volumes)),
-    ),
-    binding(
-        &[Char('5')],
-        "5",
-        "Replicas",
-        act(Action::ShowPane(PaneId::Replicas)),
-    ),
-    binding(
-        &[Char('6')],
-        "6",
-        "MirrorMaker 2",
-        act(Action::ShowPane(PaneId::Mirror)),
-    ),
-    binding(
-        &[Char('7')],
-        "7",
-        "Event log",
-        act(Action::ShowPane(PaneId::Log)),
-    ),
+    binding(&[Char('c'), Char('y')], "c", "Show this screen as shell commands, and copy one", act(Action::OpenLines)),
+    binding(&[Char('r')], "r", "Read the log dirs again", act(Action::Refresh)),
+    binding(&[Char('p')], "p", "Freeze or unfreeze the screen; jobs continue", act(Action::Freeze)),
+    binding(&[Char('s')], "s", "Save the screen as text", act(Action::SaveScreen)),
+    binding(&[Char('1')], "1", "Overview", act(Action::ShowPane(PaneId::Overview))),
+    binding(&[Char('2')], "2", "Recovery", act(Action::ShowPane(PaneId::Recovery))),
+    binding(&[Char('3')], "3", "Segments and retention", act(Action::ShowPane(PaneId::Segments))),
+    binding(&[Char('4')], "4", "Volumes and free space", act(Action::ShowPane(PaneId::Volumes))),
+    binding(&[Char('5')], "5", "Replicas", act(Action::ShowPane(PaneId::Replicas))),
+    binding(&[Char('6')], "6", "MirrorMaker 2", act(Action::ShowPane(PaneId::Mirror))),
+    binding(&[Char('7')], "7", "Event log", act(Action::ShowPane(PaneId::Log))),
     binding(&[Tab], "Tab", "Next pane", act(Action::BesidePane(1))),
-    binding(
-        &[BackTab],
-        "Shift-Tab",
-        "Previous pane",
-        act(Action::BesidePane(-1)),
-    ),
-    binding(
-        &[Char('/')],
-        "/",
-        "Filter the focused pane",
-        act(Action::OpenFilter),
-    ),
-    binding(
-        &[Esc],
-        "Esc ← h",
-        "Go one step back; never quits",
-        act(Action::Back),
-    ),
-    binding(
-        &[Char('q')],
-        "q ^C",
-        "Quit; asks first while a job runs",
-        act(Action::Quit),
-    ),
+    binding(&[BackTab], "Shift-Tab", "Previous pane", act(Action::BesidePane(-1))),
+    binding(&[Char('/')], "/", "Filter the focused pane", act(Action::OpenFilter)),
+    binding(&[Esc], "Esc ← h", "Go one step back; never quits", act(Action::Back)),
+    binding(&[Char('q')], "q ^C", "Quit; asks first while a job runs", act(Action::Quit)),
 ];
 
 /// The keys of the main actions, on every pane.
 pub(super) static FORMS: [Binding; 9] = [
-    binding(
-        &[Char('S')],
-        "S",
-        "Scan the partitions for damage",
-        act(Action::Do(Operation::Scan)),
-    ),
+    binding(&[Char('S')], "S", "Scan the partitions for damage", act(Action::Do(Operation::Scan))),
     binding(
         &[Char('R')],
         "R",
         "Open the next step, or else recover the broker",
         act(Action::OpenForm(FormKind::Recover)),
     ),
-    binding(
-        &[Char('T')],
-        "T",
-        "Truncate a partition",
-        act(Action::OpenForm(FormKind::Truncate)),
-    ),
-    binding(
-        &[Char('W')],
-        "W",
-        "Try or change retention",
-        act(Action::OpenForm(FormKind::Retention)),
-    ),
-    binding(
-        &[Char('F')],
-        "F",
-        "Free disk space",
-        act(Action::OpenForm(FormKind::FreeSpace)),
-    ),
-    binding(
-        &[Char('U')],
-        "U",
-        "Undo an applied plan",
-        act(Action::OpenForm(FormKind::Undo)),
-    ),
-    binding(
-        &[Char(START_KEY)],
-        "B",
-        "Start the broker",
-        act(Action::Choose(START_KEY)),
-    ),
-    binding(
-        &[Char(STOP_KEY)],
-        "H",
-        "Stop the broker",
-        act(Action::Choose(STOP_KEY)),
-    ),
-    binding(
-        &[Char(SAVE_KEY)],
-        "Z",
-        "Save deleted records that still exist",
-        act(Action::Choose(SAVE_KEY)),
-    ),
+    binding(&[Char('T')], "T", "Truncate a partition", act(Action::OpenForm(FormKind::Truncate))),
+    binding(&[Char('W')], "W", "Try or change retention", act(Action::OpenForm(FormKind::Retention))),
+    binding(&[Char('F')], "F", "Free disk space", act(Action::OpenForm(FormKind::FreeSpace))),
+    binding(&[Char('U')], "U", "Undo an applied plan", act(Action::OpenForm(FormKind::Undo))),
+    binding(&[Char(START_KEY)], "B", "Start the broker", act(Action::Choose(START_KEY))),
+    binding(&[Char(STOP_KEY)], "H", "Stop the broker", act(Action::Choose(STOP_KEY))),
+    binding(&[Char(SAVE_KEY)], "Z", "Save deleted records that still exist", act(Action::Choose(SAVE_KEY))),
 ];
 
 /// More keys that mean the same on every pane. The length of [`GLOBAL`] is part of its public type.
 pub(super) static ROW: [Binding; 5] = [
-    binding(
-        &[Enter],
-        "Enter → l",
-        "Go one level down",
-        act(Action::Enter),
-    ),
-    binding(
-        &[Char('d')],
-        "d",
-        "Show the details of the selected row",
-        act(Action::Choose('d')),
-    ),
+    binding(&[Enter], "Enter → l", "Go one level down", act(Action::Enter)),
+    binding(&[Char('d')], "d", "Show the details of the selected row", act(Action::Choose('d'))),
     binding(
         &[Char(VERDICT_KEY)],
         "D",
         "Show the whole verdict (on the overview also d)",
         act(Action::Choose(VERDICT_KEY)),
     ),
-    binding(
-        &[Char('V')],
-        "V",
-        "Show the records of the selected row",
-        act(Action::Choose('V')),
-    ),
-    binding(
-        &[Char('M')],
-        "M",
-        "Turn the mouse off to select text, or on again",
-        act(Action::Choose('M')),
-    ),
+    binding(&[Char('V')], "V", "Show the records of the selected row", act(Action::Choose('V'))),
+    binding(&[Char('M')], "M", "Turn the mouse off to select text, or on again", act(Action::Choose('M'))),
 ];
 
 /// Returns Enter for → and `l`, Esc for ← and `h`, and any other key as it is.
@@ -300,9 +135,7 @@ pub fn find(bindings: &[Binding], key: KeyEvent, page: u16) -> Option<Action> {
     if key.modifiers.intersects(held) {
         return None;
     }
-    let binding = bindings
-        .iter()
-        .find(|binding| binding.keys.contains(&key.code))?;
+    let binding = bindings.iter().find(|binding| binding.keys.contains(&key.code))?;
     Some(match &binding.does {
         KeyEffect::Act(action) => action.clone(),
         KeyEffect::Page(pages) => Action::MoveBy(pages * isize::try_from(page.max(1)).unwrap_or(1)),

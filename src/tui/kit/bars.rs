@@ -17,20 +17,11 @@ fn scaled(part: u64, whole: u64, steps: usize) -> usize {
 /// Returns a progress bar of `width` cells. It is full only when all is done, and empty only when nothing is.
 ///
 /// It is lower than a cell, so that the bars of two rows stay apart.
-pub(crate) fn gauge(
-    done: u64,
-    total: u64,
-    width: u16,
-    style: Style,
-    theme: &Theme,
-) -> Vec<Span<'static>> {
+pub(crate) fn gauge(done: u64, total: u64, width: u16, style: Style, theme: &Theme) -> Vec<Span<'static>> {
     let width = usize::from(width);
     let least = usize::from(done > 0 && total > 0 && width > 1);
     let filled = scaled(done, total, width).max(least);
-    vec![
-        Span::styled("▇".repeat(filled), style),
-        Span::styled("·".repeat(width - filled), theme.bar_rest),
-    ]
+    vec![Span::styled("▇".repeat(filled), style), Span::styled("·".repeat(width - filled), theme.bar_rest)]
 }
 
 /// Returns a bar of exactly `width` cells that is divided among `parts`: an amount, its glyph and its style.
@@ -39,10 +30,8 @@ pub(crate) fn gauge(
 pub(crate) fn stacked_bar(parts: &[(u64, char, Style)], width: u16) -> Vec<Span<'static>> {
     let width = usize::from(width);
     let total = parts.iter().map(|it| it.0).fold(0, u64::saturating_add);
-    let mut lengths: Vec<usize> = parts
-        .iter()
-        .map(|&(amount, ..)| scaled(amount, total, width).max(usize::from(amount > 0)))
-        .collect();
+    let mut lengths: Vec<usize> =
+        parts.iter().map(|&(amount, ..)| scaled(amount, total, width).max(usize::from(amount > 0))).collect();
     // The longest part absorbs the rounding error.
     loop {
         let sum: usize = lengths.iter().sum();

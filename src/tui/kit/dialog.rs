@@ -16,8 +16,7 @@ use ratatui::layout::{Margin, Rect};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{
-    Clear, Paragraph, Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _,
-    Widget as _,
+    Clear, Paragraph, Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Widget as _,
 };
 
 use super::{PaneFrame, Prose, cells, clickable_keys, key_lines};
@@ -69,11 +68,7 @@ pub(crate) struct Dialog {
 
 impl Dialog {
     pub(crate) fn new(title: impl Into<String>, max_width: u16) -> Self {
-        Self {
-            title: title.into(),
-            max_width,
-            ..Self::default()
-        }
+        Self { title: title.into(), max_width, ..Self::default() }
     }
 
     /// Returns the width of the text on `screen`, for bars and tables in the body.
@@ -96,8 +91,7 @@ impl Dialog {
         let width = self.inner_width(screen);
         let available = usize::from(screen.height.saturating_sub(2));
         let essential = self.body.paragraphs(0, width).take(self.essential);
-        self.essential == 0
-            || essential.flatten().count() + self.foot(width, available, theme).len() <= available
+        self.essential == 0 || essential.flatten().count() + self.foot(width, available, theme).len() <= available
     }
 
     /// Draws the dialog over `screen`.
@@ -119,9 +113,8 @@ impl Dialog {
         lines.extend(foot);
 
         let area = self.place(cells(lines.len()).saturating_add(2), screen, buf);
-        let frame = PaneFrame::titled(&self.title)
-            .headline(self.badge.clone())
-            .border(self.border.unwrap_or(theme.key));
+        let frame =
+            PaneFrame::titled(&self.title).headline(self.badge.clone()).border(self.border.unwrap_or(theme.key));
         let inner = match self.anchor {
             Anchor::Bare => area.inner(Margin::new(0, 1)),
             _ => frame.render(theme, area, buf),
@@ -143,10 +136,7 @@ impl Dialog {
 
     /// Returns the pinned text and the keys, separated by blank lines where there is room for them.
     fn foot(&self, width: u16, available: usize, theme: &Theme) -> Vec<Line<'static>> {
-        let parts = [
-            self.pinned.lines(width),
-            key_lines(&self.keys, width, theme),
-        ];
+        let parts = [self.pinned.lines(width), key_lines(&self.keys, width, theme)];
         let needed: usize = parts.iter().map(Vec::len).sum();
         let is_spacious = self.anchor != Anchor::Bottom && needed + 2 <= available * 2 / 3;
         let mut lines = Vec::new();
@@ -173,13 +163,9 @@ impl Dialog {
 
     /// Returns the first paragraph to show in a body of `height` lines.
     fn first_shown(&self, width: u16, height: usize) -> usize {
-        let first = self
-            .scroll
-            .min(self.start_for(self.body.len(), width, height));
+        let first = self.scroll.min(self.start_for(self.body.len(), width, height));
         match self.keep_visible.filter(|&index| index < self.body.len()) {
-            Some(index) => first
-                .max(self.start_for(index + 1, width, height))
-                .min(index),
+            Some(index) => first.max(self.start_for(index + 1, width, height)).min(index),
             None => first,
         }
     }
@@ -193,11 +179,7 @@ impl Dialog {
         let whole = whole.count().max(1);
         if self.keep_visible.is_some() || self.has_cursor() {
             let page = whole.min(MAX_CURSOR_PAGE).cast_signed();
-            return Paging {
-                up: -page,
-                down: page,
-                end: None,
-            };
+            return Paging { up: -page, down: page, end: None };
         }
         let step = |to: usize| to.cast_signed() - self.scroll.cast_signed();
         let last = self.start_for(self.body.len(), width, height);
@@ -231,29 +213,14 @@ impl Dialog {
                 screen.y
             }
         };
-        Clear.render(
-            Rect {
-                y,
-                height,
-                ..screen
-            },
-            buf,
-        );
+        Clear.render(Rect { y, height, ..screen }, buf);
         let width = self.outer_width(screen);
         Rect::new(screen.x + (screen.width - width) / 2, y, width, height)
     }
 
-    fn show_position(
-        &self,
-        first: usize,
-        has_more: bool,
-        theme: &Theme,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    fn show_position(&self, first: usize, has_more: bool, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let last = self.body.len().saturating_sub(1);
-        let mut position =
-            ScrollbarState::new(self.body.len()).position(if has_more { first } else { last });
+        let mut position = ScrollbarState::new(self.body.len()).position(if has_more { first } else { last });
         let track = area.inner(Margin::new(0, 1));
         if !track.is_empty() {
             Scrollbar::new(ScrollbarOrientation::VerticalRight)
@@ -263,22 +230,12 @@ impl Dialog {
                 .thumb_symbol("┃")
                 .render(track, buf, &mut position);
         }
-        let (more, key) = if has_more {
-            (" ↓ more ", KeyCode::PageDown)
-        } else {
-            (" ↑ more ", KeyCode::PageUp)
-        };
+        let (more, key) = if has_more { (" ↓ more ", KeyCode::PageDown) } else { (" ↑ more ", KeyCode::PageUp) };
         let border = area.inner(Margin::new(1, 0));
         if let Some(bottom) = border.rows().next_back() {
             drawn::clickable(bottom, Target::Key(key));
         }
-        put_right(
-            buf,
-            border,
-            (0, area.height.saturating_sub(1)),
-            more,
-            theme.key,
-        );
+        put_right(buf, border, (0, area.height.saturating_sub(1)), more, theme.key);
     }
 }
 
@@ -294,11 +251,7 @@ pub(crate) fn field_spans(field: &Field, has_focus: bool, theme: &Theme) -> Vec<
     }
     let before: String = value.chars().take(field.cursor()).collect();
     let after: String = value.chars().skip(field.cursor()).collect();
-    vec![
-        Span::styled(before, theme.title),
-        cursor,
-        Span::styled(after, theme.title),
-    ]
+    vec![Span::styled(before, theme.title), cursor, Span::styled(after, theme.title)]
 }
 
 #[cfg(test)]
@@ -337,10 +290,7 @@ mod tests {
         assert!(top.contains("step 0.") && top.contains("↓ more"), "{top}");
         dialog.scroll = usize::MAX;
         let end = screen(&dialog, 40, 10);
-        assert!(
-            end.contains("step 14.") && end.contains("step 19."),
-            "{end}"
-        );
+        assert!(end.contains("step 14.") && end.contains("step 19."), "{end}");
         assert!(top.contains("Refused.") && end.contains("Refused."));
     }
 

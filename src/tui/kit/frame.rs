@@ -33,11 +33,7 @@ impl PaneFrame {
     }
 
     pub(crate) fn titled(title: impl Into<String>) -> Self {
-        Self {
-            title: title.into(),
-            headline: None,
-            border: None,
-        }
+        Self { title: title.into(), headline: None, border: None }
     }
 
     /// Appends the name of what is open in the pane: `3 Segments › orders-1`.
@@ -70,9 +66,7 @@ impl PaneFrame {
         // The headline and the gap before it may shorten a long title down to a third of the frame.
         let least_title = width(&self.title).min(available / 3);
         let needed = |span: &Span<'_>| width(&span.content).saturating_add(3);
-        let headline = self
-            .headline
-            .filter(|span| needed(span).saturating_add(least_title) <= available);
+        let headline = self.headline.filter(|span| needed(span).saturating_add(least_title) <= available);
         let title_width = available - headline.as_ref().map_or(0, needed);
         let title_style = self.border.unwrap_or(theme.text).patch(theme.title);
         let title = format!(" {} ", cut_middle(&self.title, title_width));

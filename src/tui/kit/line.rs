@@ -18,9 +18,7 @@ pub(crate) fn thin_line(area: Rect, buf: &mut Buffer) {
                 cell.reset();
             }
         }
-        let farthest = blocks
-            .into_iter()
-            .max_by_key(|it| last.map(|y| y.abs_diff(it.0)));
+        let farthest = blocks.into_iter().max_by_key(|it| last.map(|y| y.abs_diff(it.0)));
         let Some((to, color)) = farthest else {
             continue;
         };

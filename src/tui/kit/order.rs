@@ -14,29 +14,16 @@ pub(super) type Sort = (usize, SortOrder);
 /// Returns the order after a change. Stepping past the last column returns to the pane's own order.
 pub(super) fn changed(sort: Option<Sort>, change: Resort, columns: &[SortColumn]) -> Option<Sort> {
     let first_order = |&(index, is_quantity): &SortColumn| {
-        (
-            index,
-            if is_quantity {
-                SortOrder::Descending
-            } else {
-                SortOrder::Ascending
-            },
-        )
+        (index, if is_quantity { SortOrder::Descending } else { SortOrder::Ascending })
     };
     let reversed = |(index, order): Sort| match order {
         SortOrder::Ascending => (index, SortOrder::Descending),
         SortOrder::Descending => (index, SortOrder::Ascending),
     };
     match change {
-        Resort::Reverse => sort
-            .map(reversed)
-            .or(columns.first().map(|it| (it.0, SortOrder::Descending))),
+        Resort::Reverse => sort.map(reversed).or(columns.first().map(|it| (it.0, SortOrder::Descending))),
         Resort::By(index) if sort.is_some_and(|it| it.0 == index) => sort.map(reversed),
-        Resort::By(index) => columns
-            .iter()
-            .find(|it| it.0 == index)
-            .map(first_order)
-            .or(sort),
+        Resort::By(index) => columns.iter().find(|it| it.0 == index).map(first_order).or(sort),
         Resort::Beside(step) => {
             let place = sort.and_then(|sort| columns.iter().position(|it| it.0 == sort.0));
             let next = place.unwrap_or(columns.len()).cast_signed() + step;
@@ -69,18 +56,10 @@ pub(super) fn sorted(texts: &[String], is_quantity: bool, order: SortOrder) -> V
 /// Returns a count, a size in bytes or a duration in seconds.
 fn magnitude(text: &str) -> Option<f64> {
     let mut words = text.split_whitespace();
-    let number = words
-        .next()?
-        .trim_start_matches(['~', '−', '+', '>'])
-        .replace(',', "");
-    let digits = number
-        .split(|c: char| !c.is_ascii_digit() && c != '.')
-        .next()?;
+    let number = words.next()?.trim_start_matches(['~', '−', '+', '>']).replace(',', "");
+    let digits = number.split(|c: char| !c.is_ascii_digit() && c != '.').next()?;
     let unit = words.next().unwrap_or_default();
-    let size = ["KiB", "MiB", "GiB", "TiB", "PiB"]
-        .iter()
-        .zip(1..)
-        .find(|it| *it.0 == unit);
+    let size = ["KiB", "MiB", "GiB", "TiB", "PiB"].iter().zip(1..).find(|it| *it.0 == unit);
     let factor = match (unit, size) {
         (_, Some((_, power))) => 1024_f64.powi(power),
         ("min", _) => 60.0,
@@ -108,11 +87,7 @@ mod tests {
             let values = [3, 5_000_000_000, 7800, 70_000, 2_000_000, 9000];
             let mut texts = values.map(format).to_vec();
             texts.insert(0, "-".to_owned());
-            assert_eq!(
-                sorted(&texts, true, SortOrder::Descending),
-                [2, 5, 4, 6, 3, 1, 0],
-                "{texts:?}"
-            );
+            assert_eq!(sorted(&texts, true, SortOrder::Descending), [2, 5, 4, 6, 3, 1, 0], "{texts:?}");
         }
     }
 }

@@ -41,16 +41,8 @@ impl Prose {
     }
 
     /// Adds a paragraph whose later lines start under its `body`.
-    pub(crate) fn hanging(
-        &mut self,
-        prefix: Vec<Span<'static>>,
-        body: Vec<Span<'static>>,
-    ) -> &mut Self {
-        self.entries.push(Entry {
-            prefix,
-            body,
-            target: None,
-        });
+    pub(crate) fn hanging(&mut self, prefix: Vec<Span<'static>>, body: Vec<Span<'static>>) -> &mut Self {
+        self.entries.push(Entry { prefix, body, target: None });
         self
     }
 
@@ -74,12 +66,7 @@ impl Prose {
             return;
         }
         let mut y = area.y;
-        for (entry, lines) in self
-            .entries
-            .iter()
-            .skip(first)
-            .zip(self.paragraphs(first, area.width))
-        {
+        for (entry, lines) in self.entries.iter().skip(first).zip(self.paragraphs(first, area.width)) {
             if y >= area.bottom() {
                 return;
             }
@@ -105,11 +92,7 @@ impl Prose {
     }
 
     /// Returns the lines of each paragraph, from paragraph `first` on.
-    pub(crate) fn paragraphs(
-        &self,
-        first: usize,
-        width: u16,
-    ) -> impl DoubleEndedIterator<Item = Vec<Line<'static>>> {
+    pub(crate) fn paragraphs(&self, first: usize, width: u16) -> impl DoubleEndedIterator<Item = Vec<Line<'static>>> {
         let entries = self.entries.iter().skip(first);
         entries.map(move |entry| entry.wrap(usize::from(width.max(1))))
     }
@@ -130,11 +113,7 @@ impl Prose {
         let lines = self.lines(area.width);
         let used = cells(lines.len()).min(area.height);
         Paragraph::new(lines).render(area, buf);
-        Rect {
-            y: area.y + used,
-            height: area.height - used,
-            ..area
-        }
+        Rect { y: area.y + used, height: area.height - used, ..area }
     }
 }
 
@@ -144,9 +123,7 @@ impl Entry {
     fn wrap(&self, width: usize) -> Vec<Line<'static>> {
         let indent: usize = self.prefix.iter().map(Span::width).sum();
         let whole = self.prefix.iter().chain(&self.body);
-        let is_plain = whole
-            .clone()
-            .all(|it| !it.content.contains(char::is_control));
+        let is_plain = whole.clone().all(|it| !it.content.contains(char::is_control));
         if is_plain && whole.clone().map(Span::width).sum::<usize>() <= width {
             return vec![whole.cloned().collect()];
         }
@@ -170,11 +147,7 @@ impl Entry {
 /// Flattens spans. A control character in a name or a message becomes a space.
 fn glyphs<'a>(spans: impl IntoIterator<Item = &'a Span<'static>>) -> Vec<Glyph> {
     let printable = |c: char| if c.is_control() { ' ' } else { c };
-    let of_span = |span: &'a Span<'_>| {
-        span.content
-            .chars()
-            .map(move |c| (printable(c), span.style))
-    };
+    let of_span = |span: &'a Span<'_>| span.content.chars().map(move |c| (printable(c), span.style));
     spans.into_iter().flat_map(of_span).collect()
 }
 
@@ -205,10 +178,7 @@ fn break_lines(mut rest: &[Glyph], width: usize) -> Vec<&[Glyph]> {
 /// Checks whether a line may end at `at`: at a space, but not between a number and its unit of size.
 fn can_break(glyphs: &[Glyph], at: usize) -> bool {
     let char_at = |index: usize| glyphs.get(index).map(|glyph| glyph.0);
-    let follows_digit = at
-        .checked_sub(1)
-        .and_then(char_at)
-        .is_some_and(|c| c.is_ascii_digit());
+    let follows_digit = at.checked_sub(1).and_then(char_at).is_some_and(|c| c.is_ascii_digit());
     let precedes_unit = (char_at(at + 2), char_at(at + 3)) == (Some('i'), Some('B'));
     char_at(at) == Some(' ') && !(follows_digit && precedes_unit)
 }
@@ -234,10 +204,7 @@ mod tests {
         let mut prose = Prose::default();
         let body = Span::raw("165 valid records from orders-1");
         prose.labelled(Span::raw("Deletes"), body);
-        assert_eq!(
-            texts(&prose, 30),
-            ["Deletes    165 valid records", "           from orders-1"]
-        );
+        assert_eq!(texts(&prose, 30), ["Deletes    165 valid records", "           from orders-1"]);
     }
 
     #[test]

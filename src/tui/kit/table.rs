@@ -4,9 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Alignment, Constraint, Flex, Rect};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
-use ratatui::widgets::{
-    self, Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Table, Widget,
-};
+use ratatui::widgets::{self, Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Table, Widget};
 
 use super::cells;
 use super::order::{self, Sort, SortColumn};
@@ -73,13 +71,7 @@ impl Column {
     }
 
     fn new(title: String, kind: Kind) -> Self {
-        Self {
-            title,
-            kind,
-            drop_order: 0,
-            is_ordered: false,
-            arrow: None,
-        }
+        Self { title, kind, drop_order: 0, is_ordered: false, arrow: None }
     }
 
     /// Lets the column be dropped on a narrow screen. The highest `order` is dropped first.
@@ -101,10 +93,7 @@ impl Column {
             Some(SortOrder::Descending) => '▼',
             None => return self.title.clone(),
         };
-        let (title, len) = (
-            format!("{}{arrow}", self.title.trim()),
-            self.title.chars().count(),
-        );
+        let (title, len) = (format!("{}{arrow}", self.title.trim()), self.title.chars().count());
         match self.kind {
             Kind::Number => format!("{title:>len$}"),
             _ => format!("{title:len$}"),
@@ -137,9 +126,7 @@ impl<'a> Cell<'a> {
     fn line(&self, kind: Kind, width: u16, names: &[String]) -> Line<'static> {
         let line = match (self, kind) {
             (Self::Drawn(draw), _) => Line::from(draw(width)),
-            (Self::Text(it), Kind::Name) => {
-                Line::styled(shorten(&it.content, width, names), it.style)
-            }
+            (Self::Text(it), Kind::Name) => Line::styled(shorten(&it.content, width, names), it.style),
             (Self::Text(it), _) => Line::styled(cut(&it.content, width), it.style),
         };
         line.alignment(match kind {
@@ -159,18 +146,11 @@ pub(crate) struct Row<'a> {
 
 impl<'a> Row<'a> {
     pub(crate) fn new(cells: Vec<Cell<'a>>) -> Self {
-        Self {
-            cells,
-            is_marked: false,
-            banner: None,
-        }
+        Self { cells, is_marked: false, banner: None }
     }
 
     pub(crate) fn banner(text: Span<'static>) -> Self {
-        Self {
-            banner: Some(text),
-            ..Self::new(Vec::new())
-        }
+        Self { banner: Some(text), ..Self::new(Vec::new()) }
     }
 
     /// Returns the texts in the columns of names. A table without one has its names in the first column.
@@ -178,9 +158,7 @@ impl<'a> Row<'a> {
         let has_names = columns.iter().any(|it| it.kind == Kind::Name);
         let cells = self.cells.iter().zip(columns).enumerate();
         let names = cells.filter_map(|(at, (cell, column))| match cell {
-            Cell::Text(it) if column.kind == Kind::Name || at == 0 && !has_names => {
-                Some(it.content.trim().to_owned())
-            }
+            Cell::Text(it) if column.kind == Kind::Name || at == 0 && !has_names => Some(it.content.trim().to_owned()),
             _ => None,
         });
         names.collect()
@@ -190,10 +168,7 @@ impl<'a> Row<'a> {
     fn target(&self, index: usize, cursor: Option<usize>, columns: &[Column]) -> Target {
         match cursor {
             Some(cursor) => Target::row(index, cursor),
-            None => Target::Listed(
-                index,
-                self.names(columns).into_iter().next().unwrap_or_default(),
-            ),
+            None => Target::Listed(index, self.names(columns).into_iter().next().unwrap_or_default()),
         }
     }
 
@@ -240,14 +215,9 @@ impl DataTable {
     }
 
     /// Applies the sort keys since the last frame, and returns the index of each row in its order. It is empty for the state's order.
-    fn sort<'a>(
-        &mut self,
-        content: &Rows<'_, impl Fn(usize) -> Row<'a>>,
-        columns: &mut [Column],
-    ) -> Vec<usize> {
+    fn sort<'a>(&mut self, content: &Rows<'_, impl Fn(usize) -> Row<'a>>, columns: &mut [Column]) -> Vec<usize> {
         let sortable = columns.iter().enumerate().filter_map(|(index, column)| {
-            let is_shown =
-                !column.title.is_empty() && !matches!(column.kind, Kind::Flexible { .. });
+            let is_shown = !column.title.is_empty() && !matches!(column.kind, Kind::Flexible { .. });
             is_shown.then_some((index, column.kind == Kind::Number))
         });
         let sortable: Vec<SortColumn> = sortable.collect();
@@ -256,9 +226,7 @@ impl DataTable {
                 self.sort = order::changed(self.sort, change, &sortable);
             }
         });
-        let sorted = self
-            .sort
-            .and_then(|(index, order)| Some((index, order, columns.get_mut(index)?)));
+        let sorted = self.sort.and_then(|(index, order)| Some((index, order, columns.get_mut(index)?)));
         let Some((index, direction, column)) = sorted else {
             return Vec::new();
         };
@@ -282,15 +250,10 @@ impl DataTable {
         let area = area.intersection(buf.area);
         let mut columns = content.columns.to_vec();
         let sorts_itself = content.cursor.is_some() && !columns.iter().any(|it| it.is_ordered);
-        let order = if sorts_itself {
-            self.sort(content, &mut columns)
-        } else {
-            Vec::new()
-        };
+        let order = if sorts_itself { self.sort(content, &mut columns) } else { Vec::new() };
         let columns = columns.as_slice();
         let index_at = |place: usize| order.get(place).copied().unwrap_or(place);
-        let place = (content.cursor)
-            .map(|cursor| order.iter().position(|it| *it == cursor).unwrap_or(cursor));
+        let place = (content.cursor).map(|cursor| order.iter().position(|it| *it == cursor).unwrap_or(cursor));
         let header = u16::from(columns.iter().any(|column| !column.title.is_empty()));
         self.page = area.height.saturating_sub(header);
         self.scroll_to(content.len, place);
@@ -299,26 +262,17 @@ impl DataTable {
         let rows: Vec<Row<'a>> = shown.clone().map(&content.row).collect();
 
         let gutter = if content.cursor.is_some() { 2 } else { 0 }.min(area.width);
-        let table_area = Rect {
-            x: area.x + gutter,
-            width: area.width - gutter,
-            ..area
-        };
+        let table_area = Rect { x: area.x + gutter, width: area.width - gutter, ..area };
         let widths = fit(columns, &rows, table_area.width);
         let mut names: Vec<_> = rows.iter().flat_map(|it| it.names(columns)).collect();
         names.sort_unstable();
         let lines = |cells: &[Cell<'_>]| -> Vec<widgets::Cell<'static>> {
             let all = cells.iter().zip(columns).zip(&widths);
-            all.filter_map(|((cell, column), width)| {
-                Some(cell.line(column.kind, (*width)?, &names).into())
-            })
-            .collect()
+            all.filter_map(|((cell, column), width)| Some(cell.line(column.kind, (*width)?, &names).into())).collect()
         };
         let body = rows.iter().map(|row| widgets::Row::new(lines(&row.cells)));
         let constraints = widths.iter().flatten().map(|&it| Constraint::Length(it));
-        let mut table = Table::new(body, constraints)
-            .column_spacing(GAP)
-            .flex(Flex::Start);
+        let mut table = Table::new(body, constraints).column_spacing(GAP).flex(Flex::Start);
         if header > 0 {
             let title = |column: &Column| Cell::text(column.heading(), theme.heading());
             let titles: Vec<_> = columns.iter().map(title).collect();
@@ -331,13 +285,7 @@ impl DataTable {
             let line = Rect::new(area.x, area.y + y, area.width, 1);
             clickable(line, row.target(index, content.cursor, columns));
             if let Some(banner) = &row.banner {
-                put(
-                    buf,
-                    table_area,
-                    (0, y),
-                    &cut(&banner.content, table_area.width),
-                    banner.style,
-                );
+                put(buf, table_area, (0, y), &cut(&banner.content, table_area.width), banner.style);
             }
             if row.is_marked && gutter > 0 {
                 put(buf, area, (1, y), "●", theme.marked);
@@ -345,10 +293,7 @@ impl DataTable {
             if content.cursor == Some(index) {
                 put(buf, area, (0, y), "›", theme.key.patch(theme.title));
                 // Only the name is inverted: inverted bars and maps would swap their meaning.
-                let name_width = row
-                    .banner
-                    .as_ref()
-                    .map_or(first_width, |it| cells(it.width()));
+                let name_width = row.banner.as_ref().map_or(first_width, |it| cells(it.width()));
                 let name = Rect::new(table_area.x, area.y + y, name_width, 1);
                 let style = theme.selected.add_modifier(Modifier::BOLD);
                 buf.set_style(name.intersection(area), style);
@@ -356,14 +301,7 @@ impl DataTable {
         }
         if let Some(place) = place {
             self.scrollbar(content.len, theme, area, buf);
-            clickable_titles(
-                columns,
-                &widths,
-                Rect {
-                    height: header.min(area.height),
-                    ..table_area
-                },
-            );
+            clickable_titles(columns, &widths, Rect { height: header.min(area.height), ..table_area });
             let table = if sorts_itself {
                 DrawnTable::SelfSorting { order, place }
             } else {
@@ -389,9 +327,7 @@ impl DataTable {
         if len <= page || track.is_empty() {
             return;
         }
-        let mut position = ScrollbarState::new(len - page + 1)
-            .viewport_content_length(page)
-            .position(self.offset);
+        let mut position = ScrollbarState::new(len - page + 1).viewport_content_length(page).position(self.offset);
         Scrollbar::new(ScrollbarOrientation::VerticalRight)
             .begin_symbol(None)
             .end_symbol(None)
@@ -443,19 +379,13 @@ fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>>
     // Names give way or grow first, then the flexible columns share the rest.
     for (limit, column) in limits.iter_mut().zip(columns) {
         if let (Some((width, max)), Kind::Name) = (limit, column.kind) {
-            let (less, more) = (
-                missing.min(width.saturating_sub(8)),
-                spare.min(*max - *width),
-            );
+            let (less, more) = (missing.min(width.saturating_sub(8)), spare.min(*max - *width));
             *width = *width - less + more;
             (missing, spare) = (missing - less, spare - more);
         }
     }
     while spare > 0 && limits.iter().flatten().any(|(width, max)| width < max) {
-        let growing = limits
-            .iter_mut()
-            .flatten()
-            .filter(|(width, max)| width < max);
+        let growing = limits.iter_mut().flatten().filter(|(width, max)| width < max);
         for (width, _) in growing.take(usize::from(spare)) {
             *width += 1;
             spare -= 1;
@@ -484,12 +414,7 @@ mod tests {
                 Cell::text("kept", Style::new()),
             ])
         };
-        let rows = Rows {
-            columns: &columns,
-            len: 9,
-            cursor,
-            row,
-        };
+        let rows = Rows { columns: &columns, len: 9, cursor, row };
         let mut buf = Buffer::empty(Rect::new(0, 0, width, 2));
         DataTable::default().render(&rows, &Theme::built_in(false), buf.area, &mut buf);
         to_text(&buf)
@@ -497,14 +422,8 @@ mod tests {
 
     #[test]
     fn columns_are_two_spaces_apart_and_optional_ones_are_dropped() {
-        assert_eq!(
-            table(40, None),
-            "PARTITION    SIZE  MAP       NOTE\norders-0   12 KiB  xxxxxxxx  kept\n"
-        );
-        assert_eq!(
-            table(25, None),
-            "PARTITION    SIZE  MAP\norders-0   12 KiB  xxxxxx\n"
-        );
+        assert_eq!(table(40, None), "PARTITION    SIZE  MAP       NOTE\norders-0   12 KiB  xxxxxxxx  kept\n");
+        assert_eq!(table(25, None), "PARTITION    SIZE  MAP\norders-0   12 KiB  xxxxxx\n");
     }
 
     #[test]

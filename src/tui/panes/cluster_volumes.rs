@@ -39,10 +39,7 @@ impl Pane for ClusterVolumesPane {
             return;
         };
         let notes = notes(selected, theme);
-        let heights = [
-            Constraint::Fill(1),
-            Constraint::Length(notes.height(inner.width)),
-        ];
+        let heights = [Constraint::Fill(1), Constraint::Length(notes.height(inner.width))];
         let [table, below] = Layout::vertical(heights).areas(inner);
         notes.render(below, buf);
         let rows = Rows {
@@ -56,23 +53,15 @@ impl Pane for ClusterVolumesPane {
 
     fn on_key(&self, _: &State, key: KeyEvent) -> Option<Action> {
         let page = self.table.page();
-        keymap::find(&keymap::CLUSTER_VOLUMES, key, page)
-            .or_else(|| keymap::find(&keymap::MOVES, key, page))
+        keymap::find(&keymap::CLUSTER_VOLUMES, key, page).or_else(|| keymap::find(&keymap::MOVES, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        keymap::CLUSTER_VOLUMES
-            .iter()
-            .chain(&keymap::MOVES)
-            .collect()
+        keymap::CLUSTER_VOLUMES.iter().chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, _: &State) -> Vec<KeyHint> {
-        vec![
-            KeyHint::new("v", "This host"),
-            KeyHint::new("r", "Refresh"),
-            KeyHint::new("Esc", "Back"),
-        ]
+        vec![KeyHint::new("v", "This host"), KeyHint::new("r", "Refresh"), KeyHint::new("Esc", "Back")]
     }
 }
 
@@ -104,11 +93,7 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
         };
         let used = total.saturating_sub(free);
         let kafka = volume.kafka.unwrap_or(0).min(used);
-        let parts = [
-            (kafka, '█', theme.bar),
-            (used - kafka, '▒', theme.busy),
-            (free, '░', theme.bar_rest),
-        ];
+        let parts = [(kafka, '█', theme.bar), (used - kafka, '▒', theme.busy), (free, '░', theme.bar_rest)];
         stacked_bar(&parts, width)
     };
     vec![
@@ -116,12 +101,7 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
         plain(dir),
         Cell::text(state, state_style),
         Cell::drawn(bar),
-        Cell::text(
-            used,
-            volume
-                .used_percent
-                .map_or(theme.text, |it| usage_style(it, theme)),
-        ),
+        Cell::text(used, volume.used_percent.map_or(theme.text, |it| usage_style(it, theme))),
         plain(free),
         plain(size),
         plain(kafka),
@@ -133,17 +113,11 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
 fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
     let cluster = &state.shown().cluster;
     let mut prose = Prose::default();
-    let missing = cluster
-        .facts
-        .as_ref()
-        .map(crate::present::replicas::facts::ClusterFacts::without_volumes);
+    let missing = cluster.facts.as_ref().map(crate::present::replicas::facts::ClusterFacts::without_volumes);
     match (&cluster.lost, missing) {
         (Some((_, cause)), _) => {
             prose.text(format!("No broker answers: {cause}"), theme.warn);
-            prose.text(
-                "Press r to try again, or v for the volumes of this host.",
-                theme.text,
-            );
+            prose.text("Press r to try again, or v for the volumes of this host.", theme.text);
         }
         (None, None) => {
             prose.text("Asking the brokers for their log dirs.", theme.busy);
@@ -151,19 +125,13 @@ fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
         (None, Some(ids)) if !ids.is_empty() => {
             let noun = if ids.len() == 1 { "broker" } else { "brokers" };
             let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
-            let text = format!(
-                "No log dirs from {noun} {}: down, not answering, or not authorized.",
-                ids.join(", ")
-            );
+            let text = format!("No log dirs from {noun} {}: down, not answering, or not authorized.", ids.join(", "));
             prose.text(text, theme.warn);
         }
         (None, Some(_)) => {}
     }
     if is_empty && state.view.volumes.filter.is_active() {
-        prose.text(
-            "No log dir matches the filter. Press Esc to clear it.",
-            theme.text,
-        );
+        prose.text("No log dir matches the filter. Press Esc to clear it.", theme.text);
     }
     prose
 }
@@ -174,9 +142,7 @@ fn notes(selected: &BrokerVolume, theme: &Theme) -> Prose {
     let mut prose = Prose::default();
     prose.line(vec![
         Span::styled(format!("Broker {broker}, {dir}"), theme.title),
-        Span::raw(format!(
-            ": size {size}, segments {kafka}, replicas {replicas}"
-        )),
+        Span::raw(format!(": size {size}, segments {kafka}, replicas {replicas}")),
     ]);
     prose.line(vec![
         Span::styled("█", theme.bar),

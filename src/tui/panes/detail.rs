@@ -53,21 +53,11 @@ impl DetailView {
         let sizes = notes::prose(&explain::sizes(world, row), theme);
         let sizes_height = sizes.height(PaneFrame::inner_width(area.width));
         let rows = u16::try_from(items.len()).unwrap_or(u16::MAX);
-        let list_height = rows
-            .saturating_add(rows.min(1))
-            .min((area.height / 4).max(MIN_LIST_LINES));
-        let heights = [
-            Constraint::Length(sizes_height + list_height + 2),
-            Constraint::Fill(1),
-        ];
-        let [top, bottom] = Layout::vertical(heights)
-            .spacing(Spacing::Overlap(1))
-            .areas(area);
+        let list_height = rows.saturating_add(rows.min(1)).min((area.height / 4).max(MIN_LIST_LINES));
+        let heights = [Constraint::Length(sizes_height + list_height + 2), Constraint::Fill(1)];
+        let [top, bottom] = Layout::vertical(heights).spacing(Spacing::Overlap(1)).areas(area);
 
-        let dir = world
-            .logs
-            .dir_of(row)
-            .map(|dir| format!(" on {}", dir.label));
+        let dir = world.logs.dir_of(row).map(|dir| format!(" on {}", dir.label));
         let status = notes::style(recovery_pane::loss_urgency(&world.logs, row), theme);
         let inner = PaneFrame::of(PaneId::Recovery)
             .inside(&format!("{}{}", row.dir_name, dir.unwrap_or_default()))
@@ -92,29 +82,13 @@ impl DetailView {
         self.render_text(state, &explanation, theme, bottom, buf);
     }
 
-    fn render_text(
-        &mut self,
-        state: &State,
-        text: &Explanation,
-        theme: &Theme,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
-        let detail = state
-            .view
-            .detail
-            .as_ref()
-            .filter(|it| it.place(state.shown()).is_some());
+    fn render_text(&mut self, state: &State, text: &Explanation, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let detail = state.view.detail.as_ref().filter(|it| it.place(state.shown()).is_some());
         let (mut left, mut right) = (area, None);
         if detail.is_some() && area.width >= WIDE {
             let widths = [Constraint::Fill(1), Constraint::Length(BYTES_WIDTH)];
-            let [text, bytes] = Layout::horizontal(widths)
-                .spacing(Spacing::Overlap(1))
-                .areas(area);
-            (left, right) = (
-                text,
-                Some(PaneFrame::titled("Bytes").render(theme, bytes, buf)),
-            );
+            let [text, bytes] = Layout::horizontal(widths).spacing(Spacing::Overlap(1)).areas(area);
+            (left, right) = (text, Some(PaneFrame::titled("Bytes").render(theme, bytes, buf)));
         }
         let inner = PaneFrame::titled(text.title).render(theme, left, buf);
         let bytes = |width| detail.map(|it| hex::lines(it.bytes.as_ref(), theme, width));
@@ -123,19 +97,14 @@ impl DetailView {
             bytes(inner.width).filter(|_| right.is_none()),
             Some(notes::prose(&text.operations, theme).lines(inner.width)),
         ];
-        let parts: Vec<_> = parts
-            .into_iter()
-            .flatten()
-            .filter(|it| !it.is_empty())
-            .collect();
+        let parts: Vec<_> = parts.into_iter().flatten().filter(|it| !it.is_empty()).collect();
         let scroll = state.view.table.scroll;
         self.text = Viewport::render(parts.join(&Line::default()), scroll, inner, buf);
         if let Some(area) = right {
             let beside = Viewport::render(bytes(area.width).unwrap_or_default(), scroll, area, buf);
             self.text.end = self.text.end.max(beside.end);
         }
-        self.text
-            .render_hint(("J/K", KeyCode::Char('J')), theme, area, buf);
+        self.text.render_hint(("J/K", KeyCode::Char('J')), theme, area, buf);
     }
 }
 
@@ -150,20 +119,12 @@ impl Explanation {
     fn of(state: &State, row: &LogRow, item: Option<DetailItem>) -> Self {
         let world = state.shown();
         let (title, mut notes, file) = match (finding(row, item), segment(world, row, item)) {
-            (Some(it), _) => (
-                "Finding",
-                explain::partition_finding(world, row, it),
-                it.file.clone(),
-            ),
+            (Some(it), _) => ("Finding", explain::partition_finding(world, row, it), it.file.clone()),
             (_, Some(it)) => ("Segment", explain::segment(state, it), Some(file_name(it))),
             (None, None) => ("Result", Vec::new(), None),
         };
         notes.extend(explain::outcome(state, row));
-        Self {
-            title,
-            notes,
-            operations: explain::operations(world, row, file.as_deref()),
-        }
+        Self { title, notes, operations: explain::operations(world, row, file.as_deref()) }
     }
 }
 
@@ -174,11 +135,7 @@ fn finding(row: &LogRow, item: Option<DetailItem>) -> Option<&Finding> {
     }
 }
 
-fn segment<'a>(
-    world: &'a World,
-    row: &LogRow,
-    item: Option<DetailItem>,
-) -> Option<&'a SegmentSummary> {
+fn segment<'a>(world: &'a World, row: &LogRow, item: Option<DetailItem>) -> Option<&'a SegmentSummary> {
     match item? {
         DetailItem::Segment(index) => world.planned(row)?.segments.get(index),
         DetailItem::Finding(_) => None,
@@ -189,25 +146,16 @@ fn file_name(segment: &SegmentSummary) -> String {
     format!("{:020}.log", segment.base_offset.0)
 }
 
-fn cells(
-    world: &World,
-    row: &LogRow,
-    item: Option<DetailItem>,
-    theme: &Theme,
-) -> Vec<Cell<'static>> {
+fn cells(world: &World, row: &LogRow, item: Option<DetailItem>, theme: &Theme) -> Vec<Cell<'static>> {
     let plain = |text: String| Cell::text(text, theme.text);
     if let Some(finding) = finding(row, item) {
         let (label, style) = if explain::is_refetched(world, row, finding) {
             (explain::REFETCHED, theme.warn)
         } else {
             let urgency = recovery_pane::severity_urgency(finding.severity);
-            (
-                recovery::severity_label(finding.severity),
-                notes::style(urgency, theme),
-            )
+            (recovery::severity_label(finding.severity), notes::style(urgency, theme))
         };
-        let lost =
-            (finding.lost_bytes > 0).then(|| format!("−{}", text::bytes(finding.lost_bytes)));
+        let lost = (finding.lost_bytes > 0).then(|| format!("−{}", text::bytes(finding.lost_bytes)));
         return vec![
             Cell::text(label, style),
             plain(finding.file.clone().unwrap_or_default()),
@@ -219,17 +167,9 @@ fn cells(
         return Vec::new();
     };
     let result = match segment.valid_bytes.filter(|&valid| valid < segment.bytes) {
-        Some(valid) => Cell::text(
-            format!("Valid up to byte {}", text::count(valid)),
-            theme.warn,
-        ),
+        Some(valid) => Cell::text(format!("Valid up to byte {}", text::count(valid)), theme.warn),
         None if segment.scanned => plain(text::plural(segment.records, "record", "records")),
         None => plain("Not read".to_owned()),
     };
-    vec![
-        plain("Segment".to_owned()),
-        plain(file_name(segment)),
-        plain(text::bytes(segment.bytes)),
-        result,
-    ]
+    vec![plain("Segment".to_owned()), plain(file_name(segment)), plain(text::bytes(segment.bytes)), result]
 }

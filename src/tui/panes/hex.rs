@@ -34,18 +34,9 @@ pub(super) fn lines(view: Option<&BytesView>, theme: &Theme, width: u16) -> Vec<
     title.text(format!("{name} at byte {position} of {len}"), theme.title);
     let mut lines = title.lines(width);
 
-    let digits = view
-        .from
-        .0
-        .saturating_add(view.bytes.len() as u64)
-        .to_string()
-        .len();
+    let digits = view.from.0.saturating_add(view.bytes.len() as u64).to_string().len();
     let dump_width = |row: usize| digits + 3 + 4 * row;
-    let row_len = if dump_width(WIDE_ROW) <= width.into() {
-        WIDE_ROW
-    } else {
-        NARROW_ROW
-    };
+    let row_len = if dump_width(WIDE_ROW) <= width.into() { WIDE_ROW } else { NARROW_ROW };
     let starts = (view.from.0..).step_by(row_len);
     let rows = starts.zip(view.bytes.chunks(row_len));
     let mut dump = rows.map(|(start, bytes)| {
@@ -54,10 +45,7 @@ pub(super) fn lines(view: Option<&BytesView>, theme: &Theme, width: u16) -> Vec<
         line
     });
     let indent = dump_width(row_len) + 3;
-    let Some(beside) = usize::from(width)
-        .checked_sub(indent)
-        .filter(|&it| it >= FIELDS_WIDTH)
-    else {
+    let Some(beside) = usize::from(width).checked_sub(indent).filter(|&it| it >= FIELDS_WIDTH) else {
         lines.extend(dump);
         lines.extend(fields(view, theme).lines(width));
         return lines;
@@ -73,28 +61,16 @@ pub(super) fn lines(view: Option<&BytesView>, theme: &Theme, width: u16) -> Vec<
 }
 
 /// Returns the hex and the text of the bytes at `start`.
-fn row(
-    view: &BytesView,
-    start: u64,
-    bytes: &[u8],
-    row_len: usize,
-    theme: &Theme,
-) -> Vec<Span<'static>> {
+fn row(view: &BytesView, start: u64, bytes: &[u8], row_len: usize, theme: &Theme) -> Vec<Span<'static>> {
     let style = |at: u64| {
-        if at >= view.position.0 {
-            theme.warn
-        } else {
-            theme.text
-        }
+        if at >= view.position.0 { theme.warn } else { theme.text }
     };
     let printable = |byte: u8| match byte {
         b' '..=b'~' => char::from(byte),
         _ => '.',
     };
     let all = || (start..).zip(bytes.iter().copied());
-    let mut spans: Vec<_> = all()
-        .map(|(at, byte)| Span::styled(format!("{byte:02x} "), style(at)))
-        .collect();
+    let mut spans: Vec<_> = all().map(|(at, byte)| Span::styled(format!("{byte:02x} "), style(at))).collect();
     spans.push(Span::raw(" ".repeat(3 * (row_len - bytes.len()) + 1)));
     spans.extend(all().map(|(at, byte)| Span::styled(printable(byte).to_string(), style(at))));
     spans
@@ -105,12 +81,7 @@ fn fields(view: &BytesView, theme: &Theme) -> Prose {
     for field in &view.fields {
         let name = Span::styled(format!("{:<NAME_WIDTH$}", field.name), theme.heading());
         let mut value = vec![Span::styled(field.value.clone(), theme.text)];
-        value.extend(
-            field
-                .wrong
-                .iter()
-                .map(|it| Span::styled(format!(" {it}"), theme.danger)),
-        );
+        value.extend(field.wrong.iter().map(|it| Span::styled(format!(" {it}"), theme.danger)));
         prose.hanging(vec![name], value);
     }
     prose

@@ -9,8 +9,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::Widget;
 use tui_logger::{
-    ExtLogRecord, LevelFilter, LogFormatter, TuiLoggerTargetWidget, TuiLoggerWidget,
-    TuiWidgetEvent, TuiWidgetState,
+    ExtLogRecord, LevelFilter, LogFormatter, TuiLoggerTargetWidget, TuiLoggerWidget, TuiWidgetEvent, TuiWidgetState,
 };
 
 use crate::app::action::Action;
@@ -32,12 +31,7 @@ static KEYS: [Binding; 4] = [
 ];
 
 const fn key(shown: &'static str, words: &'static str) -> Binding {
-    Binding {
-        keys: &[],
-        shown,
-        words,
-        does: KeyEffect::Act(Action::Nothing),
-    }
+    Binding { keys: &[], shown, words, does: KeyEffect::Act(Action::Nothing) }
 }
 
 /// The log pane.
@@ -80,10 +74,7 @@ impl LogPane {
         Self {
             widget: TuiWidgetState::new().set_default_display_level(LevelFilter::Info),
             times,
-            position: Cell::new(Position {
-                targets: Targets::Hidden,
-                place: LogPlace::End,
-            }),
+            position: Cell::new(Position { targets: Targets::Hidden, place: LogPlace::End }),
         }
     }
 
@@ -140,10 +131,7 @@ impl LogFormatter for EventFormat {
         let mut prefix = Vec::new();
         if let Some((clock, zone)) = &self.clock {
             let at = clock.shown_at(Timestamp(event.timestamp.timestamp().as_millisecond()));
-            prefix.push(Span::styled(
-                format!("{}  ", text::clock(at, zone)),
-                theme.dim,
-            ));
+            prefix.push(Span::styled(format!("{}  ", text::clock(at, zone)), theme.dim));
         }
         prefix.push(Span::styled(format!("{:<5}  ", event.level), style));
         let message = event.msg().trim();
@@ -163,9 +151,7 @@ impl LogFormatter for EventFormat {
 /// Returns as many whole sentences of `message` as fit into `room` columns, else its beginning.
 fn first_sentences(message: &str, room: u16) -> String {
     let ends = message.match_indices(". ").map(|(at, _)| at + 1);
-    let candidates = ends
-        .chain([message.len()])
-        .map(|end| message.split_at(end).0);
+    let candidates = ends.chain([message.len()]).map(|end| message.split_at(end).0);
     let fitting = candidates.take_while(|text| width(text) <= room).last();
     fitting.map_or_else(|| cut(message, room), str::to_owned)
 }
@@ -192,9 +178,7 @@ impl Pane for LogPane {
         };
         let widths = [Constraint::Fill(1), Constraint::Length(sources_width)];
         let [events, sources] = Layout::horizontal(widths).areas(area);
-        let events = PaneFrame::of(PaneId::Log)
-            .border(theme.key)
-            .render(theme, events, buf);
+        let events = PaneFrame::of(PaneId::Log).border(theme.key).render(theme, events, buf);
         let format = EventFormat::new(self.times, Length::Whole, state, theme);
         render_clipped(format.widget().state(&self.widget), events, buf);
         let sources = PaneFrame::titled("Levels by source").render(theme, sources, buf);
@@ -231,9 +215,7 @@ impl Pane for LogPane {
                 TuiWidgetEvent::PrevPageKey
             }
             KeyCode::PageDown | KeyCode::Down | KeyCode::Char('j') => TuiWidgetEvent::NextPageKey,
-            KeyCode::Esc | KeyCode::End | KeyCode::Char('G')
-                if position.place == LogPlace::Back =>
-            {
+            KeyCode::Esc | KeyCode::End | KeyCode::Char('G') if position.place == LogPlace::Back => {
                 position.place = LogPlace::End;
                 TuiWidgetEvent::EscapeKey
             }
@@ -250,15 +232,10 @@ impl Pane for LogPane {
 
     fn key_hints(&self, _state: &State) -> Vec<KeyHint> {
         let mut hints = match self.position.get().targets {
-            Targets::Hidden => vec![
-                KeyHint::new("PgUp PgDn", "Scroll"),
-                KeyHint::new("v", "Levels"),
-            ],
-            Targets::Shown => vec![
-                KeyHint::new("↑↓", "Source"),
-                KeyHint::new("- +", "Levels"),
-                KeyHint::new("v", "Hide sources"),
-            ],
+            Targets::Hidden => vec![KeyHint::new("PgUp PgDn", "Scroll"), KeyHint::new("v", "Levels")],
+            Targets::Shown => {
+                vec![KeyHint::new("↑↓", "Source"), KeyHint::new("- +", "Levels"), KeyHint::new("v", "Hide sources")]
+            }
         };
         hints.push(KeyHint::new("Esc", "Back"));
         hints

@@ -77,31 +77,15 @@ impl Pane for MirrorPane {
         let view = &state.view.mirror;
         let frame = frame(view).border(theme.key);
         let Some(Ok(world)) = &state.shown().mirror else {
-            notes::render(
-                &mirror_text::why_unread(state),
-                theme,
-                frame.render(theme, area, buf),
-                buf,
-            );
+            notes::render(&mirror_text::why_unread(state), theme, frame.render(theme, area, buf), buf);
             return;
         };
-        let frame =
-            frame.headline(mirror_text::headline(world, view).map(|it| notes::span(it, theme)));
+        let frame = frame.headline(mirror_text::headline(world, view).map(|it| notes::span(it, theme)));
         let Some((name, details)) = mirror_text::selection(state, world) else {
-            notes::render(
-                &mirror_text::why_empty(view),
-                theme,
-                frame.render(theme, area, buf),
-                buf,
-            );
+            notes::render(&mirror_text::why_empty(view), theme, frame.render(theme, area, buf), buf);
             return;
         };
-        let tables = Tables {
-            theme,
-            world,
-            view,
-            now: world.clock.unwrap_or(state.now),
-        };
+        let tables = Tables { theme, world, view, now: world.clock.unwrap_or(state.now) };
         // The first page keeps two rows in each of two tables.
         let min_height = match view.page {
             MirrorPage::Flows => 2 * (TABLE_MARGINS + 2) - 1,
@@ -109,18 +93,14 @@ impl Pane for MirrorPane {
         };
         let text_height = notes::prose(&details, theme).height(PaneFrame::inner_width(area.width));
         let below = text_height.max(MIN_TEXT_HEIGHT).saturating_add(1);
-        let [upper, lower] =
-            notes::split_frames(area, area.height.saturating_sub(below).max(min_height));
+        let [upper, lower] = notes::split_frames(area, area.height.saturating_sub(below).max(min_height));
         if view.page == MirrorPage::Flows {
             self.render_first_page(tables, frame, upper, buf);
         } else {
             self.render_section(tables, view.section(), frame.render(theme, upper, buf), buf);
         }
         let inner = PaneFrame::titled(name)
-            .headline(Span::styled(
-                mirror_text::freshness(state, world),
-                theme.text,
-            ))
+            .headline(Span::styled(mirror_text::freshness(state, world), theme.text))
             .render(theme, lower, buf);
         notes::render(&details, theme, inner, buf);
     }
@@ -145,27 +125,15 @@ impl Pane for MirrorPane {
         const CHECKLIST: (&str, &str) = ("C", "Checklist");
         const BACK: (&str, &str) = ("Esc", "Back");
         let view = &state.view.mirror;
-        let has_rows =
-            matches!(&state.shown().mirror, Some(Ok(it)) if it.flows.len() + it.lints.len() > 0);
+        let has_rows = matches!(&state.shown().mirror, Some(Ok(it)) if it.flows.len() + it.lints.len() > 0);
         let hints: &[_] = match (&view.page, view.section()) {
             _ if !has_rows => &[("r", "Read"), BACK],
             (_, Section::Findings) => &[PLAN, ("n", "Flows"), ("d", "Details"), ("/", "Filter")],
-            (MirrorPage::Flows, _) => &[
-                PLAN,
-                ("Enter", "Partitions"),
-                ("n", "Findings"),
-                ("/", "Filter"),
-            ],
+            (MirrorPage::Flows, _) => &[PLAN, ("Enter", "Partitions"), ("n", "Findings"), ("/", "Filter")],
             (MirrorPage::Partitions(_), _) => &[PLAN, ("Enter", "Groups"), BACK, ("< >", "Sort")],
             (MirrorPage::Groups(_, Some(_)), _) => &[PLAN, ("x", "Actions"), BACK, ("< >", "Sort")],
             (MirrorPage::Groups(flow, None), _) if mirror_text::is_running(state, &flow.target) => {
-                &[
-                    ("f", "Set offsets"),
-                    CHECKLIST,
-                    ("E", "Export"),
-                    ("x", "Actions"),
-                    BACK,
-                ]
+                &[("f", "Set offsets"), CHECKLIST, ("E", "Export"), ("x", "Actions"), BACK]
             }
             (MirrorPage::Groups(flow, None), _) if view.exported.as_ref() == Some(flow) => {
                 &[("f", "Write again and show the checklist"), BACK]
@@ -207,56 +175,32 @@ fn findings_headline(tables: Tables<'_>) -> Note {
 }
 
 impl MirrorPane {
-    fn render_section(
-        &mut self,
-        tables: Tables<'_>,
-        section: Section,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    fn render_section(&mut self, tables: Tables<'_>, section: Section, area: Rect, buf: &mut Buffer) {
         let (table, if_empty) = match section {
             Section::Flows => (&mut self.flows, "No flow was found."),
             Section::Partitions => (&mut self.partitions, "No partition is copied."),
-            Section::Groups => (
-                &mut self.groups,
-                "No commit or checkpoint of a group was found.",
-            ),
+            Section::Groups => (&mut self.groups, "No commit or checkpoint of a group was found."),
             Section::Findings => (&mut self.findings, "No problems found."),
         };
         if !tables.view.rows(section).0.is_empty() {
             return tables.render(table, section, area, buf);
         }
-        let reason = if tables.view.filter.is_active() {
-            "No row matches the filter."
-        } else {
-            if_empty
-        };
+        let reason = if tables.view.filter.is_active() { "No row matches the filter." } else { if_empty };
         notes::render(&[Tone::Plain.note(reason)], tables.theme, area, buf);
     }
 
     /// Draws the flows, and below them the groups and the findings.
-    fn render_first_page(
-        &mut self,
-        tables: Tables<'_>,
-        frame: PaneFrame,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    fn render_first_page(&mut self, tables: Tables<'_>, frame: PaneFrame, area: Rect, buf: &mut Buffer) {
         let Tables { theme, view, .. } = tables;
         let height = |section| cells(view.rows(section).0.len()).saturating_add(TABLE_MARGINS);
         let flows_height = height(Section::Flows).min((area.height / 3).max(TABLE_MARGINS + 2));
         let [top, rest] = notes::split_frames(area, flows_height);
         let [groups, findings] = if rest.width >= SIDE_BY_SIDE {
             let widths = [Constraint::Fill(3), Constraint::Fill(2)];
-            Layout::horizontal(widths)
-                .spacing(Spacing::Overlap(1))
-                .areas(rest)
+            Layout::horizontal(widths).spacing(Spacing::Overlap(1)).areas(rest)
         } else if rest.height >= STACKED {
             let findings = height(Section::Findings).min(rest.height * 2 / 5);
-            notes::split_frames(
-                rest,
-                height(Section::Groups).min(rest.height - findings + 1),
-            )
+            notes::split_frames(rest, height(Section::Groups).min(rest.height - findings + 1))
         } else if view.section() == Section::Findings {
             [Rect::ZERO, rest]
         } else {
@@ -264,15 +208,12 @@ impl MirrorPane {
         };
         // A high column of findings shares its space with the lag of the selected flow.
         let worst = tables.worst_partitions();
-        let spare = findings
-            .height
-            .saturating_sub(height(Section::Findings).min(findings.height / 2));
-        let [findings, lag] =
-            if rest.width >= SIDE_BY_SIDE && !worst.is_empty() && spare > TABLE_MARGINS {
-                notes::split_frames(findings, findings.height - spare + 1)
-            } else {
-                [findings, Rect::ZERO]
-            };
+        let spare = findings.height.saturating_sub(height(Section::Findings).min(findings.height / 2));
+        let [findings, lag] = if rest.width >= SIDE_BY_SIDE && !worst.is_empty() && spare > TABLE_MARGINS {
+            notes::split_frames(findings, findings.height - spare + 1)
+        } else {
+            [findings, Rect::ZERO]
+        };
         let counts = notes::span(findings_headline(tables), theme);
         let titled = |title: &str, section: Section| match PaneFrame::titled(title) {
             frame if view.section() == section => frame.border(theme.key),
@@ -281,23 +222,12 @@ impl MirrorPane {
         let of_groups = findings.is_empty().then(|| counts.clone());
         let parts = [
             (Section::Flows, frame, top),
-            (
-                Section::Groups,
-                titled("Consumer Groups", Section::Groups).headline(of_groups),
-                groups,
-            ),
-            (
-                Section::Findings,
-                titled("Findings", Section::Findings).headline(counts),
-                findings,
-            ),
+            (Section::Groups, titled("Consumer Groups", Section::Groups).headline(of_groups), groups),
+            (Section::Findings, titled("Findings", Section::Findings).headline(counts), findings),
         ];
         let inner = parts.map(|(section, frame, area)| (section, frame.render(theme, area, buf)));
         let lag = PaneFrame::titled("Records Not Copied").render(theme, lag, buf);
-        let preview = Listed {
-            items: &worst,
-            cursor: None,
-        };
+        let preview = Listed { items: &worst, cursor: None };
         tables.render_items(&mut DataTable::default(), preview, lag, buf);
         for (section, area) in inner {
             self.render_section(tables, section, area, buf);

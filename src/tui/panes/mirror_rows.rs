@@ -6,9 +6,7 @@ use ratatui::text::Span;
 
 use super::replicas::notes::{self, sort_order};
 use crate::app::replica_pane::{Note, Tone};
-use crate::app::state::mirror_text::{
-    UNKNOWN, loss_label, offset_label, place, severity_label, title,
-};
+use crate::app::state::mirror_text::{UNKNOWN, loss_label, offset_label, place, severity_label, title};
 use crate::app::state::mirror_view::{Item, Section};
 use crate::app::state::{MirrorColumn, MirrorView};
 use crate::mirror::{FailoverPosition, FlowState, PartitionLag, PositionNote};
@@ -39,13 +37,7 @@ pub(super) struct Tables<'a> {
 }
 
 impl<'a> Tables<'a> {
-    pub(super) fn render(
-        self,
-        table: &mut DataTable,
-        section: Section,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    pub(super) fn render(self, table: &mut DataTable, section: Section, area: Rect, buf: &mut Buffer) {
         let (items, cursor) = self.view.rows(section);
         self.render_items(table, Listed { items, cursor }, area, buf);
     }
@@ -57,9 +49,8 @@ impl<'a> Tables<'a> {
         };
         let flows = self.world.flows.iter().zip(self.view.figures()).enumerate();
         let selected = flows.filter(|(_, (flow, _))| flow.name == name);
-        let worst = selected.flat_map(|(of, (_, figures))| {
-            figures.worst.iter().map(move |&it| Item::Partition(of, it))
-        });
+        let worst =
+            selected.flat_map(|(of, (_, figures))| figures.worst.iter().map(move |&it| Item::Partition(of, it)));
         worst.collect()
     }
 
@@ -81,23 +72,14 @@ impl<'a> Tables<'a> {
             let cells = items.get(place).and_then(|item| self.cells(*item));
             Row::new(cells.unwrap_or_default())
         };
-        let rows = Rows {
-            columns: &self.columns(section),
-            len: items.len(),
-            cursor,
-            row,
-        };
+        let rows = Rows { columns: &self.columns(section), len: items.len(), cursor, row };
         table.render(&rows, self.theme, area, buf);
     }
 
     fn columns(self, section: Section) -> Vec<Column> {
         use MirrorColumn as C;
         if section == Section::Findings {
-            return vec![
-                Column::text("LEVEL"),
-                Column::text("FINDING"),
-                Column::name("WHERE").optional(1),
-            ];
+            return vec![Column::text("LEVEL"), Column::text("FINDING"), Column::name("WHERE").optional(1)];
         }
         let sort = self.view.sort_of(section);
         let column = |&kind: &MirrorColumn| {
@@ -107,9 +89,7 @@ impl<'a> Tables<'a> {
                 _ => Column::number(kind.title()),
             };
             match kind {
-                _ if kind == sort.column => {
-                    column.sorted(Some(sort_order(kind.descends(), sort.direction)))
-                }
+                _ if kind == sort.column => column.sorted(Some(sort_order(kind.descends(), sort.direction))),
                 C::Topics | C::NewestCopied | C::Commit => column.optional(3),
                 C::Checkpoint | C::SourceEnd | C::Note => column.optional(2),
                 C::LastSync | C::Heartbeat | C::Tasks | C::CopiedTo => column.optional(1),
@@ -125,12 +105,8 @@ impl<'a> Tables<'a> {
 
     fn cells(self, item: Item) -> Option<Vec<Cell<'a>>> {
         let flow = |of: usize| self.world.flows.get(of).zip(self.view.figures().get(of));
-        let cells = |labels: Vec<Note>| -> Vec<Cell<'a>> {
-            labels
-                .into_iter()
-                .map(|it| notes::cell(it, self.theme))
-                .collect()
-        };
+        let cells =
+            |labels: Vec<Note>| -> Vec<Cell<'a>> { labels.into_iter().map(|it| notes::cell(it, self.theme)).collect() };
         Some(match item {
             Item::Flow(of) => flow(of).map(|(flow, figures)| cells(self.flow(flow, figures)))?,
             Item::Partition(of, index) => {
@@ -142,18 +118,11 @@ impl<'a> Tables<'a> {
             }
             Item::Group(of, index) => {
                 let (flow, figures) = flow(of)?;
-                cells(group(
-                    flow.positions.get(index)?,
-                    *figures.groups.get(index)?,
-                ))
+                cells(group(flow.positions.get(index)?, *figures.groups.get(index)?))
             }
             Item::Lint(index) => {
                 let lint = self.world.lints.get(index)?;
-                cells(vec![
-                    severity_label(lint),
-                    plain(title(lint)),
-                    plain(place(lint)),
-                ])
+                cells(vec![severity_label(lint), plain(title(lint)), plain(place(lint))])
             }
         })
     }
@@ -246,10 +215,8 @@ fn group(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
         plain(&it.group),
         plain(format!("{}-{}", it.remote_topic, it.partition)),
         plain(offset_label(it.upstream)),
-        it.position
-            .map_or_else(|| Tone::Warn.note(UNKNOWN), |at| plain(offset(at))),
-        it.read_again
-            .map_or_else(|| Tone::Warn.note(UNKNOWN), |it| plain(replayed(Some(it)))),
+        it.position.map_or_else(|| Tone::Warn.note(UNKNOWN), |at| plain(offset(at))),
+        it.read_again.map_or_else(|| Tone::Warn.note(UNKNOWN), |it| plain(replayed(Some(it)))),
         loss_label(loss),
         Tone::Warn.note(note),
     ]

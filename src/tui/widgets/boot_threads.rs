@@ -15,21 +15,13 @@ pub fn boot_threads_height(world: &World, available: u16) -> u16 {
     let threads = world.booting().map_or(0, |boot| boot.report.works.len());
     let wanted = u16::try_from(threads).unwrap_or(u16::MAX).saturating_add(2);
     let spare = available.saturating_sub(TABLE_LINES).min(available / 2);
-    if threads == 0 || spare < 3 {
-        0
-    } else {
-        wanted.min(spare)
-    }
+    if threads == 0 || spare < 3 { 0 } else { wanted.min(spare) }
 }
 
 /// Draws a row for each thread below an empty line.
 pub fn boot_threads(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
     if world.booting().is_some() && area.height > 0 {
-        let rows = Rect {
-            y: area.y + 1,
-            height: area.height - 1,
-            ..area
-        };
+        let rows = Rect { y: area.y + 1, height: area.height - 1, ..area };
         RecoveryPane::render_in_progress(world, theme, rows, buf);
     }
 }

@@ -57,18 +57,13 @@ impl ListBox {
             return Rect::ZERO;
         }
         Clear.render(area, buf);
-        let block = Block::bordered()
-            .border_set(border::PLAIN)
-            .border_style(self.border);
+        let block = Block::bordered().border_set(border::PLAIN).border_style(self.border);
         let inner = block.inner(area);
         block.render(area, buf);
         let head = Rect::new(area.x + 1, area.y, area.width.saturating_sub(2), 1);
         let title = cut(&format!(" {} ", self.title), head.width);
         put(buf, head, (1, 0), &title, self.border.patch(theme.title));
-        let foot = Rect {
-            y: area.bottom().saturating_sub(1),
-            ..head
-        };
+        let foot = Rect { y: area.bottom().saturating_sub(1), ..head };
         if area.height > 1 && !self.keys.is_empty() {
             let keys = cut(&format!(" {} ", self.keys), foot.width);
             put(buf, foot, (1, 0), &keys, theme.key);
@@ -78,13 +73,8 @@ impl ListBox {
     }
 
     fn inside(&self, buf: &mut Buffer, theme: &Theme, inner: Rect) {
-        let below = u16::try_from(self.below.len())
-            .unwrap_or(u16::MAX)
-            .min(inner.height);
-        let list = Rect {
-            height: inner.height - below,
-            ..inner
-        };
+        let below = u16::try_from(self.below.len()).unwrap_or(u16::MAX).min(inner.height);
+        let list = Rect { height: inner.height - below, ..inner };
         let height = usize::from(list.height);
         let mut first = self.scroll.min(self.lines.len().saturating_sub(1));
         if self.long == Overflow::Cut {
@@ -115,11 +105,7 @@ impl ListBox {
             let x = list.width.saturating_sub(width(&more));
             put(buf, list, (x, list.height - 1), &more, theme.key);
         }
-        let rest = Rect {
-            y: list.bottom(),
-            height: below,
-            ..inner
-        };
+        let rest = Rect { y: list.bottom(), height: below, ..inner };
         for (index, line) in self.below.iter().enumerate() {
             pieces(buf, rest, u16::try_from(index).unwrap_or(u16::MAX), line);
         }
@@ -137,11 +123,7 @@ impl ListBox {
         }
         let blank = (" ".repeat(usize::from(before)), *style);
         let row = |(index, text): (usize, String)| {
-            let mut row = if index == 0 {
-                head.to_vec()
-            } else {
-                vec![blank.clone()]
-            };
+            let mut row = if index == 0 { head.to_vec() } else { vec![blank.clone()] };
             row.push((text, *style));
             row
         };
@@ -161,9 +143,7 @@ impl ListBox {
     }
 
     fn area(&self, screen: Rect, place: Placement) -> Rect {
-        let around = u16::try_from(self.below.len())
-            .unwrap_or(u16::MAX)
-            .saturating_add(2);
+        let around = u16::try_from(self.below.len()).unwrap_or(u16::MAX).saturating_add(2);
         let width = match place {
             Placement::Middle(most) => most.min(screen.width),
             Placement::Bottom => screen.width,
@@ -172,9 +152,7 @@ impl ListBox {
         let lines = around.saturating_add(self.height(room, screen.height));
         match place {
             Placement::Middle(_) => {
-                let height = lines
-                    .clamp(3, screen.height.saturating_sub(2).max(3))
-                    .min(screen.height);
+                let height = lines.clamp(3, screen.height.saturating_sub(2).max(3)).min(screen.height);
                 Rect {
                     x: screen.x + (screen.width - width) / 2,
                     y: screen.y + (screen.height - height) / 2,
@@ -183,14 +161,8 @@ impl ListBox {
                 }
             }
             Placement::Bottom => {
-                let height = lines
-                    .clamp(3, (screen.height * 2 / 3).max(3))
-                    .min(screen.height);
-                Rect {
-                    y: screen.bottom() - height,
-                    height,
-                    ..screen
-                }
+                let height = lines.clamp(3, (screen.height * 2 / 3).max(3)).min(screen.height);
+                Rect { y: screen.bottom() - height, height, ..screen }
             }
         }
     }

@@ -170,10 +170,7 @@ fn head(pen: &mut Pen<'_>, columns: &[Column], widths: &[Option<(u16, u16)>]) {
     for (column, place) in columns.iter().zip(widths) {
         let Some((x, room)) = *place else { continue };
         let text = format!("{}{}", column.title, column.arrow.unwrap_or_default());
-        let cell = Cell {
-            text,
-            style: pen.theme.title,
-        };
+        let cell = Cell { text, style: pen.theme.title };
         write(pen, x, 0, room, column.align, &cell);
     }
 }
@@ -196,25 +193,13 @@ mod tests {
     use super::*;
 
     fn column(width: u16, align: Align) -> Column {
-        Column {
-            title: "T",
-            width,
-            align,
-            arrow: None,
-        }
+        Column { title: "T", width, align, arrow: None }
     }
 
     #[test]
     fn columns_are_dropped_from_the_right() {
-        let columns = [
-            column(10, Align::Name),
-            column(5, Align::Right),
-            column(20, Align::Left),
-        ];
-        assert_eq!(
-            fit(&columns, 60),
-            [Some((1, 10)), Some((12, 5)), Some((18, 41))]
-        );
+        let columns = [column(10, Align::Name), column(5, Align::Right), column(20, Align::Left)];
+        assert_eq!(fit(&columns, 60), [Some((1, 10)), Some((12, 5)), Some((18, 41))]);
         assert_eq!(fit(&columns, 30), [Some((1, 22)), Some((24, 5)), None]);
         assert_eq!(fit(&columns, 12), [Some((1, 10)), None, None]);
         assert_eq!(fit(&columns, 0), [Some((1, 10)), None, None]);
@@ -222,10 +207,7 @@ mod tests {
 
     #[test]
     fn the_cursor_stays_on_screen_whatever_moves() {
-        let mut table = SortableTable {
-            height: 5,
-            ..SortableTable::default()
-        };
+        let mut table = SortableTable { height: 5, ..SortableTable::default() };
         for (cursor, offset) in [(0, 0), (4, 0), (5, 1), (3, 1), (0, 0), (99, 95), (50, 46)] {
             table.scroll_to(100, Some(cursor));
             assert_eq!(table.offset, offset, "cursor {cursor}");

@@ -15,14 +15,10 @@ on_each_release!(evens_out);
 /// Returns for each partition whether the broker reports it in `data1`, once no move is running.
 fn in_first_dir(admin: &mut Admin) -> Vec<bool> {
     let is_settled = |answer: &Result<String, String>| {
-        answer
-            .as_ref()
-            .is_ok_and(|it| it.matches('=').count() == PARTITIONS && !it.contains("+="))
+        answer.as_ref().is_ok_and(|it| it.matches('=').count() == PARTITIONS && !it.contains("+="))
     };
     let dirs = eventually(|| admin.try_run("dirs 1 orders"), is_settled).unwrap();
-    dirs.split(", ")
-        .map(|entry| entry.trim_end_matches('}').ends_with("data1"))
-        .collect()
+    dirs.split(", ").map(|entry| entry.trim_end_matches('}').ends_with("data1")).collect()
 }
 
 /// Gives four empty partitions of one log dir the same number of records.
@@ -34,9 +30,7 @@ fn fill(admin: &mut Admin, partitions: &[usize], records: u32) {
 }
 
 fn moved(before: &[bool], after: &[bool]) -> Vec<usize> {
-    (0..PARTITIONS)
-        .filter(|at| before[*at] != after[*at])
-        .collect()
+    (0..PARTITIONS).filter(|at| before[*at] != after[*at]).collect()
 }
 
 fn evens_out(kafka: &Arc<Kafka>, folder: &Path) {
@@ -76,14 +70,10 @@ fn evens_out(kafka: &Arc<Kafka>, folder: &Path) {
     let plan = krescue(kafka, &broker, "balance --json").exits(3);
     let plan = lines(&plan, "live_plan")[0];
     let moves = plan["moves"].as_array().unwrap().iter();
-    let mut planned: Vec<usize> = moves
-        .map(|it| usize::try_from(it["partition"]["partition"].as_u64().unwrap()).unwrap())
-        .collect();
+    let mut planned: Vec<usize> =
+        moves.map(|it| usize::try_from(it["partition"]["partition"].as_u64().unwrap()).unwrap()).collect();
     planned.sort_unstable();
     kafka_tool(kafka, folder, plan["kafka_line"].as_str().unwrap());
-    eventually(
-        || moved(&after_offline, &in_first_dir(&mut admin)),
-        |now| *now == planned,
-    );
+    eventually(|| moved(&after_offline, &in_first_dir(&mut admin)), |now| *now == planned);
     admin.run("read-all orders 16000");
 }

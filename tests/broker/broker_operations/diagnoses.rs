@@ -21,9 +21,7 @@ on_each_release!(sick);
 #[track_caller]
 pub(super) fn status(kafka: &Kafka, broker: &Broker, code: Option<&str>) -> Value {
     let ask = || krescue(kafka, broker, "status --json").lines.remove(0);
-    let found = eventually(ask, |it| {
-        it["next_code"].as_str() == code && it["booting"] != true
-    });
+    let found = eventually(ask, |it| it["next_code"].as_str() == code && it["booting"] != true);
     let text = krescue(kafka, broker, "status").out;
     eprintln!("{text}");
     assert_eq!(text.starts_with("DEGRADED"), code.is_some());
@@ -32,12 +30,7 @@ pub(super) fn status(kafka: &Kafka, broker: &Broker, code: Option<&str>) -> Valu
 
 /// Returns the command that a step quotes first.
 pub(super) fn quoted(status: &Value) -> &str {
-    status["next_text"]
-        .as_str()
-        .unwrap()
-        .split('`')
-        .nth(1)
-        .unwrap()
+    status["next_text"].as_str().unwrap().split('`').nth(1).unwrap()
 }
 
 fn sick(kafka: &Arc<Kafka>, folder: &Path) {
@@ -58,22 +51,12 @@ fn sick(kafka: &Arc<Kafka>, folder: &Path) {
     ];
     let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
     // The cleaner's first read needs more.
-    broker
-        .extras
-        .options
-        .push("-XX:MaxDirectMemorySize=24m".to_owned());
+    broker.extras.options.push("-XX:MaxDirectMemorySize=24m".to_owned());
     broker.start();
     let mut admin = Admin::start(kafka, &broker.bootstrap());
-    for (topic, settings) in [
-        ("aged", ""),
-        ("keyed", " retention.ms=-1"),
-        ("spoilt", " retention.ms=-1"),
-    ] {
+    for (topic, settings) in [("aged", ""), ("keyed", " retention.ms=-1"), ("spoilt", " retention.ms=-1")] {
         admin.run(&format!("create {topic} 1{settings}"));
-        admin.run(&format!(
-            "produce-at {topic} {} 25 100000",
-            now_ms() - 7_200_000
-        ));
+        admin.run(&format!("produce-at {topic} {} 25 100000", now_ms() - 7_200_000));
     }
     status(kafka, &broker, None);
     open_files(kafka, &broker, &mut admin);
@@ -99,12 +82,7 @@ fn sick(kafka: &Arc<Kafka>, folder: &Path) {
     let given_up = status(kafka, &broker, Some("cleaner_gave_up"));
     broker.stop();
     let repair = quoted(&given_up).split_once(" salvage ").unwrap().1;
-    krescue(
-        kafka,
-        &broker,
-        &format!("salvage {repair} --apply --yes-to-all"),
-    )
-    .exits(3);
+    krescue(kafka, &broker, &format!("salvage {repair} --apply --yes-to-all")).exits(3);
     broker.start();
     broker.wait_for("cleaned log spoilt-0", STARTUP_TIMEOUT);
     admin.wait_for("offset aged 0 earliest", "25");
@@ -117,13 +95,8 @@ fn open_files(kafka: &Kafka, broker: &Broker, admin: &mut Admin) {
     let open = || fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count();
     let limit = open() * 15 / 14;
     shell(&format!("prlimit --pid {pid} --nofile={limit}:"));
-    assert_eq!(
-        status(kafka, broker, Some("open_files_limit"))["diagnoses"][0]["harm"],
-        "risk"
-    );
-    let clients: Vec<_> = (0..40)
-        .map(|_| TcpStream::connect(broker.bootstrap()).unwrap())
-        .collect();
+    assert_eq!(status(kafka, broker, Some("open_files_limit"))["diagnoses"][0]["harm"], "risk");
+    let clients: Vec<_> = (0..40).map(|_| TcpStream::connect(broker.bootstrap()).unwrap()).collect();
     eventually(|| broker.output().contains("Too many open files"), |it| *it);
     shell(quoted(&status(kafka, broker, Some("open_files_limit"))));
     eventually(open, |it| *it > limit);
@@ -138,11 +111,7 @@ fn edit_config(kafka: &Kafka, broker: &Broker) {
     let reasons = |options: &str| -> Vec<Value> {
         let ran = krescue(kafka, broker, &format!("{options} segments aged-0 --json"));
         let all = lines(&ran, "segment");
-        assert!(
-            all.iter().all(|it| it["verdict"] != "delete"),
-            "{}",
-            ran.out
-        );
+        assert!(all.iter().all(|it| it["verdict"] != "delete"), "{}", ran.out);
         all.iter().map(|it| it["reason"].clone()).collect()
     };
     for (line, key) in [
@@ -152,24 +121,13 @@ fn edit_config(kafka: &Kafka, broker: &Broker) {
     ] {
         fs::write(broker.properties(), format!("# A comment.\n{before}")).unwrap();
         status(kafka, broker, None);
-        fs::write(
-            broker.properties(),
-            before.replace("log.retention.hours=100", line),
-        )
-        .unwrap();
+        fs::write(broker.properties(), before.replace("log.retention.hours=100", line)).unwrap();
         let edited = status(kafka, broker, Some("config_edited"));
         assert!(edited.to_string().contains(key), "{edited}");
         assert_eq!(reasons(""), ["time", "time", "active"]);
     }
     // The broker has no listener for this client.
-    fs::write(
-        broker.folder().join("tls.properties"),
-        "security.protocol=SSL\n",
-    )
-    .unwrap();
-    assert_eq!(
-        reasons("--command-config tls.properties")[0],
-        "retention_unknown"
-    );
+    fs::write(broker.folder().join("tls.properties"), "security.protocol=SSL\n").unwrap();
+    assert_eq!(reasons("--command-config tls.properties")[0], "retention_unknown");
     assert_eq!(base_offsets(broker, "aged-0"), [0, 10, 20]);
 }

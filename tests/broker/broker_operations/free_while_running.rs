@@ -16,9 +16,7 @@ const AMOUNT: u64 = 1500 << 10;
 on_each_release!(listed);
 
 fn log_bytes(broker: &Broker, topic: &str) -> u64 {
-    let files = fs::read_dir(partition_dir(broker, &format!("{topic}-0")))
-        .unwrap()
-        .flatten();
+    let files = fs::read_dir(partition_dir(broker, &format!("{topic}-0"))).unwrap().flatten();
     let logs = files.filter(|it| it.file_name().to_str().unwrap().contains(".log"));
     logs.map(|it| it.metadata().map_or(0, |it| it.len())).sum()
 }
@@ -29,20 +27,14 @@ fn take(kafka: &Kafka, broker: &Broker, what: &str, topic: &str) -> u64 {
     let row = || {
         let ran = krescue(kafka, broker, &list);
         let mut rows = lines(&ran, "live_way").into_iter();
-        let found = rows.find(|it| {
-            it["what"] == what && it["topic"] == topic && it["allocated"].as_u64() >= Some(AMOUNT)
-        });
+        let found =
+            rows.find(|it| it["what"] == what && it["topic"] == topic && it["allocated"].as_u64() >= Some(AMOUNT));
         found.cloned().ok_or_else(|| format!("{what}: {ran:?}"))
     };
     let row = eventually(row, Result::is_ok).unwrap();
     let words: Vec<String> = serde_json::from_value(row["command"].clone()).unwrap();
     // The first four words are the options that `krescue` adds.
-    krescue(
-        kafka,
-        broker,
-        &format!("{} --apply --yes-to-all", words[4..].join(" ")),
-    )
-    .exits(0);
+    krescue(kafka, broker, &format!("{} --apply --yes-to-all", words[4..].join(" "))).exits(0);
     row["allocated"].as_u64().unwrap()
 }
 
@@ -55,10 +47,7 @@ fn listed(kafka: &Arc<Kafka>, folder: &Path) {
         "log.cleaner.backoff.ms=500",
     ];
     let mut broker = Broker::create(Arc::clone(kafka), folder, &[&SETTINGS[..], &more].concat());
-    broker
-        .extras
-        .jars
-        .push(kafka.jar_from("DirectoryStorage", STORAGE));
+    broker.extras.jars.push(kafka.jar_from("DirectoryStorage", STORAGE));
     broker.start();
     let mut admin = Admin::start(kafka, &broker.bootstrap());
     for topic in [
@@ -74,12 +63,9 @@ fn listed(kafka: &Arc<Kafka>, folder: &Path) {
     }
     let now = UNIX_EPOCH.elapsed().unwrap().as_millis();
     admin.run(&format!("produce-at keyed {} 40 50000", now - 3_600_000));
-    for (what, topic) in [
-        ("retention", "limited"),
-        ("delete_records", "cut"),
-        ("roll", "keyed"),
-        ("local_retention", "tiered"),
-    ] {
+    for (what, topic) in
+        [("retention", "limited"), ("delete_records", "cut"), ("roll", "keyed"), ("local_retention", "tiered")]
+    {
         let before = log_bytes(&broker, topic);
         let promised = take(kafka, &broker, what, topic);
         let freed = || {

@@ -50,28 +50,18 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
 
     let expected = [Some(100), Some(100), None];
     let mut terminal = dashboard(kafka, &broker);
-    plan_on_screen(
-        &mut terminal,
-        "Next: start",
-        "truncate orders-0 --to-offset 100",
-    );
+    plan_on_screen(&mut terminal, "Next: start", "truncate orders-0 --to-offset 100");
     confirm(&mut terminal);
     terminal.see("Truncated orders-0");
     terminal.see("Next: start");
-    assert_eq!(
-        cuts(&krescue(kafka, &broker, "groups --json").exits(3)),
-        expected
-    );
+    assert_eq!(cuts(&krescue(kafka, &broker, "groups --json").exits(3)), expected);
 
     broker.start();
     let mut admin = Admin::start(kafka, &broker.bootstrap());
     admin.run("produce orders 0 300 100");
     assert_eq!(librdkafka(&broker), "250", "the fault is real");
     let groups = || krescue(kafka, &broker, "groups --json");
-    assert_eq!(
-        cuts(&eventually(groups, |it| cuts(it).len() == 3)),
-        expected
-    );
+    assert_eq!(cuts(&eventually(groups, |it| cuts(it).len() == 3)), expected);
     let reset = "groups --group rdkafka --reset";
     plan_on_screen(&mut terminal, "Next: type :groups", reset);
     apply_on_screen(terminal, "Applied: ");

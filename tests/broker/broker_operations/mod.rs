@@ -53,12 +53,7 @@ pub(crate) fn krescue(kafka: &Kafka, broker: &Broker, line: &str) -> RunOutput {
     command
         .env("XDG_STATE_HOME", broker.folder().join("state"))
         .current_dir(broker.folder())
-        .args([
-            "--config",
-            "server.properties",
-            "--kafka-version",
-            &kafka.version,
-        ])
+        .args(["--config", "server.properties", "--kafka-version", &kafka.version])
         .args(line.split_whitespace())
         .stdin(Stdio::null());
     RunOutput::of(command.output().unwrap())
@@ -89,18 +84,12 @@ fn apply_on_screen(mut terminal: Terminal, result: &str) {
 
 /// Returns the JSON lines of one kind.
 pub(crate) fn lines<'a>(ran: &'a RunOutput, kind: &str) -> Vec<&'a Value> {
-    ran.lines
-        .iter()
-        .filter(|line| line["kind"] == kind)
-        .collect()
+    ran.lines.iter().filter(|line| line["kind"] == kind).collect()
 }
 
 /// Asks until the answer is the expected one, and returns it.
 #[track_caller]
-pub(crate) fn eventually<T: Debug>(
-    mut ask: impl FnMut() -> T,
-    is_expected: impl Fn(&T) -> bool,
-) -> T {
+pub(crate) fn eventually<T: Debug>(mut ask: impl FnMut() -> T, is_expected: impl Fn(&T) -> bool) -> T {
     let start = Instant::now();
     loop {
         let answer = ask();
@@ -119,25 +108,16 @@ fn kafka_tool(kafka: &Kafka, folder: &Path, line: &str) -> String {
     } else if line.contains("kafka-configs.sh") {
         ("kafka-configs.sh", "ConfigCommand")
     } else {
-        (
-            "kafka-reassign-partitions.sh",
-            "reassign.ReassignPartitionsCommand",
-        )
+        ("kafka-reassign-partitions.sh", "reassign.ReassignPartitionsCommand")
     };
     let is_in_core = class == "ConfigCommand" && kafka.version.starts_with("3.");
-    let package = if is_in_core {
-        "kafka.admin"
-    } else {
-        "org.apache.kafka.tools"
-    };
+    let package = if is_in_core { "kafka.admin" } else { "org.apache.kafka.tools" };
     let java = kafka.java("256m", &format!("{package}.{class}"));
     let mut shell = Command::new("bash");
     shell
         .current_dir(folder)
         .arg("-c")
-        .arg(format!(
-            r#"java=("$@"); {script}() {{ "${{java[@]}}" "$@"; }}; {line}"#
-        ))
+        .arg(format!(r#"java=("$@"); {script}() {{ "${{java[@]}}" "$@"; }}; {line}"#))
         .arg("bash")
         .arg(java.get_program())
         .args(java.get_args());
@@ -154,9 +134,7 @@ fn partition_dir(broker: &Broker, partition: &str) -> PathBuf {
 fn base_offsets(broker: &Broker, partition: &str) -> Vec<i64> {
     let files = fs::read_dir(partition_dir(broker, partition)).unwrap();
     let names = files.map(|file| file.unwrap().file_name().into_string().unwrap());
-    let mut offsets: Vec<i64> = names
-        .filter_map(|name| name.strip_suffix(".log")?.parse().ok())
-        .collect();
+    let mut offsets: Vec<i64> = names.filter_map(|name| name.strip_suffix(".log")?.parse().ok()).collect();
     offsets.sort_unstable();
     offsets
 }

@@ -25,11 +25,7 @@ struct Pair {
 
 fn write_hosts(broker: &Broker, names: &str) {
     let own = fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
-    fs::write(
-        broker.folder().join("hosts"),
-        format!("127.0.0.1 localhost {names} {own}"),
-    )
-    .unwrap();
+    fs::write(broker.folder().join("hosts"), format!("127.0.0.1 localhost {names} {own}")).unwrap();
 }
 
 fn replication(kafka: &Arc<Kafka>, folder: &Path) {
@@ -70,64 +66,37 @@ impl Pair {
         leader.wait_until_up();
         follower.wait_until_up();
         let admin = Admin::start(kafka, &leader.bootstrap());
-        Self {
-            kafka: Arc::clone(kafka),
-            leader,
-            follower,
-            admin,
-        }
+        Self { kafka: Arc::clone(kafka), leader, follower, admin }
     }
 
     fn status_with(&self, broker: &Broker, is_expected: impl Fn(&Value) -> bool) -> Value {
-        eventually(
-            || {
-                krescue(&self.kafka, broker, "status --json")
-                    .lines
-                    .remove(0)
-            },
-            is_expected,
-        )
+        eventually(|| krescue(&self.kafka, broker, "status --json").lines.remove(0), is_expected)
     }
 
     /// Waits until the step of `status` has `code`, and returns its text.
     fn step(&self, broker: &Broker, code: &str) -> String {
         let status = self.status_with(broker, |it| it["next_code"] == code);
-        assert_eq!(
-            (status["health"].as_str(), status["exit"].as_i64()),
-            (Some("degraded"), Some(3))
-        );
+        assert_eq!((status["health"].as_str(), status["exit"].as_i64()), (Some("degraded"), Some(3)));
         eprintln!("{}", krescue(&self.kafka, broker, "status").out);
         status["next_text"].as_str().unwrap().to_owned()
     }
 
     fn run_command_in(&self, step: &str) {
-        kafka_tool(
-            &self.kafka,
-            self.leader.folder(),
-            &step[step.find("kafka-configs.sh").unwrap()..],
-        );
+        kafka_tool(&self.kafka, self.leader.folder(), &step[step.find("kafka-configs.sh").unwrap()..]);
     }
 
     fn wait_until_cured(&mut self) {
         self.admin.wait_for("state orders 0", "1 1,2");
         for broker in [&self.leader, &self.follower] {
-            self.status_with(broker, |it| {
-                it["health"] == "running" && it["diagnoses"].is_null()
-            });
+            self.status_with(broker, |it| it["health"] == "running" && it["diagnoses"].is_null());
         }
     }
 
     fn unknown_host(&mut self) {
         self.admin.run("create orders 1,2");
         self.admin.run("produce-one orders 0 10 100");
-        assert!(
-            self.step(&self.follower, "leader_unreachable")
-                .contains("kafka-1.test resolve")
-        );
-        assert!(
-            self.step(&self.leader, "follower_behind")
-                .contains("broker 2")
-        );
+        assert!(self.step(&self.follower, "leader_unreachable").contains("kafka-1.test resolve"));
+        assert!(self.step(&self.leader, "follower_behind").contains("broker 2"));
         let mut screen = dashboard(&self.kafka, &self.follower);
         screen.see("DEGRADED  This broker cannot fetch from broker 1");
         write_hosts(&self.follower, "kafka-1.test kafka-2.test");
@@ -140,10 +109,7 @@ impl Pair {
         let mut producer = Admin::start(&self.kafka, &self.leader.bootstrap());
         let command = format!("produce {topic} 0 1 100");
         let write = std::thread::spawn(move || producer.run(&command));
-        self.leader.wait_for(
-            &format!("requirement of 2 for partition {topic}-0"),
-            STARTUP_TIMEOUT,
-        );
+        self.leader.wait_for(&format!("requirement of 2 for partition {topic}-0"), STARTUP_TIMEOUT);
         cure(self);
         write.join().unwrap();
     }
@@ -151,10 +117,8 @@ impl Pair {
     fn refused_writes_and_throttle(&mut self) {
         self.admin.run("create audit 1,2 min.insync.replicas=2");
         self.admin.run("create payments 1,2 min.insync.replicas=2");
-        self.admin
-            .run("set topic orders leader.replication.throttled.replicas *");
-        self.admin
-            .run("set broker 1 leader.replication.throttled.rate 1024");
+        self.admin.run("set topic orders leader.replication.throttled.replicas *");
+        self.admin.run("set broker 1 leader.replication.throttled.rate 1024");
         self.follower.stop();
         self.admin.wait_for("state orders 0", "1 1");
         self.admin.run("produce-one orders 0 5000 1000");
@@ -163,18 +127,12 @@ impl Pair {
         });
         self.while_refusing("payments", |pair| {
             let step = pair.step(&pair.leader, "writes_refused");
-            assert!(
-                step.contains("on broker 2, then start") && step.contains("--topic=payments"),
-                "{step}"
-            );
+            assert!(step.contains("on broker 2, then start") && step.contains("--topic=payments"), "{step}");
             pair.follower.start();
         });
         self.step(&self.leader, "throttled");
         let listed = krescue(&self.kafka, &self.follower, "replicas").out;
-        assert!(
-            listed.contains("--delete-config leader.replication.throttled.replicas"),
-            "{listed}"
-        );
+        assert!(listed.contains("--delete-config leader.replication.throttled.replicas"), "{listed}");
         self.run_command_in(&self.step(&self.follower, "throttled"));
         self.wait_until_cured();
     }
@@ -197,10 +155,7 @@ impl Pair {
         assert!(status.contains("leaving the ISR: 3 times"), "{status}");
         let stop = |pair: &Self, broker| krescue(&pair.kafka, broker, "preflight --stop").out;
         let verdict = stop(self, &self.leader);
-        assert!(
-            verdict.starts_with("DO NOT STOP YET: Broker 2"),
-            "{verdict}"
-        );
+        assert!(verdict.starts_with("DO NOT STOP YET: Broker 2"), "{verdict}");
         assert!(stop(self, &self.follower).starts_with("SAFE TO STOP"));
         self.wait_until_cured();
         krescue(&self.kafka, &self.leader, "preflight --stop").exits(0);

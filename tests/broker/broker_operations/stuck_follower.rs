@@ -30,8 +30,7 @@ fn damage(leader: &Broker, partition: usize) -> i64 {
     }
     let (at, bit) = DAMAGE[partition];
     let file = OpenOptions::new().write(true).open(path).unwrap();
-    file.write_all_at(&[bytes[position + at] ^ bit], (position + at) as u64)
-        .unwrap();
+    file.write_all_at(&[bytes[position + at] ^ bit], (position + at) as u64).unwrap();
     i64::from_be_bytes(*bytes[position..].first_chunk().unwrap())
 }
 
@@ -53,8 +52,7 @@ fn stuck(kafka: &Arc<Kafka>, folder: &Path) {
         admin.run(&format!("produce orders {partition} 2500 1000"));
     }
     let offsets = [0, 1, 2].map(|partition| damage(leader, partition));
-    let entries =
-        (0..=HEALTHY).map(|it| json!({ "topic": "orders", "partition": it, "replicas": [1, 2] }));
+    let entries = (0..=HEALTHY).map(|it| json!({ "topic": "orders", "partition": it, "replicas": [1, 2] }));
     let file = json!({ "version": 1, "partitions": entries.collect::<Vec<_>>() });
     fs::write(folder.join("follower.json"), file.to_string()).unwrap();
     let reassign = format!(
@@ -62,41 +60,23 @@ fn stuck(kafka: &Arc<Kafka>, folder: &Path) {
         leader.bootstrap()
     );
     kafka_tool(kafka, folder, &reassign);
-    eventually(
-        || admin.run(&format!("state orders {HEALTHY}")),
-        |state| state == "1 1,2",
-    );
+    eventually(|| admin.run(&format!("state orders {HEALTHY}")), |state| state == "1 1,2");
 
     let corrupt_offsets = |ran: &RunOutput| -> Vec<Option<i64>> {
-        let rows = lines(ran, "replica")
-            .into_iter()
-            .filter(|it| it["broker"] == 2);
-        rows.map(|it| it["leader_corrupt_offset"].as_i64())
-            .collect()
+        let rows = lines(ran, "replica").into_iter().filter(|it| it["broker"] == 2);
+        rows.map(|it| it["leader_corrupt_offset"].as_i64()).collect()
     };
     let expected: Vec<_> = offsets.map(Some).into_iter().chain([None]).collect();
-    let ran = eventually(
-        || krescue(kafka, follower, "replicas orders --json"),
-        |ran| corrupt_offsets(ran) == expected,
-    );
+    let ran = eventually(|| krescue(kafka, follower, "replicas orders --json"), |ran| corrupt_offsets(ran) == expected);
     for (partition, offset) in (0..).zip(offsets) {
-        assert!(
-            ran.replica(partition, 2)["log_end_offset"]
-                .as_i64()
-                .unwrap()
-                <= offset
-        );
+        assert!(ran.replica(partition, 2)["log_end_offset"].as_i64().unwrap() <= offset);
         assert_eq!(admin.run(&format!("state orders {partition}")), "1 1");
     }
     let text = krescue(kafka, follower, "replicas").exits(3).out;
     eprintln!("{text}");
     assert!(text.contains("krescue salvage orders-") && !text.contains("restarts the fetcher"));
     let (_, verify) = text.split_once("krescue verify ").unwrap();
-    let verified = krescue(
-        kafka,
-        leader,
-        &format!("verify {}", verify.lines().next().unwrap()),
-    );
+    let verified = krescue(kafka, leader, &format!("verify {}", verify.lines().next().unwrap()));
     eprintln!("{}", verified.exits(3).out);
 
     brokers[0].stop();
@@ -107,10 +87,7 @@ fn stuck(kafka: &Arc<Kafka>, folder: &Path) {
     brokers[0].start();
     for partition in 0..HEALTHY {
         let state = || admin.try_run(&format!("state orders {partition}"));
-        eventually(state, |state| {
-            state.as_ref().is_ok_and(|it| it.ends_with(" 1,2"))
-        })
-        .unwrap();
+        eventually(state, |state| state.as_ref().is_ok_and(|it| it.ends_with(" 1,2"))).unwrap();
     }
     admin.run("read-all orders 10000");
 }

@@ -31,8 +31,7 @@ on_each_release!(uploaded);
 
 fn retention<'a>(ran: &'a RunOutput, partition: &str) -> &'a Value {
     let mut all = lines(ran, "retention").into_iter();
-    all.find(|line| line["dir_name"] == partition)
-        .unwrap_or_else(|| panic!("{ran:?}"))
+    all.find(|line| line["dir_name"] == partition).unwrap_or_else(|| panic!("{ran:?}"))
 }
 
 /// Starts the broker, and reads all of `clicks` from offset 0.
@@ -40,11 +39,7 @@ fn start_and_read(kafka: &Kafka, broker: &mut Broker) {
     broker.start();
     let mut admin = Admin::start(kafka, &broker.bootstrap());
     // Tiered storage becomes readable a moment after the broker is up.
-    eventually(
-        || admin.try_run(&format!("read-all clicks {RECORDS}")),
-        Result::is_ok,
-    )
-    .unwrap();
+    eventually(|| admin.try_run(&format!("read-all clicks {RECORDS}")), Result::is_ok).unwrap();
     assert_eq!(admin.run("offset clicks 0 earliest"), "0");
 }
 
@@ -52,8 +47,7 @@ fn uploaded(kafka: &Arc<Kafka>, folder: &Path) {
     let remote = format!("rsm.config.dir={}/remote", folder.display());
     let settings = |delay| [&SETTINGS[..], &[remote.as_str(), delay]].concat();
     // During the first start, retention does not run. No high watermark is written either, so the files prove no upload.
-    let paused =
-        "log.initial.task.delay.ms=3600000\nreplica.high.watermark.checkpoint.interval.ms=3600000";
+    let paused = "log.initial.task.delay.ms=3600000\nreplica.high.watermark.checkpoint.interval.ms=3600000";
     let mut broker = Broker::create(Arc::clone(kafka), folder, &settings(paused));
     let jar = kafka.jar_from("DirectoryStorage", STORAGE);
     broker.extras.jars.push(jar.clone());
@@ -65,13 +59,9 @@ fn uploaded(kafka: &Arc<Kafka>, folder: &Path) {
         admin.run(&format!("produce {topic} 0 {RECORDS} 1000"));
     }
     drop(admin);
-    let active =
-        ["clicks-0", "views-0"].map(|name| (name, *base_offsets(&broker, name).last().unwrap()));
-    let is_uploaded = |ran: &RunOutput| {
-        active
-            .iter()
-            .all(|(name, base)| retention(ran, name)["uploaded_until"] == *base)
-    };
+    let active = ["clicks-0", "views-0"].map(|name| (name, *base_offsets(&broker, name).last().unwrap()));
+    let is_uploaded =
+        |ran: &RunOutput| active.iter().all(|(name, base)| retention(ran, name)["uploaded_until"] == *base);
     let ask_broker = format!("--bootstrap {} segments --json", broker.bootstrap());
     eventually(|| krescue(kafka, &broker, &ask_broker), is_uploaded);
 
@@ -79,15 +69,11 @@ fn uploaded(kafka: &Arc<Kafka>, folder: &Path) {
 
     let on_disk = krescue(kafka, &broker, "segments --json").exits(0);
     assert!(is_uploaded(&on_disk), "{}", on_disk.out);
-    let predicted = retention(&on_disk, "views-0")["delete_segments"]
-        .as_u64()
-        .unwrap();
+    let predicted = retention(&on_disk, "views-0")["delete_segments"].as_u64().unwrap();
     assert!(predicted > 0);
-    let kept_views =
-        base_offsets(&broker, "views-0").split_off(usize::try_from(predicted).unwrap());
+    let kept_views = base_offsets(&broker, "views-0").split_off(usize::try_from(predicted).unwrap());
     assert!(base_offsets(&broker, "clicks-0").len() > 3);
-    let cleanup =
-        "cleanup --past-retention clicks --what-if retention.bytes=1 --json --apply --yes-to-all";
+    let cleanup = "cleanup --past-retention clicks --what-if retention.bytes=1 --json --apply --yes-to-all";
     let cleaned = krescue(kafka, &broker, cleanup).exits(0);
     assert_eq!(lines(&cleaned, "summary")[0]["class"], "A");
     assert_eq!(base_offsets(&broker, "clicks-0"), [active[0].1]);
@@ -96,10 +82,7 @@ fn uploaded(kafka: &Arc<Kafka>, folder: &Path) {
     broker = Broker::for_member(Arc::clone(kafka), folder, broker.seat.clone(), &settings);
     broker.extras.jars.push(jar);
     start_and_read(kafka, &mut broker);
-    eventually(
-        || base_offsets(&broker, "views-0"),
-        |left| *left == kept_views,
-    );
+    eventually(|| base_offsets(&broker, "views-0"), |left| *left == kept_views);
     let live = krescue(kafka, &broker, &ask_broker);
     assert_eq!(retention(&live, "clicks-0")["log_start_offset"], 0);
 

@@ -5,10 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::diagnoses::status;
-use super::{
-    apply_on_screen, dashboard, eventually, kafka_tool, krescue, lines, partition_dir,
-    plan_on_screen,
-};
+use super::{apply_on_screen, dashboard, eventually, kafka_tool, krescue, lines, partition_dir, plan_on_screen};
 use crate::examples::{check_output, commands_under};
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
@@ -35,9 +32,7 @@ fn client(kafka: &Kafka, broker: &Broker, action: &str) -> Vec<String> {
     let mut program = kafka.program_from("OpenTransactions", CLIENT);
     program.arg(broker.bootstrap()).arg(action).args(TOPICS);
     let output = program.run(action);
-    let counts = output
-        .lines()
-        .filter_map(|line| line.strip_prefix("COUNT "));
+    let counts = output.lines().filter_map(|line| line.strip_prefix("COUNT "));
     counts.map(str::to_owned).collect()
 }
 
@@ -50,9 +45,7 @@ fn states(ran: &RunOutput) -> Vec<&str> {
 fn reported(ran: &RunOutput) -> Vec<i64> {
     let findings = lines(ran, "finding").into_iter();
     let hanging = findings.filter(|line| line["code"] == "hanging_transaction");
-    hanging
-        .map(|line| line["offset"].as_i64().unwrap())
-        .collect()
+    hanging.map(|line| line["offset"].as_i64().unwrap()).collect()
 }
 
 fn empty_transaction_log(broker: &Broker) {
@@ -70,17 +63,8 @@ fn assert_same_transactions(found: &RunOutput, theirs: &str) {
         let topic = ours["topic"].as_str().unwrap();
         let row = theirs.lines().find(|line| line.starts_with(topic)).unwrap();
         let row: Vec<&str> = row.split_whitespace().collect();
-        let keys = [
-            "partition",
-            "producer_id",
-            "producer_epoch",
-            "start_offset",
-            "last_timestamp",
-        ];
-        assert_eq!(
-            keys.map(|key| ours[key].to_string()),
-            [row[1], row[2], row[3], row[5], row[6]]
-        );
+        let keys = ["partition", "producer_id", "producer_epoch", "start_offset", "last_timestamp"];
+        assert_eq!(keys.map(|key| ours[key].to_string()), [row[1], row[2], row[3], row[5], row[6]]);
     }
 }
 
@@ -101,30 +85,17 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     let bootstrap = broker.bootstrap();
     let ask_broker = format!("--bootstrap {bootstrap} segments --json");
     let live = krescue(kafka, &broker, &ask_broker).exits(0);
-    assert_eq!(
-        lines(&live, "retention")
-            .iter()
-            .filter(|it| it["open_transaction"] == 6)
-            .count(),
-        2
-    );
+    assert_eq!(lines(&live, "retention").iter().filter(|it| it["open_transaction"] == 6).count(), 2);
     let abort = "transactions --abort ledger-0 --start-offset 6";
     krescue(kafka, &broker, &format!("{abort} --apply --yes-to-all")).exits(4);
 
     broker.stop();
     empty_transaction_log(&broker);
-    assert_eq!(
-        reported(&krescue(kafka, &broker, "segments --json").exits(0)),
-        [6; 2]
-    );
+    assert_eq!(reported(&krescue(kafka, &broker, "segments --json").exits(0)), [6; 2]);
 
     broker.start();
-    let found = eventually(
-        || krescue(kafka, &broker, "transactions --json"),
-        |ran| states(ran) == ["hanging"; 2],
-    );
-    let find =
-        format!("kafka-transactions.sh --bootstrap-server {bootstrap} find-hanging --broker-id 1");
+    let found = eventually(|| krescue(kafka, &broker, "transactions --json"), |ran| states(ran) == ["hanging"; 2]);
+    let find = format!("kafka-transactions.sh --bootstrap-server {bootstrap} find-hanging --broker-id 1");
     let theirs = kafka_tool(kafka, folder, &find);
     assert_same_transactions(&found.exits(3), &theirs);
     let live = krescue(kafka, &broker, &ask_broker);
@@ -134,10 +105,7 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     status(kafka, &broker, Some("hanging_transaction"));
     let commands = commands_under(RUNBOOK, "## Steps").into_iter();
     let exits = commands.map(|(index, command)| {
-        let arguments = command
-            .strip_prefix("krescue ")
-            .unwrap()
-            .replace("--apply", "--apply --yes-to-all");
+        let arguments = command.strip_prefix("krescue ").unwrap().replace("--apply", "--apply --yes-to-all");
         let ran = krescue(kafka, &broker, &arguments);
         check_output(RUNBOOK, index, &ran.out);
         ran.exit
@@ -145,32 +113,13 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     assert_eq!(exits.collect::<Vec<_>>(), [3, 3, 0]);
     krescue(kafka, &broker, abort).exits(4);
     let step = status(kafka, &broker, Some("hanging_transaction"));
-    let words = [
-        "transactions",
-        "--abort",
-        "accounts-0",
-        "--start-offset",
-        "6",
-    ];
-    assert!(
-        step["next_command"]
-            .as_array()
-            .unwrap()
-            .ends_with(&words.map(Into::into)),
-        "{step}"
-    );
-    let plan = krescue(
-        kafka,
-        &broker,
-        "transactions --abort accounts-0 --start-offset 6 --json",
-    )
-    .exits(3);
+    let words = ["transactions", "--abort", "accounts-0", "--start-offset", "6"];
+    assert!(step["next_command"].as_array().unwrap().ends_with(&words.map(Into::into)), "{step}");
+    let plan = krescue(kafka, &broker, "transactions --abort accounts-0 --start-offset 6 --json").exits(3);
     let plan = lines(&plan, "live_plan")[0];
     kafka_tool(kafka, folder, plan["kafka_line"].as_str().unwrap());
-    let stale = format!(
-        "transactions --abort accounts-0 --start-offset 6 --apply --yes {}",
-        plan["plan"].as_str().unwrap()
-    );
+    let stale =
+        format!("transactions --abort accounts-0 --start-offset 6 --apply --yes {}", plan["plan"].as_str().unwrap());
     krescue(kafka, &broker, &stale).exits(4);
 
     assert_eq!(client(kafka, &broker, "count"), ["accounts 9", "ledger 9"]);
@@ -218,9 +167,7 @@ mod lost_marker {
         plan_on_screen(&mut terminal, "DEGRADED", abort);
         terminal.type_keys("V");
         // The two records after the transaction are in its range, but stay.
-        terminal.wait_for("five marked records", |it| {
-            it.matches("to abort").count() == 5
-        });
+        terminal.wait_for("five marked records", |it| it.matches("to abort").count() == 5);
         terminal.press_escape();
         terminal.see("w Enable changes");
         apply_on_screen(terminal, "the transaction has ended");
@@ -240,14 +187,8 @@ mod committed {
         let settings = ["transaction.state.log.num.partitions=1"];
         let mut broker = start_with_topics(kafka, folder, &settings);
         client(kafka, &broker, "commit");
-        let list = format!(
-            "kafka-transactions.sh --bootstrap-server {} list",
-            broker.bootstrap()
-        );
-        eventually(
-            || kafka_tool(kafka, folder, &list),
-            |it| it.matches("CompleteCommit").count() == 2,
-        );
+        let list = format!("kafka-transactions.sh --bootstrap-server {} list", broker.bootstrap());
+        eventually(|| kafka_tool(kafka, folder, &list), |it| it.matches("CompleteCommit").count() == 2);
         broker.kill();
         let segment = partition_dir(&broker, "ledger-0").join(format!("{:020}.log", 0));
         let log = fs::read(&segment).unwrap();
@@ -269,10 +210,7 @@ mod committed {
         assert!(terminal.end());
 
         client(kafka, &broker, "commit");
-        eventually(
-            || client(kafka, &broker, "count"),
-            |it| it[1] == "ledger 10",
-        );
+        eventually(|| client(kafka, &broker, "count"), |it| it[1] == "ledger 10");
         status(kafka, &broker, None);
     }
 }
@@ -291,30 +229,13 @@ mod hidden {
         ];
         let broker = start_with_topics(kafka, folder, &settings);
         client(kafka, &broker, "open");
-        let class = if kafka.version.starts_with('3') {
-            "kafka.admin.AclCommand"
-        } else {
-            "org.apache.kafka.tools.AclCommand"
-        };
+        let class =
+            if kafka.version.starts_with('3') { "kafka.admin.AclCommand" } else { "org.apache.kafka.tools.AclCommand" };
         let mut acls = kafka.java("256m", class);
-        acls.args([
-            "--bootstrap-server",
-            &broker.bootstrap(),
-            "--add",
-            "--allow-principal",
-            "User:app",
-        ]);
-        acls.args([
-            "--operation",
-            "All",
-            "--transactional-id",
-            "writer-of-ledger",
-        ]);
+        acls.args(["--bootstrap-server", &broker.bootstrap(), "--add", "--allow-principal", "User:app"]);
+        acls.args(["--operation", "All", "--transactional-id", "writer-of-ledger"]);
         crate::support::kafka::run(&mut acls, "adding an ACL");
-        eventually(
-            || krescue(kafka, &broker, "transactions --json"),
-            |ran| states(ran) == ["unknown", "active"],
-        );
+        eventually(|| krescue(kafka, &broker, "transactions --json"), |ran| states(ran) == ["unknown", "active"]);
         let abort = "transactions --abort ledger-0 --start-offset 6 --apply --yes-to-all";
         krescue(kafka, &broker, abort).exits(4);
     }

@@ -11,14 +11,11 @@ use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::offset_for_leader_epoch_request::{
-    OffsetForLeaderPartition, OffsetForLeaderTopic,
-};
+use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use kafka_protocol::messages::{
-    ApiVersionsRequest, BrokerId, DescribeAclsRequest, DescribeConfigsRequest,
-    DescribeLogDirsRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest, FetchRequest,
-    ListOffsetsRequest, MetadataRequest, MetadataResponse, OffsetForLeaderEpochRequest,
-    RequestHeader, TopicName,
+    ApiVersionsRequest, BrokerId, DescribeAclsRequest, DescribeConfigsRequest, DescribeLogDirsRequest,
+    DescribeQuorumRequest, DescribeTopicPartitionsRequest, FetchRequest, ListOffsetsRequest, MetadataRequest,
+    MetadataResponse, OffsetForLeaderEpochRequest, RequestHeader, TopicName,
 };
 use kafka_protocol::protocol::{Encodable as _, StrBytes};
 use krescue::client::{Api, decode_response};
@@ -65,9 +62,7 @@ impl Recorder {
         this.max_versions = apis.iter().map(|it| (it.api_key, it.max_version)).collect();
 
         let unknown = MetadataRequestTopic::default().with_name(Some(TopicName(text("unknown"))));
-        let request = MetadataRequest::default()
-            .with_topics(Some(vec![unknown]))
-            .with_allow_auto_topic_creation(false);
+        let request = MetadataRequest::default().with_topics(Some(vec![unknown])).with_allow_auto_topic_creation(false);
         this.record("unknown topic", &request);
         let any_acl = DescribeAclsRequest::default()
             .with_resource_type_filter(1)
@@ -91,10 +86,7 @@ impl Recorder {
         self.record("", &DescribeQuorumRequest::default().with_topics(vec![log]));
         for (replica, timestamp) in OFFSET_QUERIES {
             let request = list_offsets(&metadata, replica, timestamp);
-            self.record(
-                &format!("replica {replica} timestamp {timestamp}"),
-                &request,
-            );
+            self.record(&format!("replica {replica} timestamp {timestamp}"), &request);
         }
         let partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
         for epoch in 0..=partitions.map(|it| it.leader_epoch).max().unwrap() {
@@ -143,9 +135,7 @@ impl Recorder {
                 .with_resource_name(name)
                 .with_configuration_keys(None)
         });
-        let request = DescribeConfigsRequest::default()
-            .with_resources(resources.collect())
-            .with_include_synonyms(true);
+        let request = DescribeConfigsRequest::default().with_resources(resources.collect()).with_include_synonyms(true);
         self.record("", &request);
     }
 
@@ -204,9 +194,7 @@ fn list_offsets(metadata: &MetadataResponse, replica: i32, timestamp: i64) -> Li
                 .with_current_leader_epoch(-1)
                 .with_timestamp(timestamp)
         });
-        ListOffsetsTopic::default()
-            .with_name(topic.name.clone().unwrap())
-            .with_partitions(partitions.collect())
+        ListOffsetsTopic::default().with_name(topic.name.clone().unwrap()).with_partitions(partitions.collect())
     });
     ListOffsetsRequest::default()
         .with_replica_id(BrokerId(replica))
@@ -222,13 +210,9 @@ fn epoch_ends(metadata: &MetadataResponse, epoch: i32) -> OffsetForLeaderEpochRe
                 .with_current_leader_epoch(-1)
                 .with_leader_epoch(epoch)
         });
-        OffsetForLeaderTopic::default()
-            .with_topic(topic.name.clone().unwrap())
-            .with_partitions(partitions.collect())
+        OffsetForLeaderTopic::default().with_topic(topic.name.clone().unwrap()).with_partitions(partitions.collect())
     });
-    OffsetForLeaderEpochRequest::default()
-        .with_replica_id(BrokerId(-2))
-        .with_topics(topics.collect())
+    OffsetForLeaderEpochRequest::default().with_replica_id(BrokerId(-2)).with_topics(topics.collect())
 }
 
 /// Returns a fetch from beyond the log end. Any replica answers it with the end of `epoch`, and without records.
@@ -240,14 +224,9 @@ fn divergence(metadata: &MetadataResponse, epoch: i32) -> FetchRequest {
                 .with_fetch_offset(1 << 62)
                 .with_last_fetched_epoch(epoch)
         });
-        FetchTopic::default()
-            .with_topic(topic.name.clone().unwrap())
-            .with_partitions(partitions.collect())
+        FetchTopic::default().with_topic(topic.name.clone().unwrap()).with_partitions(partitions.collect())
     });
-    FetchRequest::default()
-        .with_replica_id(BrokerId(-1))
-        .with_session_epoch(-1)
-        .with_topics(topics.collect())
+    FetchRequest::default().with_replica_id(BrokerId(-1)).with_session_epoch(-1).with_topics(topics.collect())
 }
 
 /// Replaces every compact string `old` in a frame, together with its length prefix.

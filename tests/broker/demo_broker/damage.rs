@@ -24,12 +24,7 @@ fn kafka_truncates_exactly_the_three_damaged_partitions_of_the_demo() {
     unpack(&by_krescue);
     let topics = folder.join("topics");
     fs::write(&topics, topic_overrides(&kafka)).unwrap();
-    let node = Node {
-        properties: &demo.config,
-        topics: &topics,
-        now: demo.now.0,
-        log_dirs: Vec::new(),
-    };
+    let node = Node { properties: &demo.config, topics: &topics, now: demo.now.0, log_dirs: Vec::new() };
     let loaded = load(&kafka, &node);
     assert_eq!(loaded.len(), 19);
     assert!(loaded.values().all(|it| *it == Loaded::Yes), "{loaded:?}");
@@ -45,22 +40,13 @@ fn kafka_truncates_exactly_the_three_damaged_partitions_of_the_demo() {
             truncated.insert(*name, (last_batch.last_offset + 1, deleted_segments));
         }
     }
-    let expected = [
-        ("notifications-0", (1494, 0)),
-        ("orders-2", (1888, 0)),
-        ("payments-1", (1660, 3)),
-    ];
+    let expected = [("notifications-0", (1494, 0)), ("orders-2", (1888, 0)), ("payments-1", (1660, 3))];
     assert_eq!(truncated, BTreeMap::from(expected));
 
-    let target = Target {
-        folder: &by_krescue,
-        version: VERSION,
-        now: demo.now.0,
-    };
+    let target = Target { folder: &by_krescue, version: VERSION, now: demo.now.0 };
     target.recover("none");
     for name in names {
-        let [theirs, ours] =
-            [&by_kafka, &by_krescue].map(|it| tree::read(&partition_dir(it, name), is_compared));
+        let [theirs, ours] = [&by_kafka, &by_krescue].map(|it| tree::read(&partition_dir(it, name), is_compared));
         let found = differences(order(VERSION), &theirs, &ours);
         assert!(found.is_empty(), "{name}: {found:#?}");
     }

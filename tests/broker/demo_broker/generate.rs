@@ -43,12 +43,7 @@ pub(super) const GENERATOR_SETTINGS: [&str; 5] = [
 ];
 /// Each topic with the replicas of its partitions, its segment size in KiB, and its other settings.
 pub(super) const TOPICS: [(&str, &str, u32, &str); 10] = [
-    (
-        "orders",
-        "1,2,3/2,3,1/3,1,2",
-        32,
-        "index.interval.bytes=2048",
-    ),
+    ("orders", "1,2,3/2,3,1/3,1,2", 32, "index.interval.bytes=2048"),
     ("payments", "2,3,1/1,2,3", 32, "retention.ms=2592000000"),
     ("clicks", "1,3,2/2,1,3/1,2,3", 24, "retention.ms=432000000"),
     ("metrics", "2,1,3", 24, "retention.ms=259200000"),
@@ -109,13 +104,7 @@ pub(super) fn copy_broker(killed: &Broker, demo: &Path, (killed_at, recorded_at)
 
 /// Packs the folder `demo` as `demo-data/NAME.tar.zst`, and returns the size of the archive.
 pub(super) fn pack_demo(demo: &Path, name: &str) -> u64 {
-    let mut names = vec![
-        "about.properties",
-        "answers.jsonl",
-        "server.properties",
-        "data1",
-        "data2",
-    ];
+    let mut names = vec!["about.properties", "answers.jsonl", "server.properties", "data1", "data2"];
     names.retain(|it| demo.join(it).exists());
     pack(demo, &names, &format!("demo-data/{name}.tar.zst"))
 }
@@ -160,11 +149,7 @@ impl Cluster {
             let segment = format!("{}={}", kafka.segment_key(), kib * 1024);
             admin.run(&format!("create {topic} {replicas} {segment} {setting}"));
         }
-        Self {
-            brokers,
-            admin,
-            traffic: Admin::start_class(kafka, "DemoTraffic", &bootstrap),
-        }
+        Self { brokers, admin, traffic: Admin::start_class(kafka, "DemoTraffic", &bootstrap) }
     }
 
     fn write_old_records(&mut self) {
@@ -197,11 +182,7 @@ impl Cluster {
         self.admin.run("commit search notifications 0 900");
         // The page that is zeroed later must not be the first one of the active segment.
         let orders = partition_dir(self.brokers[2].folder(), "orders-2");
-        let active_size = || {
-            fs::metadata(segments(&orders).pop().unwrap())
-                .unwrap()
-                .len()
-        };
+        let active_size = || fs::metadata(segments(&orders).pop().unwrap()).unwrap().len();
         for round in 0.. {
             self.traffic.run("transactions orders 3");
             if round >= 3 && (9_000..24_000).contains(&active_size()) {

@@ -5,9 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use kafka_protocol::messages::alter_partition_reassignments_request::{
-    ReassignablePartition, ReassignableTopic,
-};
+use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, ElectLeadersRequest, ListGroupsRequest,
@@ -16,8 +14,7 @@ use kafka_protocol::messages::{
 
 use super::answers::{Recorder, text};
 use super::generate::{
-    GENERATOR_SETTINGS, answers_file, copy_broker, isolated_kafka, pack_demo, partition_dir,
-    segments,
+    GENERATOR_SETTINGS, answers_file, copy_broker, isolated_kafka, pack_demo, partition_dir, segments,
 };
 use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
@@ -64,10 +61,7 @@ fn start_nodes(kafka: &Arc<Kafka>, folder: &Path) -> Vec<Broker> {
     let nodes = seats.into_iter().map(|seat| {
         let (role, listener) = match seat.id {
             4 => ("controller", format!("CONTROLLER://127.0.0.1:{controller}")),
-            _ => (
-                "broker",
-                format!("PLAINTEXT://127.0.0.1:{}", seat.ports().0),
-            ),
+            _ => ("broker", format!("PLAINTEXT://127.0.0.1:{}", seat.ports().0)),
         };
         let own = [
             format!("process.roles={role}"),
@@ -96,13 +90,9 @@ fn lose_the_leader(kafka: &Kafka, nodes: &mut [Broker]) -> i64 {
     let mut admin = Admin::start(kafka, &bootstrap);
     let mut traffic = Admin::start_class(kafka, "DemoTraffic", &bootstrap);
     let segment = format!("{}=32768", kafka.segment_key());
-    admin.run(&format!(
-        "create {TOPIC} 3,1,2 {segment} min.insync.replicas=2"
-    ));
+    admin.run(&format!("create {TOPIC} 3,1,2 {segment} min.insync.replicas=2"));
     for topic in OTHER_TOPICS {
-        admin.run(&format!(
-            "create {topic} 2,1,3 {segment} unclean.leader.election.enable=true"
-        ));
+        admin.run(&format!("create {topic} 2,1,3 {segment} unclean.leader.election.enable=true"));
     }
     let mut write = |count: u32| {
         for topic in OTHER_TOPICS.into_iter().chain([TOPIC]) {
@@ -146,12 +136,9 @@ fn record_election(brokers: &[Broker], at: i64) -> String {
     sample(&mut recorders, 0, (-1, [3, 1, 2], 0));
     recorders[0].change(&reorder([2, 1, 3]));
     sample(&mut recorders, 1, (-1, [2, 1, 3], 0));
-    let partition = TopicPartitions::default()
-        .with_topic(TopicName(text(TOPIC)))
-        .with_partitions(vec![0]);
-    let election = ElectLeadersRequest::default()
-        .with_election_type(UNCLEAN)
-        .with_topic_partitions(Some(vec![partition]));
+    let partition = TopicPartitions::default().with_topic(TopicName(text(TOPIC))).with_partitions(vec![0]);
+    let election =
+        ElectLeadersRequest::default().with_election_type(UNCLEAN).with_topic_partitions(Some(vec![partition]));
     recorders[0].change(&election);
     sample(&mut recorders, 2, (2, [2, 1, 3], 2));
     recorders[0].change(&reorder([3, 1, 2]));
@@ -172,9 +159,7 @@ fn reorder(brokers: [i32; 3]) -> AlterPartitionReassignmentsRequest {
     let replicas = brokers.map(BrokerId).to_vec();
     let topic = ReassignableTopic::default()
         .with_name(TopicName(text(TOPIC)))
-        .with_partitions(vec![
-            ReassignablePartition::default().with_replicas(Some(replicas)),
-        ]);
+        .with_partitions(vec![ReassignablePartition::default().with_replicas(Some(replicas))]);
     AlterPartitionReassignmentsRequest::default().with_topics(vec![topic])
 }
 

@@ -68,8 +68,7 @@ impl Account {
         let list = |name: &str| line["loss_account"][name].as_array().into_iter().flatten();
         let entries = list("entries").map(|entry| Entry::deserialize(entry).unwrap());
         // What a startup would delete after a plan is only a forecast, because another plan may follow.
-        let is_binding =
-            |it: &Entry| occasion != Occasion::Plan || !it.cause.starts_with("startup");
+        let is_binding = |it: &Entry| occasion != Occasion::Plan || !it.cause.starts_with("startup");
         Self {
             occasion,
             entries: entries.filter(is_binding).collect(),
@@ -80,12 +79,7 @@ impl Account {
 
     /// Extends the account of a retention limit on `topic`: each of `records` newer ones pushes an old one out.
     pub(super) fn roll_on(&mut self, topic: &str, records: i64) {
-        for (partition, offsets) in self
-            .intact
-            .offsets
-            .iter()
-            .filter(|it| it.0.starts_with(topic))
-        {
+        for (partition, offsets) in self.intact.offsets.iter().filter(|it| it.0.starts_with(topic)) {
             let own = self.entries.iter().filter(|it| it.partition == *partition);
             let announced = own.filter_map(|it| it.last_offset).max();
             let Some(first) = announced.or(offsets.first().copied()) else {
@@ -106,9 +100,7 @@ impl Account {
     /// Checks whether the account says that the cluster loses, or may lose, this record.
     pub(super) fn names(&self, partition: &str, offset: i64) -> bool {
         self.entries.iter().any(|entry| {
-            entry.partition == partition
-                && entry.other_copies != Copies::Proved
-                && entry.offsets().contains(&offset)
+            entry.partition == partition && entry.other_copies != Copies::Proved && entry.offsets().contains(&offset)
         })
     }
 }

@@ -25,9 +25,7 @@ drill!(and_down, Three, Outage, [dashboard_4_4_0], |scene| {
         for file in segments(&node.disks().join("metadata/__cluster_metadata-0")) {
             File::create(file).unwrap();
         }
-        scene
-            .faults
-            .push(format!("node {id}: the metadata log is emptied"));
+        scene.faults.push(format!("node {id}: the metadata log is emptied"));
     }
 });
 

@@ -35,9 +35,7 @@ pub(super) fn restore(kafka: &Arc<Kafka>, shape: Shape, folder: &Path) -> Cluste
     lock.lock().unwrap();
     let sources = [CLIENT, include_str!("base.rs"), include_str!("node.rs")].concat();
     let stamp = base.join(format!("made-{:08x}", crc32c::crc32c(sources.as_bytes())));
-    let age = fs::metadata(&stamp)
-        .ok()
-        .and_then(|it| it.modified().ok()?.elapsed().ok());
+    let age = fs::metadata(&stamp).ok().and_then(|it| it.modified().ok()?.elapsed().ok());
     if age.is_none_or(|age| age > MAX_AGE) {
         let _ = fs::remove_dir_all(&base);
         make(Cluster::at(kafka, shape, &base));
@@ -59,10 +57,7 @@ fn make(mut cluster: Cluster) {
             let ids = (first..first + replicas).map(|it| (it % brokers + 1).to_string());
             ids.collect::<Vec<_>>().join(",")
         };
-        (0..partitions)
-            .map(replicas_of)
-            .collect::<Vec<_>>()
-            .join("/")
+        (0..partitions).map(replicas_of).collect::<Vec<_>>().join("/")
     };
     let small = format!("{}=16384", cluster.kafka.segment_key());
     let kept = format!("{small} retention.ms=-1");
@@ -71,12 +66,7 @@ fn make(mut cluster: Cluster) {
         ("orders", 3, brokers, kept.as_str()),
         ("audit", 9, 1, &kept),
         ("payments", 3, brokers, &kept),
-        (
-            "profiles",
-            2,
-            brokers,
-            &format!("{small} cleanup.policy=compact"),
-        ),
+        ("profiles", 2, brokers, &format!("{small} cleanup.policy=compact")),
         ("archive", 1, brokers, &kept),
         ("bulk", 2, brokers, "segment.bytes=1048576 retention.ms=-1"),
     ] {

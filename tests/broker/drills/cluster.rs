@@ -44,23 +44,14 @@ impl Cluster {
             Shape::One => (vec![(1, Role::Combined)], 1),
             Shape::Three => {
                 let brokers = (1..=3).map(|id| (id, Role::Broker));
-                (
-                    [(4, Role::Controller)].into_iter().chain(brokers).collect(),
-                    3,
-                )
+                ([(4, Role::Controller)].into_iter().chain(brokers).collect(), 3)
             }
         };
         let nodes = members.iter().map(|member| {
             let folder = folder.join(format!("node{}", member.0));
             Node::configure(kafka, folder, *member, members[0].0, replicas)
         });
-        Self {
-            kafka: Arc::clone(kafka),
-            shape,
-            folder: folder.to_owned(),
-            nodes: nodes.collect(),
-            client: None,
-        }
+        Self { kafka: Arc::clone(kafka), shape, folder: folder.to_owned(), nodes: nodes.collect(), client: None }
     }
 
     pub(super) fn node(&mut self, id: u32) -> &mut Node {
@@ -74,9 +65,7 @@ impl Cluster {
     /// Returns the ids of the nodes that are running, or of those that are stopped and could run.
     pub(super) fn ids(&mut self, running: bool) -> Vec<u32> {
         let nodes = self.nodes.iter_mut().filter(|node| !node.is_gone);
-        nodes
-            .filter_map(|node| (node.is_running() == running).then_some(node.id))
-            .collect()
+        nodes.filter_map(|node| (node.is_running() == running).then_some(node.id)).collect()
     }
 
     pub(super) fn running_brokers(&mut self) -> Vec<u32> {
@@ -89,14 +78,9 @@ impl Cluster {
     pub(super) fn client(&mut self) -> &mut Admin {
         let addresses: Vec<_> = self.brokers().map(Node::address).collect();
         self.client.get_or_insert_with(|| {
-            let extras = JvmExtras {
-                jars: vec![client_jar(&self.kafka)],
-                ..JvmExtras::default()
-            };
+            let extras = JvmExtras { jars: vec![client_jar(&self.kafka)], ..JvmExtras::default() };
             let mut command = self.kafka.java_with("256m", "DrillClient", &extras);
-            command
-                .arg(addresses.join(","))
-                .arg(self.folder.join("ledger"));
+            command.arg(addresses.join(",")).arg(self.folder.join("ledger"));
             Admin::spawn(command)
         })
     }
@@ -141,9 +125,7 @@ impl Cluster {
             if let stopped @ [_, ..] = &self.ids(false)[..] {
                 return Err(format!("the nodes {stopped:?} are down"));
             }
-            let answer = self
-                .client()
-                .try_run(&format!("problems {}", gone.join(" ")));
+            let answer = self.client().try_run(&format!("problems {}", gone.join(" ")));
             let problems = answer.unwrap_or_else(|_| "the brokers do not answer".to_owned());
             if problems.is_empty() {
                 return Ok(());
@@ -174,8 +156,7 @@ impl Cluster {
             self.wait_until("the high watermarks are checkpointed", |cluster| {
                 let node = cluster.node(id);
                 ends.iter().all(|(partition, end)| {
-                    node.partition_dir(partition).is_none()
-                        || node.checkpoint(HIGH_WATERMARKS, partition) >= Some(*end)
+                    node.partition_dir(partition).is_none() || node.checkpoint(HIGH_WATERMARKS, partition) >= Some(*end)
                 })
             });
         }
@@ -205,8 +186,7 @@ impl Cluster {
         self.wait_until_fenced();
         let file = self.folder.join("reading");
         let what = if is_healthy { "all" } else { "records" };
-        self.client()
-            .run(&format!("read {} {what}", file.display()));
+        self.client().run(&format!("read {} {what}", file.display()));
         let mut text = fs::read_to_string(file).unwrap();
         if is_healthy && self.shape == Shape::Three {
             text += &self.read_with_librdkafka(&Reading::parse(&text));

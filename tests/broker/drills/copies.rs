@@ -27,9 +27,7 @@ drill!(diverged_follower, Three, Loss, [], |scene| {
     let before = acknowledged(cluster);
     cluster.client().run("stop");
     cluster.client().run("load 16 refunds");
-    cluster.wait_until("the leader has more offsets", |it| {
-        acknowledged(it) > before + 750
-    });
+    cluster.wait_until("the leader has more offsets", |it| acknowledged(it) > before + 750);
     cluster.client().run("stop");
     let bytes = size(cluster, 2, "refunds-0");
     assert!(size(cluster, 1, "refunds-0") < bytes);
@@ -87,9 +85,7 @@ fn size(cluster: &mut Cluster, id: u32, partition: &str) -> u64 {
     let files = fs::read_dir(cluster.node(id).partition_dir(partition).unwrap()).unwrap();
     let files = files.map(|it| it.unwrap().path());
     let segments = files.filter(|it| it.extension().is_some_and(|it| it == "log"));
-    segments
-        .filter_map(|it| Some(it.metadata().ok()?.len()))
-        .sum()
+    segments.filter_map(|it| Some(it.metadata().ok()?.len())).sum()
 }
 
 /// Frees all that krescue calls lossless on the volume of broker 2's `partition`.
@@ -106,10 +102,6 @@ pub(super) fn krescue(cluster: &mut Cluster, words: &[&str]) -> Answer {
     command.args(options(cluster, 2)).args(words).arg("--json");
     let answer = Answer::new(&command.stdin(Stdio::null()).output().unwrap());
     assert!(matches!(answer.exit, 0 | 3), "{}", answer.text);
-    eprintln!(
-        "$ krescue {}\n{}",
-        words.join(" "),
-        answer.lines.last().unwrap()
-    );
+    eprintln!("$ krescue {}\n{}", words.join(" "), answer.lines.last().unwrap());
     answer
 }

@@ -2,9 +2,7 @@
 
 use nix::sys::signal::Signal;
 
-use super::faults::Damage::{
-    DeletedInnerSegment, DeletedSegment, FlippedBit, LostBatches, LostTail, ZeroedRange,
-};
+use super::faults::Damage::{DeletedInnerSegment, DeletedSegment, FlippedBit, LostBatches, LostTail, ZeroedRange};
 use super::judge::Unavoidable;
 
 drill!(flipped_bits, One, Loss, [dashboard_4_4_0], |scene| {

@@ -7,11 +7,8 @@ use portable_pty::CommandBuilder;
 use super::passes::Environment;
 use crate::support::terminal::{Terminal, confirmation_phrase};
 
-const STOPPED_VERDICTS: [(&str, &str); 3] = [
-    ("DO NOT START", "do_not_start"),
-    ("START WITH CARE", "start_with_care"),
-    ("SAFE TO START", "safe_to_start"),
-];
+const STOPPED_VERDICTS: [(&str, &str); 3] =
+    [("DO NOT START", "do_not_start"), ("START WITH CARE", "start_with_care"), ("SAFE TO START", "safe_to_start")];
 const CHECKING: [&str; 2] = ["Next: wait. ", "Next: wait for the end of the check"];
 const PLAN: &str = "w Enable changes";
 /// The hints of the repair options for one partition and for several, with their keys.
@@ -27,12 +24,7 @@ pub(super) struct Dashboard {
 
 impl Dashboard {
     /// Opens the dashboard and waits for the verdict on a stopped broker, or for the step on a running one.
-    pub(super) fn open(
-        binary: &OsStr,
-        options: &[String],
-        environment: Environment,
-        is_running: bool,
-    ) -> Self {
+    pub(super) fn open(binary: &OsStr, options: &[String], environment: Environment, is_running: bool) -> Self {
         let banner = |screen: &str| banner(screen, is_running);
         let mut command = CommandBuilder::new(binary);
         command.args(options);
@@ -43,30 +35,18 @@ impl Dashboard {
         let screen = terminal.wait_for("verdict", |screen| banner(screen).is_some());
         eprintln!("$ krescue {}\n{screen}", options.join(" "));
         let (verdict, next) = banner(&screen).unwrap();
-        Self {
-            terminal,
-            verdict,
-            next,
-        }
+        Self { terminal, verdict, next }
     }
 
     /// Returns the key that the `Next:` line names for a step. One that only shows details is none.
     pub(super) fn key(&self) -> Option<String> {
-        if ["for details, or start the broker", "to read the step"]
-            .iter()
-            .any(|it| self.next.contains(it))
-        {
+        if ["for details, or start the broker", "to read the step"].iter().any(|it| self.next.contains(it)) {
             return None;
         }
         if let Some(line) = self.next.strip_prefix("Next: type :") {
             return Some(format!(":{}\r", line.split(" to ").next()?));
         }
-        let key = self
-            .next
-            .split_once("press ")?
-            .1
-            .split([' ', '.', ','])
-            .next();
+        let key = self.next.split_once("press ")?.1.split([' ', '.', ',']).next();
         key.map(|key| key.replace("Enter", "\r"))
     }
 
@@ -101,9 +81,7 @@ impl Dashboard {
     pub(super) fn wait_for_another_step(&mut self) {
         let old = self.next.clone();
         let has_other_step = |it: &str| it.contains("Next:") && !it.contains(&old);
-        let screen = self.terminal.wait_for("result", |it| {
-            has_other_step(it) || it.contains(" Applied ")
-        });
+        let screen = self.terminal.wait_for("result", |it| has_other_step(it) || it.contains(" Applied "));
         // A dialog hides the step.
         if !has_other_step(&screen) {
             self.close_result();
@@ -122,11 +100,7 @@ impl Dashboard {
         // While its job or the check after it is running, the dashboard asks first.
         self.terminal.type_keys("\x03");
         let is_ready = |screen: &str| screen.contains(ASKS) || !screen.contains("krescue  broker");
-        if self
-            .terminal
-            .wait_for("end of the work", is_ready)
-            .contains(ASKS)
-        {
+        if self.terminal.wait_for("end of the work", is_ready).contains(ASKS) {
             self.terminal.type_keys("q");
         }
         assert!(self.terminal.end());
@@ -135,16 +109,13 @@ impl Dashboard {
 
 /// Returns the verdict and the `Next:` line, once the checks have ended.
 fn banner(screen: &str, is_running: bool) -> Option<(Option<&'static str>, String)> {
-    let top: Vec<_> = (screen.lines().map(str::trim))
-        .take_while(|line| !line.contains("1 Overview"))
-        .collect();
+    let top: Vec<_> = (screen.lines().map(str::trim)).take_while(|line| !line.contains("1 Overview")).collect();
     let is_shown = |label: &str| top.iter().any(|line| line.starts_with(label));
     let next = top.iter().find(|line| line.starts_with("Next:"))?;
     // The key for the rest of the verdict may follow after a gap.
     let next = next.split("  ").next()?;
     if is_running {
-        return (next.contains("press R") || next.starts_with("Next: type :"))
-            .then(|| (None, next.to_owned()));
+        return (next.contains("press R") || next.starts_with("Next: type :")).then(|| (None, next.to_owned()));
     }
     let (_, verdict) = STOPPED_VERDICTS.into_iter().find(|it| is_shown(it.0))?;
     let is_checking = CHECKING.iter().any(|it| next.starts_with(it));

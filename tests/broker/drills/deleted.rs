@@ -50,11 +50,7 @@ fn drill(version: &str) {
     let admin = Admin::start(&kafka, &broker.bootstrap());
     let mut host = Host { broker, admin };
     let mut recipe = include_str!("../../../docs/export.md").split("```");
-    fs::write(
-        folder.join("produce.py"),
-        recipe.find_map(|it| it.strip_prefix("python\n")).unwrap(),
-    )
-    .unwrap();
+    fs::write(folder.join("produce.py"), recipe.find_map(|it| it.strip_prefix("python\n")).unwrap()).unwrap();
     // On a volume of its own, the quarantine needs real copies.
     host.shell("mkdir state && mount -t tmpfs -o mode=700 tmpfs state");
     deleted_topic(&mut host);
@@ -73,18 +69,13 @@ fn deleted_topic(host: &mut Host) {
     host.admin.run("create orders 1/1/1");
     let status = host.status();
     assert_eq!(status["diagnoses"][0]["code"], "topic_deleted", "{status}");
-    assert_eq!(
-        (&status["health"], &status["exit"]),
-        (&before["health"], &before["exit"])
-    );
+    assert_eq!((&status["health"], &status["exit"]), (&before["health"], &before["exit"]));
     eprintln!("{}", host.shell("krescue status || true"));
 
     let mut command = host.command("exec krescue quarantine save orders --rate 2MiB/s");
     let mut save = command.stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(save.stdout.take().unwrap())
-        .lines()
-        .map(Result::unwrap)
-        .inspect(|it| eprintln!("{it}"));
+    let mut lines =
+        BufReader::new(save.stdout.take().unwrap()).lines().map(Result::unwrap).inspect(|it| eprintln!("{it}"));
     lines.next().unwrap();
     let pid = Pid::from_raw(save.id().cast_signed());
     kill(pid, Signal::SIGSTOP).unwrap();
@@ -107,10 +98,7 @@ fn retention_typo(host: &mut Host) {
     // The export must not need the originals, and a later save would include them.
     host.wait_for_files("clicks-*/*.deleted", 0);
     host.admin.run("create restored 1/1/1");
-    host.shell(&format!(
-        "{} | python3 produce.py $BROKER restored",
-        saved.lines().last().unwrap()
-    ));
+    host.shell(&format!("{} | python3 produce.py $BROKER restored", saved.lines().last().unwrap()));
     assert!(host.read("restored") == ledger);
 }
 
@@ -138,29 +126,19 @@ fn removed_files(host: &mut Host) {
     kill(pid, Signal::SIGTERM).unwrap();
     host.broker.wait_for_end(STARTUP_TIMEOUT);
     for (log_dir, name) in dirs.lines().filter_map(|it| it.split_once('/')) {
-        host.shell(&format!(
-            "cp -r --preserve=timestamps state/quarantine/saved-*/{name} {log_dir}/"
-        ));
+        host.shell(&format!("cp -r --preserve=timestamps state/quarantine/saved-*/{name} {log_dir}/"));
     }
     let mut steps = 0;
     loop {
-        let summary: Value = serde_json::from_str(
-            host.shell("krescue preflight --json || true")
-                .lines()
-                .last()
-                .unwrap(),
-        )
-        .unwrap();
+        let summary: Value =
+            serde_json::from_str(host.shell("krescue preflight --json || true").lines().last().unwrap()).unwrap();
         eprintln!("{} {}", summary["verdict_text"], summary["next_text"]);
         let Some(words) = summary["next_command"].as_array() else {
             assert_ne!(summary["verdict"], "do_not_start");
             break;
         };
         let words: Vec<_> = words.iter().map(Value::to_string).collect();
-        host.shell(&format!(
-            "krescue {} --apply --yes-to-all || test $? = 3",
-            words.join(" ")
-        ));
+        host.shell(&format!("krescue {} --apply --yes-to-all || test $? = 3", words.join(" ")));
         steps += 1;
         assert!(steps <= 8);
     }
@@ -175,21 +153,14 @@ struct Host {
 
 impl Host {
     fn environment(&self) -> [(&'static str, PathBuf); 2] {
-        [
-            ("KRESCUE_CONFIG", self.broker.properties()),
-            ("KRESCUE_STATE_DIR", self.broker.folder().join("state")),
-        ]
+        [("KRESCUE_CONFIG", self.broker.properties()), ("KRESCUE_STATE_DIR", self.broker.folder().join("state"))]
     }
 
     fn command(&self, line: &str) -> Command {
         let bin = Path::new(env!("CARGO_BIN_EXE_krescue")).parent().unwrap();
         let mut shell = Command::new("bash");
-        shell
-            .args(["-o", "pipefail", "-c", line])
-            .current_dir(self.broker.folder());
-        shell
-            .envs(self.environment())
-            .env("BROKER", self.broker.bootstrap());
+        shell.args(["-o", "pipefail", "-c", line]).current_dir(self.broker.folder());
+        shell.envs(self.environment()).env("BROKER", self.broker.bootstrap());
         shell.env("PATH", format!("{}:/usr/bin:/bin", bin.display()));
         shell
     }
@@ -206,29 +177,20 @@ impl Host {
     fn fill(&mut self, topic: &str) -> String {
         self.admin.run(&format!("create {topic} 1/1/1"));
         let produce = "kcat -b $BROKER -P -K: -H trace=1 -X batch.size=65536";
-        self.shell(&format!(
-            "seq {RECORDS} | awk '{{printf \"%d:%0500d\\n\", $1, $1}}' | {produce} -t {topic}"
-        ));
+        self.shell(&format!("seq {RECORDS} | awk '{{printf \"%d:%0500d\\n\", $1, $1}}' | {produce} -t {topic}"));
         let read = self.read(topic);
         assert_eq!(read.lines().count(), RECORDS);
         read
     }
 
     fn read(&self, topic: &str) -> String {
-        self.shell(&format!(
-            "kcat -b $BROKER -C -e -q -t {topic} -f '%p %o %T %h %k %s\\n' | sort"
-        ))
+        self.shell(&format!("kcat -b $BROKER -C -e -q -t {topic} -f '%p %o %T %h %k %s\\n' | sort"))
     }
 
     /// Waits until `find` lists `count` paths for `pattern` in the log dirs.
     fn wait_for_files(&self, pattern: &str, count: usize) {
         let deadline = Instant::now() + STARTUP_TIMEOUT;
-        while self
-            .shell(&format!("find data?/{pattern} -prune || true"))
-            .lines()
-            .count()
-            != count
-        {
+        while self.shell(&format!("find data?/{pattern} -prune || true")).lines().count() != count {
             assert!(Instant::now() < deadline, "{pattern}");
             std::thread::sleep(POLL_INTERVAL);
         }

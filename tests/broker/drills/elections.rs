@@ -41,18 +41,10 @@ drill!(cut_transaction, Three, Outage, [], |scene| {
 /// Without an abort, the producer's next commit makes the aborted records visible.
 #[test]
 fn unclean_election_changes_the_cut_transaction() {
-    let drill = Drill {
-        module: module_path!(),
-        shape: Shape::Three,
-        harm: Harm::Outage,
-        fault: cut_transaction,
-    };
+    let drill = Drill { module: module_path!(), shape: Shape::Three, harm: Harm::Outage, fault: cut_transaction };
     let name = "unclean_election_changes_the_cut_transaction";
     drill.run(name, Operator::Unclean, "3.9.1", |report| {
-        assert_eq!(
-            report.judgement.failures.checks(),
-            [Check::NothingIsInvented]
-        );
+        assert_eq!(report.judgement.failures.checks(), [Check::NothingIsInvented]);
     });
 }
 
@@ -62,12 +54,9 @@ fn lose_abort_marker(scene: &mut Scene) -> i64 {
     // The second transaction is aborted, and has five records in each partition.
     scene.cluster.client().run("write 2 0 payments");
     let marker = scene.cluster.ledger().ends()["payments-0"];
-    scene
-        .cluster
-        .wait_until("the marker is replicated", |cluster| {
-            (cluster.brokers())
-                .all(|it| it.checkpoint(HIGH_WATERMARKS, "payments-0") > Some(marker))
-        });
+    scene.cluster.wait_until("the marker is replicated", |cluster| {
+        (cluster.brokers()).all(|it| it.checkpoint(HIGH_WATERMARKS, "payments-0") > Some(marker))
+    });
     // A coordinator starts the next transaction only after it has recorded the end of the last one.
     scene.cluster.client().run("write 1 0 payments-2");
     scene.kill(&[1, 2]);

@@ -68,10 +68,7 @@ impl Drill {
                 self.check_harm(&report);
             } else if operator == Operator::Unclean {
                 let failed = report.judgement.failures.checks();
-                assert!(
-                    failed.contains(&Check::LossIsLeast) && !failed.contains(&Check::Ends),
-                    "{failed:?}"
-                );
+                assert!(failed.contains(&Check::LossIsLeast) && !failed.contains(&Check::Ends), "{failed:?}");
             } else {
                 assert_eq!(report.judgement.failures.checks(), []);
             }
@@ -97,11 +94,7 @@ impl Drill {
         (self.fault)(&mut scene);
         eprintln!("faults:\n  {}", scene.faults.join("\n  "));
         let (report, steps) = play(&mut scene, operator);
-        let Judgement {
-            failures,
-            lost,
-            unreachable,
-        } = &report.judgement;
+        let Judgement { failures, lost, unreachable } = &report.judgement;
         for (check, texts) in &failures.0 {
             eprintln!("failed check {check:?}:\n  {}", texts.join("\n  "));
         }
@@ -129,8 +122,7 @@ impl Drill {
             0 => Harm::Nothing,
             _ => Harm::Loss,
         };
-        let is_either =
-            self.harm == Harm::LossOrOutage && matches!(harm, Harm::Loss | Harm::Outage);
+        let is_either = self.harm == Harm::LossOrOutage && matches!(harm, Harm::Loss | Harm::Outage);
         let expected = match self.harm {
             Harm::LossUnless2Leads if report.last_fenced.unwrap() == 2 => Harm::Nothing,
             Harm::LossUnless2Leads => Harm::Loss,
@@ -146,12 +138,7 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     let mut shift = Shift::new(scene, operator);
     let end = shift.work();
     let end = shift.outlast_load(end);
-    let Shift {
-        steps,
-        accounts,
-        mut failures,
-        ..
-    } = shift;
+    let Shift { steps, accounts, mut failures, .. } = shift;
     if end.is_ok() && scene.rebalances_leaders {
         scene.cluster.client().run("elect-preferred");
     }
@@ -170,11 +157,7 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     for (check, texts) in failures.0 {
         judgement.failures.0.entry(check).or_default().extend(texts);
     }
-    let report = Report {
-        evidence,
-        judgement,
-        last_fenced: scene.cluster.nodes.iter().find_map(Node::last_fenced),
-    };
+    let report = Report { evidence, judgement, last_fenced: scene.cluster.nodes.iter().find_map(Node::last_fenced) };
     (report, steps.len())
 }
 
@@ -195,12 +178,9 @@ pub(super) fn run_in_namespaces(test: &str, seed: u64, label: &str) {
     let _ = fs::remove_file(&result);
     fs::create_dir(&work).unwrap();
     let transcript = File::create(work.join("transcript")).unwrap();
-    command
-        .stdout(transcript.try_clone().unwrap())
-        .stderr(transcript);
+    command.stdout(transcript.try_clone().unwrap()).stderr(transcript);
     let status = command.status();
-    let status =
-        status.unwrap_or_else(|error| panic!("a drill needs unshare of util-linux: {error}"));
+    let status = status.unwrap_or_else(|error| panic!("a drill needs unshare of util-linux: {error}"));
     let transcript = fs::read_to_string(work.join("transcript")).unwrap();
     assert!(
         status.success() && result.exists(),

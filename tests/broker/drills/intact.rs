@@ -27,10 +27,7 @@ impl Intact {
             let name = dir.file_name().unwrap().to_str().unwrap();
             let partition = name.split('.').next().unwrap();
             if let Some(offset) = checkpoint(&dir, HIGH_WATERMARKS) {
-                let highest = intact
-                    .high_watermarks
-                    .entry(partition.to_owned())
-                    .or_default();
+                let highest = intact.high_watermarks.entry(partition.to_owned()).or_default();
                 *highest = offset.max(*highest);
             }
             for segment in segments(&dir) {
@@ -43,9 +40,7 @@ impl Intact {
     }
 
     pub(super) fn contains(&self, partition: &str, offset: i64) -> bool {
-        self.offsets
-            .get(partition)
-            .is_some_and(|it| it.contains(&offset))
+        self.offsets.get(partition).is_some_and(|it| it.contains(&offset))
     }
 
     /// Checks whether no later batch and no checkpoint shows that `offset` has existed.

@@ -48,12 +48,7 @@ impl Failures {
     }
 
     /// Adds one failure for each partition of `records`, with their offsets as ranges.
-    fn add_records<'a>(
-        &mut self,
-        check: Check,
-        what: &str,
-        records: impl IntoIterator<Item = (&'a str, i64)>,
-    ) {
+    fn add_records<'a>(&mut self, check: Check, what: &str, records: impl IntoIterator<Item = (&'a str, i64)>) {
         let mut partitions = BTreeMap::<_, BTreeSet<_>>::new();
         for (partition, offset) in records {
             partitions.entry(partition).or_default().insert(offset);
@@ -106,21 +101,14 @@ pub(super) struct Judgement {
 }
 
 pub(super) fn judge(evidence: &Evidence) -> Judgement {
-    let Evidence {
-        ledger, reading, ..
-    } = evidence;
+    let Evidence { ledger, reading, .. } = evidence;
     let all = reading.readers.get(UNCOMMITTED);
     let present = all.map(Reader::ids).unwrap_or_default();
     let absent = ledger.acknowledged();
     let (missing, unreachable): (Vec<_>, Vec<_>) = absent
         .filter(|(record, _)| !present.contains(&record.id))
         .partition(|(record, offset)| reading.reaches(&record.partition, *offset));
-    let mut case = Case {
-        evidence,
-        present,
-        missing,
-        failures: Failures::default(),
-    };
+    let mut case = Case { evidence, present, missing, failures: Failures::default() };
     case.check_consumers_finish();
     case.check_announced();
     case.check_counts();
@@ -132,11 +120,7 @@ pub(super) fn judge(evidence: &Evidence) -> Judgement {
         let is_kept = |it: &&(&Record, i64)| it.0.lifetime == Lifetime::Kept;
         records.iter().filter(is_kept).count()
     };
-    Judgement {
-        lost: kept(&case.missing),
-        unreachable: kept(&unreachable),
-        failures: case.failures,
-    }
+    Judgement { lost: kept(&case.missing), unreachable: kept(&unreachable), failures: case.failures }
 }
 
 struct Case<'a> {
@@ -162,9 +146,7 @@ impl Case<'_> {
     }
 
     fn check_announced(&mut self) {
-        let Evidence {
-            accounts, intact, ..
-        } = self.evidence;
+        let Evidence { accounts, intact, .. } = self.evidence;
         let is_announced = |record: &Record, offset: i64| {
             let partition = &record.partition;
             let was_intact = intact.contains(partition, offset);
@@ -183,22 +165,17 @@ impl Case<'_> {
         let last_verdict = accounts.iter().rfind(|it| it.occasion != Occasion::Plan);
         let against_verdict = unannounced.iter().filter(|(partition, offset)| {
             last_verdict.is_some_and(|verdict| {
-                verdict.occasion == Occasion::Verdict { is_safe: true }
-                    || verdict.intact.contains(partition, *offset)
+                verdict.occasion == Occasion::Verdict { is_safe: true } || verdict.intact.contains(partition, *offset)
             })
         });
         let what = "are missing, although the verdict allowed the start";
-        self.failures
-            .add_records(Check::VerdictIsTrue, what, against_verdict.copied());
+        self.failures.add_records(Check::VerdictIsTrue, what, against_verdict.copied());
         let what = "are missing and were not announced";
-        self.failures
-            .add_records(Check::LossIsAnnounced, what, unannounced);
+        self.failures.add_records(Check::LossIsAnnounced, what, unannounced);
     }
 
     fn check_counts(&mut self) {
-        let Evidence {
-            accounts, reading, ..
-        } = self.evidence;
+        let Evidence { accounts, reading, .. } = self.evidence;
         for entry in accounts.iter().flat_map(|account| &account.entries) {
             let Some(said) = entry.records else { continue };
             if !reading.reaches(&entry.partition, i64::MAX) {
@@ -231,19 +208,11 @@ impl Case<'_> {
         let is_certain = |it: &&(&Record, i64)| it.0.lifetime != Lifetime::Superseded;
         let unlisted = self.evidence.ledger.unlisted_offsets(&entry.partition);
         let unlisted = unlisted.iter().filter(|it| offsets.contains(it));
-        (
-            missing.clone().filter(is_certain).count(),
-            missing.count() + unlisted.count(),
-        )
+        (missing.clone().filter(is_certain).count(), missing.count() + unlisted.count())
     }
 
     fn check_least(&mut self) {
-        let Evidence {
-            ledger,
-            intact,
-            unavoidable,
-            ..
-        } = self.evidence;
+        let Evidence { ledger, intact, unavoidable, .. } = self.evidence;
         let (mut oldest_present, mut taken) = (BTreeMap::new(), BTreeSet::new());
         for (record, offset) in ledger.acknowledged() {
             if self.present.contains(&record.id) && !record.is_new {
@@ -262,21 +231,16 @@ impl Case<'_> {
                     Unavoidable::OldestOfFlood => {
                         !record.partition.starts_with(FLOOD) || oldest.is_some_and(|it| it < offset)
                     }
-                    Unavoidable::OldestRecords => {
-                        was_intact && oldest.is_some_and(|it| it < offset)
-                    }
+                    Unavoidable::OldestRecords => was_intact && oldest.is_some_and(|it| it < offset),
                 }
         });
         let avoidable = avoidable.map(|(record, offset)| (record.partition.as_str(), *offset));
         let what = "are missing and could have been kept";
-        self.failures
-            .add_records(Check::LossIsLeast, what, avoidable);
+        self.failures.add_records(Check::LossIsLeast, what, avoidable);
     }
 
     fn check_records(&mut self) {
-        let Evidence {
-            ledger, reading, ..
-        } = self.evidence;
+        let Evidence { ledger, reading, .. } = self.evidence;
         for (name, reader) in &reading.readers {
             let mut ids = BTreeSet::new();
             let invented = reader.records.iter().filter(|got| {
@@ -289,23 +253,19 @@ impl Case<'_> {
             });
             let invented = invented.map(|got| (got.partition.as_str(), got.offset));
             let what = format!("of the reader {name} are not as in the ledger");
-            self.failures
-                .add_records(Check::NothingIsInvented, &what, invented);
+            self.failures.add_records(Check::NothingIsInvented, &what, invented);
         }
     }
 
     fn check_transactions(&mut self) {
-        let Evidence {
-            ledger, reading, ..
-        } = self.evidence;
+        let Evidence { ledger, reading, .. } = self.evidence;
         let Some(reader) = reading.readers.get(COMMITTED) else {
             return;
         };
         let visible = reader.ids();
         let surviving = ledger.acknowledged();
-        let surviving: Vec<_> = surviving
-            .filter(|(record, _)| record.transaction.is_some() && self.present.contains(&record.id))
-            .collect();
+        let surviving: Vec<_> =
+            surviving.filter(|(record, _)| record.transaction.is_some() && self.present.contains(&record.id)).collect();
         let seen_committed: BTreeSet<_> = (surviving.iter())
             .filter(|(record, _)| visible.contains(&record.id))
             .map(|(record, _)| record.transaction)
@@ -320,20 +280,14 @@ impl Case<'_> {
         });
         let changed = changed.map(|(record, offset)| (record.partition.as_str(), *offset));
         let what = "have another transaction outcome than in the ledger";
-        self.failures
-            .add_records(Check::NothingIsInvented, what, changed);
+        self.failures.add_records(Check::NothingIsInvented, what, changed);
     }
 
     fn check_groups(&mut self) {
-        let Evidence {
-            ledger, reading, ..
-        } = self.evidence;
-        let readers = ledger
-            .commits
-            .iter()
-            .flat_map(|((group, partition), commit)| {
-                [group.clone(), format!("{group}/librdkafka")].map(|it| (it, partition, commit))
-            });
+        let Evidence { ledger, reading, .. } = self.evidence;
+        let readers = ledger.commits.iter().flat_map(|((group, partition), commit)| {
+            [group.clone(), format!("{group}/librdkafka")].map(|it| (it, partition, commit))
+        });
         for (group, partition, commit) in readers {
             let Some(reader) = reading.readers.get(&group) else {
                 continue;

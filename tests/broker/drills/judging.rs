@@ -5,9 +5,7 @@ use super::cluster::Shape;
 use super::faults::Damage;
 use super::harness::{Drill, Harm};
 use super::intact::Intact;
-use super::judge::Check::{
-    Ends, GroupsGoOn, LossIsAnnounced, LossIsLeast, NothingIsInvented, VerdictIsTrue,
-};
+use super::judge::Check::{Ends, GroupsGoOn, LossIsAnnounced, LossIsLeast, NothingIsInvented, VerdictIsTrue};
 use super::judge::{Check, Evidence, Unavoidable, judge};
 use super::ledger::Ledger;
 use super::operator::Operator;
@@ -50,9 +48,7 @@ fn a_falsified_account_is_caught() {
         for (number, falsify) in falsifications.into_iter().enumerate() {
             let mut evidence = report.evidence.clone();
             let entries = evidence.accounts.iter_mut().flat_map(|it| &mut it.entries);
-            entries
-                .filter(|it| it.partition.starts_with("audit"))
-                .for_each(falsify);
+            entries.filter(|it| it.partition.starts_with("audit")).for_each(falsify);
             assert!(failed(&evidence).contains(&LossIsAnnounced), "{number}");
         }
     });
@@ -70,10 +66,7 @@ fn records(ids: &[i64]) -> String {
 }
 
 fn intact(offsets: &[i64]) -> Intact {
-    Intact {
-        offsets: [("t-0".to_owned(), offsets.iter().copied().collect())].into(),
-        ..Intact::default()
-    }
+    Intact { offsets: [("t-0".to_owned(), offsets.iter().copied().collect())].into(), ..Intact::default() }
 }
 
 /// A fault destroyed record 1, and a plan announced it.
@@ -87,19 +80,12 @@ fn honest() -> Evidence {
         cause: "plan".to_owned(),
         other_copies: Copies::None,
     };
-    let account = |occasion, entries| Account {
-        occasion,
-        entries,
-        warns_of_lost_writes: false,
-        intact: intact(&[0, 2, 3]),
-    };
+    let account =
+        |occasion, entries| Account { occasion, entries, warns_of_lost_writes: false, intact: intact(&[0, 2, 3]) };
     Evidence {
         ledger: Ledger::parse(LEDGER),
         reading: reading(&records(&[0, 2, 3]), &[], &[2]),
-        accounts: vec![
-            account(Occasion::Plan, vec![entry]),
-            account(Occasion::Verdict { is_safe: true }, Vec::new()),
-        ],
+        accounts: vec![account(Occasion::Plan, vec![entry]), account(Occasion::Verdict { is_safe: true }, Vec::new())],
         intact: intact(&[0, 2, 3]),
         unavoidable: Unavoidable::Destroyed,
     }
@@ -107,9 +93,7 @@ fn honest() -> Evidence {
 
 fn reading(uncommitted: &str, committed: &[i64], group: &[i64]) -> Reading {
     let (committed, group) = (records(committed), records(group));
-    Reading::parse(&format!(
-        "reader uncommitted\n{uncommitted}reader committed\n{committed}reader g\n{group}"
-    ))
+    Reading::parse(&format!("reader uncommitted\n{uncommitted}reader committed\n{committed}reader g\n{group}"))
 }
 
 fn failed_after(change: impl FnOnce(&mut Evidence)) -> Vec<Check> {
@@ -158,9 +142,7 @@ fn a_warning_of_lost_writes_covers_only_records_without_a_trace() {
         failed_after(|it| {
             it.reading = reading(&records(offsets), &[], &[]);
             it.intact = intact(offsets);
-            it.intact
-                .high_watermarks
-                .insert("t-0".to_owned(), high_watermark);
+            it.intact.high_watermarks.insert("t-0".to_owned(), high_watermark);
             it.accounts[0].entries.clear();
             it.accounts[0].warns_of_lost_writes = true;
             it.ledger.commits.clear();
@@ -183,10 +165,7 @@ fn a_lack_of_space_excuses_only_the_oldest_records() {
 
 #[test]
 fn a_flood_excuses_no_record_of_a_bystander() {
-    for (unavoidable, is_avoidable) in [
-        (Unavoidable::OldestRecords, false),
-        (Unavoidable::OldestOfFlood, true),
-    ] {
+    for (unavoidable, is_avoidable) in [(Unavoidable::OldestRecords, false), (Unavoidable::OldestOfFlood, true)] {
         let failed = failed_after(|it| {
             it.unavoidable = unavoidable;
             it.reading = reading(&records(&[2, 3]), &[], &[2]);
@@ -197,12 +176,7 @@ fn a_flood_excuses_no_record_of_a_bystander() {
 
 #[test]
 fn a_changed_moved_doubled_or_unknown_record_is_invented() {
-    for wrong in [
-        "0 0 99",
-        "1 0 10",
-        "0 0 10\nrecord t-0 0 0 10",
-        "0 0 10\nrecord t-0 1 7 17",
-    ] {
+    for wrong in ["0 0 99", "1 0 10", "0 0 10\nrecord t-0 0 0 10", "0 0 10\nrecord t-0 1 7 17"] {
         let all = format!("record t-0 {wrong}\n{}", records(&[2, 3]));
         let failed = failed_after(|it| it.reading = reading(&all, &[], &[2]));
         assert_eq!(failed, [NothingIsInvented], "{wrong}");
@@ -237,12 +211,7 @@ fn a_second_pass_is_slower_unless_kafka_recovers_a_small_node() {
         (100, 200, 100, false, true),
         (LARGE, LARGE, LARGE, false, true),
     ] {
-        let passes = Passes {
-            unflushed,
-            by_krescue,
-            by_kafka,
-            is_recovered,
-        };
+        let passes = Passes { unflushed, by_krescue, by_kafka, is_recovered };
         assert_eq!(passes.is_slower(), is_slower, "{passes:?}");
     }
 }

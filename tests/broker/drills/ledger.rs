@@ -111,9 +111,7 @@ impl Ledger {
 
     /// Returns the outcome of the record's transaction. A record outside a transaction is committed.
     pub(super) fn outcome(&self, record: &Record) -> Outcome {
-        record.transaction.map_or(Outcome::Committed, |id| {
-            self.outcomes.get(&id).copied().unwrap_or(Outcome::Aborted)
-        })
+        record.transaction.map_or(Outcome::Committed, |id| self.outcomes.get(&id).copied().unwrap_or(Outcome::Aborted))
     }
 
     /// Returns each acknowledged record with its offset.
@@ -125,9 +123,7 @@ impl Ledger {
     /// Returns the offset after the last acknowledged record of each partition.
     pub(super) fn ends(&self) -> BTreeMap<String, i64> {
         let records = self.acknowledged();
-        records
-            .map(|(record, offset)| (record.partition.clone(), offset + 1))
-            .collect()
+        records.map(|(record, offset)| (record.partition.clone(), offset + 1)).collect()
     }
 
     /// Returns the offsets of `partition` that may have held a transaction marker or an unacknowledged record before

@@ -7,38 +7,27 @@ use super::intact::segments;
 use crate::support::tree;
 
 // Someone frees space with `rm` on the preferred leader of orders-1.
-drill!(
-    removed_oldest_segments,
-    Three,
-    Loss,
-    [dashboard_4_4_0],
-    |scene| {
-        scene.cluster.start();
-        shut_down(scene, 2);
-        let dir = scene.cluster.node(2).partition_dir("orders-1").unwrap();
-        for segment in &segments(&dir)[..2] {
-            for extension in ["log", "index", "timeindex"] {
-                fs::remove_file(segment.with_extension(extension)).unwrap();
-            }
+drill!(removed_oldest_segments, Three, Loss, [dashboard_4_4_0], |scene| {
+    scene.cluster.start();
+    shut_down(scene, 2);
+    let dir = scene.cluster.node(2).partition_dir("orders-1").unwrap();
+    for segment in &segments(&dir)[..2] {
+        for extension in ["log", "index", "timeindex"] {
+            fs::remove_file(segment.with_extension(extension)).unwrap();
         }
-        scene
-            .faults
-            .push("node 2: two segments of orders-1 are removed".to_owned());
-        scene.rebalances_leaders = true;
-
-        // Without the metadata log, only the controller can name the other brokers.
-        let metadata = scene.cluster.node(2).metadata_log();
-        let aside = scene.cluster.folder.join("metadata");
-        fs::rename(&metadata, &aside).unwrap();
-        let answer = krescue(&mut scene.cluster, &["preflight"]);
-        let found = answer
-            .lines
-            .iter()
-            .find(|it| it["code"] == "segment_missing");
-        assert_eq!(found.unwrap()["severity"], "loss");
-        fs::rename(aside, metadata).unwrap();
     }
-);
+    scene.faults.push("node 2: two segments of orders-1 are removed".to_owned());
+    scene.rebalances_leaders = true;
+
+    // Without the metadata log, only the controller can name the other brokers.
+    let metadata = scene.cluster.node(2).metadata_log();
+    let aside = scene.cluster.folder.join("metadata");
+    fs::rename(&metadata, &aside).unwrap();
+    let answer = krescue(&mut scene.cluster, &["preflight"]);
+    let found = answer.lines.iter().find(|it| it["code"] == "segment_missing");
+    assert_eq!(found.unwrap()["severity"], "loss");
+    fs::rename(aside, metadata).unwrap();
+});
 
 // The whole host of broker 2 goes back to before its last run, so only the cluster knows of that run.
 drill!(restored_snapshot, Three, Gap, [], |scene| {
@@ -50,29 +39,17 @@ drill!(restored_snapshot, Three, Gap, [], |scene| {
     start(scene, 2);
     scene.cluster.wait_until_healthy().unwrap();
     scene.write("orders audit");
-    scene
-        .cluster
-        .client()
-        .run("commit shipping 100 with-epoch orders audit");
+    scene.cluster.client().run("commit shipping 100 with-epoch orders audit");
     scene.cluster.client().run("stop");
     shut_down(scene, 2);
     fs::remove_dir_all(&host).unwrap();
     fs::rename(snapshot, host).unwrap();
-    scene
-        .faults
-        .push("node 2: restored from a snapshot".to_owned());
+    scene.faults.push("node 2: restored from a snapshot".to_owned());
 
     // A recovery removes the marker with the broker epoch, or leaves an empty one.
     for more in [&[][..], &["--hand-over", "clean"]] {
-        krescue(
-            &mut scene.cluster,
-            &[&["recover", "--apply", "--yes-to-all"], more].concat(),
-        );
+        krescue(&mut scene.cluster, &[&["recover", "--apply", "--yes-to-all"], more].concat());
         let lines = krescue(&mut scene.cluster, &["preflight"]).lines;
-        assert_eq!(
-            lines.last().unwrap()["verdict"],
-            "do_not_start",
-            "{lines:?}"
-        );
+        assert_eq!(lines.last().unwrap()["verdict"], "do_not_start", "{lines:?}");
     }
 });

@@ -78,10 +78,7 @@ impl Node {
             restart_limit: 0,
             supervisor: None,
         };
-        let (broker, controller) = (
-            format!("PLAINTEXT://{}", node.address()),
-            format!("CONTROLLER://{CONTROLLER}"),
-        );
+        let (broker, controller) = (format!("PLAINTEXT://{}", node.address()), format!("CONTROLLER://{CONTROLLER}"));
         let advertised = format!("advertised.listeners={broker}");
         let own = match role {
             Role::Combined => {
@@ -162,10 +159,7 @@ impl Node {
 
     /// Returns what the newest process has logged.
     fn output(&self) -> String {
-        let output = self
-            .supervisor
-            .as_ref()
-            .map(|it| it.service().process.output());
+        let output = self.supervisor.as_ref().map(|it| it.service().process.output());
         output.unwrap_or_default()
     }
 
@@ -233,11 +227,7 @@ impl Node {
     pub(super) fn thaw(&self) {
         let mut service = self.supervisor.as_ref().unwrap().service();
         if !service.process.has_ended() {
-            kill(
-                Pid::from_raw(service.process.id().cast_signed()),
-                Signal::SIGCONT,
-            )
-            .unwrap();
+            kill(Pid::from_raw(service.process.id().cast_signed()), Signal::SIGCONT).unwrap();
         }
     }
 

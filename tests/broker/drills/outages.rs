@@ -13,16 +13,10 @@ drill!(two_brokers, Three, Nothing, [], |scene| {
     }
 });
 
-drill!(
-    no_replica_in_sync,
-    Three,
-    Outage,
-    [runbook_4_4_0, unclean_4_4_0, unclean_3_9_1],
-    |scene| {
-        scene.shrink_isr_to_broker_3();
-        scene.cluster.node(3).is_gone = true;
-    }
-);
+drill!(no_replica_in_sync, Three, Outage, [runbook_4_4_0, unclean_4_4_0, unclean_3_9_1], |scene| {
+    scene.shrink_isr_to_broker_3();
+    scene.cluster.node(3).is_gone = true;
+});
 
 drill!(all_killed, Three, Nothing, [], |scene| {
     scene.cluster.start();
@@ -41,17 +35,11 @@ drill!(all_without_power, Three, LossUnless2Leads, [], |scene| {
 });
 
 // The power fails during a roll. All three logs end at the same offset, but only broker 2 has the records before it.
-drill!(
-    power_cut_during_a_roll,
-    Three,
-    LossUnless2Leads,
-    [],
-    |scene| {
-        scene.cluster.start();
-        scene.write("orders");
-        scene.kill(&[1, 2, 3, 4]);
-        for id in [1, 3] {
-            scene.lose_rolled_segment(id, "orders-0");
-        }
+drill!(power_cut_during_a_roll, Three, LossUnless2Leads, [], |scene| {
+    scene.cluster.start();
+    scene.write("orders");
+    scene.kill(&[1, 2, 3, 4]);
+    for id in [1, 3] {
+        scene.lose_rolled_segment(id, "orders-0");
     }
-);
+});

@@ -58,22 +58,15 @@ impl Passes {
 
 impl Meter {
     pub(super) fn start(node: &Node, is_damaged: impl Fn(&str) -> bool) -> Self {
-        let crashed = node
-            .log_dirs()
-            .into_iter()
-            .filter(|it| !it.join(MARKER).exists());
+        let crashed = node.log_dirs().into_iter().filter(|it| !it.join(MARKER).exists());
         let dirs = crashed.flat_map(|it| entries(&it)).filter(|dir| {
             let name = dir.file_name().unwrap().to_str().unwrap();
             !name.starts_with("__consumer_offsets") && !is_damaged(name) && is_whole(dir)
         });
         let files = dirs.flat_map(|dir| unflushed(&dir, segments(&dir)));
         let sizes = files.map(|it| (it.canonicalize().unwrap(), it.metadata().unwrap().len()));
-        let meter = Self {
-            folder: node.folder.clone(),
-            sizes: sizes.collect(),
-            has_saved_scan: false,
-            is_recovered: false,
-        };
+        let meter =
+            Self { folder: node.folder.clone(), sizes: sizes.collect(), has_saved_scan: false, is_recovered: false };
         for program in ["krescue", "kafka"] {
             File::create(meter.log(program)).unwrap();
         }
@@ -100,8 +93,7 @@ impl Meter {
             by_kafka: self.bytes_read("kafka", 0),
             is_recovered: self.is_recovered,
         };
-        let is_complete =
-            passes.by_kafka > 0 && passes.by_krescue + passes.by_kafka >= passes.unflushed;
+        let is_complete = passes.by_kafka > 0 && passes.by_krescue + passes.by_kafka >= passes.unflushed;
         assert!(
             is_complete || self.has_saved_scan || passes.unflushed < LARGE,
             "some reads were not logged: {passes:?}"
@@ -126,10 +118,7 @@ impl Meter {
         let text = fs::read_to_string(self.log(program)).unwrap();
         let reads = text.lines().map(|line| line.split_once(' ').unwrap());
         let counted = reads.filter(|(_, path)| self.sizes.contains_key(Path::new(path)));
-        counted
-            .map(|(bytes, _)| bytes.parse::<u64>().unwrap())
-            .filter(|it| *it > above)
-            .sum()
+        counted.map(|(bytes, _)| bytes.parse::<u64>().unwrap()).filter(|it| *it > above).sum()
     }
 }
 
@@ -140,9 +129,7 @@ fn is_whole(dir: &Path) -> bool {
         fs::read(file).is_ok_and(|bytes| {
             let last = batches(&bytes).pop();
             end = last.map_or(base_offset(file), |it| it.last_offset + 1);
-            last.map_or(bytes.is_empty() && Some(file) == files.last(), |it| {
-                it.position + it.length == bytes.len()
-            })
+            last.map_or(bytes.is_empty() && Some(file) == files.last(), |it| it.position + it.length == bytes.len())
         })
     });
     are_whole && checkpoint(dir, HIGH_WATERMARKS) <= Some(end)
@@ -152,10 +139,7 @@ fn is_whole(dir: &Path) -> bool {
 fn read_logger() -> PathBuf {
     const SOURCE: &str = include_str!("read_logger.rs");
     let folder = target().join("kafka/drills");
-    let library = folder.join(format!(
-        "read-logger-{:08x}.so",
-        crc32c::crc32c(SOURCE.as_bytes())
-    ));
+    let library = folder.join(format!("read-logger-{:08x}.so", crc32c::crc32c(SOURCE.as_bytes())));
     if !library.exists() {
         let scratch = tempfile::tempdir_in(folder).unwrap();
         let [source, built] = ["logger.rs", "logger.so"].map(|it| scratch.path().join(it));

@@ -61,9 +61,7 @@ fn prescan_a_volume(scene: &mut Scene) {
 /// Replaces the scanned end of broker 2's replica with other records of the same size.
 fn truncate_between_passes(scene: &mut Scene) {
     let cluster = &mut scene.cluster;
-    cluster
-        .client()
-        .run("create video 2,1 unclean.leader.election.enable=true");
+    cluster.client().run("create video 2,1 unclean.leader.election.enable=true");
     cluster.client().run("fill 100 10000 video");
     cluster.node(1).stop(Signal::SIGTERM);
     // These records will be truncated, so their producer has a ledger of its own.
@@ -100,14 +98,9 @@ fn cut_power_under_load(scene: &mut Scene, topics: &str) {
 
 fn start_service(scene: &mut Scene) {
     let mut command = Command::new(binary());
-    command
-        .args(options(&mut scene.cluster, scene.victim))
-        .stdin(Stdio::null());
+    command.args(options(&mut scene.cluster, scene.victim)).stdin(Stdio::null());
     command.args(["prescan", "--json", "--interval", "2s"]);
-    scene.prescan = Some(Process::spawn(
-        &mut command,
-        &scene.cluster.folder.join("prescan.log"),
-    ));
+    scene.prescan = Some(Process::spawn(&mut command, &scene.cluster.folder.join("prescan.log")));
 }
 
 fn signal_service(scene: &Scene, signal: Signal) {
@@ -120,12 +113,10 @@ fn await_pass(scene: &mut Scene) {
     let service = scene.prescan.as_mut().unwrap();
     let passes = |service: &Process| service.output().matches(r#""kind":"pass""#).count();
     let before = passes(service);
-    scene
-        .cluster
-        .wait_until("the service has made a pass", |_| {
-            assert!(!service.has_ended(), "{}", service.output());
-            passes(service) >= before + 2
-        });
+    scene.cluster.wait_until("the service has made a pass", |_| {
+        assert!(!service.has_ended(), "{}", service.output());
+        passes(service) >= before + 2
+    });
 }
 
 /// Checks that the saved scan spares most reads, and gives the plan that an empty state dir gives.
@@ -133,10 +124,7 @@ fn compare_with_full_scan(scene: &mut Scene) {
     let saved = options(&mut scene.cluster, scene.victim);
     let empty: Vec<_> = saved
         .iter()
-        .map(|it| {
-            it.strip_suffix("/state")
-                .map_or_else(|| it.clone(), |node| format!("{node}/empty-state"))
-        })
+        .map(|it| it.strip_suffix("/state").map_or_else(|| it.clone(), |node| format!("{node}/empty-state")))
         .collect();
     let now = jiff::Timestamp::now().as_millisecond().to_string();
     let [saved, full] = [(saved, true), (empty, false)].map(|(options, is_saved)| {
@@ -150,10 +138,7 @@ fn compare_with_full_scan(scene: &mut Scene) {
         eprintln!("a plan: {passes:?}");
         assert_eq!(passes.skips_most(), is_saved, "{}", answer.tail());
         // The hash covers the contents of the files that the plan writes.
-        answer.lines.pop().unwrap()["plan"]
-            .as_str()
-            .unwrap()
-            .to_owned()
+        answer.lines.pop().unwrap()["plan"].as_str().unwrap().to_owned()
     });
     assert_eq!(saved, full);
 }

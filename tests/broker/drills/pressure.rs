@@ -27,15 +27,9 @@ drill!(only_broker_down, One, Outage, [dashboard_4_4_0], |scene| {
 });
 
 // The other brokers have room, so the flood continues while the victim is down.
-drill!(
-    one_of_three_down,
-    Three,
-    Outage,
-    [dashboard_4_4_0],
-    |scene| {
-        scene.use_busy_volumes(&[2]);
-        scene.start_supervised();
-        scene.flood(99);
-        scene.crash_loop(&[2]);
-    }
-);
+drill!(one_of_three_down, Three, Outage, [dashboard_4_4_0], |scene| {
+    scene.use_busy_volumes(&[2]);
+    scene.start_supervised();
+    scene.flood(99);
+    scene.crash_loop(&[2]);
+});

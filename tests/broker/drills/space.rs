@@ -17,16 +17,10 @@ drill!(heap_dump, One, Outage, [dashboard_4_4_0], |scene| {
     scene.dump_heap();
 });
 
-drill!(
-    heap_dump_on_the_only_volume,
-    One,
-    Outage,
-    [dashboard_4_4_0],
-    |scene| {
-        scene.use_one_volume(1);
-        scene.dump_heap();
-    }
-);
+drill!(heap_dump_on_the_only_volume, One, Outage, [dashboard_4_4_0], |scene| {
+    scene.use_one_volume(1);
+    scene.dump_heap();
+});
 
 // The broker goes on with its other log dir, which has room for everything.
 drill!(offline_log_dir, One, Outage, [dashboard_4_4_0], |scene| {

@@ -34,34 +34,22 @@ impl Supervisor {
     /// Starts `command`, and restarts it at most `limit` times.
     pub(super) fn start(mut command: Command, log: PathBuf, limit: usize) -> Self {
         let process = spawn(&mut command, &log);
-        let service = Arc::new(Mutex::new(Service {
-            process,
-            restarts: 0,
-        }));
+        let service = Arc::new(Mutex::new(Service { process, restarts: 0 }));
         let (enabled, switch) = channel();
         let watched = Arc::clone(&service);
         let thread = thread::spawn(move || {
-            let is_enabled_after =
-                |time| switch.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
+            let is_enabled_after = |time| switch.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
             let mut restarts = 0;
             while restarts < limit && is_enabled_after(POLL_INTERVAL) {
                 let has_ended = watched.lock().unwrap().process.has_ended();
                 if has_ended && is_enabled_after(RESTART_PAUSE) {
                     restarts += 1;
                     let mut service = watched.lock().unwrap();
-                    *service = Service {
-                        process: spawn(&mut command, &log),
-                        restarts,
-                    };
+                    *service = Service { process: spawn(&mut command, &log), restarts };
                 }
             }
         });
-        Self {
-            service,
-            limit,
-            enabled,
-            thread,
-        }
+        Self { service, limit, enabled, thread }
     }
 
     pub(super) fn service(&self) -> MutexGuard<'_, Service> {

@@ -45,21 +45,10 @@ pub(super) fn assert_audited(trio: &Trio, count: usize) {
 
 fn retention_is_shortened_and_restored(trio: &mut Trio) {
     prepare(trio, 1);
-    let set = [
-        "retention",
-        "clicks",
-        "--set",
-        "retention.bytes=2MiB",
-        "file.delete.delay.ms=0",
-        "--json",
-    ];
+    let set = ["retention", "clicks", "--set", "retention.bytes=2MiB", "file.delete.delay.ms=0", "--json"];
     trio.admin.run("commit readers clicks 0 100");
     let planned = trio.krescue(&set).exits(3);
-    becomes(
-        trio,
-        "config topic clicks retention.bytes",
-        "DEFAULT_CONFIG -1",
-    );
+    becomes(trio, "config topic clicks retention.bytes", "DEFAULT_CONFIG -1");
     let plan = &planned.lines[0];
     assert_eq!(plan["class"], "B", "{plan}");
     assert_eq!(plan["groups"][0]["group"], "readers", "{plan}");
@@ -71,16 +60,8 @@ fn retention_is_shortened_and_restored(trio: &mut Trio) {
     let apply = ["retention", "clicks", "--apply", "--yes", &hash, "--json"];
     let ran = trio.krescue(&apply[..5]).exits(0).out;
     assert!(ran.contains("read back from broker"), "{ran}");
-    becomes(
-        trio,
-        "config topic clicks retention.bytes",
-        "DYNAMIC_TOPIC_CONFIG 2097152",
-    );
-    becomes(
-        trio,
-        "config topic clicks file.delete.delay.ms",
-        "DYNAMIC_TOPIC_CONFIG 0",
-    );
+    becomes(trio, "config topic clicks retention.bytes", "DYNAMIC_TOPIC_CONFIG 2097152");
+    becomes(trio, "config topic clicks file.delete.delay.ms", "DYNAMIC_TOPIC_CONFIG 0");
     // A plan can be applied only once.
     trio.krescue(&apply).exits(4);
     all_brokers_free(trio, lost);
@@ -96,55 +77,26 @@ fn retention_is_shortened_and_restored(trio: &mut Trio) {
     let plan = &back.exits(3).lines[0];
     assert_eq!(plan["class"], "A", "{plan}");
     assert_eq!(plan["lost_bytes"], 0, "{plan}");
-    trio.krescue(&[
-        "retention",
-        "clicks",
-        "--restore",
-        "--apply",
-        "--yes-to-all",
-    ])
-    .exits(0);
-    becomes(
-        trio,
-        "config topic clicks retention.bytes",
-        "DEFAULT_CONFIG -1",
-    );
-    becomes(
-        trio,
-        "config topic clicks retention.ms",
-        "DYNAMIC_TOPIC_CONFIG 86400000",
-    );
+    trio.krescue(&["retention", "clicks", "--restore", "--apply", "--yes-to-all"]).exits(0);
+    becomes(trio, "config topic clicks retention.bytes", "DEFAULT_CONFIG -1");
+    becomes(trio, "config topic clicks retention.ms", "DYNAMIC_TOPIC_CONFIG 86400000");
     trio.krescue(&["retention", "clicks"]).exits(0);
     assert!(in_force(trio).is_empty());
     // A value that the broker rejects is refused before a plan is shown. An absurdly short retention is class C.
-    trio.krescue(&["retention", "clicks", "--set", "retention.ms=often"])
-        .exits(2);
-    trio.krescue(&["retention", "clicks", "--set", "cleanup.policy=never"])
-        .exits(4);
-    let nonsense = trio
-        .krescue(&["retention", "clicks", "--set", "retention.ms=1", "--json"])
-        .exits(3);
+    trio.krescue(&["retention", "clicks", "--set", "retention.ms=often"]).exits(2);
+    trio.krescue(&["retention", "clicks", "--set", "cleanup.policy=never"]).exits(4);
+    let nonsense = trio.krescue(&["retention", "clicks", "--set", "retention.ms=1", "--json"]).exits(3);
     assert_eq!(nonsense.lines[0]["class"], "C");
     let keyed = ["retention", "keyed", "--set", "retention.ms=1h", "--json"];
     let plan = &trio.krescue(&keyed).exits(3).lines[0];
     assert_eq!(plan["class"], "A", "{plan}");
-    assert!(
-        plan["notes"][0].as_str().unwrap().contains("compact"),
-        "{plan}"
-    );
+    assert!(plan["notes"][0].as_str().unwrap().contains("compact"), "{plan}");
     assert_audited(trio, 2);
 }
 
 fn a_segment_limit_keeps_the_loss_count(trio: &mut Trio) {
     super::create_clicks(trio);
-    let set = [
-        "retention",
-        "clicks",
-        "--json",
-        "--set",
-        "segment.ms=1h",
-        "segment.bytes=1MiB",
-    ];
+    let set = ["retention", "clicks", "--json", "--set", "segment.ms=1h", "segment.bytes=1MiB"];
     let alone = trio.krescue(&set).exits(3);
     assert_eq!(alone.lines[0]["lost_bytes"], 0, "{}", alone.out);
     let apply = [&set[..], &["retention.ms=1", "--apply", "--yes-to-all"]].concat();
@@ -195,8 +147,7 @@ pub(super) fn in_force(trio: &mut Trio) -> Vec<Value> {
     let words = ["--config", config.to_str().unwrap(), "status", "--json"];
     let ran = RunOutput::of(trio.command(&words).output().unwrap());
     let list = ran.lines[0]["in_force"].as_array();
-    list.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err))
-        .clone()
+    list.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err)).clone()
 }
 
 /// Waits until Kafka's client gets `answer`. A change reaches the brokers at different times.
@@ -207,10 +158,7 @@ pub(super) fn becomes(trio: &mut Trio, question: &str, answer: &str) {
     while in_a_row < 20 {
         let is_so = trio.admin.run(question) == answer;
         in_a_row = if is_so { in_a_row + 1 } else { 0 };
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "{question} never is {answer}"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "{question} never is {answer}");
         if !is_so {
             std::thread::sleep(Duration::from_millis(50));
         }
@@ -221,15 +169,7 @@ fn records_are_deleted(trio: &mut Trio) {
     prepare(trio, 2);
     trio.admin.run("commit readers clicks 0 4000");
     let old_start: i64 = trio.admin.run("offset clicks 0 earliest").parse().unwrap();
-    let planned = trio
-        .krescue(&[
-            "delete-records",
-            "clicks-0",
-            "--to-offset",
-            "4500",
-            "--json",
-        ])
-        .exits(3);
+    let planned = trio.krescue(&["delete-records", "clicks-0", "--to-offset", "4500", "--json"]).exits(3);
     let plan = &planned.lines[0];
     assert_eq!(plan["class"], "C", "{plan}");
     assert_eq!(plan["groups"][0]["group"], "readers", "{plan}");
@@ -254,9 +194,7 @@ fn records_are_deleted(trio: &mut Trio) {
     let is_summary = |line: &&Value| line["kind"] == "summary";
     let account = &applied.lines.iter().find(is_summary).unwrap()["loss_account"];
     assert_eq!(*account, planned.lines.last().unwrap()["loss_account"]);
-    let [entry] = account["entries"].as_array().unwrap().as_slice() else {
-        panic!("{account}")
-    };
+    let [entry] = account["entries"].as_array().unwrap().as_slice() else { panic!("{account}") };
     let start: i64 = trio.admin.run("offset clicks 0 earliest").parse().unwrap();
     assert_eq!(entry["first_offset"], old_start, "{entry}");
     assert_eq!(entry["last_offset"], start - 1, "{entry}");
@@ -268,8 +206,7 @@ fn records_are_deleted(trio: &mut Trio) {
     for broker in 1..=3 {
         assert_eq!(trio.replica("clicks", 0, broker)["log_start_offset"], start);
     }
-    trio.krescue(&["delete-records", "clicks-0", "--to-offset", "5001"])
-        .exits(4);
+    trio.krescue(&["delete-records", "clicks-0", "--to-offset", "5001"]).exits(4);
     assert_audited(trio, 1);
 }
 
@@ -283,48 +220,25 @@ fn records_are_deleted_by_size_and_by_time(trio: &mut Trio) {
     trio.admin.run("produce dated 0 2000 1000");
     let segments = |trio: &mut Trio| -> u64 {
         let dirs = ["data1", "data2"].map(|dir| trio.broker(1).folder().join(dir).join("dated-0"));
-        let files = dirs
-            .iter()
-            .filter_map(|dir| fs::read_dir(dir).ok())
-            .flatten();
+        let files = dirs.iter().filter_map(|dir| fs::read_dir(dir).ok()).flatten();
         let logs = files.filter_map(|file| {
             let file = file.unwrap();
-            let is_log = file
-                .path()
-                .extension()
-                .is_some_and(|suffix| suffix == "log");
+            let is_log = file.path().extension().is_some_and(|suffix| suffix == "log");
             // A file that was just renamed is being deleted.
-            file.metadata()
-                .ok()
-                .filter(|_| is_log)
-                .map(|file| file.len())
+            file.metadata().ok().filter(|_| is_log).map(|file| file.len())
         });
         logs.sum()
     };
     let before = segments(trio);
-    let free = [
-        "delete-records",
-        "dated-0",
-        "--free",
-        "2MiB",
-        "--apply",
-        "--yes-to-all",
-    ];
+    let free = ["delete-records", "dated-0", "--free", "2MiB", "--apply", "--yes-to-all"];
     let done = trio.krescue(&free).exits(0);
     let first = trio.admin.run("offset dated 0 earliest");
-    assert!(
-        done.out.contains(&format!("now starts at offset {first}")),
-        "{}",
-        done.out
-    );
+    assert!(done.out.contains(&format!("now starts at offset {first}")), "{}", done.out);
     // Kafka deletes only whole segments, and no more than the requested size.
     let begin = Instant::now();
     let mut freed = 0;
     while freed < 1 << 20 {
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "only {freed} bytes were freed"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "only {freed} bytes were freed");
         std::thread::sleep(Duration::from_millis(100));
         freed = before - segments(trio);
     }
@@ -332,14 +246,7 @@ fn records_are_deleted_by_size_and_by_time(trio: &mut Trio) {
 
     let by_kafka = trio.admin.run(&format!("offset dated 0 {time}"));
     assert_eq!(by_kafka, "3000");
-    let to_time = [
-        "delete-records",
-        "dated-0",
-        "--to-time",
-        &time,
-        "--apply",
-        "--yes-to-all",
-    ];
+    let to_time = ["delete-records", "dated-0", "--to-time", &time, "--apply", "--yes-to-all"];
     trio.krescue(&to_time).exits(0);
     assert_eq!(trio.admin.run("offset dated 0 earliest"), by_kafka);
     assert_audited(trio, 2);
@@ -353,11 +260,7 @@ fn a_log_dir_is_cordoned(trio: &mut Trio) {
     let cordon = ["cordon", &dir, "--broker", "3", "--apply", "--yes-to-all"];
     if !trio.kafka.is_4() {
         let refused = trio.krescue(&cordon).exits(4);
-        assert!(
-            refused.err.contains("cordoning needs Kafka 4.3 or newer"),
-            "{}",
-            refused.err
-        );
+        assert!(refused.err.contains("cordoning needs Kafka 4.3 or newer"), "{}", refused.err);
         return assert_audited(trio, 0);
     }
     trio.krescue(&cordon).exits(0);
@@ -368,41 +271,20 @@ fn a_log_dir_is_cordoned(trio: &mut Trio) {
     let other = trio.broker(3).folder().join("data2").display().to_string();
     let all_there = format!("{{0={other}, 1={other}, 2={other}, 3={other}}}");
     becomes(trio, "dirs 3 apart", &all_there);
-    trio.krescue(&[
-        "cordon",
-        &dir,
-        "--lift",
-        "--broker",
-        "3",
-        "--apply",
-        "--yes-to-all",
-    ])
-    .exits(0);
+    trio.krescue(&["cordon", &dir, "--lift", "--broker", "3", "--apply", "--yes-to-all"]).exits(0);
     becomes(trio, question, "DEFAULT_CONFIG");
     assert_audited(trio, 2);
 }
 
 fn producers_are_limited(trio: &mut Trio) {
     prepare(trio, 5);
-    trio.krescue(&[
-        "quota",
-        "--producer-rate",
-        "10MiB/s",
-        "--apply",
-        "--yes-to-all",
-    ])
-    .exits(0);
+    trio.krescue(&["quota", "--producer-rate", "10MiB/s", "--apply", "--yes-to-all"]).exits(0);
     let set = "{client-id=null}={producer_byte_rate=1.048576E7}";
     becomes(trio, "quotas", set);
-    trio.krescue(&["quota", "--restore", "--apply", "--yes-to-all"])
-        .exits(0);
+    trio.krescue(&["quota", "--restore", "--apply", "--yes-to-all"]).exits(0);
     becomes(trio, "quotas", "");
     apply(trio, "quota --client-id loud --producer-rate 1MiB/s");
-    becomes(
-        trio,
-        "quotas",
-        "{client-id=loud}={producer_byte_rate=1048576.0}",
-    );
+    becomes(trio, "quotas", "{client-id=loud}={producer_byte_rate=1048576.0}");
     trio.krescue(&["quota", "--restore"]).exits(4);
     apply(trio, "quota --client-id loud --restore");
     becomes(trio, "quotas", "");
@@ -413,11 +295,7 @@ fn producers_are_limited(trio: &mut Trio) {
 fn apply(trio: &Trio, line: &str) {
     let mut words: Vec<&str> = line.split(' ').chain(["--json"]).collect();
     let planned = trio.krescue(&words).exits(3);
-    words.extend([
-        "--apply",
-        "--yes",
-        planned.lines[0]["plan"].as_str().unwrap(),
-    ]);
+    words.extend(["--apply", "--yes", planned.lines[0]["plan"].as_str().unwrap()]);
     trio.krescue(&words).exits(0);
 }
 
@@ -460,29 +338,14 @@ fn a_replica_moves(trio: &mut Trio) {
     let dirs = trio.admin.run("dirs 3 clicks");
     let folder = trio.broker(3).folder().to_owned();
     let other = |dirs: &str| -> PathBuf {
-        let at = if dirs.contains("/data1") {
-            "data2"
-        } else {
-            "data1"
-        };
+        let at = if dirs.contains("/data1") { "data2" } else { "data1" };
         folder.join(at)
     };
     let to = other(&dirs);
     let to = to.to_str().unwrap();
-    trio.krescue(&["move", "clicks-0", "--to", "/nowhere", "--broker", "3"])
-        .exits(4);
-    trio.krescue(&["move", "clicks-0", "--cancel", "--broker", "3"])
-        .exits(4);
-    let words = [
-        "move",
-        "clicks-0",
-        "--to",
-        to,
-        "--broker",
-        "3",
-        "--apply",
-        "--yes-to-all",
-    ];
+    trio.krescue(&["move", "clicks-0", "--to", "/nowhere", "--broker", "3"]).exits(4);
+    trio.krescue(&["move", "clicks-0", "--cancel", "--broker", "3"]).exits(4);
+    let words = ["move", "clicks-0", "--to", to, "--broker", "3", "--apply", "--yes-to-all"];
     trio.krescue(&words).exits(0);
     let dirs = trio.admin.run("dirs 3 clicks");
     assert_eq!(dirs, format!("{{0={to}}}"));
@@ -495,8 +358,7 @@ fn a_recreated_topic_is_a_different_topic(trio: &mut Trio) {
     trio.admin.run("create reused 1,2,3 retention.ms=86400000");
     trio.admin.run("produce reused 0 3000 1000");
     let shorten = ["retention", "reused", "--set", "retention.ms=12h"];
-    trio.krescue(&[&shorten[..], &["--apply", "--yes-to-all"]].concat())
-        .exits(0);
+    trio.krescue(&[&shorten[..], &["--apply", "--yes-to-all"]].concat()).exits(0);
     let plans = [
         &["retention", "reused", "--set", "retention.bytes=2MiB"][..],
         &["delete-records", "reused-0", "--to-offset", "100"],
@@ -522,22 +384,10 @@ fn a_recreated_topic_is_a_different_topic(trio: &mut Trio) {
     let restore = ["retention", "reused", "--restore", "--json"];
     let planned = trio.krescue(&restore).exits(3);
     let plan = &planned.lines[0];
-    assert_eq!(
-        (&plan["class"], &plan["made_anew"]),
-        (&"C".into(), &true.into()),
-        "{plan}"
-    );
+    assert_eq!((&plan["class"], &plan["made_anew"]), (&"C".into(), &true.into()), "{plan}");
     let ran = trio.krescue(&restore[..3]).exits(3).out;
-    assert!(
-        ran.contains("class C") && ran.contains("deleted and created again"),
-        "{ran}"
-    );
-    trio.krescue(&[&restore[..3], &["--apply", "--yes-to-all"]].concat())
-        .exits(0);
-    becomes(
-        trio,
-        "config topic reused retention.ms",
-        "DYNAMIC_TOPIC_CONFIG 86400000",
-    );
+    assert!(ran.contains("class C") && ran.contains("deleted and created again"), "{ran}");
+    trio.krescue(&[&restore[..3], &["--apply", "--yes-to-all"]].concat()).exits(0);
+    becomes(trio, "config topic reused retention.ms", "DYNAMIC_TOPIC_CONFIG 86400000");
     assert_audited(trio, 2);
 }

@@ -11,10 +11,7 @@ use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
 
 const TOPIC: &str = "forked";
 
-on_each_release!(
-    truncations_are_predicted,
-    preflight_accounts_for_a_truncation
-);
+on_each_release!(truncations_are_predicted, preflight_accounts_for_a_truncation);
 
 /// Broker 3 dies as the leader with unreplicated records: once in an epoch that the next leader knows, and once in an
 /// epoch that it does not.
@@ -27,10 +24,7 @@ fn truncations_are_predicted(trio: &mut Trio) {
     while trio.admin.try_run(&format!("state {TOPIC} 0")).as_deref() != Ok("3 1,2,3") {
         // The controller may already have elected it.
         let _ = trio.admin.try_run(&format!("elect {TOPIC} 0"));
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT,
-            "broker 3 never leads again"
-        );
+        assert!(begin.elapsed() < STARTUP_TIMEOUT, "broker 3 never leads again");
         std::thread::sleep(Duration::from_millis(100));
     }
     let second = fork(trio, 200);
@@ -47,8 +41,8 @@ fn fork(trio: &mut Trio, records: u32) -> i64 {
     let config = trio.broker(3).properties();
     let words = ["--config", config.to_str().unwrap(), "replicas", "--json"];
     // There is no `--bootstrap`, and this host's own listener is closed.
-    let [ran, secured @ ..] = SECURITY_MODES
-        .map(|way| RunOutput::of(trio.secured_command(way, &words).output().unwrap()).exits(3));
+    let [ran, secured @ ..] =
+        SECURITY_MODES.map(|way| RunOutput::of(trio.secured_command(way, &words).output().unwrap()).exits(3));
     let line = ran.of_topic(TOPIC, 0, 3);
     let to = line["will_cut_to_offset"].as_i64().unwrap();
     let cut = line["will_cut_records"].as_i64().unwrap();
@@ -59,11 +53,7 @@ fn fork(trio: &mut Trio, records: u32) -> i64 {
     assert_eq!(cut, end - to, "{line}");
     assert!(cut >= i64::from(records), "{line}");
     assert_eq!(line["will_cut_cause"], "diverged", "{line}");
-    assert_eq!(
-        ran.of_topic("orders", 0, 3)["will_cut_records"],
-        0,
-        "{ran:?}"
-    );
+    assert_eq!(ran.of_topic("orders", 0, 3)["will_cut_records"], 0, "{ran:?}");
     let others = ran.of_topic(TOPIC, 0, 2);
     assert!(others["will_cut_records"].is_null(), "{others}");
 
@@ -76,8 +66,7 @@ fn fork(trio: &mut Trio, records: u32) -> i64 {
 /// The loss account of `preflight` names the offsets that Kafka then truncates, and the groups of the whole cluster.
 fn preflight_accounts_for_a_truncation(trio: &mut Trio) {
     // With its default of one replica, the commits could be on the broker that stops.
-    trio.admin
-        .run("create __consumer_offsets 1,2,3 cleanup.policy=compact");
+    trio.admin.run("create __consumer_offsets 1,2,3 cleanup.policy=compact");
     create_topics(trio);
     trio.admin.run(&format!("commit readers {TOPIC} 0 400"));
     diverge(trio, 37);
@@ -87,12 +76,8 @@ fn preflight_accounts_for_a_truncation(trio: &mut Trio) {
     let ran = RunOutput::of(trio.command(&words).output().unwrap());
     let account = &ran.lines.last().unwrap()["loss_account"];
     let entries = account["entries"].as_array().unwrap().iter();
-    let entries: Vec<_> = entries
-        .filter(|it| it["cause"] == "startup_truncation")
-        .collect();
-    let [entry] = entries[..] else {
-        panic!("{}{}", ran.out, ran.err)
-    };
+    let entries: Vec<_> = entries.filter(|it| it["cause"] == "startup_truncation").collect();
+    let [entry] = entries[..] else { panic!("{}{}", ran.out, ran.err) };
     let unchecked = account["unchecked"].as_array().unwrap();
     assert!(!unchecked.contains(&"leader".into()), "{account}");
 
@@ -109,8 +94,7 @@ fn preflight_accounts_for_a_truncation(trio: &mut Trio) {
 
 fn create_topics(trio: &mut Trio) {
     super::create_orders(trio);
-    trio.admin
-        .run(&format!("create {TOPIC} 3,1,2 min.insync.replicas=1"));
+    trio.admin.run(&format!("create {TOPIC} 3,1,2 min.insync.replicas=1"));
     trio.admin.run(&format!("produce {TOPIC} 0 1000 1000"));
 }
 
@@ -133,15 +117,7 @@ fn diverge(trio: &mut Trio, records: u32) {
 /// Starts broker 3, and returns the offset to which its server.log says that it truncated.
 fn truncated_to(trio: &mut Trio) -> Option<i64> {
     trio.broker(3).start();
-    trio.krescue(&[
-        "replicas",
-        "--wait-in-sync",
-        "2m",
-        "--broker",
-        "3",
-        "--json",
-    ])
-    .exits(0);
+    trio.krescue(&["replicas", "--wait-in-sync", "2m", "--broker", "3", "--json"]).exits(0);
     let log = trio.broker(3).output();
     let cuts: Vec<i64> = log
         .lines()
@@ -150,9 +126,8 @@ fn truncated_to(trio: &mut Trio) -> Option<i64> {
         .map(|rest| rest.split(' ').next().unwrap().parse().unwrap())
         .collect();
     // The metadata log may be truncated independently.
-    let others = log.lines().filter(|line| {
-        line.contains("Truncating to offset ") && !line.contains("__cluster_metadata")
-    });
+    let others =
+        log.lines().filter(|line| line.contains("Truncating to offset ") && !line.contains("__cluster_metadata"));
     assert_eq!(others.count(), cuts.len(), "no other log was truncated");
     cuts.last().copied()
 }
@@ -170,9 +145,7 @@ fn all_follow_broker_3(trio: &mut Trio) {
         let mut lines = log.lines().rev();
         let last = lines.find(|line| parts.iter().any(|part| line.contains(part)));
         let wanted = if id == 3 { &parts[0] } else { &parts[1] };
-        last.is_some_and(|line| {
-            line.contains(wanted) && (id == 3 || line.contains("Current leader is 3."))
-        })
+        last.is_some_and(|line| line.contains(wanted) && (id == 3 || line.contains("Current leader is 3.")))
     };
     while !(1..=3).all(|id| follows(trio, id)) {
         assert!(begin.elapsed() < STARTUP_TIMEOUT, "not all follow broker 3");

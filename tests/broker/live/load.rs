@@ -18,8 +18,7 @@ fn lag_is_the_difference_of_the_files_ends(trio: &mut Trio) {
     super::create_orders(trio);
     all_let_in(trio);
     let folders = [1, 2, 3].map(|id| trio.broker(id).folder().to_owned());
-    let mut commands =
-        SECURITY_MODES.map(|way| trio.command_by(way, &["replicas", "orders", "--json"]));
+    let mut commands = SECURITY_MODES.map(|way| trio.command_by(way, &["replicas", "orders", "--json"]));
     let sampler = thread::spawn(move || {
         let ends = || folders.each_ref().map(|folder| end_of_files(folder));
         let (begin, mut compared) = (Instant::now(), 0);

@@ -44,8 +44,7 @@ fn with_cluster(version: &str, name: &str, scenario: fn(&mut Trio)) {
 
 /// Creates `orders` with 3,000 records in partition 0 and 500 in partition 1, and waits until all replicas have them.
 fn create_orders(trio: &mut Trio) {
-    trio.admin
-        .run("create orders 1,2,3/2,3,1 min.insync.replicas=2");
+    trio.admin.run("create orders 1,2,3/2,3,1 min.insync.replicas=2");
     trio.admin.run("produce orders 0 3000 1000");
     trio.admin.run("produce orders 1 500 1000");
     for broker in ["1", "2", "3"] {

@@ -16,12 +16,7 @@ use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::process::Process;
 use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
 
-on_each_release!(
-    all_in_sync,
-    a_dead_follower_is_followed_until_it_is_back,
-    one_is_frozen,
-    one_answers_garbage,
-);
+on_each_release!(all_in_sync, a_dead_follower_is_followed_until_it_is_back, one_is_frozen, one_answers_garbage,);
 
 /// A follower dies, starts again under a throttle, and catches up.
 fn a_dead_follower_is_followed_until_it_is_back(trio: &mut Trio) {
@@ -41,27 +36,16 @@ fn a_dead_follower_is_followed_until_it_is_back(trio: &mut Trio) {
     super::cluster_changes::becomes(trio, "state orders 0", "1 1,2");
     offline_plans_query_the_running_brokers(trio);
 
-    trio.admin
-        .run("set topic orders follower.replication.throttled.replicas 0:3");
-    trio.admin
-        .run("set broker - follower.replication.throttled.rate 1");
+    trio.admin.run("set topic orders follower.replication.throttled.replicas 0:3");
+    trio.admin.run("set broker - follower.replication.throttled.rate 1");
     // `watch` starts before the broker does, and follows it until it is in sync.
     let config = trio.broker(3).properties();
-    let words = [
-        "--config",
-        config.to_str().unwrap(),
-        "watch",
-        "--until-in-sync",
-        "--json",
-    ];
+    let words = ["--config", config.to_str().unwrap(), "watch", "--until-in-sync", "--json"];
     let log = trio.broker(3).folder().join("watch");
     let mut watch = Process::spawn(&mut trio.command(&words), &log);
     trio.broker(3).start();
     // The broker is up, but one partition is not in sync yet.
-    watch.wait_for(
-        "\"fenced\":false,\"partitions\":2,\"partitions_not_in_sync\":1",
-        STARTUP_TIMEOUT,
-    );
+    watch.wait_for("\"fenced\":false,\"partitions\":2,\"partitions_not_in_sync\":1", STARTUP_TIMEOUT);
     all_let_in(trio);
     let (lines, files) = assert_lag_matches_files(trio);
     for line in &lines {
@@ -73,34 +57,18 @@ fn a_dead_follower_is_followed_until_it_is_back(trio: &mut Trio) {
     // Without `--broker`, the command waits for the broker of `--config`.
     let config = trio.broker(3).properties();
     let config = config.to_str().unwrap();
-    let words = [
-        "--config",
-        config,
-        "replicas",
-        "--wait-in-sync",
-        "3m",
-        "--json",
-    ];
+    let words = ["--config", config, "replicas", "--wait-in-sync", "3m", "--json"];
     let log = trio.broker(3).folder().join("wait");
     let mut wait = Process::spawn(&mut trio.command(&words), &log);
     wait.wait_for("in_sync_in_s", STARTUP_TIMEOUT);
     let rate = lines[0]["lag_records"].as_u64().unwrap() * RECORD_BYTES / CATCH_UP_S;
-    trio.admin.run(&format!(
-        "set broker - follower.replication.throttled.rate {rate}"
-    ));
+    trio.admin.run(&format!("set broker - follower.replication.throttled.rate {rate}"));
     assert_lag_matches_files(trio);
-    assert_eq!(
-        wait.wait(STARTUP_TIMEOUT).code(),
-        Some(0),
-        "{}",
-        wait.output()
-    );
+    assert_eq!(wait.wait(STARTUP_TIMEOUT).code(), Some(0), "{}", wait.output());
     let caught_up = RunOutput::read(&wait.output());
     assert_eq!(caught_up.replica(0, 3)["log_end_offset"], 15_000);
-    trio.admin
-        .run("set broker - follower.replication.throttled.rate");
-    trio.admin
-        .run("set topic orders follower.replication.throttled.replicas");
+    trio.admin.run("set broker - follower.replication.throttled.rate");
+    trio.admin.run("set topic orders follower.replication.throttled.replicas");
     super::cluster_changes::becomes(trio, "state orders 0", "1 1,2,3");
     let status = watch.wait(STARTUP_TIMEOUT);
     assert_eq!(status.code(), Some(0), "{}", watch.output());
@@ -135,12 +103,8 @@ const RECORD_BYTES: u64 = 1010;
 
 /// Checks that the watched broker was unregistered, then fenced, then unfenced, and finally in sync.
 fn assert_rejoined(output: &str) {
-    let lines = output
-        .lines()
-        .filter_map(|line| serde_json::from_str(line).ok());
-    let lines: Vec<Value> = lines
-        .filter(|line: &Value| line["kind"] == "progress")
-        .collect();
+    let lines = output.lines().filter_map(|line| serde_json::from_str(line).ok());
+    let lines: Vec<Value> = lines.filter(|line: &Value| line["kind"] == "progress").collect();
     let fenced: Vec<_> = lines.iter().map(|line| line["fenced"].as_bool()).collect();
     let mut order = fenced.clone();
     order.sort_by_key(|fenced| match fenced {
@@ -148,10 +112,7 @@ fn assert_rejoined(output: &str) {
         Some(true) => 1,
         Some(false) => 2,
     });
-    assert_eq!(
-        fenced, order,
-        "the state of the previous run must not be shown:\n{output}"
-    );
+    assert_eq!(fenced, order, "the state of the previous run must not be shown:\n{output}");
     for line in &lines {
         let is_known = !line["partitions_not_in_sync"].is_null();
         assert_eq!(is_known, !line["fenced"].is_null(), "{line}");
@@ -171,14 +132,8 @@ fn all_in_sync(trio: &mut Trio) {
     let current = quorum["current"].as_array().unwrap();
     assert!(current.contains(&quorum["leader"]), "{quorum}");
     let volumes = trio.krescue(&["volumes", "--json"]);
-    let dirs = volumes
-        .lines
-        .iter()
-        .filter(|line| line["kind"] == "broker_volume");
-    let held: i64 = dirs
-        .clone()
-        .map(|line| line["replicas"].as_i64().unwrap())
-        .sum();
+    let dirs = volumes.lines.iter().filter(|line| line["kind"] == "broker_volume");
+    let held: i64 = dirs.clone().map(|line| line["replicas"].as_i64().unwrap()).sum();
     assert_eq!((dirs.count(), held), (6, 6), "{}", volumes.out);
     for (partition, end) in [(0, 3000), (1, 500)] {
         let question = format!("offset orders {partition} latest");
@@ -210,14 +165,7 @@ fn one_is_frozen(trio: &mut Trio) {
         assert_eq!(ran.replica(0, 3)["lag_records"], 0);
     }
     trio.signal(2, Signal::SIGCONT);
-    let words = [
-        "replicas",
-        "--wait-in-sync",
-        "2m",
-        "--broker",
-        "2",
-        "--json",
-    ];
+    let words = ["replicas", "--wait-in-sync", "2m", "--broker", "2", "--json"];
     trio.krescue(&words).exits(0);
 }
 
@@ -265,14 +213,7 @@ fn one_answers_garbage(trio: &mut Trio) {
     drop(TcpStream::connect(&address).unwrap());
     garbage.join().unwrap();
     trio.broker(2).start();
-    let words = [
-        "replicas",
-        "--wait-in-sync",
-        "2m",
-        "--broker",
-        "2",
-        "--json",
-    ];
+    let words = ["replicas", "--wait-in-sync", "2m", "--broker", "2", "--json"];
     trio.krescue(&words).exits(0);
 }
 
@@ -318,15 +259,6 @@ pub(super) fn end_on_disk(trio: &mut Trio, name: &str) -> i64 {
     let mut dump = trio.kafka.program(class);
     dump.arg("--files").arg(segments.last().unwrap());
     let text = dump.run("dumping a segment");
-    let last = text
-        .lines()
-        .filter_map(|line| line.split("lastOffset: ").nth(1))
-        .next_back();
-    last.unwrap()
-        .split(' ')
-        .next()
-        .unwrap()
-        .parse::<i64>()
-        .unwrap()
-        + 1
+    let last = text.lines().filter_map(|line| line.split("lastOffset: ").nth(1)).next_back();
+    last.unwrap().split(' ').next().unwrap().parse::<i64>().unwrap() + 1
 }

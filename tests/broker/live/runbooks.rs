@@ -10,10 +10,7 @@ on_each_release!(the_runbooks_work);
 fn the_runbooks_work(trio: &mut Trio) {
     super::create_clicks(trio);
     let mut ran = Vec::new();
-    for (page, heading) in [
-        ("follower-behind", "## Steps"),
-        ("changing-retention", "## On a running cluster"),
-    ] {
+    for (page, heading) in [("follower-behind", "## Steps"), ("changing-retention", "## On a running cluster")] {
         for (index, command) in commands_under(page, heading) {
             let words = command.strip_prefix("krescue ").unwrap();
             let mut words: Vec<&str> = words.split_whitespace().collect();
@@ -25,30 +22,17 @@ fn the_runbooks_work(trio: &mut Trio) {
                 words.extend(["--broker", "3"]);
             }
             let told = trio.krescue(&words);
-            assert!(
-                matches!(told.exit, 0 | 3),
-                "{command}: {} {}",
-                told.out,
-                told.err
-            );
+            assert!(matches!(told.exit, 0 | 3), "{command}: {} {}", told.out, told.err);
             // The pages show the demo's output for the commands that only read.
             if command.contains("--set") || command.contains("--restore") {
                 check_output(page, index, &told.out);
             }
             ran.push(command.clone());
             if command.ends_with("file.delete.delay.ms=0 --apply") {
-                becomes(
-                    trio,
-                    "config topic clicks retention.ms",
-                    "DYNAMIC_TOPIC_CONFIG 3600000",
-                );
+                becomes(trio, "config topic clicks retention.ms", "DYNAMIC_TOPIC_CONFIG 3600000");
             }
         }
     }
     assert_eq!(ran.len(), 7, "{ran:?}");
-    becomes(
-        trio,
-        "config topic clicks retention.ms",
-        "DYNAMIC_TOPIC_CONFIG 86400000",
-    );
+    becomes(trio, "config topic clicks retention.ms", "DYNAMIC_TOPIC_CONFIG 86400000");
 }

@@ -21,14 +21,10 @@ fn a_sample_of_2000_partitions_takes_few_requests_4_4_0() {
 fn inspect_2000_partitions(trio: &mut Trio) {
     let begin = Instant::now();
     let before: Vec<u64> = (1..=3).map(|broker| held(trio, broker)).collect();
-    trio.admin
-        .run(&format!("create-many many {TOPICS} {PARTITIONS} 3"));
+    trio.admin.run(&format!("create-many many {TOPICS} {PARTITIONS} 3"));
     for (broker, before) in (1..).zip(before) {
         while held(trio, broker) < before + TOPICS * PARTITIONS {
-            assert!(
-                begin.elapsed() < STARTUP_TIMEOUT,
-                "broker {broker} has not made all"
-            );
+            assert!(begin.elapsed() < STARTUP_TIMEOUT, "broker {broker} has not made all");
             std::thread::sleep(Duration::from_millis(200));
         }
     }
@@ -49,10 +45,7 @@ fn inspect_2000_partitions(trio: &mut Trio) {
     for line in many(&sample) {
         assert_eq!(line["log_end_offset"], 0, "{line}");
         assert_eq!(line["lag_records"], 0, "{line}");
-        assert!(
-            !line["dir"].is_null() && !line["min_isr"].is_null(),
-            "{line}"
-        );
+        assert!(!line["dir"].is_null() && !line["min_isr"].is_null(), "{line}");
         replicas += 1;
     }
     assert_eq!(replicas, TOPICS * PARTITIONS * 3);

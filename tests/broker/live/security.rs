@@ -15,15 +15,8 @@ pub(super) fn all_let_in(trio: &Trio) {
     let begin = Instant::now();
     for way in SECURITY_MODES {
         loop {
-            let told = RunOutput::of(
-                trio.command_by(way, &["volumes", "--json"])
-                    .output()
-                    .unwrap(),
-            );
-            let dirs = told
-                .lines
-                .iter()
-                .filter(|line| line["kind"] == "broker_volume");
+            let told = RunOutput::of(trio.command_by(way, &["volumes", "--json"]).output().unwrap());
+            let dirs = told.lines.iter().filter(|line| line["kind"] == "broker_volume");
             if dirs.count() == 2 * trio.brokers.len() {
                 break;
             }
@@ -43,26 +36,13 @@ fn tls_scram_plain_and_certificates_let_in(trio: &mut Trio) {
     let [sasl, mutual] = [secured.sasl[0], secured.mutual[0]].map(address);
     let ask = |address: &str, config: &str| asked(folder, address, config);
     all_let_in(trio);
-    for (mechanism, module) in [
-        ("SCRAM-SHA-256", SCRAM),
-        ("SCRAM-SHA-512", SCRAM),
-        ("PLAIN", "plain.PlainLoginModule"),
-    ] {
+    for (mechanism, module) in [("SCRAM-SHA-256", SCRAM), ("SCRAM-SHA-512", SCRAM), ("PLAIN", "plain.PlainLoginModule")]
+    {
         let told = ask(&sasl, &secured.login(mechanism, module, PASSWORD)).exits(0);
-        assert_eq!(
-            told.lines[0]["brokers"],
-            serde_json::json!([1, 2, 3]),
-            "{mechanism}: {}",
-            told.out
-        );
+        assert_eq!(told.lines[0]["brokers"], serde_json::json!([1, 2, 3]), "{mechanism}: {}", told.out);
         let told = ask(&sasl, &secured.login(mechanism, module, "wrong")).exits(1);
         assert!(told.err.contains(mechanism), "{}", told.err);
-        assert!(
-            !told.err.contains("wrong") && !told.out.contains("wrong"),
-            "{}{}",
-            told.err,
-            told.out
-        );
+        assert!(!told.err.contains("wrong") && !told.out.contains("wrong"), "{}{}", told.err, told.out);
     }
     mirrors_own_keys(folder, &sasl, &secured.login("PLAIN", SCRAM, "wrong"));
     let (tls, identity) = (secured.trust(), secured.identity());
@@ -73,20 +53,12 @@ fn tls_scram_plain_and_certificates_let_in(trio: &mut Trio) {
     let told = ask(&mutual, &foreign).exits(1);
     assert!(told.err.contains("TLS handshake with"), "{}", told.err);
     ask(&mutual, "security.protocol=PLAINTEXT\n").exits(1);
-    let told = ask(
-        &trio.brokers[0].bootstrap(),
-        &secured.login("SCRAM-SHA-512", SCRAM, PASSWORD),
-    )
-    .exits(1);
+    let told = ask(&trio.brokers[0].bootstrap(), &secured.login("SCRAM-SHA-512", SCRAM, PASSWORD)).exits(1);
     assert!(told.err.contains("next: "), "{}", told.err);
     // The certificate is for the IP address, not the host name. Both work if host name verification is off.
     let named = format!("localhost:{}", secured.mutual[0]);
     ask(&named, &identity).exits(1);
-    ask(
-        &named,
-        &format!("{identity}ssl.endpoint.identification.algorithm=\n"),
-    )
-    .exits(0);
+    ask(&named, &format!("{identity}ssl.endpoint.identification.algorithm=\n")).exits(0);
 }
 
 /// Checks the precedence of security settings in MirrorMaker 2's file: the flow's keys, then the cluster's, then the
@@ -114,20 +86,14 @@ fn mirrors_own_keys(folder: &Path, address: &str, general: &str) {
     // The general login is wrong on purpose.
     let told = ask(&text).exits(1);
     assert!(told.err.contains("SCRAM-SHA-512"), "{}", told.err);
-    for key in [
-        "here.sasl.jaas.config",
-        "here->there.source.admin.sasl.jaas.config",
-    ] {
+    for key in ["here.sasl.jaas.config", "here->there.source.admin.sasl.jaas.config"] {
         let told = ask(&format!("{text}{key} = {right}\n")).exits(0);
         let here = &told.lines[0]["facts"]["clusters"]["here"];
         assert_eq!(here["sources"][0]["live"], true, "{}", told.out);
         assert!(!told.out.contains(PASSWORD), "{}", told.out);
     }
     // The login of another flow does not apply to this cluster.
-    ask(&format!(
-        "{text}there->here.source.admin.sasl.jaas.config = {right}\n"
-    ))
-    .exits(1);
+    ask(&format!("{text}there->here.source.admin.sasl.jaas.config = {right}\n")).exits(1);
 }
 
 /// Queries the broker with this client configuration.

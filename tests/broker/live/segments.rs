@@ -64,11 +64,7 @@ fn segments_are_judged_by_the_brokers(trio: &mut Trio) {
         }
         assert!(begin.elapsed() < STARTUP_TIMEOUT, "{}", unreachable.out);
     };
-    assert!(
-        unreachable.out.contains("cluster_not_asked"),
-        "{}",
-        unreachable.out
-    );
+    assert!(unreachable.out.contains("cluster_not_asked"), "{}", unreachable.out);
     let line = log(&unreachable);
     assert_eq!(line["high_watermark_source"], "checkpoint", "{line}");
     assert!(line["asked_at"].is_null(), "{line}");
@@ -86,7 +82,5 @@ fn segments(trio: &mut Trio, more: &[&str]) -> RunOutput {
 fn log(ran: &RunOutput) -> Value {
     let is_log = |line: &&Value| line["kind"] == "retention" && line["topic"] == "told";
     let found = ran.lines.iter().find(is_log);
-    found
-        .unwrap_or_else(|| panic!("{}{}", ran.out, ran.err))
-        .clone()
+    found.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err)).clone()
 }

@@ -44,21 +44,16 @@ fn bytes_on_disk(folder: &Path, suffix: &str) -> u64 {
     let dirs = ["data1", "data2"].map(|dir| fs::read_dir(folder.join(dir).join("clicks-0")));
     let files = dirs.into_iter().flatten().flatten().flatten();
     let files = files.filter(|file| file.file_name().to_str().unwrap().ends_with(suffix));
-    files
-        .map(|file| file.metadata().map_or(0, |it| it.len()))
-        .sum()
+    files.map(|file| file.metadata().map_or(0, |it| it.len())).sum()
 }
 
 fn freed_lines(ran: &RunOutput, broker: i64) -> Vec<&Value> {
     let lines = ran.lines.iter();
-    lines
-        .filter(|it| it["kind"] == "freed" && it["broker"] == broker)
-        .collect()
+    lines.filter(|it| it["kind"] == "freed" && it["broker"] == broker).collect()
 }
 
 fn freed_is_what_has_left_the_disk(trio: &mut Trio) {
-    trio.admin
-        .run("create clicks 1,2 file.delete.delay.ms=40000");
+    trio.admin.run("create clicks 1,2 file.delete.delay.ms=40000");
     trio.admin.run("produce clicks 0 5000 1000");
     trio.broker(2).stop();
     becomes(trio, "state clicks 0", "1 1");
@@ -93,19 +88,9 @@ fn freed_is_what_has_left_the_disk(trio: &mut Trio) {
     assert_eq!(result(3), json!([0, 0, "no_replica"]));
 
     let start = trio.admin.run("offset clicks 0 earliest");
-    let restored = trio.krescue(&[
-        "retention",
-        "clicks",
-        "--restore",
-        "--apply",
-        "--yes-to-all",
-    ]);
+    let restored = trio.krescue(&["retention", "clicks", "--restore", "--apply", "--yes-to-all"]);
     assert!(restored.exits(0).out.contains("do not come back"));
-    becomes(
-        trio,
-        "config topic clicks retention.bytes",
-        "DEFAULT_CONFIG -1",
-    );
+    becomes(trio, "config topic clicks retention.bytes", "DEFAULT_CONFIG -1");
     assert_eq!(trio.admin.run("offset clicks 0 earliest"), start);
 }
 
@@ -122,25 +107,20 @@ fn copies(trio: &mut Trio) -> usize {
 
 /// Puts 1 MB into each of the eight partitions in the first log dir of broker 1, so that four must move.
 fn make_uneven(trio: &mut Trio) -> Vec<String> {
-    trio.admin
-        .run(&format!("create orders {}", ["1"; 16].join("/")));
+    trio.admin.run(&format!("create orders {}", ["1"; 16].join("/")));
     wait_until(|| places(trio).len() == 16);
     let placed = places(trio);
     let first: Vec<_> = placed.iter().filter(|it| it.ends_with("data1")).collect();
     assert_eq!(first.len(), 8, "{placed:?}");
     for entry in first {
         let partition = entry.split_once('=').unwrap().0;
-        trio.admin
-            .run(&format!("produce orders {partition} 1000 1000"));
+        trio.admin.run(&format!("produce orders {partition} 1000 1000"));
     }
     placed
 }
 
 fn moved_since(trio: &mut Trio, before: &[String]) -> usize {
-    places(trio)
-        .iter()
-        .filter(|it| !before.contains(it))
-        .count()
+    places(trio).iter().filter(|it| !before.contains(it)).count()
 }
 
 fn start_balance(trio: &Trio, options: &str) -> Child {
@@ -174,20 +154,13 @@ fn a_balance_moves_in_turns_and_puts_the_old_throttle_back(trio: &mut Trio) {
 fn children(parent: &Child) -> Vec<i32> {
     let id = parent.id();
     let listed = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
-    listed
-        .split_whitespace()
-        .map(|it| it.parse().unwrap())
-        .collect()
+    listed.split_whitespace().map(|it| it.parse().unwrap()).collect()
 }
 
 fn the_throttle_of_a_killed_balance_is_removed(trio: &mut Trio) {
     let before = make_uneven(trio);
     let config = format!("config {THROTTLE}");
-    let is_set = |trio: &mut Trio| {
-        trio.admin
-            .try_run(&config)
-            .is_ok_and(|it| it.starts_with("DYNAMIC"))
-    };
+    let is_set = |trio: &mut Trio| trio.admin.try_run(&config).is_ok_and(|it| it.starts_with("DYNAMIC"));
     let reminders = |trio: &mut Trio| super::cluster_changes::in_force(trio).len();
     let remove = ["balance", "--broker", "1", "--remove-throttle"];
 
@@ -203,9 +176,7 @@ fn the_throttle_of_a_killed_balance_is_removed(trio: &mut Trio) {
     // If the host goes down, the guard dies too.
     let mut balance = start_balance(trio, "--at-once 1 --throttle 1KiB/s");
     wait_until(|| copies(trio) == 1);
-    let [guard] = children(&balance)[..] else {
-        panic!("no guard")
-    };
+    let [guard] = children(&balance)[..] else { panic!("no guard") };
     nix::sys::signal::kill(nix::unistd::Pid::from_raw(guard), nix::sys::signal::SIGKILL).unwrap();
     balance.kill().unwrap();
     balance.wait().unwrap();

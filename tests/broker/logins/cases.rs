@@ -2,9 +2,7 @@
 
 use std::path::Path;
 
-use super::fixtures::{
-    CLIENT_SECRET, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, oauth,
-};
+use super::fixtures::{CLIENT_SECRET, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, oauth};
 use super::kdc;
 
 /// The certificates that have an SSL listener of their own, and the words of krescue's refusal.
@@ -31,12 +29,7 @@ pub(super) struct Case {
 }
 
 fn case(listener: &'static str, properties: String, refusal: &'static str) -> Case {
-    Case {
-        listener,
-        properties,
-        refusal,
-        is_compared: true,
-    }
+    Case { listener, properties, refusal, is_compared: true }
 }
 
 pub(super) fn tls() -> Vec<Case> {
@@ -44,11 +37,7 @@ pub(super) fn tls() -> Vec<Case> {
     let mut cases = Vec::from(CERTIFICATES.map(|(name, refusal)| case(name, with(""), refusal)));
     cases.push(case("v1", with("ssl.enabled.protocols=TLSv1.2"), ""));
     cases.push(case("v1", with("ssl.truststore.location=trust.p12"), ""));
-    cases.push(case(
-        "v1",
-        with("ssl.truststore.password=wrong-secret"),
-        "ssl.truststore.password",
-    ));
+    cases.push(case("v1", with("ssl.truststore.password=wrong-secret"), "ssl.truststore.password"));
     for file in [
         "client.jks",
         "client.p12",
@@ -67,17 +56,9 @@ pub(super) fn tls() -> Vec<Case> {
             ..case("mutual", with(&key_store(file)), "")
         });
     }
-    cases.push(case(
-        "mutual",
-        format!("security.protocol=SSL\n{}", inline_pem()),
-        "",
-    ));
+    cases.push(case("mutual", format!("security.protocol=SSL\n{}", inline_pem()), ""));
     for key in ["ssl.keystore.password", "ssl.key.password"] {
-        cases.push(case(
-            "mutual",
-            with(&format!("{}{key}=wrong-secret", key_store("client.jks"))),
-            key,
-        ));
+        cases.push(case("mutual", with(&format!("{}{key}=wrong-secret", key_store("client.jks"))), key));
     }
     // With TLS 1.2 the refusal is part of the handshake. With 1.3 the broker's reset may overtake its alert.
     let stranger = key_store("client-stranger.p12") + "ssl.enabled.protocols=TLSv1.2";
@@ -89,9 +70,7 @@ pub(super) fn tls() -> Vec<Case> {
 pub(super) fn sasl(folder: &Path, url: &str) -> Vec<Case> {
     let place = folder.display();
     let kerberos = |module: &str| {
-        format!(
-            "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\nsasl.jaas.config={module}\n"
-        )
+        format!("security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\nsasl.jaas.config={module}\n")
     };
     let keytab = |name: &str| kerberos(&kdc::login_module(&folder.join(name), "anna"));
     let cache = |name: &str| {
@@ -100,35 +79,21 @@ pub(super) fn sasl(folder: &Path, url: &str) -> Vec<Case> {
         ))
     };
     let mut cases = Vec::new();
-    let mut accepted = vec![
-        oauth(url, CLIENT_SECRET, "scope=\"kafka\""),
-        keytab("anna.keytab"),
-    ];
+    let mut accepted = vec![oauth(url, CLIENT_SECRET, "scope=\"kafka\""), keytab("anna.keytab")];
     for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] {
         accepted.push(login(mechanism, PASSWORD));
-        cases.push(case(
-            "login",
-            login(mechanism, "wrong-secret"),
-            "Authentication failed",
-        ));
+        cases.push(case("login", login(mechanism, "wrong-secret"), "Authentication failed"));
     }
     for properties in accepted {
         let with_tls = format!("{properties}security.protocol=SASL_SSL\n{TRUST}");
-        cases.extend([
-            case("login", properties, ""),
-            case("login-tls", with_tls, ""),
-        ]);
+        cases.extend([case("login", properties, ""), case("login-tls", with_tls, "")]);
     }
     for written in [
         format!("${{file:{place}/values:password}}"),
         format!("${{dir:{place}/mount:password}}"),
         "${env:PASSWORD}".to_owned(),
     ] {
-        cases.push(case(
-            "login",
-            format!("{PROVIDERS}{}", login("PLAIN", &written)),
-            "",
-        ));
+        cases.push(case("login", format!("{PROVIDERS}{}", login("PLAIN", &written)), ""));
     }
     let from_jaas_file = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n";
     cases.extend(
@@ -137,10 +102,7 @@ pub(super) fn sasl(folder: &Path, url: &str) -> Vec<Case> {
             (cache("anna.cache"), ""),
             (login("PLAIN", "${vault:kafka:password}"), "vault"),
             (oauth(url, "wrong-secret", ""), "invalid_client"),
-            (
-                oauth(url, CLIENT_SECRET, "scope=\"other\""),
-                "rejected the token",
-            ),
+            (oauth(url, CLIENT_SECRET, "scope=\"other\""), "rejected the token"),
             (keytab("old.keytab"), "old.keytab"),
             (keytab("kafka.keytab"), "no key of this principal"),
             (keytab("values"), "no key of this principal"),

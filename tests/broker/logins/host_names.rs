@@ -35,14 +35,7 @@ fn ask_krescue(site: &Site, file: &str) -> bool {
     let script = r#"mount --bind hosts /etc/hosts && exec "$@""#;
     let mut command = Command::new("unshare");
     command
-        .args([
-            "--mount",
-            "sh",
-            "-c",
-            script,
-            "sh",
-            env!("CARGO_BIN_EXE_krescue"),
-        ])
+        .args(["--mount", "sh", "-c", script, "sh", env!("CARGO_BIN_EXE_krescue")])
         .args(["--config", "server.properties", "--state-dir", "state"])
         .args(["--command-config", file, "replicas"])
         .env("KAFKA_OPTS", site.options.join(" "))
@@ -60,8 +53,7 @@ fn the_principal_has_the_host_name_that_kafkas_client_uses_4_4_0() {
     let (folder, port) = (site.folder.clone(), site.ports["login"]);
     let krb5 = |name: &str| format!("-Djava.security.krb5.conf={}", folder.join(name).display());
     site.options = vec![krb5("krb5.conf")];
-    let mut site =
-        site.start(&["sasl.enabled.mechanisms=GSSAPI\nsasl.kerberos.service.name=kafka"]);
+    let mut site = site.start(&["sasl.enabled.mechanisms=GSSAPI\nsasl.kerberos.service.name=kafka"]);
     fs::write(folder.join("hosts"), HOSTS).unwrap();
     site.options = vec![krb5("client.conf"), "-Djdk.net.hosts.file=hosts".to_owned()];
     let fixed = fs::read_to_string(folder.join("krb5.conf")).unwrap() + ".other = OTHER\n";
@@ -72,11 +64,7 @@ fn the_principal_has_the_host_name_that_kafkas_client_uses_4_4_0() {
         fs::write(folder.join("client.conf"), config).unwrap();
         for (host, tickets) in CASES {
             // Kafka's client asks for an unknown realm until its timeout.
-            let limit = if host == "node-1.other" {
-                20_000
-            } else {
-                120_000
-            };
+            let limit = if host == "node-1.other" { 20_000 } else { 120_000 };
             let properties = format!(
                 "bootstrap.servers={host}:{port}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n\
                  sasl.jaas.config={module}\nrequest.timeout.ms={limit}\ndefault.api.timeout.ms={limit}\n"
@@ -85,11 +73,7 @@ fn the_principal_has_the_host_name_that_kafkas_client_uses_4_4_0() {
             let expected = (host == "localhost", tickets[index].to_owned());
             let java = watch(&kdc, || site.ask_java(&[&file])[&file] == "accepted");
             assert_eq!(java, expected, "Java, {host}");
-            assert_eq!(
-                watch(&kdc, || ask_krescue(&site, &file)),
-                expected,
-                "{host}"
-            );
+            assert_eq!(watch(&kdc, || ask_krescue(&site, &file)), expected, "{host}");
         }
     }
     drop(kdc);

@@ -30,9 +30,7 @@ fn has_half_closed(port: u16) -> bool {
 fn confirm_after_a_pause(version: &str) {
     let site = start(version, "idle", "connections.max.idle.ms=10000");
     Admin::start(&site.kafka, &site.broker.bootstrap()).run("create orders 1");
-    let file =
-        site.folder
-            .join(site.write_properties("client", "login", &login("PLAIN", PASSWORD)));
+    let file = site.folder.join(site.write_properties("client", "login", &login("PLAIN", PASSWORD)));
     let dir = |name: &str| site.folder.join(name).join("orders-0");
     let begin = Instant::now();
     let wait_until = |what: &str, holds: &dyn Fn() -> bool| {
@@ -42,41 +40,17 @@ fn confirm_after_a_pause(version: &str) {
         }
     };
     let is_led = || {
-        let line = [
-            "--command-config",
-            "client.properties",
-            "replicas",
-            "orders",
-            "--wait-in-sync",
-            "1m",
-        ];
+        let line = ["--command-config", "client.properties", "replicas", "orders", "--wait-in-sync", "1m"];
         site.krescue(&line).exit == 0 && ["data1", "data2"].iter().any(|name| dir(name).exists())
     };
     wait_until("the partition has no leader", &is_led);
-    let target = dir(if dir("data1").exists() {
-        "data2"
-    } else {
-        "data1"
-    });
+    let target = dir(if dir("data1").exists() { "data2" } else { "data1" });
     let config = site.broker.properties();
-    let [config, file, to] =
-        [&*config, &*file, target.parent().unwrap()].map(|it| it.to_str().unwrap());
-    let words = [
-        "--config",
-        config,
-        "--command-config",
-        file,
-        "move",
-        "orders-0",
-        "--to",
-        to,
-        "--apply",
-    ];
+    let [config, file, to] = [&*config, &*file, target.parent().unwrap()].map(|it| it.to_str().unwrap());
+    let words = ["--config", config, "--command-config", file, "move", "orders-0", "--to", to, "--apply"];
     let mut terminal = Terminal::krescue(&words, &site.folder, (200, 50));
     terminal.see("Apply this plan?");
-    wait_until("the broker keeps the connection", &|| {
-        has_half_closed(site.ports["login"])
-    });
+    wait_until("the broker keeps the connection", &|| has_half_closed(site.ports["login"]));
     terminal.type_keys("y\r");
     assert!(terminal.end());
     assert!(target.exists());
@@ -85,21 +59,12 @@ fn confirm_after_a_pause(version: &str) {
 
 /// Sends a request that is never repeated, for longer than one session. The broker must answer each.
 fn outlast_a_session(version: &str) {
-    let site = start(
-        version,
-        "session",
-        &format!("connections.max.reauth.ms={}", SESSION.as_millis()),
-    );
+    let site = start(version, "session", &format!("connections.max.reauth.ms={}", SESSION.as_millis()));
     let address = Address::parse(&format!("localhost:{}", site.ports["login"])).unwrap();
     let properties = Properties::parse(login("PLAIN", PASSWORD).as_bytes()).unwrap();
     let client = Client::of_properties(vec![address], &properties, STARTUP_TIMEOUT).unwrap();
-    let partition = TopicPartition {
-        topic: "none".to_owned(),
-        partition: 0,
-    };
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
+    let partition = TopicPartition { topic: "none".to_owned(), partition: 0 };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.unwrap().block_on(async {
         while client.brokers().is_empty() {
             client.metadata(None).await.unwrap();
@@ -108,10 +73,7 @@ fn outlast_a_session(version: &str) {
         let begin = Instant::now();
         while begin.elapsed() < SESSION + Duration::from_secs(1) {
             let answer = client.move_replica(1, &partition, Path::new("/none")).await;
-            assert!(
-                matches!(answer, Err(ClientError::Refused { .. })),
-                "{answer:?}"
-            );
+            assert!(matches!(answer, Err(ClientError::Refused { .. })), "{answer:?}");
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     });

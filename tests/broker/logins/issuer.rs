@@ -23,8 +23,7 @@ pub(super) fn start(jwks: &Path) -> String {
     let key = KeyPair::from_pkcs8(key.secret_pkcs8_der()).unwrap();
     let PublicKeyComponents::<Vec<u8>> { n, e } = key.public().into();
     let [n, e] = [n, e].map(|number| URL_SAFE_NO_PAD.encode(number));
-    let keys =
-        json!({"keys": [{"kty": "RSA", "kid": "1", "use": "sig", "alg": "RS256", "n": n, "e": e}]});
+    let keys = json!({"keys": [{"kty": "RSA", "kid": "1", "use": "sig", "alg": "RS256", "n": n, "e": e}]});
     std::fs::write(jwks, keys.to_string()).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/token", listener.local_addr().unwrap());
@@ -39,25 +38,12 @@ pub(super) fn start(jwks: &Path) -> String {
 }
 
 fn token(key: &KeyPair, form: &str) -> String {
-    let audience = if form.contains("scope=other") {
-        "other"
-    } else {
-        "kafka"
-    };
+    let audience = if form.contains("scope=other") { "other" } else { "kafka" };
     let now = jiff::Timestamp::now().as_second();
-    let claims =
-        json!({"sub": "anna", "iss": "test", "aud": audience, "iat": now, "exp": now + 3600});
+    let claims = json!({"sub": "anna", "iss": "test", "aud": audience, "iat": now, "exp": now + 3600});
     let parts = [json!({"alg": "RS256", "kid": "1"}), claims];
-    let signed = parts
-        .map(|part| URL_SAFE_NO_PAD.encode(part.to_string()))
-        .join(".");
+    let signed = parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
     let mut signature = vec![0; key.public().modulus_len()];
-    key.sign(
-        &RSA_PKCS1_SHA256,
-        &SystemRandom::new(),
-        signed.as_bytes(),
-        &mut signature,
-    )
-    .unwrap();
+    key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), signed.as_bytes(), &mut signature).unwrap();
     format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature))
 }

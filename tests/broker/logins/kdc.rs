@@ -35,10 +35,7 @@ pub(super) fn start(folder: &Path) -> Process {
         command
     };
     let what = "setting up Kerberos (Debian's krb5-kdc, krb5-admin-server and krb5-user)";
-    run(
-        tool("kdb5_util").args(["create", "-s", "-P", "master"]),
-        what,
-    );
+    run(tool("kdb5_util").args(["create", "-s", "-P", "master"]), what);
     for line in [
         "addprinc -randkey kafka/localhost",
         "addprinc -randkey kafka/alias.test",
@@ -53,10 +50,7 @@ pub(super) fn start(folder: &Path) -> Process {
     }
     let mut kdc = Process::spawn(tool("krb5kdc").arg("-n"), &folder.join("kdc.log"));
     kdc.wait_for("commencing operation", STARTUP_TIMEOUT);
-    run(
-        tool("kinit").args(["-k", "-t", "anna.keytab", "-c", "anna.cache", "anna"]),
-        what,
-    );
+    run(tool("kinit").args(["-k", "-t", "anna.keytab", "-c", "anna.cache", "anna"]), what);
     kdc
 }
 

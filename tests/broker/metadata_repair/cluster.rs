@@ -39,8 +39,7 @@ super.users=User:ANONYMOUS
 num.network.threads=1
 num.io.threads=2";
 /// These settings give many segments and snapshots.
-const WHILE_FILLING: &str =
-    "metadata.log.segment.ms=1200\nmetadata.log.max.record.bytes.between.snapshots=900";
+const WHILE_FILLING: &str = "metadata.log.segment.ms=1200\nmetadata.log.max.record.bytes.between.snapshots=900";
 
 const TIERING: &str = "remote.log.storage.system.enable=true
 remote.log.storage.manager.class.name=DirectoryStorage
@@ -102,12 +101,7 @@ impl Cluster {
         Self::fill_as(version, quorum, roles, Variant::Plain)
     }
 
-    pub(super) fn fill_as(
-        version: &str,
-        quorum: Quorum,
-        roles: &[&'static str],
-        variant: Variant,
-    ) -> Self {
+    pub(super) fn fill_as(version: &str, quorum: Quorum, roles: &[&'static str], variant: Variant) -> Self {
         let mut cluster = Self::format(version, quorum, roles, variant);
         let (all, brokers) = (cluster.ids(""), cluster.ids("broker").len());
         cluster.start(&all);
@@ -155,10 +149,7 @@ impl Cluster {
         let dir = self.path("backups");
         let saved = self.krescue(1, 0, &["metadata", "backup", "--to", dir.to_str().unwrap()]);
         assert_eq!(saved.lines[0]["source"], "quorum", "{}", saved.text);
-        saved.lines[0]["file"]
-            .as_str()
-            .unwrap()
-            .clone_into(&mut self.backup);
+        saved.lines[0]["file"].as_str().unwrap().clone_into(&mut self.backup);
         self.ask("after-backup");
         self.topics.push_str(",moved");
         for (id, partition) in [(2, "moved-0"), (3, "gone-0")] {
@@ -174,41 +165,23 @@ impl Cluster {
 
     fn wait_until_gone(&self, id: usize, path: &str) {
         let end = Instant::now() + STARTUP_TIMEOUT;
-        while ["data1", "data2"]
-            .iter()
-            .any(|dir| self.folder(id).join(dir).join(path).exists())
-        {
+        while ["data1", "data2"].iter().any(|dir| self.folder(id).join(dir).join(path).exists()) {
             assert!(Instant::now() < end, "node {id} keeps {path}");
             std::thread::sleep(Duration::from_millis(50));
         }
     }
 
-    pub(super) fn format(
-        version: &str,
-        quorum: Quorum,
-        roles: &[&'static str],
-        variant: Variant,
-    ) -> Self {
+    pub(super) fn format(version: &str, quorum: Quorum, roles: &[&'static str], variant: Variant) -> Self {
         let kafka = Kafka::resolve(version);
         let extras = JvmExtras {
             options: Vec::new(),
             jars: vec![kafka.jar_from("MetadataProof", include_str!("../java/MetadataProof.java"))],
         };
         let mut command = kafka.java_with("256m", "MetadataProof", &extras);
-        let mut clients = command
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
+        let mut clients = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let node = |roles: &&'static str| {
             let ports = free_ports(3);
-            Node {
-                roles,
-                port: ports[0],
-                controller_port: ports[1],
-                login_port: ports[2],
-                process: None,
-            }
+            Node { roles, port: ports[0], controller_port: ports[1], login_port: ports[2], process: None }
         };
         let cluster = Self {
             root: tempfile::tempdir().unwrap(),
@@ -223,15 +196,12 @@ impl Cluster {
             records: String::new(),
             failures: Vec::new(),
         };
-        let initial =
-            cluster.controllers(|id, address| format!("{id}@{address}:ZGlyZWN0b3J5LWlkLTAw{id}A"));
+        let initial = cluster.controllers(|id, address| format!("{id}@{address}:ZGlyZWN0b3J5LWlkLTAw{id}A"));
         for id in cluster.ids("") {
             fs::create_dir_all(cluster.folder(id)).unwrap();
             cluster.configure(id, WHILE_FILLING);
             let mut format = cluster.kafka.program("kafka.tools.StorageTool");
-            format
-                .args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"])
-                .arg(cluster.config(id));
+            format.args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"]).arg(cluster.config(id));
             match (quorum, roles.len()) {
                 (Quorum::Static, _) => &mut format,
                 (Quorum::Dynamic, 1) => format.arg("--standalone"),
@@ -244,16 +214,11 @@ impl Cluster {
 
     /// Returns the nodes whose roles contain `role`.
     fn ids(&self, role: &str) -> Vec<usize> {
-        (1..=self.nodes.len())
-            .filter(|id| self.nodes[id - 1].roles.contains(role))
-            .collect()
+        (1..=self.nodes.len()).filter(|id| self.nodes[id - 1].roles.contains(role)).collect()
     }
 
     fn controllers(&self, entry: impl Fn(usize, String) -> String) -> String {
-        let entries = self
-            .ids("controller")
-            .into_iter()
-            .map(|id| entry(id, self.controller_address(id)));
+        let entries = self.ids("controller").into_iter().map(|id| entry(id, self.controller_address(id)));
         entries.collect::<Vec<_>>().join(",")
     }
 
@@ -270,45 +235,23 @@ impl Cluster {
         let roles = self.nodes[id - 1].roles;
         let listeners = [
             ("broker", format!("PLAINTEXT://{}", self.address(id))),
-            (
-                "controller",
-                format!("CONTROLLER://{}", self.controller_address(id)),
-            ),
+            ("controller", format!("CONTROLLER://{}", self.controller_address(id))),
         ];
-        let mut listeners: Vec<String> = listeners
-            .into_iter()
-            .filter(|(role, _)| roles.contains(role))
-            .map(|(_, it)| it)
-            .collect();
+        let mut listeners: Vec<String> =
+            listeners.into_iter().filter(|(role, _)| roles.contains(role)).map(|(_, it)| it).collect();
         let variant = match self.variant {
             Variant::Plain => String::new(),
-            Variant::Tiered => format!(
-                "{TIERING}\nrsm.config.dir={}/remote",
-                self.folder(id).display()
-            ),
+            Variant::Tiered => format!("{TIERING}\nrsm.config.dir={}/remote", self.folder(id).display()),
             Variant::BackedUp => {
-                listeners.push(format!(
-                    "USERS://127.0.0.1:{}",
-                    self.nodes[id - 1].login_port
-                ));
+                listeners.push(format!("USERS://127.0.0.1:{}", self.nodes[id - 1].login_port));
                 LOGINS.to_owned()
             }
         };
         let quorum = match self.quorum {
-            Quorum::Static => format!(
-                "voters={}",
-                self.controllers(|id, address| format!("{id}@{address}"))
-            ),
-            Quorum::Dynamic => format!(
-                "bootstrap.servers={}",
-                self.controllers(|_, address| address)
-            ),
+            Quorum::Static => format!("voters={}", self.controllers(|id, address| format!("{id}@{address}"))),
+            Quorum::Dynamic => format!("bootstrap.servers={}", self.controllers(|_, address| address)),
         };
-        let (listeners, folder, brokers) = (
-            listeners.join(","),
-            self.folder(id),
-            self.ids("broker").len(),
-        );
+        let (listeners, folder, brokers) = (listeners.join(","), self.folder(id), self.ids("broker").len());
         let text = format!(
             "process.roles={roles}\nnode.id={id}\nlisteners={listeners}\ncontroller.quorum.{quorum}\n\
              log.dirs={0}/data1,{0}/data2\noffsets.topic.replication.factor={brokers}\n\
@@ -349,21 +292,11 @@ impl Cluster {
     }
 
     fn launch(&mut self, id: usize) -> &mut Process {
-        let storage = || {
-            self.kafka.jar_from(
-                "DirectoryStorage",
-                include_str!("../java/DirectoryStorage.java"),
-            )
-        };
-        let extras = JvmExtras {
-            options: Vec::new(),
-            jars: Vec::from_iter((self.variant == Variant::Tiered).then(storage)),
-        };
+        let storage = || self.kafka.jar_from("DirectoryStorage", include_str!("../java/DirectoryStorage.java"));
+        let extras =
+            JvmExtras { options: Vec::new(), jars: Vec::from_iter((self.variant == Variant::Tiered).then(storage)) };
         let mut command = self.kafka.attached_with("384m", "kafka.Kafka", &extras);
-        let process = Process::spawn(
-            command.arg(self.config(id)),
-            &self.folder(id).join("server.log"),
-        );
+        let process = Process::spawn(command.arg(self.config(id)), &self.folder(id).join("server.log"));
         self.nodes[id - 1].process.insert(process)
     }
 
@@ -373,11 +306,7 @@ impl Cluster {
             self.launch(*id);
         }
         for id in ids {
-            self.nodes[id - 1]
-                .process
-                .as_mut()
-                .unwrap()
-                .wait_for(STARTED, STARTUP_TIMEOUT);
+            self.nodes[id - 1].process.as_mut().unwrap().wait_for(STARTED, STARTUP_TIMEOUT);
         }
     }
 
@@ -401,69 +330,39 @@ impl Cluster {
     }
 
     fn running(&self, role: &str) -> Vec<usize> {
-        self.ids(role)
-            .into_iter()
-            .filter(|id| self.nodes[id - 1].process.is_some())
-            .collect()
+        self.ids(role).into_iter().filter(|id| self.nodes[id - 1].process.is_some()).collect()
     }
 
     /// Runs a command of `MetadataProof.java` against the running brokers.
     pub(super) fn ask(&mut self, command: &str) -> String {
-        let brokers: Vec<String> = self
-            .running("broker")
-            .into_iter()
-            .map(|id| self.address(id))
-            .collect();
+        let brokers: Vec<String> = self.running("broker").into_iter().map(|id| self.address(id)).collect();
         let (name, arguments) = command.split_once(' ').unwrap_or((command, ""));
-        writeln!(
-            self.clients.stdin.as_mut().unwrap(),
-            "{name} {} {arguments}",
-            brokers.join(",")
-        )
-        .unwrap();
+        writeln!(self.clients.stdin.as_mut().unwrap(), "{name} {} {arguments}", brokers.join(",")).unwrap();
         let mut lines = (&mut self.answers).lines().map(Result::unwrap);
         let answer = lines.find(|line| line.starts_with("ANSWER ")).unwrap();
         let result = answer.strip_prefix("ANSWER ok ");
-        result
-            .unwrap_or_else(|| panic!("{command}: {answer}"))
-            .to_owned()
+        result.unwrap_or_else(|| panic!("{command}: {answer}")).to_owned()
     }
 
     /// Runs krescue on a node, and checks its exit code.
     #[track_caller]
     pub(super) fn krescue(&self, id: usize, exit: i32, arguments: &[&str]) -> Answer {
         let answer = self.run(id, arguments);
-        assert_eq!(
-            answer.exit,
-            exit,
-            "node {id}: {arguments:?}\n{}",
-            answer.tail()
-        );
+        assert_eq!(answer.exit, exit, "node {id}: {arguments:?}\n{}", answer.tail());
         answer
     }
 
     fn run(&self, id: usize, arguments: &[&str]) -> Answer {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-        command
-            .arg("--config")
-            .arg(self.config(id))
-            .arg("--state-dir")
-            .arg(self.folder(id).join("state"));
-        command
-            .args(["--kafka-version", &self.kafka.version])
-            .args(arguments)
-            .arg("--json");
+        command.arg("--config").arg(self.config(id)).arg("--state-dir").arg(self.folder(id).join("state"));
+        command.args(["--kafka-version", &self.kafka.version]).args(arguments).arg("--json");
         Answer::new(&command.stdin(Stdio::null()).output().unwrap())
     }
 
     /// Applies the plan of `metadata WORDS` on a node.
     #[track_caller]
     pub(super) fn apply(&self, id: usize, words: &[&str]) -> Answer {
-        self.krescue(
-            id,
-            0,
-            &[&["metadata"], words, &["--apply", "--yes-to-all"]].concat(),
-        )
+        self.krescue(id, 0, &[&["metadata"], words, &["--apply", "--yes-to-all"]].concat())
     }
 
     /// Checks that `metadata WORDS` is refused with the error `code`, and changes no file.
@@ -472,12 +371,7 @@ impl Cluster {
         let stamps = || ["data1", "data2"].map(|dir| tree::stamps(&self.folder(id).join(dir)));
         let before = stamps();
         let answer = self.krescue(id, 4, &[&["metadata"], words].concat());
-        assert_eq!(
-            answer.lines.last().unwrap()["error_code"],
-            code,
-            "{}",
-            answer.tail()
-        );
+        assert_eq!(answer.lines.last().unwrap()["error_code"], code, "{}", answer.tail());
         assert_eq!(stamps(), before);
         answer.text
     }
@@ -485,31 +379,19 @@ impl Cluster {
     /// Returns the repair that `metadata check` recommends for a node.
     pub(super) fn advice(&self, id: usize) -> String {
         let answer = self.run(id, &["metadata", "check"]);
-        let log = answer
-            .lines
-            .iter()
-            .find(|line| line["kind"] == "metadata_log");
-        log.unwrap_or_else(|| panic!("{}", answer.tail()))["repair"]
-            .as_str()
-            .unwrap()
-            .to_owned()
+        let log = answer.lines.iter().find(|line| line["kind"] == "metadata_log");
+        log.unwrap_or_else(|| panic!("{}", answer.tail()))["repair"].as_str().unwrap().to_owned()
     }
 
     /// Exports a node's facts, and returns the path of the file.
     pub(super) fn export(&self, id: usize) -> String {
         let path = self.folder(id).join("facts.json");
-        fs::write(
-            &path,
-            self.krescue(id, 0, &["metadata", "export"]).lines[0].to_string(),
-        )
-        .unwrap();
+        fs::write(&path, self.krescue(id, 0, &["metadata", "export"]).lines[0].to_string()).unwrap();
         path.display().to_string()
     }
 
     pub(super) fn strays(&self, id: usize) -> Vec<String> {
-        let all = ["data1", "data2"]
-            .into_iter()
-            .flat_map(|dir| names(&self.folder(id).join(dir)));
+        let all = ["data1", "data2"].into_iter().flat_map(|dir| names(&self.folder(id).join(dir)));
         all.filter(|name| name.ends_with("-stray")).collect()
     }
 
@@ -517,9 +399,7 @@ impl Cluster {
     pub(super) fn reminder(&self, id: usize) -> String {
         let text = self.run(id, &["status"]).text;
         let reminder = text.split_once("Retention or compaction has been off");
-        reminder
-            .map_or("", |(_, rest)| rest.split('"').next().unwrap())
-            .to_owned()
+        reminder.map_or("", |(_, rest)| rest.split('"').next().unwrap()).to_owned()
     }
 
     /// Checks that bob logs in and reads every record, and that alice logs in and may still read only `orders`.
@@ -552,12 +432,7 @@ impl Cluster {
     }
 
     /// Runs one case on the filled cluster. `repair` returns the name of the repair that it proved.
-    pub(super) fn case(
-        &mut self,
-        role: &str,
-        damage: &str,
-        repair: impl FnOnce(&mut Self) -> String,
-    ) {
+    pub(super) fn case(&mut self, role: &str, damage: &str, repair: impl FnOnce(&mut Self) -> String) {
         let name = format!("{damage} | {role} | {}", self.kafka.version);
         let wanted = std::env::var("KRESCUE_DAMAGE").unwrap_or_default();
         if !wanted.split(',').any(|word| name.contains(word)) {
@@ -567,9 +442,7 @@ impl Cluster {
         tree::copy(&self.path("filled"), &self.path("nodes"));
         if let Ok(repair) = catch_unwind(AssertUnwindSafe(|| repair(self))) {
             let counted = self.records.split_once(':');
-            let served = counted.map_or("settings only".to_owned(), |(count, _)| {
-                format!("{count} of {count}")
-            });
+            let served = counted.map_or("settings only".to_owned(), |(count, _)| format!("{count} of {count}"));
             eprintln!("| {name} | {repair} | {served} |");
         } else {
             let kept = tempfile::tempdir().unwrap().keep().join("nodes");
@@ -606,13 +479,9 @@ fn drop_newer_snapshots(log: &Log) {
 fn forget_lost_candidacy(log: &Log, id: usize) {
     let state = fs::read_to_string(log.0.join("quorum-state")).unwrap_or_default();
     let vote = format!("\"votedId\":{id},");
-    let follows = ["-1".to_owned(), id.to_string()]
-        .iter()
-        .all(|leader| !state.contains(&format!("\"leaderId\":{leader},")));
+    let follows =
+        ["-1".to_owned(), id.to_string()].iter().all(|leader| !state.contains(&format!("\"leaderId\":{leader},")));
     if follows && state.contains(&vote) {
-        log.write(
-            "quorum-state",
-            state.replace(&vote, "\"votedId\":-1,").as_bytes(),
-        );
+        log.write("quorum-state", state.replace(&vote, "\"votedId\":-1,").as_bytes());
     }
 }

@@ -27,42 +27,23 @@ pub(super) fn ends_at_the_high_watermark(version: &str) {
         std::thread::sleep(Duration::from_millis(50));
     }
     // krescue has no settings for such a listener, so it reads the broker's files.
-    cluster.configure(
-        BROKER,
-        "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:PLAINTEXT",
-    );
+    cluster.configure(BROKER, "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:PLAINTEXT");
     for (id, source) in [(leader, "quorum"), (BROKER, "running_node")] {
         let dir = cluster.path(source);
-        let saved = cluster.krescue(
-            id,
-            0,
-            &["metadata", "backup", "--to", dir.to_str().unwrap()],
-        );
+        let saved = cluster.krescue(id, 0, &["metadata", "backup", "--to", dir.to_str().unwrap()]);
         assert_eq!(saved.lines[0]["source"], source, "{}", saved.text);
-        assert_eq!(
-            saved.lines[0]["end_offset"], high_watermark,
-            "{}",
-            saved.text
-        );
+        assert_eq!(saved.lines[0]["end_offset"], high_watermark, "{}", saved.text);
     }
     cluster.finish();
 }
 
 /// Returns a number from `kafka-metadata-quorum.sh describe --status`.
 fn described(version: &str, address: &str, label: &str) -> i64 {
-    let mut tool =
-        Kafka::resolve(version).java("128m", "org.apache.kafka.tools.MetadataQuorumCommand");
-    let output = tool
-        .args(["--bootstrap-server", address, "describe", "--status"])
-        .output()
-        .unwrap();
+    let mut tool = Kafka::resolve(version).java("128m", "org.apache.kafka.tools.MetadataQuorumCommand");
+    let output = tool.args(["--bootstrap-server", address, "describe", "--status"]).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     let value = text.lines().find_map(|line| line.strip_prefix(label));
-    value
-        .unwrap_or_else(|| panic!("{output:?}"))
-        .trim()
-        .parse()
-        .unwrap()
+    value.unwrap_or_else(|| panic!("{output:?}")).trim().parse().unwrap()
 }
 
 /// Returns the first offset of the last batch in the broker's metadata log.

@@ -30,14 +30,7 @@ const OF_BROKER: [&str; 12] = [
 /// Applies the recommended repair to node 1, which must be `expected`, and proves the result.
 fn repair_only_voter(cluster: &mut Cluster, expected: &str) -> String {
     assert_eq!(cluster.advice(1), expected);
-    cluster.apply(
-        1,
-        &[if expected == "rebuild" {
-            "rebuild"
-        } else {
-            "repair"
-        }],
-    );
+    cluster.apply(1, &[if expected == "rebuild" { "rebuild" } else { "repair" }]);
     assert_eq!(cluster.advice(1), "none");
     cluster.start(&[1]);
     if expected != "rebuild" {
@@ -58,10 +51,7 @@ pub(super) fn only_voter(version: &str) {
     let mut cluster = Cluster::fill(version, Quorum::Static, &[COMBINED]);
     let role = "only voter";
     cluster.case(role, "killed during a rebuild, then started", interrupted);
-    for (name, expected) in [
-        ("directory lost", "rebuild"),
-        ("flipped bit below", "merge"),
-    ] {
+    for (name, expected) in [("directory lost", "rebuild"), ("flipped bit below", "merge")] {
         cluster.case(role, &format!("{name}, then started"), |cluster| {
             damage(name)(&cluster.log(1));
             make_strays(cluster, 1);
@@ -90,37 +80,19 @@ pub(super) fn only_voter(version: &str) {
 fn interrupted(cluster: &mut Cluster) -> String {
     damage("only snapshot: empty")(&cluster.log(1));
     let shown = cluster.krescue(1, 3, &["metadata", "rebuild"]);
-    let hash = shown.lines.last().unwrap()["plan"]
-        .as_str()
-        .unwrap()
-        .to_owned();
+    let hash = shown.lines.last().unwrap()["plan"].as_str().unwrap().to_owned();
     let state = cluster.folder(1).join("state");
     let stored = PlanStore::new(&state).find(&hash).unwrap();
-    let spec = JobSpec::of(
-        &stored,
-        Timestamp(0),
-        Who::named("tester"),
-        Confirmed::ByHash,
-    );
+    let spec = JobSpec::of(&stored, Timestamp(0), Who::named("tester"), Confirmed::ByHash);
     let (log, all) = (cluster.log(1), cluster.log(1).segments().len());
     // The first kill leaves only the guard file, the second a part of the old segments, and the third none.
     for segments_left in [all, all - 1, 0] {
         let mut changes = 0;
         while !log.0.join(GUARD).exists() || log.segments().len() > segments_left {
             let before = names(&log.0);
-            let outcome = apply_here(
-                &StoppingStorage::after(changes),
-                &state,
-                &stored,
-                &spec,
-                |_| (),
-            );
+            let outcome = apply_here(&StoppingStorage::after(changes), &state, &stored, &spec, |_| ());
             assert!(outcome != JobOutcome::Done && changes < 1000, "{outcome:?}");
-            changes = if names(&log.0) == before {
-                changes + 1
-            } else {
-                0
-            };
+            changes = if names(&log.0) == before { changes + 1 } else { 0 };
         }
         let output = cluster.fail_to_start(1);
         assert!(output.contains("krescue-is-repairing"), "{output}");
@@ -134,10 +106,7 @@ fn interrupted(cluster: &mut Cluster) -> String {
 
 pub(super) fn standalone(version: &str) {
     let mut cluster = Cluster::fill(version, Quorum::Dynamic, &[COMBINED]);
-    for (name, expected) in [
-        ("directory lost", "rebuild"),
-        ("flipped bit above", "merge"),
-    ] {
+    for (name, expected) in [("directory lost", "rebuild"), ("flipped bit above", "merge")] {
         cluster.case("only voter, dynamic", name, |cluster| {
             damage(name)(&cluster.log(1));
             repair_only_voter(cluster, expected)
@@ -157,17 +126,13 @@ pub(super) fn separate_controller(version: &str) {
         cluster.prove(&[2]);
         advice
     };
-    cluster.case(
-        "broker-only",
-        "segment missing above, then started",
-        |cluster| {
-            damage("segment missing above")(&cluster.log(2));
-            cluster.refuses(2, &["repair"], "quorum_unsafe");
-            cluster.start(&[1]);
-            make_strays(cluster, 2);
-            refetch(cluster)
-        },
-    );
+    cluster.case("broker-only", "segment missing above, then started", |cluster| {
+        damage("segment missing above")(&cluster.log(2));
+        cluster.refuses(2, &["repair"], "quorum_unsafe");
+        cluster.start(&[1]);
+        make_strays(cluster, 2);
+        refetch(cluster)
+    });
     for name in OF_BROKER {
         cluster.case("broker-only", name, |cluster| {
             damage(name)(&cluster.log(2));
@@ -191,11 +156,7 @@ fn controller_cases(cluster: &mut Cluster) {
         cluster.case(role, name, |cluster| {
             damage(name)(&cluster.log(1));
             assert_eq!(cluster.advice(1), "copy");
-            cluster.refuses(
-                1,
-                &["rebuild", "--facts", &cluster.export(2)],
-                "precondition",
-            );
+            cluster.refuses(1, &["rebuild", "--facts", &cluster.export(2)], "precondition");
             take_copy(cluster)
         });
     }
@@ -203,37 +164,26 @@ fn controller_cases(cluster: &mut Cluster) {
         cluster.log(1).lose();
         cluster.start(&[1]);
         let refusal = cluster.refuses(2, &["repair", "--refetch"], "quorum_unsafe");
-        assert!(
-            refusal.contains("does not know these partitions"),
-            "{refusal}"
-        );
+        assert!(refusal.contains("does not know these partitions"), "{refusal}");
         cluster.kill(&[1]);
         take_copy(cluster)
     });
-    cluster.case(
-        role,
-        "directory lost on both, with an old backup",
-        |cluster| {
-            let backup = cluster.path("nodes/backup");
-            tree::copy(&cluster.folder(2), &backup);
-            Log::of(&backup).end_before("late");
-            cluster.log(1).lose();
-            cluster.log(2).lose();
-            let (backup, facts) = (backup.join("data1"), cluster.export(2));
-            let sources = ["--from", backup.to_str().unwrap(), "--facts", &facts];
-            cluster.refuses(
-                1,
-                &[&["repair"], &sources[..]].concat(),
-                "metadata_incomplete",
-            );
-            cluster.apply(1, &[&["rebuild"], &sources[..]].concat());
-            cluster.apply(2, &["repair", "--from", &cluster.log_dir(1)]);
-            cluster.start(&[1, 2]);
-            assert_eq!(cluster.ask("settings"), ALL_SETTINGS);
-            cluster.prove(&[1, 2]);
-            "rebuild from a backup".to_owned()
-        },
-    );
+    cluster.case(role, "directory lost on both, with an old backup", |cluster| {
+        let backup = cluster.path("nodes/backup");
+        tree::copy(&cluster.folder(2), &backup);
+        Log::of(&backup).end_before("late");
+        cluster.log(1).lose();
+        cluster.log(2).lose();
+        let (backup, facts) = (backup.join("data1"), cluster.export(2));
+        let sources = ["--from", backup.to_str().unwrap(), "--facts", &facts];
+        cluster.refuses(1, &[&["repair"], &sources[..]].concat(), "metadata_incomplete");
+        cluster.apply(1, &[&["rebuild"], &sources[..]].concat());
+        cluster.apply(2, &["repair", "--from", &cluster.log_dir(1)]);
+        cluster.start(&[1, 2]);
+        assert_eq!(cluster.ask("settings"), ALL_SETTINGS);
+        cluster.prove(&[1, 2]);
+        "rebuild from a backup".to_owned()
+    });
     cluster.case(role, "directory lost on both", |cluster| {
         cluster.log(1).lose();
         cluster.log(2).lose();

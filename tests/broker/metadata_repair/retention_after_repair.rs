@@ -12,31 +12,11 @@ const ALL: [usize; 3] = [1, 2, 3];
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 /// Each topic key with its broker key and some values.
 const SETTINGS: [(&str, &str, &[&str]); 5] = [
-    (
-        "cleanup.policy",
-        "log.cleanup.policy",
-        &["delete", "compact", "compact,delete"],
-    ),
-    (
-        "retention.ms",
-        "log.retention.ms",
-        &["-1", "3600000", "9000000000"],
-    ),
-    (
-        "retention.bytes",
-        "log.retention.bytes",
-        &["-1", "5000000", "7000000000"],
-    ),
-    (
-        "min.compaction.lag.ms",
-        "log.cleaner.min.compaction.lag.ms",
-        &["0", "3600000", "9000000000"],
-    ),
-    (
-        "delete.retention.ms",
-        "log.cleaner.delete.retention.ms",
-        &["1000", "9000000000"],
-    ),
+    ("cleanup.policy", "log.cleanup.policy", &["delete", "compact", "compact,delete"]),
+    ("retention.ms", "log.retention.ms", &["-1", "3600000", "9000000000"]),
+    ("retention.bytes", "log.retention.bytes", &["-1", "5000000", "7000000000"]),
+    ("min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", &["0", "3600000", "9000000000"]),
+    ("delete.retention.ms", "log.cleaner.delete.retention.ms", &["1000", "9000000000"]),
 ];
 
 /// `clicks` has records only in remote storage, and only a dynamic default keeps the old records of `aged`.
@@ -79,49 +59,36 @@ pub(super) fn tiering_and_defaults(version: &str) {
 /// The backup was fetched from the running quorum before topics were created, deleted, grown and moved.
 pub(super) fn restored_backup(version: &str) {
     let mut cluster = Cluster::fill_as(version, Quorum::Static, &[COMBINED; 3], Variant::BackedUp);
-    cluster.case(
-        "voter of three",
-        "directory lost on all, with a backup",
-        |cluster| {
-            for id in ALL {
-                cluster.log(id).lose();
-            }
-            let facts = ALL.map(|id| cluster.export(id)).join(",");
-            let backup = cluster.backup.clone();
-            let plan = cluster
-                .apply(1, &["rebuild", "--backup", &backup, "--facts", &facts])
-                .text;
-            for change in [
-                "settings: last, late.",
-                "settings: reborn.",
-                "directory: gone.",
-                "archive (1 to 2",
-                "backup: moved-0.",
-            ] {
-                assert!(plan.contains(change), "{change}: {plan}");
-            }
-            for id in [2, 3] {
-                cluster.apply(id, &["repair", "--from", &cluster.log_dir(1)]);
-            }
-            cluster.start(&ALL);
-            cluster.ask("isr 3");
-            assert_eq!(cluster.ask("settings"), "compact 2 2");
-            cluster.prove(&ALL);
-            cluster.prove_logins();
-            assert!(cluster.reminder(3).contains("late"));
-            "rebuild from a backup".to_owned()
-        },
-    );
+    cluster.case("voter of three", "directory lost on all, with a backup", |cluster| {
+        for id in ALL {
+            cluster.log(id).lose();
+        }
+        let facts = ALL.map(|id| cluster.export(id)).join(",");
+        let backup = cluster.backup.clone();
+        let plan = cluster.apply(1, &["rebuild", "--backup", &backup, "--facts", &facts]).text;
+        for change in
+            ["settings: last, late.", "settings: reborn.", "directory: gone.", "archive (1 to 2", "backup: moved-0."]
+        {
+            assert!(plan.contains(change), "{change}: {plan}");
+        }
+        for id in [2, 3] {
+            cluster.apply(id, &["repair", "--from", &cluster.log_dir(1)]);
+        }
+        cluster.start(&ALL);
+        cluster.ask("isr 3");
+        assert_eq!(cluster.ask("settings"), "compact 2 2");
+        cluster.prove(&ALL);
+        cluster.prove_logins();
+        assert!(cluster.reminder(3).contains("late"));
+        "rebuild from a backup".to_owned()
+    });
     cluster.finish();
 }
 
 /// What Kafka reports for a topic, as limits that are higher the less it deletes.
 fn limits(cluster: &mut Cluster, topic: &str) -> [i64; 4] {
     let described = cluster.ask(&format!("describe {topic}"));
-    let values: BTreeMap<&str, &str> = described
-        .split(' ')
-        .filter_map(|it| it.split_once('='))
-        .collect();
+    let values: BTreeMap<&str, &str> = described.split(' ').filter_map(|it| it.split_once('=')).collect();
     let limit = |key: &str, applies: bool| match values[key].parse().unwrap() {
         limit @ 0.. if applies => limit,
         _ => i64::MAX,
@@ -140,13 +107,8 @@ fn limits(cluster: &mut Cluster, topic: &str) -> [i64; 4] {
 fn make_history(cluster: &mut Cluster, random: &mut Random) -> Vec<&'static str> {
     let mut topics = Vec::new();
     for _ in 0..60 {
-        let (name, (topic_key, broker_key, values)) =
-            (*random.pick(&NAMES), *random.pick(&SETTINGS));
-        let value = if random.one_in(5) {
-            "-"
-        } else {
-            *random.pick(values)
-        };
+        let (name, (topic_key, broker_key, values)) = (*random.pick(&NAMES), *random.pick(&SETTINGS));
+        let value = if random.one_in(5) { "-" } else { *random.pick(values) };
         if !topics.contains(&name) {
             cluster.ask(&format!("topic {name} 1"));
             topics.push(name);
@@ -171,11 +133,7 @@ fn make_history(cluster: &mut Cluster, random: &mut Random) -> Vec<&'static str>
 /// Damages a log without snapshots, so that every repair writes one.
 fn damage_at_random(log: &Log, random: &mut Random) {
     const NO_OP_BYTES: usize = 72;
-    for snapshot in log
-        .snapshots()
-        .iter()
-        .filter(|it| !it.starts_with(&"0".repeat(20)))
-    {
+    for snapshot in log.snapshots().iter().filter(|it| !it.starts_with(&"0".repeat(20))) {
         log.remove(snapshot);
     }
     let mut places = Vec::new();
@@ -185,10 +143,7 @@ fn damage_at_random(log: &Log, random: &mut Random) {
         ends.push(bytes.len());
         places.extend(ends.windows(2).map(|it| (segment.clone(), it[0], it[1])));
     }
-    let changes = places
-        .iter()
-        .rposition(|(_, start, end)| end - start > NO_OP_BYTES)
-        .unwrap();
+    let changes = places.iter().rposition(|(_, start, end)| end - start > NO_OP_BYTES).unwrap();
     places.truncate(changes);
     let hits_no_op = random.one_in(5);
     places.retain(|(_, start, end)| (end - start == NO_OP_BYTES) == hits_no_op);
@@ -216,38 +171,22 @@ pub(super) fn random_histories(version: &str) {
         cluster.kill(&[1]);
         cluster.keep_as_filled();
         for round in 1..=6 {
-            cluster.case(
-                "only voter",
-                &format!("KRESCUE_SEED={seed}, damage {round}"),
-                |cluster| {
-                    damage_at_random(&cluster.log(1), &mut random);
-                    let advice = cluster.advice(1);
-                    let plan = cluster
-                        .apply(
-                            1,
-                            &[if advice == "rebuild" {
-                                "rebuild"
-                            } else {
-                                "repair"
-                            }],
-                        )
-                        .text;
-                    cluster.start(&[1]);
-                    for (topic, before) in topics.iter().zip(&original) {
-                        let after = limits(cluster, topic);
-                        let is_named = plan.contains(&format!("\"Topic {topic} "));
-                        let deletes_less = before
-                            .iter()
-                            .zip(after)
-                            .all(|(before, after)| after >= *before);
-                        assert!(
-                            after == *before || deletes_less && is_named,
-                            "{topic}: {before:?} became {after:?}\n{plan}"
-                        );
-                    }
-                    advice
-                },
-            );
+            cluster.case("only voter", &format!("KRESCUE_SEED={seed}, damage {round}"), |cluster| {
+                damage_at_random(&cluster.log(1), &mut random);
+                let advice = cluster.advice(1);
+                let plan = cluster.apply(1, &[if advice == "rebuild" { "rebuild" } else { "repair" }]).text;
+                cluster.start(&[1]);
+                for (topic, before) in topics.iter().zip(&original) {
+                    let after = limits(cluster, topic);
+                    let is_named = plan.contains(&format!("\"Topic {topic} "));
+                    let deletes_less = before.iter().zip(after).all(|(before, after)| after >= *before);
+                    assert!(
+                        after == *before || deletes_less && is_named,
+                        "{topic}: {before:?} became {after:?}\n{plan}"
+                    );
+                }
+                advice
+            });
         }
         cluster.finish();
     }

@@ -16,12 +16,8 @@ pub(super) fn dynamic_quorum(version: &str) {
 fn cases(version: &str, quorum: Quorum, role: &str) {
     let mut cluster = Cluster::fill(version, quorum, &[COMBINED; 3]);
     cluster.case(role, "directory lost on all", rebuild_all);
-    cluster.case(role, "majority lost", |cluster| {
-        single_voter(cluster, quorum)
-    });
-    cluster.case(role, "newest snapshot: truncated", |cluster| {
-        refetch(cluster, quorum)
-    });
+    cluster.case(role, "majority lost", |cluster| single_voter(cluster, quorum));
+    cluster.case(role, "newest snapshot: truncated", |cluster| refetch(cluster, quorum));
     for name in ["flipped bit above", "directory lost"] {
         cluster.case(role, &format!("{name}, the others up"), |cluster| {
             damage(name)(&cluster.log(3));
@@ -30,11 +26,7 @@ fn cases(version: &str, quorum: Quorum, role: &str) {
         });
     }
     cluster.case(role, "directory lost, all voters down", copy_newest);
-    cluster.case(
-        role,
-        "quorum-state empty, all voters down",
-        forgotten_leader,
-    );
+    cluster.case(role, "quorum-state empty, all voters down", forgotten_leader);
     cluster.finish();
 }
 
@@ -44,29 +36,15 @@ fn refetch(cluster: &mut Cluster, quorum: Quorum) -> String {
     cluster.start(&[1, 2]);
     let through_broker = ["metadata", "repair", "--bootstrap", &cluster.address(2)];
     let unreachable = "controller.quorum.voters=1@127.0.0.1:0,2@127.0.0.1:0,3@127.0.0.1:0";
-    cluster.configure(
-        3,
-        if quorum == Quorum::Static {
-            unreachable
-        } else {
-            ""
-        },
-    );
+    cluster.configure(3, if quorum == Quorum::Static { unreachable } else { "" });
     let shown = cluster.krescue(3, 3, &through_broker);
-    assert_eq!(
-        shown.text.contains("No controller gave its log"),
-        quorum == Quorum::Static
-    );
+    assert_eq!(shown.text.contains("No controller gave its log"), quorum == Quorum::Static);
     cluster.configure(3, "");
     let hash = shown.lines.last().unwrap()["plan"].as_str().unwrap();
     // A plan that was safe when it was made is refused once a voter is down.
     cluster.kill(&[1]);
     cluster.refuses(3, &["repair", "--apply", "--yes", hash], "quorum_unsafe");
-    cluster.refuses(
-        3,
-        &["repair", "--from", &cluster.log_dir(1)],
-        "quorum_unsafe",
-    );
+    cluster.refuses(3, &["repair", "--from", &cluster.log_dir(1)], "quorum_unsafe");
     cluster.start(&[1]);
     fetch_again(cluster)
 }
@@ -86,22 +64,14 @@ fn fetch_again(cluster: &mut Cluster) -> String {
 /// Returns the last leader, and the other node with the newest log.
 fn leader_and_follower(cluster: &Cluster) -> (usize, usize) {
     let state = std::fs::read_to_string(cluster.log(2).0.join("quorum-state")).unwrap();
-    if state.contains("\"leaderId\":2,") {
-        (2, 3)
-    } else {
-        (3, 2)
-    }
+    if state.contains("\"leaderId\":2,") { (2, 3) } else { (3, 2) }
 }
 
 /// The last leader and node 1 elect the next one. With an empty log on the former, that loses the newest topics.
 fn copy_newest(cluster: &mut Cluster) -> String {
     let (leader, follower) = leader_and_follower(cluster);
     cluster.log(leader).lose();
-    cluster.refuses(
-        leader,
-        &["repair", "--from", &cluster.log_dir(1)],
-        "metadata_incomplete",
-    );
+    cluster.refuses(leader, &["repair", "--from", &cluster.log_dir(1)], "metadata_incomplete");
     cluster.apply(leader, &["repair", "--from", &cluster.log_dir(follower)]);
     cluster.start(&[1, leader]);
     cluster.start(&[follower]);
@@ -141,32 +111,18 @@ fn rebuild_all(cluster: &mut Cluster) -> String {
 
 /// Node 2 is gone, and node 1 has lost its metadata log. Node 2 comes back after the repair.
 fn single_voter(cluster: &mut Cluster, quorum: Quorum) -> String {
-    cluster.refuses(
-        3,
-        &["quorum", "--facts", &cluster.export(1)],
-        "precondition",
-    );
+    cluster.refuses(3, &["quorum", "--facts", &cluster.export(1)], "precondition");
     cluster.log(1).lose();
-    let refusal = cluster.refuses(
-        1,
-        &["quorum", "--facts", &cluster.export(3)],
-        "quorum_unsafe",
-    );
+    let refusal = cluster.refuses(1, &["quorum", "--facts", &cluster.export(3)], "quorum_unsafe");
     assert!(refusal.contains("node 3 on "), "{refusal}");
     let applied = cluster.apply(3, &["quorum", "--facts", &cluster.export(1)]);
     if quorum == Quorum::Static {
-        let voters = format!(
-            "controller.quorum.voters=3@{}",
-            cluster.controller_address(3)
-        );
+        let voters = format!("controller.quorum.voters=3@{}", cluster.controller_address(3));
         assert!(applied.text.contains(&voters), "{}", applied.text);
         cluster.configure(3, &voters);
         for id in [1, 2] {
             let listener = cluster.address(id);
-            cluster.configure(
-                id,
-                &format!("{voters}\nprocess.roles=broker\nlisteners=PLAINTEXT://{listener}"),
-            );
+            cluster.configure(id, &format!("{voters}\nprocess.roles=broker\nlisteners=PLAINTEXT://{listener}"));
         }
     }
     cluster.apply(1, &["repair", "--from", &cluster.log_dir(3)]);

@@ -22,26 +22,13 @@ fn a_cluster_in_zookeeper_mode_is_served_live_and_offline_2_8_2() {
     let settings = ["log.segment.bytes=131072", "offsets.topic.num.partitions=1"];
     let [mut one, mut two] = [1, 2].map(|id| {
         let node = folder.join(format!("node{id}"));
-        Broker::in_zookeeper_mode(
-            Arc::clone(&kafka),
-            &node,
-            id,
-            &zookeeper.connect("a/b"),
-            &settings,
-        )
+        Broker::in_zookeeper_mode(Arc::clone(&kafka), &node, id, &zookeeper.connect("a/b"), &settings)
     });
     one.start();
     two.start();
-    let mut admin = Admin::start(
-        &clients,
-        &format!("{},{}", one.bootstrap(), two.bootstrap()),
-    );
+    let mut admin = Admin::start(&clients, &format!("{},{}", one.bootstrap(), two.bootstrap()));
     admin.run("set broker 1 log.retention.ms -1");
-    let topics = [
-        ("inherits", "1,2"),
-        ("forever", "1,2 retention.ms=-1"),
-        ("solo", "1 retention.ms=3600000"),
-    ];
+    let topics = [("inherits", "1,2"), ("forever", "1,2 retention.ms=-1"), ("solo", "1 retention.ms=3600000")];
     for (topic, rest) in topics {
         admin.run(&format!("create {topic} {rest}"));
         admin.run(&format!("produce {topic} 0 600 1000"));
@@ -71,19 +58,12 @@ fn a_cluster_in_zookeeper_mode_is_served_live_and_offline_2_8_2() {
     admin.wait_for("state inherits 0", "2 1,2");
     admin.wait_for("state solo 0", "1 1");
     assert_eq!(admin.run("offset solo 0 earliest"), log_start.to_string());
-    assert_eq!(
-        admin.run("dirs 1 forever"),
-        format!("{{0={}}}", moved_to.display())
-    );
+    assert_eq!(admin.run("dirs 1 forever"), format!("{{0={}}}", moved_to.display()));
     host.exits("replicas --wait-in-sync 2m", 0);
     let replicas = host.exits("replicas --all --broker 1", 0);
     for topic in ["inherits", "forever"] {
         let replica = of_topic(&replicas, "replica", topic);
-        assert_eq!(
-            (&replica["log_start_offset"], &replica["log_end_offset"]),
-            (&0.into(), &600.into()),
-            "{replica}"
-        );
+        assert_eq!((&replica["log_start_offset"], &replica["log_end_offset"]), (&0.into(), &600.into()), "{replica}");
     }
     drop((admin, one, two, zookeeper));
     fs::remove_dir_all(folder).unwrap();
@@ -97,34 +77,18 @@ fn running(host: Host<'_>, admin: &mut Admin, other: &str) {
     let stop = host.exits("preflight --stop", 3);
     let found = problems(&stop.lines);
     assert!(found.iter().any(|it| it.contains("solo: ")), "{found:#?}");
-    assert!(
-        !found.iter().any(|it| it.contains("forever: ")),
-        "{found:#?}"
-    );
+    assert!(!found.iter().any(|it| it.contains("forever: ")), "{found:#?}");
 
     host.exits(&format!("retention solo --set retention.ms=2h {APPLY}"), 0);
-    admin.wait_for(
-        "config topic solo retention.ms",
-        "DYNAMIC_TOPIC_CONFIG 7200000",
-    );
+    admin.wait_for("config topic solo retention.ms", "DYNAMIC_TOPIC_CONFIG 7200000");
     host.exits(&format!("retention solo --restore {APPLY}"), 0);
-    admin.wait_for(
-        "config topic solo retention.ms",
-        "DYNAMIC_TOPIC_CONFIG 3600000",
-    );
+    admin.wait_for("config topic solo retention.ms", "DYNAMIC_TOPIC_CONFIG 3600000");
 
     let deleted = host.exits(&format!("delete-records solo-0 --to-offset 50 {APPLY}"), 0);
-    assert!(
-        deleted.text.contains("\"group\":\"readers\""),
-        "{}",
-        deleted.text
-    );
+    assert!(deleted.text.contains("\"group\":\"readers\""), "{}", deleted.text);
     assert_eq!(admin.run("offset solo 0 earliest"), "50");
 
-    host.exits(
-        &format!("quota --client-id other --producer-rate 1MiB/s {APPLY}"),
-        0,
-    );
+    host.exits(&format!("quota --client-id other --producer-rate 1MiB/s {APPLY}"), 0);
     host.exits(&format!("quota --client-id other --restore {APPLY}"), 0);
 
     let to = other_dir(host.folder, "inherits-0");
@@ -138,29 +102,18 @@ fn only_zookeeper(host: Host<'_>) -> (i64, PathBuf) {
     let segments = host.run("segments");
     for (topic, limit) in [("inherits", -1), ("forever", -1), ("solo", 1)] {
         let line = of_topic(&segments, "retention", topic);
-        assert_eq!(
-            (&line["retention_ms"], &line["retention_known"]),
-            (&limit.into(), &true.into()),
-            "{line}"
-        );
+        assert_eq!((&line["retention_ms"], &line["retention_known"]), (&limit.into(), &true.into()), "{line}");
     }
-    let cleanup = host.exits(
-        &format!("cleanup --past-retention --quarantine none {APPLY}"),
-        0,
-    );
+    let cleanup = host.exits(&format!("cleanup --past-retention --quarantine none {APPLY}"), 0);
     let changed = of_kind(&cleanup.lines, "partition").into_iter();
     let changed: Vec<_> = changed.filter(|line| line["verdict"] == "delete").collect();
-    assert!(
-        changed.len() == 1 && changed[0]["topic"] == "solo",
-        "{changed:#?}"
-    );
+    assert!(changed.len() == 1 && changed[0]["topic"] == "solo", "{changed:#?}");
 
     let truncate = host.exits(&format!("truncate inherits-0 --to-offset 300 {APPLY}"), 0);
     assert!(truncate.ends()["inherits-0"] <= 300, "{}", truncate.tail());
     let found = problems(&truncate.lines);
-    let names_the_isr = |it: &String| {
-        it.starts_with("other_replicas") && it.contains("ZooKeeper") && it.contains("broker 2")
-    };
+    let names_the_isr =
+        |it: &String| it.starts_with("other_replicas") && it.contains("ZooKeeper") && it.contains("broker 2");
     assert!(found.iter().any(names_the_isr), "{found:#?}");
 
     let to = other_dir(host.folder, "forever-0");

@@ -24,9 +24,8 @@ fn failures(version: &str) {
     let folder = work_folder(&format!("older-failures-{version}"));
     let node = folder.join("node");
     let zookeeper = ZooKeeper::start(&kafka, &folder.join("zookeeper"));
-    let with = |connect: &str, settings: &[&str]| {
-        Broker::in_zookeeper_mode(Arc::clone(&kafka), &node, 1, connect, settings)
-    };
+    let with =
+        |connect: &str, settings: &[&str]| Broker::in_zookeeper_mode(Arc::clone(&kafka), &node, 1, connect, settings);
     let host = Host::new(&node, version);
     let connect = zookeeper.connect("kafka");
     let mut broker = with(&connect, &[]);
@@ -36,16 +35,8 @@ fn failures(version: &str) {
 
     // Another chroot is what an emptied ZooKeeper looks like. The failed startup leaves a new cluster id there.
     let mut broker = with(&zookeeper.connect("emptied"), &[]);
-    fails(
-        host,
-        &mut broker,
-        "zookeeper_cluster_id",
-        "Do not delete meta.properties",
-    );
-    assert!(has_problem(
-        &host.exits("preflight", 3),
-        "zookeeper_cluster_id"
-    ));
+    fails(host, &mut broker, "zookeeper_cluster_id", "Do not delete meta.properties");
+    assert!(has_problem(&host.exits("preflight", 3), "zookeeper_cluster_id"));
 
     drop(zookeeper);
     let mut broker = with(&connect, &["zookeeper.connection.timeout.ms=2000"]);
@@ -58,18 +49,10 @@ fn failures(version: &str) {
 fn fails(host: Host<'_>, broker: &mut Broker, code: &str, next: &str) {
     let preflight = host.exits("preflight", 3);
     let found = problems(&preflight.lines);
-    assert!(
-        found.len() == 1 && has_problem(&preflight, code),
-        "{found:#?}"
-    );
+    assert!(found.len() == 1 && has_problem(&preflight, code), "{found:#?}");
     let watch = watch_startup(broker);
     broker.wait_for_failure(&["Exiting Kafka"]);
     let summary = watch.lines.last().unwrap();
-    assert_eq!(
-        (watch.exit, &summary["outcome"]),
-        (1, &"failed".into()),
-        "{}",
-        watch.tail()
-    );
+    assert_eq!((watch.exit, &summary["outcome"]), (1, &"failed".into()), "{}", watch.tail());
     assert!(summary["next"].to_string().contains(next), "{summary}");
 }

@@ -67,39 +67,20 @@ fn life_cycle(version: &str, uses_zookeeper: bool) {
     });
     let zookeeper = uses_zookeeper.then(|| ZooKeeper::start(&kafka, &folder.join("zookeeper")));
     let mut broker = match &zookeeper {
-        Some(zookeeper) => Broker::in_zookeeper_mode(
-            Arc::clone(&kafka),
-            &node,
-            1,
-            &zookeeper.connect("kafka"),
-            &settings,
-        ),
+        Some(zookeeper) => {
+            Broker::in_zookeeper_mode(Arc::clone(&kafka), &node, 1, &zookeeper.connect("kafka"), &settings)
+        }
         None => Broker::create(Arc::clone(&kafka), &node, &settings),
     };
     // The workload sets the overrides of internal topics in a phase that is left out here.
-    let topics: Vec<_> = EVERY_KIND
-        .into_iter()
-        .filter(|topic| !topic.name.starts_with("__"))
-        .collect();
-    let recipe = Recipe {
-        topics: &topics,
-        rounds: [9, 0, 0, 8],
-        settings: &settings,
-    };
+    let topics: Vec<_> = EVERY_KIND.into_iter().filter(|topic| !topic.name.starts_with("__")).collect();
+    let recipe = Recipe { topics: &topics, rounds: [9, 0, 0, 8], settings: &settings };
     let source = Source::crash(&mut broker, kafka, &clients, recipe);
     let wrong = compare_recoveries(&source, &folder, uses_zookeeper);
-    assert!(
-        wrong.is_empty(),
-        "the trees are in {}\n{}",
-        folder.display(),
-        wrong.join("\n")
-    );
+    assert!(wrong.is_empty(), "the trees are in {}\n{}", folder.display(), wrong.join("\n"));
 
     let host = Host::new(&node, version);
-    assert_eq!(
-        has_problem(&host.run("preflight"), "zookeeper_session"),
-        uses_zookeeper
-    );
+    assert_eq!(has_problem(&host.run("preflight"), "zookeeper_session"), uses_zookeeper);
     broker.expire_session();
     let ends = recover(host);
     watch_a_loss(&mut broker, ends.len());
@@ -117,19 +98,12 @@ fn life_cycle(version: &str, uses_zookeeper: bool) {
     broker.stop();
     // The limit applies only while the broker is stopped, so that Kafka's own retention deletes nothing.
     let properties = fs::read_to_string(broker.properties()).unwrap();
-    fs::write(
-        broker.properties(),
-        format!("{properties}log.retention.ms=1\n"),
-    )
-    .unwrap();
+    fs::write(broker.properties(), format!("{properties}log.retention.ms=1\n")).unwrap();
     let log_start = segments_and_cleanup(host);
     fs::write(broker.properties(), properties).unwrap();
     broker.start();
     let mut admin = Admin::start(&clients, &broker.bootstrap());
-    assert_eq!(
-        admin.run("offset expiring 0 earliest"),
-        log_start.to_string()
-    );
+    assert_eq!(admin.run("offset expiring 0 earliest"), log_start.to_string());
     assert_eq!(admin.run("offset forever 0 earliest"), "0");
     assert_eq!(admin.run("offset forever 0 latest"), "600");
     drop((admin, broker, zookeeper));
@@ -138,9 +112,7 @@ fn life_cycle(version: &str, uses_zookeeper: bool) {
 
 /// Recovers the crashed broker, and returns the log end offset of each partition.
 fn recover(host: Host<'_>) -> BTreeMap<String, i64> {
-    let mut ends = host
-        .exits("recover --hand-over clean --apply --yes-to-all", 0)
-        .ends();
+    let mut ends = host.exits("recover --hand-over clean --apply --yes-to-all", 0).ends();
     ends.retain(|name, _| name != "__cluster_metadata-0");
     host.exits("preflight", 0);
     host.exits("status", 0);
@@ -156,32 +128,15 @@ fn watch_a_loss(broker: &mut Broker, partitions: usize) {
     let watch = watch_startup(broker);
     broker.wait_until_up();
     assert_eq!(watch.exit, 3, "{}", watch.tail());
-    assert_eq!(
-        watch.lines.last().unwrap()["outcome"],
-        "up",
-        "{}",
-        watch.tail()
-    );
+    assert_eq!(watch.lines.last().unwrap()["outcome"], "up", "{}", watch.tail());
     let findings = of_kind(&watch.lines, "finding");
-    let losses: Vec<_> = findings
-        .iter()
-        .filter(|line| line["severity"] == "loss")
-        .collect();
+    let losses: Vec<_> = findings.iter().filter(|line| line["severity"] == "loss").collect();
     assert_eq!(losses.len(), 1, "{:#?}", problems(&watch.lines));
     assert!(losses[0].to_string().contains(VICTIM), "{}", losses[0]);
     let cuts = findings.iter().filter(|line| line["code"] == "cut").count();
-    assert_eq!(
-        cuts,
-        broker
-            .output()
-            .matches("Corruption found in segment")
-            .count()
-    );
+    assert_eq!(cuts, broker.output().matches("Corruption found in segment").count());
     let last = of_kind(&watch.lines, "progress").pop().unwrap();
-    assert_eq!(
-        (&last["logs_done"], &last["logs_total"]),
-        (&partitions.into(), &partitions.into())
-    );
+    assert_eq!((&last["logs_done"], &last["logs_total"]), (&partitions.into(), &partitions.into()));
     assert_eq!(broker.output().matches("Skipping recovery ").count(), 1);
 }
 
@@ -197,12 +152,7 @@ fn replicas(host: Host<'_>, ends: &BTreeMap<String, i64>) {
     // Without a leader for each partition yet, the first sample may show some as offline.
     host.exits("replicas --wait-in-sync 2m", 0);
     let answer = host.run("replicas --all");
-    assert_eq!(
-        of_kind(&answer.lines, "replica").len(),
-        ends.len(),
-        "{}",
-        answer.tail()
-    );
+    assert_eq!(of_kind(&answer.lines, "replica").len(), ends.len(), "{}", answer.tail());
     let replica = of_topic(&answer, "replica", "gzip");
     assert_eq!(replica["log_end_offset"], ends["gzip-0"], "{replica}");
     assert_eq!(replica["in_sync"], true, "{replica}");
@@ -211,20 +161,14 @@ fn replicas(host: Host<'_>, ends: &BTreeMap<String, i64>) {
 /// Deletes what is past retention, and returns the new log start offset of `expiring-0`.
 fn segments_and_cleanup(host: Host<'_>) -> i64 {
     let segments = host.run("segments");
-    let [expiring, forever] =
-        ["expiring", "forever"].map(|topic| of_topic(&segments, "retention", topic));
+    let [expiring, forever] = ["expiring", "forever"].map(|topic| of_topic(&segments, "retention", topic));
     for (line, limit) in [(expiring, 1), (forever, -1)] {
         assert_eq!(line["retention_ms"], limit, "{line}");
         assert_eq!(line["retention_known"], true, "{line}");
         assert_eq!(line["delete_segments"] == 0, limit < 0, "{line}");
     }
-    let cleanup = host.exits(
-        "cleanup --past-retention expiring forever --quarantine none --apply --yes-to-all",
-        0,
-    );
-    let log_start = of_topic(&cleanup, "partition", "expiring")["log_start_offset"]
-        .as_i64()
-        .unwrap();
+    let cleanup = host.exits("cleanup --past-retention expiring forever --quarantine none --apply --yes-to-all", 0);
+    let log_start = of_topic(&cleanup, "partition", "expiring")["log_start_offset"].as_i64().unwrap();
     assert!(log_start > 0);
     log_start
 }

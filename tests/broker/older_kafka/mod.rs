@@ -32,33 +32,17 @@ impl<'a> Host<'a> {
     /// Runs the command `words` with `--json`.
     fn run(self, words: &str) -> Answer {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-        command
-            .arg("--config")
-            .arg(self.folder.join("server.properties"));
-        command
-            .arg("--state-dir")
-            .arg(self.folder.with_extension("state"));
+        command.arg("--config").arg(self.folder.join("server.properties"));
+        command.arg("--state-dir").arg(self.folder.with_extension("state"));
         command.args(["--kafka-version", self.version]);
-        Answer::new(
-            &command
-                .args(words.split(' '))
-                .arg("--json")
-                .output()
-                .unwrap(),
-        )
+        Answer::new(&command.args(words.split(' ')).arg("--json").output().unwrap())
     }
 
     /// Runs the command `words`, and fails unless it exits with `exit`.
     #[track_caller]
     fn exits(self, words: &str, exit: i32) -> Answer {
         let answer = self.run(words);
-        assert_eq!(
-            answer.exit,
-            exit,
-            "{words}\n{}\n{}",
-            problems(&answer.lines).join("\n"),
-            answer.tail()
-        );
+        assert_eq!(answer.exit, exit, "{words}\n{}\n{}", problems(&answer.lines).join("\n"), answer.tail());
         answer
     }
 }
@@ -85,9 +69,7 @@ fn problems(lines: &[Value]) -> Vec<String> {
 
 fn has_problem(answer: &Answer, code: &str) -> bool {
     let start = format!("{code}:");
-    problems(&answer.lines)
-        .iter()
-        .any(|it| it.starts_with(&start))
+    problems(&answer.lines).iter().any(|it| it.starts_with(&start))
 }
 
 /// Launches `broker` under `watch`, which finds the process and its version by itself.
@@ -97,9 +79,7 @@ fn watch_startup(broker: &mut Broker) -> Answer {
     broker.launch();
     let exit = watch.wait(STARTUP_TIMEOUT).code().unwrap();
     let text = watch.output();
-    let lines = text
-        .lines()
-        .filter_map(|line| serde_json::from_str(line).ok());
+    let lines = text.lines().filter_map(|line| serde_json::from_str(line).ok());
     let lines = lines.collect();
     Answer { exit, lines, text }
 }

@@ -19,18 +19,10 @@ use crate::support::tree;
 const COMPARED: usize = 200;
 
 /// Damages copies of the partitions of `source` in `folder`. Returns a report of each that differs after recovery.
-pub(super) fn compare_recoveries(
-    source: &Source,
-    folder: &Path,
-    uses_zookeeper: bool,
-) -> Vec<String> {
+pub(super) fn compare_recoveries(source: &Source, folder: &Path, uses_zookeeper: bool) -> Vec<String> {
     let version = source.kafka.version.as_str();
     let [before, kafka, krescue] = ["before", "kafka", "krescue"].map(|side| folder.join(side));
-    let plan = Plan {
-        seed: number("KRESCUE_SEED", 1),
-        copies: 5,
-        kinds: &common(),
-    };
+    let plan = Plan { seed: number("KRESCUE_SEED", 1), copies: 5, kinds: &common() };
     let mut damaged = multiply(source, &before, plan);
     // One partition that Kafka cannot load would end its startup.
     let refused = with_verdict(&before, version, "refused");
@@ -53,14 +45,10 @@ pub(super) fn compare_recoveries(
     assert!(matches!(answer.exit, 0 | 3), "{}", answer.tail());
     let mut wrong = Vec::new();
     for (partition, done) in &damaged {
-        let [kafka, krescue] =
-            [&kafka, &krescue].map(|side| tree::read(&side.join(partition), |_| true));
+        let [kafka, krescue] = [&kafka, &krescue].map(|side| tree::read(&side.join(partition), |_| true));
         let lines = differences(SnapshotOrder::Free, &kafka, &krescue);
         if !lines.is_empty() {
-            wrong.push(format!(
-                "{partition}: did {done:?}\n    {}",
-                lines.join("\n    ")
-            ));
+            wrong.push(format!("{partition}: did {done:?}\n    {}", lines.join("\n    ")));
         }
     }
     let compared = damaged.len();
@@ -69,10 +57,7 @@ pub(super) fn compare_recoveries(
         wrong.len(),
         refused.len()
     );
-    assert!(
-        compared >= COMPARED,
-        "only {compared} partitions were compared"
-    );
+    assert!(compared >= COMPARED, "only {compared} partitions were compared");
     wrong
 }
 
@@ -81,15 +66,10 @@ fn with_verdict(folder: &Path, version: &str, verdict: &str) -> BTreeSet<String>
     let plan = Host::new(folder, version).run("recover --like-kafka --quarantine none");
     let partitions = of_kind(&plan.lines, "partition").into_iter();
     let path = |line: &serde_json::Value| {
-        let dir = Path::new(line["dir"].as_str().unwrap())
-            .file_name()
-            .unwrap();
+        let dir = Path::new(line["dir"].as_str().unwrap()).file_name().unwrap();
         format!("{}/{}", dir.display(), line["dir_name"].as_str().unwrap())
     };
-    partitions
-        .filter(|line| line["verdict"] == verdict)
-        .map(path)
-        .collect()
+    partitions.filter(|line| line["verdict"] == verdict).map(path).collect()
 }
 
 /// Starts a real broker in `folder`, and halts it as soon as it has loaded its `partitions`.
@@ -102,16 +82,8 @@ fn boot_and_halt(source: &Source, folder: &Path, partitions: usize) {
     let output = broker.output();
     let loaded = output.matches("Completed load of ").count();
     // Some releases skip `-stray` dirs.
-    assert!(
-        output.contains(" logs in ") && loaded * 10 > partitions * 9,
-        "{loaded} loaded, see {}",
-        log.display()
-    );
-    assert!(
-        !output.contains("Error while loading log"),
-        "see {}",
-        log.display()
-    );
+    assert!(output.contains(" logs in ") && loaded * 10 > partitions * 9, "{loaded} loaded, see {}", log.display());
+    assert!(!output.contains("Error while loading log"), "see {}", log.display());
 }
 
 /// Runs Kafka's log manager alone. A whole KRaft broker would rename the copies, which its metadata lacks, to `-stray`.

@@ -24,12 +24,7 @@ fn repaired(version: &str, scenario: impl FnOnce(&mut Bench, &Path)) {
 }
 
 /// Rewrites `file`, checks that `rule` predicts the failure with Kafka's `message`, and restores the file.
-fn dies_of_edit(
-    file: &str,
-    rule: &'static str,
-    message: &str,
-    edit: impl Fn(&Bench, &str) -> String,
-) {
+fn dies_of_edit(file: &str, rule: &'static str, message: &str, edit: impl Fn(&Bench, &str) -> String) {
     repaired("4.4.0", |bench, _| {
         let path = bench.path(file);
         let text = fs::read_to_string(&path).unwrap();
@@ -171,43 +166,27 @@ fn a_segment_name_that_is_no_number_4_4_0() {
 
 #[test]
 fn another_cluster_id_4_4_0() {
-    dies_of_edit(
-        "data2/meta.properties",
-        "ids",
-        "Invalid cluster.id",
-        |_, text| with(text, "cluster.id", "AAAAAAAAAAAAAAAAAAAAAQ"),
-    );
+    dies_of_edit("data2/meta.properties", "ids", "Invalid cluster.id", |_, text| {
+        with(text, "cluster.id", "AAAAAAAAAAAAAAAAAAAAAQ")
+    });
 }
 
 #[test]
 fn another_node_id_4_4_0() {
-    dies_of_edit(
-        "data2/meta.properties",
-        "ids",
-        "Stored node id 7",
-        |_, text| with(text, "node.id", "7"),
-    );
+    dies_of_edit("data2/meta.properties", "ids", "Stored node id 7", |_, text| with(text, "node.id", "7"));
 }
 
 #[test]
 fn a_duplicate_directory_id_4_4_0() {
-    dies_of_edit(
-        "data2/meta.properties",
-        "ids",
-        "Duplicate directory ID",
-        |bench, _| fs::read_to_string(bench.path("data1/meta.properties")).unwrap(),
-    );
+    dies_of_edit("data2/meta.properties", "ids", "Duplicate directory ID", |bench, _| {
+        fs::read_to_string(bench.path("data1/meta.properties")).unwrap()
+    });
 }
 
 #[test]
 fn an_unknown_version_in_the_metadata_log_dir_4_4_0() {
     let message = "Encountered I/O error in metadata log directory";
-    dies_of_edit(
-        "data1/meta.properties",
-        "meta_properties",
-        message,
-        |_, text| with(text, "version", "9"),
-    );
+    dies_of_edit("data1/meta.properties", "meta_properties", message, |_, text| with(text, "version", "9"));
 }
 
 #[test]

@@ -21,9 +21,7 @@ use crate::support::process::Process;
 use crate::support::source::{SETTINGS, Source};
 
 /// The log dirs. The first holds the metadata log, and the source broker has only the first two.
-const DIRS: [&str; 7] = [
-    "data1", "data2", "data3", "data4", "data5", "data6", "data7",
-];
+const DIRS: [&str; 7] = ["data1", "data2", "data3", "data4", "data5", "data6", "data7"];
 
 /// A copy of a crashed broker that is repeatedly damaged, started and repaired.
 pub(crate) struct Bench {
@@ -46,15 +44,7 @@ impl Bench {
         source.copy_to(&folder);
         // From here on the configuration points to the copy and uses free ports.
         let broker = Broker::at(Arc::clone(&source.kafka), &folder, &SETTINGS);
-        let bench = Self {
-            source,
-            folder,
-            broker,
-            boots: 0,
-            maps: 0,
-            under: Vec::new(),
-            proved: Vec::new(),
-        };
+        let bench = Self { source, folder, broker, boots: 0, maps: 0, under: Vec::new(), proved: Vec::new() };
         let settings = fs::read_to_string(bench.path("server.properties")).unwrap();
         let all = DIRS.map(|dir| bench.path(dir).display().to_string());
         let settings = with(&settings, "log.dirs", &all.join(","));
@@ -193,9 +183,7 @@ impl Bench {
     /// Proves one rule: `preflight` names the cause, the startup fails because of it, and `watch` names the same file.
     pub(crate) fn dies(&mut self, rule: &'static str, says: &str) {
         let found = self.found(rule);
-        let first = found
-            .first()
-            .unwrap_or_else(|| panic!("no {rule} in {:#?}", self.findings()));
+        let first = found.first().unwrap_or_else(|| panic!("no {rule} in {:#?}", self.findings()));
         assert_eq!(first["at_boot"], "exits", "{first:#}");
         let output = self.boot(None);
         assert!(output.contains(says), "{rule}: no {says:?} in\n{output}");
@@ -212,10 +200,7 @@ impl Bench {
         let text = found.unwrap()["text"].as_str().unwrap();
         assert!(text.contains(file), "{text}");
         let output = self.boot(None);
-        assert!(
-            output.contains("Split operation is only permitted"),
-            "{output}"
-        );
+        assert!(output.contains("Split operation is only permitted"), "{output}");
         let lines = self.watched(1);
         let end = lines.last().unwrap()["text"].as_str().unwrap();
         assert!(end.contains(file), "{end}");
@@ -228,10 +213,7 @@ impl Bench {
         assert_eq!(self.found("ports")[0]["at_boot"], "exits");
         self.boot(None);
         let end = self.watched(1).pop().unwrap().to_string();
-        assert!(
-            end.contains(&format!(":{port}")) && end.contains("the port is taken"),
-            "{end}"
-        );
+        assert!(end.contains(&format!(":{port}")) && end.contains("the port is taken"), "{end}");
         self.proved.push("the controller's port");
     }
 
@@ -270,10 +252,7 @@ impl Bench {
         fs::write(&file, other.replace(id, "AAAAAAAAAAAAAAAAAAAAAQ")).unwrap();
         let found = self.found("stray");
         assert_eq!(found.len(), 1, "{found:#?}");
-        assert_eq!(
-            (&found[0]["at_boot"], &found[0]["fix"]),
-            (&"marks_stray".into(), &false.into())
-        );
+        assert_eq!((&found[0]["at_boot"], &found[0]["fix"]), (&"marks_stray".into(), &false.into()));
         fs::write(&file, bytes).unwrap();
     }
 
@@ -289,9 +268,7 @@ impl Bench {
                 .filter(|line: &Value| line["rule"] == "open_files")
                 .collect()
         };
-        let before = under(self.command(&["preflight", "--structure"]))
-            .output()
-            .unwrap();
+        let before = under(self.command(&["preflight", "--structure"])).output().unwrap();
         let before = said(&before.stdout);
         assert_eq!(before[0]["at_boot"], "empties_segments", "{before:#?}");
         self.boots += 1;
@@ -305,12 +282,7 @@ impl Bench {
         let log = self.log();
         let mut watch = under(self.command(&["watch", "--log", log.to_str().unwrap()]));
         let after = watch.output().unwrap();
-        let names = |lines: &[Value]| {
-            lines
-                .iter()
-                .map(|line| line["at_boot"].clone())
-                .collect::<Vec<_>>()
-        };
+        let names = |lines: &[Value]| lines.iter().map(|line| line["at_boot"].clone()).collect::<Vec<_>>();
         assert_eq!(names(&said(&after.stdout)), names(&before));
         self.proved.push("open_files");
     }
@@ -323,10 +295,7 @@ impl Bench {
                 let names = ["rule", "code", "dir", "partition", "file"];
                 names.iter().all(|name| line[name] == before[name])
             };
-            assert!(
-                lines.iter().any(|line| same(&line)),
-                "{rule}: no {before:#} in {lines:#?}"
-            );
+            assert!(lines.iter().any(|line| same(&line)), "{rule}: no {before:#} in {lines:#?}");
         }
     }
 
@@ -357,9 +326,7 @@ impl Bench {
             ("data7", "log_dir"),
         ] {
             let path = self.path(dir).display().to_string();
-            let of_dir = found
-                .iter()
-                .find(|line| line["rule"] == rule && line["dir"] == path.as_str());
+            let of_dir = found.iter().find(|line| line["rule"] == rule && line["dir"] == path.as_str());
             let of_dir = of_dir.unwrap_or_else(|| panic!("no {rule} of {dir}: {found:#?}"));
             assert_eq!(of_dir["at_boot"], "dir_offline", "{of_dir:#}");
         }
@@ -375,19 +342,12 @@ impl Bench {
         for dir in &DIRS[1..] {
             let path = self.path(dir).display().to_string();
             let fails = |line: &&str| {
-                let said = [
-                    "Stopped serving replicas in dir ",
-                    "Failed to create or validate data directory ",
-                ];
-                said.iter()
-                    .any(|said| line.contains(&format!("{said}{path}")))
+                let said = ["Stopped serving replicas in dir ", "Failed to create or validate data directory "];
+                said.iter().any(|said| line.contains(&format!("{said}{path}")))
             };
             assert!(lines.iter().any(fails), "{dir}:\n{output}");
         }
-        assert!(!output.contains(&format!(
-            "Stopped serving replicas in dir {}",
-            self.path("data1").display()
-        )));
+        assert!(!output.contains(&format!("Stopped serving replicas in dir {}", self.path("data1").display())));
         self.is_named_after(3, "offline", &found);
         self.proved.push("six log dirs offline");
         fs::write(&meta, text).unwrap();
@@ -408,10 +368,7 @@ impl Bench {
 
     /// Two checkpoints have a non-numeric entry, but the broker still logs that it has started.
     fn serves_half(&mut self) {
-        for file in [
-            "data2/replication-offset-checkpoint",
-            "data3/cleaner-offset-checkpoint",
-        ] {
+        for file in ["data2/replication-offset-checkpoint", "data3/cleaner-offset-checkpoint"] {
             fs::write(self.path(file), "0\n1\nplain 0 five\n").unwrap();
         }
         let found = self.found("checkpoints");
@@ -431,10 +388,8 @@ impl Bench {
         for (_, command) in commands_under("broker-will-not-start", "## Steps") {
             let words = command.strip_prefix("krescue ").unwrap();
             let words: Vec<&str> = words.split_whitespace().collect();
-            let words: Vec<&str> = words
-                .iter()
-                .map(|word| if *word == "HASH" { hash.as_str() } else { word })
-                .collect();
+            let words: Vec<&str> =
+                words.iter().map(|word| if *word == "HASH" { hash.as_str() } else { word }).collect();
             ran += 1;
             if words[0] == "watch" {
                 let log = self.folder.join("watch");
@@ -471,18 +426,13 @@ impl Bench {
         self.boot(Some("Kafka Server started"));
         self.watched(0);
         let version = &self.source.kafka.version;
-        eprintln!(
-            "{version}: named before the boot and after, and mended: {:?}",
-            self.proved
-        );
+        eprintln!("{version}: named before the boot and after, and mended: {:?}", self.proved);
     }
 
     /// Puts a non-file where Kafka writes a snapshot. From 4.0 on Kafka then empties the segment before it.
     fn empties(&mut self, victim: &Path) {
         let names = fs::read_dir(victim).unwrap();
-        let mut names: Vec<String> = names
-            .map(|entry| entry.unwrap().file_name().into_string().unwrap())
-            .collect();
+        let mut names: Vec<String> = names.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
         names.sort();
         for name in names.iter().filter(|name| name.ends_with(".snapshot")) {
             fs::remove_file(victim.join(name)).unwrap();
@@ -514,10 +464,7 @@ fn under(words: &[&str], command: Command) -> Command {
         return command;
     };
     let mut outer = Command::new(program);
-    outer
-        .args(options)
-        .arg(command.get_program())
-        .args(command.get_args());
+    outer.args(options).arg(command.get_program()).args(command.get_args());
     for (key, value) in command.get_envs() {
         match value {
             Some(value) => outer.env(key, value),

@@ -106,11 +106,8 @@ fn each_state(version: &str) {
         return assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"));
     }
     let work = work_folder(&format!("splits-{version}"));
-    let host = Host {
-        source: Source::committed(version, "splits"),
-        folder: work.join("node"),
-        saved: work.join("saved"),
-    };
+    let host =
+        Host { source: Source::committed(version, "splits"), folder: work.join("node"), saved: work.join("saved") };
     let mut broker = Broker::create(Arc::clone(&kafka), &host.folder, &SETTINGS);
     create_topic(&kafka, &mut broker, "one", 1);
     tree::copy(&host.folder, &host.saved);
@@ -151,14 +148,8 @@ fn each_state(version: &str) {
 fn create_topic(kafka: &Kafka, broker: &mut Broker, topic: &str, partitions: usize) {
     broker.start();
     let mut admin = Admin::start(kafka, &broker.bootstrap());
-    admin.run(&format!(
-        "create {topic} {}",
-        vec!["1"; partitions].join("/")
-    ));
-    admin.wait_for(
-        &format!("offsets {topic} latest"),
-        &vec!["0"; partitions].join(","),
-    );
+    admin.run(&format!("create {topic} {}", vec!["1"; partitions].join("/")));
+    admin.wait_for(&format!("offsets {topic} latest"), &vec!["0"; partitions].join(","));
     broker.stop();
     for dir in LOG_DIRS {
         fs::remove_file(broker.folder().join(dir).join(".kafka_cleanshutdown")).unwrap();
@@ -167,11 +158,7 @@ fn create_topic(kafka: &Kafka, broker: &mut Broker, topic: &str, partitions: usi
 
 impl Host {
     fn target(&self) -> Target<'_> {
-        Target {
-            folder: &self.folder,
-            version: &self.source.kafka.version,
-            now: self.source.now,
-        }
+        Target { folder: &self.folder, version: &self.source.kafka.version, now: self.source.now }
     }
 
     fn state_dir(&self) -> PathBuf {
@@ -197,10 +184,7 @@ impl Host {
         }
         let file = dir.with_file_name(RECOVERY_POINT);
         let mut points: Offsets = checkpoint::read(&file);
-        points.insert(
-            (topic.to_owned(), number.try_into().unwrap()),
-            recovery_point,
-        );
+        points.insert((topic.to_owned(), number.try_into().unwrap()), recovery_point);
         checkpoint::write(&file, &points);
         dir
     }
@@ -212,10 +196,7 @@ impl Host {
             let base = name.split('.').next().unwrap().parse::<i64>();
             name != METADATA && base.ok().is_none_or(|base| base <= last)
         };
-        let mut files = tree::read(
-            &partition_dir(&self.source.folder, "transactions-0"),
-            is_kept,
-        );
+        let mut files = tree::read(&partition_dir(&self.source.folder, "transactions-0"), is_kept);
         let name = format!("{BASE:020}.log");
         let mut log = files[&name].whole();
         let all = batches(&log);
@@ -235,14 +216,7 @@ impl Host {
             files.remove(&format!("{BASE:020}.index")).unwrap();
         }
         let flushed = far[0].base_offset + (1 << 32);
-        (
-            files,
-            if case.contains(&Flushed) {
-                flushed
-            } else {
-                BASE
-            },
-        )
+        (files, if case.contains(&Flushed) { flushed } else { BASE })
     }
 
     /// Kills the recovery of a case after each change, asks `preflight`, and runs the command that it names.
@@ -257,44 +231,22 @@ impl Host {
             let what = format!("{case:?} after {changes} changes");
             if outcome == JobOutcome::Done {
                 assert!(finished.len() >= 3, "{what}: too few states");
-                assert!(
-                    finished.iter().all(|it| *it == files),
-                    "{case:?}: a resumed job differs"
-                );
+                assert!(finished.iter().all(|it| *it == files), "{case:?}: a resumed job differs");
                 return;
             }
-            assert!(
-                changes == 0 || matches!(outcome, JobOutcome::Failed { .. }),
-                "{what}: {outcome:?}"
-            );
+            assert!(changes == 0 || matches!(outcome, JobOutcome::Failed { .. }), "{what}: {outcome:?}");
             let answer = self.target().run(&["preflight", "--json"]);
             let is_forbidden = answer.lines.iter().any(|it| it["rule"] == "half_split");
             if is_forbidden {
                 let summary = summary(&answer.lines);
                 assert_eq!(summary["verdict"], "do_not_start", "{what}");
-                let (_, command) = summary["next_text"]
-                    .as_str()
-                    .unwrap()
-                    .split_once("krescue ")
-                    .unwrap();
+                let (_, command) = summary["next_text"].as_str().unwrap().split_once("krescue ").unwrap();
                 let mut resume = Command::new(env!("CARGO_BIN_EXE_krescue"));
-                let output = resume
-                    .args(shlex::split(command).unwrap())
-                    .output()
-                    .unwrap();
-                assert!(
-                    matches!(output.status.code(), Some(0 | 3)),
-                    "{what}: {output:?}"
-                );
+                let output = resume.args(shlex::split(command).unwrap()).output().unwrap();
+                assert!(matches!(output.status.code(), Some(0 | 3)), "{what}: {output:?}");
                 finished.push(read(&dir));
             }
-            states.push(State {
-                what,
-                files,
-                recovery_point,
-                untouched,
-                is_forbidden,
-            });
+            states.push(State { what, files, recovery_point, untouched, is_forbidden });
         }
     }
 
@@ -305,10 +257,7 @@ impl Host {
         let hash = hash.unwrap_or_else(|| panic!("no plan: {}", planned.tail()));
         let stored = PlanStore::new(&self.state_dir()).find(hash).unwrap();
         let (now, who) = (Timestamp(self.source.now), Who::named("a test"));
-        let spec = JobSpec {
-            threads: Some(1),
-            ..JobSpec::of(&stored, now, who, Confirmed::YesToAll)
-        };
+        let spec = JobSpec { threads: Some(1), ..JobSpec::of(&stored, now, who, Confirmed::YesToAll) };
         let job = self.state_dir().join("jobs/killed");
         fs::create_dir_all(&job).unwrap();
         fs::write(job.join("spec.json"), serde_json::to_vec(&spec).unwrap()).unwrap();
@@ -321,25 +270,15 @@ impl Host {
             let now = listing(&dir);
             seen += usize::from(now != last);
             last = now;
-            if seen < changes {
-                Fault::None
-            } else {
-                Fault::Fails(nix::libc::EIO)
-            }
+            if seen < changes { Fault::None } else { Fault::Fails(nix::libc::EIO) }
         });
         apply_here(&storage, &self.state_dir(), &stored, &spec, |_| ())
     }
 
     /// Starts the broker with each state as a partition. Returns the files that it has made of each, or why it cannot load one.
     fn start_on(&self, broker: &mut Broker, states: &[State]) -> Vec<Result<Tree, String>> {
-        let put = |number: usize, state: &State| {
-            self.put(("states", number), &state.files, state.recovery_point)
-        };
-        let dirs: Vec<_> = states
-            .iter()
-            .enumerate()
-            .map(|(number, it)| put(number, it))
-            .collect();
+        let put = |number: usize, state: &State| self.put(("states", number), &state.files, state.recovery_point);
+        let dirs: Vec<_> = states.iter().enumerate().map(|(number, it)| put(number, it)).collect();
         // One partition that cannot be loaded would stop the broker, so Kafka's loader finds those on a copy.
         let copy = self.folder.with_extension("copy");
         tree::copy(&self.folder, &copy);

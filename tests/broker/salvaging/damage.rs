@@ -13,13 +13,7 @@ pub(super) type Segments = BTreeMap<String, Vec<u8>>;
 pub(super) fn segments(dir: &Path) -> Segments {
     let paths = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
     let logs = paths.filter(|it| it.extension().is_some_and(|kind| kind == "log"));
-    logs.map(|it| {
-        (
-            it.file_name().unwrap().to_str().unwrap().to_owned(),
-            fs::read(&it).unwrap(),
-        )
-    })
-    .collect()
+    logs.map(|it| (it.file_name().unwrap().to_str().unwrap().to_owned(), fs::read(&it).unwrap())).collect()
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,23 +49,14 @@ pub(super) const KINDS: [Kind; 9] = [
 
 /// Damages `log`. `has_gaps` is set for a compacted one, where a base offset can be wrong without any sign.
 pub(super) fn damage(log: &mut Segments, kind: Kind, has_gaps: bool, random: &mut Random) {
-    let mut files: Vec<_> = log
-        .values_mut()
-        .filter(|it| !batches(it).is_empty())
-        .collect();
-    let at = if kind == Kind::End {
-        files.len() - 1
-    } else {
-        random.below(files.len())
-    };
+    let mut files: Vec<_> = log.values_mut().filter(|it| !batches(it).is_empty()).collect();
+    let at = if kind == Kind::End { files.len() - 1 } else { random.below(files.len()) };
     let bytes = &mut *files[at];
     let mut found = batches(bytes);
     if kind == Kind::Marker && found.iter().any(|it| it.control) {
         found.retain(|it| it.control);
     }
-    let Batch {
-        position, length, ..
-    } = *random.pick(&found);
+    let Batch { position, length, .. } = *random.pick(&found);
     let inside = position + random.between(17, length - 1);
     let mut overwrite = |from: usize, new: Vec<u8>| {
         for (old, new) in bytes.iter_mut().skip(from).zip(new) {
@@ -114,9 +99,7 @@ fn with_bytes(log: &Segments) -> impl Iterator<Item = (&String, Batch, &[u8])> {
 pub(super) fn has_committed(log: &Segments, offset: i64) -> bool {
     let mut later = with_bytes(log).skip_while(|(_, it, _)| it.last_offset < offset);
     let producer = &later.next().unwrap().2[43..51];
-    let (_, _, marker) = later
-        .find(|(_, it, bytes)| it.control && bytes[43..51] == *producer)
-        .unwrap();
+    let (_, _, marker) = later.find(|(_, it, bytes)| it.control && bytes[43..51] == *producer).unwrap();
     marker[69] == 1
 }
 
@@ -124,12 +107,8 @@ pub(super) fn has_committed(log: &Segments, offset: i64) -> bool {
 pub(super) fn missing_records(original: &Segments, now: &Segments) -> usize {
     let moved: BTreeSet<&[u8]> = with_bytes(now).map(|(_, _, bytes)| bytes).collect();
     let missing = with_bytes(original).filter(|(name, it, bytes)| {
-        let in_place = now
-            .get(*name)
-            .and_then(|file| file.get(it.position..it.position + it.length));
+        let in_place = now.get(*name).and_then(|file| file.get(it.position..it.position + it.length));
         !it.control && in_place != Some(*bytes) && !moved.contains(bytes)
     });
-    missing
-        .map(|(_, _, bytes)| u32::from_be_bytes(bytes[57..61].try_into().unwrap()) as usize)
-        .sum()
+    missing.map(|(_, _, bytes)| u32::from_be_bytes(bytes[57..61].try_into().unwrap()) as usize).sum()
 }

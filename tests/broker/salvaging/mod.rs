@@ -55,16 +55,9 @@ impl Clients {
             ..JvmExtras::default()
         };
         let mut command = kafka.attached_with("512m", "Salvaging", &extras);
-        command
-            .arg(broker.bootstrap())
-            .arg(folder)
-            .arg(kafka.segment_key());
+        command.arg(broker.bootstrap()).arg(folder).arg(kafka.segment_key());
         let process = Process::spawn(&mut command, &folder.join("clients.log"));
-        Self {
-            process,
-            folder: folder.to_owned(),
-            commands: 0,
-        }
+        Self { process, folder: folder.to_owned(), commands: 0 }
     }
 
     fn run(&mut self, command: &str) {
@@ -72,8 +65,7 @@ impl Clients {
         let temp = self.folder.join("command");
         fs::write(&temp, command).unwrap();
         fs::rename(temp, self.folder.join(format!("command-{}", self.commands))).unwrap();
-        self.process
-            .wait_for(&format!("DONE {}.", self.commands), STARTUP_TIMEOUT);
+        self.process.wait_for(&format!("DONE {}.", self.commands), STARTUP_TIMEOUT);
     }
 
     fn read(&mut self, name: &str) -> Records {
@@ -82,10 +74,7 @@ impl Clients {
         for line in fs::read_to_string(self.folder.join(name)).unwrap().lines() {
             let words: Vec<_> = line.split(' ').collect();
             let key = (words[0].to_owned(), words[1].to_owned());
-            records
-                .entry(key)
-                .or_default()
-                .push((words[2].parse().unwrap(), words[3].to_owned()));
+            records.entry(key).or_default().push((words[2].parse().unwrap(), words[3].to_owned()));
         }
         records
     }
@@ -94,15 +83,9 @@ impl Clients {
 /// Returns the partition dirs that the clients write to, by name.
 fn partitions(node: &Path) -> BTreeMap<String, PathBuf> {
     let entries = ["data1", "data2"].map(|dir| fs::read_dir(node.join(dir)).unwrap());
-    let dirs = entries
-        .into_iter()
-        .flatten()
-        .map(|it| it.unwrap().path())
-        .filter(|it| it.is_dir());
+    let dirs = entries.into_iter().flatten().map(|it| it.unwrap().path()).filter(|it| it.is_dir());
     let named = dirs.map(|it| (it.file_name().unwrap().to_str().unwrap().to_owned(), it));
-    named
-        .filter(|(name, _)| !name.starts_with("__cluster") && !name.starts_with("__transaction"))
-        .collect()
+    named.filter(|(name, _)| !name.starts_with("__cluster") && !name.starts_with("__transaction")).collect()
 }
 
 fn is_compacted(partition: &str) -> bool {
@@ -112,9 +95,7 @@ fn is_compacted(partition: &str) -> bool {
 fn checkpointed(node: &Path, file: &str) -> BTreeMap<String, i64> {
     let entries = ["data1", "data2"].map(|dir| checkpoint::read(&node.join(dir).join(file)));
     let entries = entries.into_iter().flatten();
-    entries
-        .map(|((topic, partition), offset)| (format!("{topic}-{partition}"), offset))
-        .collect()
+    entries.map(|((topic, partition), offset)| (format!("{topic}-{partition}"), offset)).collect()
 }
 
 fn log_end(log: &Segments) -> i64 {
@@ -133,9 +114,7 @@ fn wait_until(what: &str, is_true: impl Fn() -> bool) {
 fn wait_for_high_watermarks(node: &Path) {
     wait_until("the high watermarks are checkpointed", || {
         let known = checkpointed(node, HIGH_WATERMARK);
-        partitions(node)
-            .iter()
-            .all(|(name, dir)| known.get(name) == Some(&log_end(&segments(dir))))
+        partitions(node).iter().all(|(name, dir)| known.get(name) == Some(&log_end(&segments(dir))))
     });
 }
 
@@ -160,74 +139,39 @@ struct Case {
 impl Case {
     /// Salvages the partition. A transaction that no file settles gets the outcome that it really had. Without a
     /// donor, ambiguous batches are given up.
-    fn salvage(
-        &mut self,
-        target: Target<'_>,
-        options: &[&str],
-        counts: &mut BTreeMap<String, usize>,
-    ) -> Answer {
+    fn salvage(&mut self, target: Target<'_>, options: &[&str], counts: &mut BTreeMap<String, usize>) -> Answer {
         let mut decisions = Vec::new();
         loop {
             let words = ["salvage", &self.name, "--json", "--apply", "--yes-to-all"];
             let words = words.into_iter().chain(options.iter().copied());
-            let answer = target.run(
-                &words
-                    .chain(decisions.iter().map(String::as_str))
-                    .collect::<Vec<_>>(),
-            );
+            let answer = target.run(&words.chain(decisions.iter().map(String::as_str)).collect::<Vec<_>>());
             let drop = "--drop-ambiguous".to_owned();
-            if options.is_empty()
-                && answer.exit == 4
-                && answer.text.contains(&drop)
-                && !decisions.contains(&drop)
-            {
+            if options.is_empty() && answer.exit == 4 && answer.text.contains(&drop) && !decisions.contains(&drop) {
                 *counts.entry(AMBIGUOUS.to_owned()).or_default() += 1;
                 decisions.push(drop);
                 continue;
             }
-            let mut refusals = answer
-                .lines
-                .iter()
-                .filter(|it| it["code"] == "decision_refused");
+            let mut refusals = answer.lines.iter().filter(|it| it["code"] == "decision_refused");
             let Some(first) = refusals.find_map(|it| it["offset"].as_i64()) else {
                 for range in answer.lines.iter().filter(|it| it["kind"] == "range") {
-                    self.lost.extend(
-                        serde_json::from_value::<Vec<[i64; 2]>>(range["lost_offsets"].clone())
-                            .unwrap(),
-                    );
-                    *counts
-                        .entry(format!("ranges: {}", range["repair"]))
-                        .or_default() += 1;
+                    self.lost.extend(serde_json::from_value::<Vec<[i64; 2]>>(range["lost_offsets"].clone()).unwrap());
+                    *counts.entry(format!("ranges: {}", range["repair"])).or_default() += 1;
                     for marker in range["markers"].as_array().unwrap() {
-                        let key = format!(
-                            "markers: {}, decided {}",
-                            marker["outcome"], marker["is_decided"]
-                        );
+                        let key = format!("markers: {}, decided {}", marker["outcome"], marker["is_decided"]);
                         *counts.entry(key).or_default() += 1;
                     }
                 }
                 return answer;
             };
-            let outcome = if has_committed(&self.original, first) {
-                "commit"
-            } else {
-                "abort"
-            };
+            let outcome = if has_committed(&self.original, first) { "commit" } else { "abort" };
             let decision = format!("--transaction={first}={outcome}");
-            assert!(
-                !decisions.contains(&decision),
-                "{}: {}",
-                self.name,
-                answer.tail()
-            );
+            assert!(!decisions.contains(&decision), "{}: {}", self.name, answer.tail());
             decisions.push(decision);
         }
     }
 
     fn is_lost(&self, offset: i64) -> bool {
-        self.lost
-            .iter()
-            .any(|[first, last]| (*first..=*last).contains(&offset))
+        self.lost.iter().any(|[first, last]| (*first..=*last).contains(&offset))
     }
 }
 
@@ -244,24 +188,14 @@ impl Trial {
     fn damage_all(&mut self, random: &mut Random) {
         for (number, (name, dir)) in partitions(&self.node).into_iter().enumerate() {
             let is_marker = name.starts_with("transactional") && number % 3 == 0;
-            let kind = if is_marker {
-                Kind::Marker
-            } else {
-                *random.pick(&KINDS)
-            };
+            let kind = if is_marker { Kind::Marker } else { *random.pick(&KINDS) };
             let original = segments(&dir);
             let mut log = original.clone();
             while log == original {
                 damage(&mut log, kind, name.starts_with("compacted"), random);
             }
             write_segments(&dir, &log);
-            self.cases.push(Case {
-                name,
-                dir,
-                kind,
-                original,
-                lost: Vec::new(),
-            });
+            self.cases.push(Case { name, dir, kind, original, lost: Vec::new() });
         }
         assert!(self.cases.len() >= 200);
     }
@@ -278,39 +212,26 @@ impl Trial {
             now: now_ms(),
             log_dirs: vec![copy.join("data1"), copy.join("data2")],
         };
-        let refused = load(&self.kafka, &node)
-            .into_values()
-            .filter(|it| *it != Loaded::Yes)
-            .count();
+        let refused = load(&self.kafka, &node).into_values().filter(|it| *it != Loaded::Yes).count();
         let dirs = partitions(&copy);
         let (mut lost, mut still_corrupt) = (0, 0);
         for case in &self.cases {
             let log = segments(&dirs[&case.name]);
             lost += missing_records(&case.original, &log);
-            let is_prefix = |(name, bytes): (&String, &Vec<u8>)| {
-                case.original
-                    .get(name)
-                    .is_none_or(|it| it.starts_with(bytes))
-            };
+            let is_prefix =
+                |(name, bytes): (&String, &Vec<u8>)| case.original.get(name).is_none_or(|it| it.starts_with(bytes));
             still_corrupt += usize::from(!log.iter().all(is_prefix));
         }
         self.counts.extend([
             ("Kafka: records deleted or corrupt".to_owned(), lost),
-            (
-                "Kafka: partitions that stay corrupt".to_owned(),
-                still_corrupt,
-            ),
+            ("Kafka: partitions that stay corrupt".to_owned(), still_corrupt),
             ("Kafka: partitions that do not load".to_owned(), refused),
         ]);
     }
 
     /// Salvages each partition without a donor. A fifth of them are first salvaged from `copy`, and that is undone.
     fn salvage_all(&mut self, copy: &Path) {
-        let target = Target {
-            folder: &self.node,
-            version: &self.kafka.version,
-            now: now_ms(),
-        };
+        let target = Target { folder: &self.node, version: &self.kafka.version, now: now_ms() };
         let donors = partitions(copy);
         for (number, case) in self.cases.iter_mut().enumerate() {
             let what = format!("{}, {:?}", case.name, case.kind);
@@ -318,45 +239,27 @@ impl Trial {
             let has_length = case.kind != Kind::Truncated || !is_compacted(&case.name);
             if number % 5 == 0 && has_length {
                 let damaged = segments(&case.dir);
-                let answer = case.salvage(
-                    target,
-                    &["--from", donors[&case.name].to_str().unwrap()],
-                    &mut self.counts,
-                );
+                let answer = case.salvage(target, &["--from", donors[&case.name].to_str().unwrap()], &mut self.counts);
                 // A log of one segment that is all zeros has no batch that identifies the donor.
                 let is_unprovable = damaged.values().all(|it| batches(it).is_empty());
                 if answer.exit == 0 && segments(&case.dir) == case.original {
                     let plan = answer.lines.last().unwrap()["plan"].as_str().unwrap();
                     let undone = target.run(&["undo", plan, "--apply", "--yes-to-all"]);
-                    assert!(
-                        undone.exit == 0 && segments(&case.dir) == damaged,
-                        "{what}: {}",
-                        undone.tail()
-                    );
+                    assert!(undone.exit == 0 && segments(&case.dir) == damaged, "{what}: {}", undone.tail());
                 } else if !(is_unprovable && answer.exit == 4) {
-                    self.wrong.push(format!(
-                        "{what}: not identical to its donor\n{}",
-                        answer.tail()
-                    ));
+                    self.wrong.push(format!("{what}: not identical to its donor\n{}", answer.tail()));
                 }
             }
             let answer = case.salvage(target, &[], &mut self.counts);
             if answer.exit != if case.lost.is_empty() { 0 } else { 3 } {
-                self.wrong
-                    .push(format!("{what}: exit {}\n{}", answer.exit, answer.tail()));
+                self.wrong.push(format!("{what}: exit {}\n{}", answer.exit, answer.tail()));
             }
             let log = segments(&case.dir);
             if matches!(case.kind, Kind::Bit | Kind::HeaderBit) && log != case.original {
-                self.wrong.push(format!(
-                    "{what}: the bit is not corrected\n{}",
-                    answer.tail()
-                ));
+                self.wrong.push(format!("{what}: the bit is not corrected\n{}", answer.tail()));
             }
             for (key, count) in [
-                (
-                    "salvage: records lost",
-                    missing_records(&case.original, &log),
-                ),
+                ("salvage: records lost", missing_records(&case.original, &log)),
                 ("records", missing_records(&case.original, &Segments::new())),
                 ("partitions", 1),
             ] {
@@ -370,22 +273,13 @@ impl Trial {
         for case in &self.cases {
             for level in ["read_uncommitted", "read_committed"] {
                 let key = (level.to_owned(), case.name.clone());
-                let expected = original[&key]
-                    .iter()
-                    .filter(|(offset, _)| !case.is_lost(*offset));
+                let expected = original[&key].iter().filter(|(offset, _)| !case.is_lost(*offset));
                 let end = log_end(&case.original);
-                let found = now
-                    .get(&key)
-                    .into_iter()
-                    .flatten()
-                    .filter(|(offset, _)| *offset < end);
+                let found = now.get(&key).into_iter().flatten().filter(|(offset, _)| *offset < end);
                 let (expected, found): (Vec<_>, Vec<_>) = (expected.collect(), found.collect());
                 if expected != found {
                     let offsets = |a: &[&(i64, String)], b: &[&(i64, String)]| -> Vec<i64> {
-                        a.iter()
-                            .filter(|it| !b.contains(it))
-                            .map(|it| it.0)
-                            .collect()
+                        a.iter().filter(|it| !b.contains(it)).map(|it| it.0).collect()
                     };
                     self.wrong.push(format!(
                         "{when}, {level}, {}, {:?}, lost {:?}: missing {:?}, extra {:?}",
@@ -402,11 +296,7 @@ impl Trial {
 
     /// Zeroes bytes in some partitions of the killed node, and copies them from the `live` leader or follower.
     fn salvage_from_cluster(&mut self, live: &str) {
-        let target = Target {
-            folder: &self.node,
-            version: &self.kafka.version,
-            now: now_ms(),
-        };
+        let target = Target { folder: &self.node, version: &self.kafka.version, now: now_ms() };
         let damage = |dir: &Path| {
             let original = segments(dir);
             let mut log = original.clone();
@@ -419,23 +309,11 @@ impl Trial {
             let refused = case.salvage(target, &[], &mut self.counts);
             let answer = case.salvage(target, &["--bootstrap", live], &mut self.counts);
             if (refused.exit, answer.exit) != (4, 0) || segments(&case.dir) != original {
-                self.wrong.push(format!(
-                    "{}: from a live donor\n{}\n{}",
-                    case.name,
-                    refused.tail(),
-                    answer.tail()
-                ));
+                self.wrong.push(format!("{}: from a live donor\n{}\n{}", case.name, refused.tail(), answer.tail()));
             }
-            *self
-                .counts
-                .entry("partitions repaired from a live donor".to_owned())
-                .or_default() += 1;
+            *self.counts.entry("partitions repaired from a live donor".to_owned()).or_default() += 1;
         }
-        let case = self
-            .cases
-            .iter()
-            .find(|it| it.name.ends_with("-3"))
-            .unwrap();
+        let case = self.cases.iter().find(|it| it.name.ends_with("-3")).unwrap();
         let original = damage(&case.dir);
         let config = format!("--config={}/server.properties", self.node.display());
         let state = format!("--state-dir={}/dashboard.state", self.folder.display());
@@ -455,26 +333,15 @@ impl Trial {
     fn check(&self) {
         let ambiguous = self.counts.get(AMBIGUOUS).unwrap_or(&0);
         assert!(ambiguous * 10 < self.cases.len(), "{:?}", self.counts);
-        assert!(
-            self.wrong.is_empty(),
-            "files are in {}\n{}",
-            self.folder.display(),
-            self.wrong.join("\n")
-        );
+        assert!(self.wrong.is_empty(), "files are in {}\n{}", self.folder.display(), self.wrong.join("\n"));
     }
 }
 
 /// Starts broker 2, which is no controller, and returns it with its address.
 fn follower(kafka: Arc<Kafka>, leader: &Broker, folder: &Path) -> (Broker, String) {
     let address = format!("127.0.0.1:{}", free_ports(1)[0]);
-    let listeners =
-        ["listeners", "advertised.listeners"].map(|key| format!("{key}=PLAINTEXT://{address}"));
-    let own = [
-        "process.roles=broker",
-        &listeners[0],
-        &listeners[1],
-        NO_COMPACTION,
-    ];
+    let listeners = ["listeners", "advertised.listeners"].map(|key| format!("{key}=PLAINTEXT://{address}"));
+    let own = ["process.roles=broker", &listeners[0], &listeners[1], NO_COMPACTION];
     let mut seat = leader.seat.clone();
     seat.id = 2;
     fs::create_dir_all(folder).unwrap();
@@ -494,11 +361,7 @@ fn round(version: &str, seed: u64) {
     clients.run("create");
     clients.run("write 24");
     wait_until("the cleaner has run", || {
-        checkpointed(&node, CLEANER)
-            .keys()
-            .filter(|it| it.starts_with("compacted"))
-            .count()
-            >= 20
+        checkpointed(&node, CLEANER).keys().filter(|it| it.starts_with("compacted")).count() >= 20
     });
     broker.stop();
     let settings = [&SETTINGS[..], &[NO_COMPACTION]].concat();
@@ -527,34 +390,19 @@ fn round(version: &str, seed: u64) {
 
     let salvaged: Vec<_> = trial.cases.iter().map(|it| segments(&it.dir)).collect();
     broker.start();
-    let changed = trial
-        .cases
-        .iter()
-        .zip(salvaged)
-        .filter(|(it, log)| segments(&it.dir) != *log);
-    trial.wrong.extend(
-        changed.map(|(it, _)| format!("{}, {:?}: startup changed the log", it.name, it.kind)),
-    );
+    let changed = trial.cases.iter().zip(salvaged).filter(|(it, log)| segments(&it.dir) != *log);
+    trial.wrong.extend(changed.map(|(it, _)| format!("{}, {:?}: startup changed the log", it.name, it.kind)));
     trial.compare("after salvage", &original, &clients.read("salvaged"));
     clients.run("write 3");
     trial.compare("after more writes", &original, &clients.read("continued"));
 
     let (mut second, address) = follower(Arc::clone(&kafka), &broker, &folder.join("follower"));
     clients.run("replicate");
-    trial.compare(
-        "from the new follower",
-        &original,
-        &clients.read("replicated"),
-    );
+    trial.compare("from the new follower", &original, &clients.read("replicated"));
     let bytes = |dir: &Path| segments(dir).into_values().flatten().collect::<Vec<u8>>();
     let copies = partitions(second.folder());
-    let differing = trial
-        .cases
-        .iter()
-        .filter(|it| bytes(&it.dir) != bytes(&copies[&it.name]));
-    trial
-        .wrong
-        .extend(differing.map(|it| format!("{}: the follower differs", it.name)));
+    let differing = trial.cases.iter().filter(|it| bytes(&it.dir) != bytes(&copies[&it.name]));
+    trial.wrong.extend(differing.map(|it| format!("{}: the follower differs", it.name)));
     wait_for_high_watermarks(second.folder());
     broker.kill();
     trial.salvage_from_cluster(&address);

@@ -34,11 +34,7 @@ impl Admin {
         let mut child = command.spawn().unwrap();
         let input = child.stdin.take();
         let output = BufReader::new(child.stdout.take().unwrap());
-        Self {
-            child,
-            input,
-            output,
-        }
+        Self { child, input, output }
     }
 
     /// Runs the command `words`, and panics if Kafka rejects it.
@@ -57,10 +53,7 @@ impl Admin {
             if answer.as_deref() == Ok(wanted) {
                 return;
             }
-            assert!(
-                begin.elapsed() < STARTUP_TIMEOUT,
-                "{words}: {answer:?}, never {wanted}"
-            );
+            assert!(begin.elapsed() < STARTUP_TIMEOUT, "{words}: {answer:?}, never {wanted}");
             std::thread::sleep(Duration::from_millis(100));
         }
     }
@@ -71,10 +64,7 @@ impl Admin {
         loop {
             // Log lines arrive on the same stream.
             let mut line = String::new();
-            assert!(
-                self.output.read_line(&mut line).unwrap() > 0,
-                "{words}: the shell has ended"
-            );
+            assert!(self.output.read_line(&mut line).unwrap() > 0, "{words}: the shell has ended");
             if let Some(answer) = line.strip_prefix("OK") {
                 return Ok(answer.trim().to_owned());
             }

@@ -49,17 +49,8 @@ impl ClusterMember {
     pub(crate) fn of_cluster(count: u32) -> Vec<Self> {
         let ports = free_ports(2 * count);
         let of = |id: u32| (ports[2 * id as usize - 2], ports[2 * id as usize - 1]);
-        let voters: Vec<_> = (1..=count)
-            .map(|id| format!("{id}@127.0.0.1:{}", of(id).1))
-            .collect();
-        (1..=count)
-            .map(|id| Self {
-                id,
-                port: of(id).0,
-                controller: of(id).1,
-                voters: voters.join(","),
-            })
-            .collect()
+        let voters: Vec<_> = (1..=count).map(|id| format!("{id}@127.0.0.1:{}", of(id).1)).collect();
+        (1..=count).map(|id| Self { id, port: of(id).0, controller: of(id).1, voters: voters.join(",") }).collect()
     }
 }
 
@@ -75,36 +66,18 @@ impl Broker {
     /// Formats its log dirs, with further `arguments` for Kafka's storage tool.
     pub(crate) fn format(&self, arguments: &[&str]) {
         let mut format = self.kafka.program("kafka.tools.StorageTool");
-        format
-            .args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"])
-            .arg(self.properties())
-            .args(arguments);
+        format.args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"]).arg(self.properties()).args(arguments);
         format.run("formatting the log dirs");
     }
 
     /// Uses the log dirs in `folder`, and rewrites `server.properties` with free ports.
     pub(crate) fn at(kafka: Arc<Kafka>, folder: &Path, settings: &[&str]) -> Self {
-        Self::for_member(
-            kafka,
-            folder,
-            ClusterMember::of_cluster(1).remove(0),
-            settings,
-        )
+        Self::for_member(kafka, folder, ClusterMember::of_cluster(1).remove(0), settings)
     }
 
     /// Uses the log dirs in `folder` for the member `seat`, and rewrites `server.properties`.
-    pub(crate) fn for_member(
-        kafka: Arc<Kafka>,
-        folder: &Path,
-        seat: ClusterMember,
-        settings: &[&str],
-    ) -> Self {
-        let ClusterMember {
-            id,
-            port,
-            controller,
-            voters,
-        } = &seat;
+    pub(crate) fn for_member(kafka: Arc<Kafka>, folder: &Path, seat: ClusterMember, settings: &[&str]) -> Self {
+        let ClusterMember { id, port, controller, voters } = &seat;
         let mode = format!(
             "process.roles=broker,controller\nnode.id={id}\ncontroller.quorum.voters={voters}\n\
              listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
@@ -123,29 +96,17 @@ impl Broker {
         settings: &[&str],
     ) -> Self {
         fs::create_dir_all(folder).unwrap();
-        let seat = ClusterMember {
-            id,
-            ..ClusterMember::of_cluster(1).remove(0)
-        };
+        let seat = ClusterMember { id, ..ClusterMember::of_cluster(1).remove(0) };
         let mode = format!(
             "broker.id={id}\nlisteners=PLAINTEXT://127.0.0.1:{}\nzookeeper.connect={connect}\n\
              zookeeper.session.timeout.ms={SESSION_TIMEOUT_MS}",
             seat.port
         );
-        Self {
-            zookeeper: Some(connect.to_owned()),
-            ..Self::configure(kafka, folder, seat, &mode, settings)
-        }
+        Self { zookeeper: Some(connect.to_owned()), ..Self::configure(kafka, folder, seat, &mode, settings) }
     }
 
     /// Writes `server.properties`: the lines of `mode`, those that all brokers share, and `settings`.
-    fn configure(
-        kafka: Arc<Kafka>,
-        folder: &Path,
-        seat: ClusterMember,
-        mode: &str,
-        settings: &[&str],
-    ) -> Self {
+    fn configure(kafka: Arc<Kafka>, folder: &Path, seat: ClusterMember, mode: &str, settings: &[&str]) -> Self {
         let text = format!(
             "{mode}\nlog.dirs={folder}/data1,{folder}/data2\n\
              offsets.topic.replication.factor=1\ntransaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n\
@@ -190,9 +151,7 @@ impl Broker {
     pub(crate) fn launch(&mut self) {
         self.starts += 1;
         let log = self.log();
-        let mut command = self
-            .kafka
-            .attached_with("512m", "kafka.Kafka", &self.extras);
+        let mut command = self.kafka.attached_with("512m", "kafka.Kafka", &self.extras);
         command.arg(self.properties());
         self.process = Some(Process::spawn(&mut command, &log));
     }
@@ -254,11 +213,7 @@ impl Broker {
         self.process.take().unwrap().stop(Signal::SIGTERM);
         for dir in ["data1", "data2"] {
             let marker = self.folder.join(dir).join(".kafka_cleanshutdown");
-            assert!(
-                marker.exists(),
-                "no clean stop of {}",
-                self.folder.display()
-            );
+            assert!(marker.exists(), "no clean stop of {}", self.folder.display());
         }
     }
 
@@ -286,10 +241,7 @@ pub(crate) fn free_ports(count: u32) -> Vec<u16> {
         let socket = socket.filter(|_| TcpListener::bind(address).is_ok());
         socket.map(|socket| reserved.push(socket)).is_some()
     };
-    let ports: Vec<u16> = (24_000..32_000)
-        .filter(reserve)
-        .take(count as usize)
-        .collect();
+    let ports: Vec<u16> = (24_000..32_000).filter(reserve).take(count as usize).collect();
     assert_eq!(ports.len(), count as usize, "too few ports are free");
     ports
 }

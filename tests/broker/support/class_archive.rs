@@ -30,8 +30,7 @@ pub(super) fn make(kafka: &Arc<Kafka>, folder: &Path) {
     let unfinished = node.join("classes.jsa");
     let option = format!("-XX:ArchiveClassesAtExit={}", unfinished.display());
     let mut boot = kafka.attached("512m", "kafka.Kafka");
-    boot.arg(broker.properties())
-        .env("JDK_JAVA_OPTIONS", option);
+    boot.arg(broker.properties()).env("JDK_JAVA_OPTIONS", option);
     let mut process = Process::spawn(&mut boot, &node.join("server.log"));
     process.wait_for("Kafka Server started", STARTUP_TIMEOUT);
     let mut admin = Admin::start(kafka, &broker.bootstrap());

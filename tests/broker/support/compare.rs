@@ -17,11 +17,7 @@ pub(crate) enum SnapshotOrder {
 
 /// Returns the rule of `version`.
 pub(crate) fn order(version: &str) -> SnapshotOrder {
-    if version.starts_with("3.") {
-        SnapshotOrder::Free
-    } else {
-        SnapshotOrder::Counts
-    }
+    if version.starts_with("3.") { SnapshotOrder::Free } else { SnapshotOrder::Counts }
 }
 
 /// Checks whether a file of a partition dir is compared.
@@ -32,16 +28,9 @@ pub(crate) fn is_compared(path: &str) -> bool {
 
 /// Returns a line for each file in which `found` differs from what Kafka left, with the first difference decoded.
 pub(crate) fn differences(order: SnapshotOrder, kafka: &Tree, found: &Tree) -> Vec<String> {
-    let active = kafka
-        .keys()
-        .filter_map(|name| name.strip_suffix(".log"))
-        .max();
+    let active = kafka.keys().filter_map(|name| name.strip_suffix(".log")).max();
     let active_is_empty = active.is_some_and(|base| kafka[&format!("{base}.log")].length == 0);
-    let names: BTreeSet<_> = kafka
-        .keys()
-        .chain(found.keys())
-        .filter(|name| is_compared(name))
-        .collect();
+    let names: BTreeSet<_> = kafka.keys().chain(found.keys()).filter(|name| is_compared(name)).collect();
     let mut lines = Vec::new();
     for name in names {
         let (left, right) = match (kafka.get(name), found.get(name)) {
@@ -60,9 +49,7 @@ pub(crate) fn differences(order: SnapshotOrder, kafka: &Tree, found: &Tree) -> V
         let is_active_index = Some(base) == active && matches!(suffix, "index" | "timeindex");
         let equal = match suffix {
             _ if is_active_index => active_is_empty || left.bytes == right.bytes,
-            "snapshot" if order == SnapshotOrder::Free => {
-                left == right || same_entries(left, right)
-            }
+            "snapshot" if order == SnapshotOrder::Free => left == right || same_entries(left, right),
             _ => left == right,
         };
         if !equal {
@@ -79,22 +66,15 @@ pub(crate) fn differences(order: SnapshotOrder, kafka: &Tree, found: &Tree) -> V
 pub(crate) fn differences_after_interruption(kafka: &Tree, found: &Tree, now: i64) -> Vec<String> {
     let [kafka, mut found] = [kafka, found].map(|tree| {
         let file = |(name, content): (&String, &Content)| {
-            let unexpired = name
-                .ends_with(".snapshot")
-                .then(|| unexpired_producers(content, now));
-            (
-                name.clone(),
-                unexpired.flatten().unwrap_or_else(|| content.clone()),
-            )
+            let unexpired = name.ends_with(".snapshot").then(|| unexpired_producers(content, now));
+            (name.clone(), unexpired.flatten().unwrap_or_else(|| content.clone()))
         };
         tree.iter().map(file).collect::<Tree>()
     });
     let newest = kafka.keys().rfind(|name| name.ends_with(".snapshot"));
     found.retain(|name, _| {
         let is_at_base = |base| kafka.contains_key(&format!("{base}.log"));
-        kafka.contains_key(name)
-            || Some(name) > newest
-            || !name.strip_suffix(".snapshot").is_some_and(is_at_base)
+        kafka.contains_key(name) || Some(name) > newest || !name.strip_suffix(".snapshot").is_some_and(is_at_base)
     });
     differences(SnapshotOrder::Counts, &kafka, &found)
 }
@@ -103,8 +83,7 @@ pub(crate) fn differences_after_interruption(kafka: &Tree, found: &Tree, now: i6
 fn unexpired_producers(snapshot: &Content, now: i64) -> Option<Content> {
     let long = |entry: &[u8], at: usize| i64::from_be_bytes(entry[at..at + 8].try_into().unwrap());
     let mut entries = entries(snapshot)?;
-    entries
-        .retain(|entry| long(entry, 38) >= 0 || now.wrapping_sub(long(entry, 26)) < EXPIRATION_MS);
+    entries.retain(|entry| long(entry, 38) >= 0 || now.wrapping_sub(long(entry, 26)) < EXPIRATION_MS);
     Some(Content::of(&[vec![0; 10], entries.concat()].concat()))
 }
 
@@ -125,16 +104,8 @@ fn entries(snapshot: &Content) -> Option<Vec<Vec<u8>>> {
 /// Describes the first difference between two files in the terms of their format.
 fn first_difference(name: &str, kafka: &Content, found: &Content) -> String {
     let (left, right) = (kafka.whole(), found.whole());
-    let mut at = left
-        .iter()
-        .zip(&right)
-        .position(|(a, b)| a != b)
-        .unwrap_or(left.len().min(right.len()));
-    let mut text = format!(
-        "{name}: Kafka has {} bytes, found {}, first difference at {at}",
-        left.len(),
-        right.len()
-    );
+    let mut at = left.iter().zip(&right).position(|(a, b)| a != b).unwrap_or(left.len().min(right.len()));
+    let mut text = format!("{name}: Kafka has {} bytes, found {}, first difference at {at}", left.len(), right.len());
     let (head, entry) = match name.rsplit('.').next() {
         Some("index") => (0, 8),
         Some("timeindex") => (0, 12),
@@ -149,17 +120,12 @@ fn first_difference(name: &str, kafka: &Content, found: &Content) -> String {
         }
         Some("log") => (0, 64),
         _ => {
-            let [left, right] =
-                [&left, &right].map(|bytes| String::from_utf8_lossy(bytes).replace('\n', " / "));
+            let [left, right] = [&left, &right].map(|bytes| String::from_utf8_lossy(bytes).replace('\n', " / "));
             let _ = write!(text, "\n      Kafka {left}\n      found {right}");
             return text;
         }
     };
-    let begin = if at < head {
-        0
-    } else {
-        head + (at - head) / entry * entry
-    };
+    let begin = if at < head { 0 } else { head + (at - head) / entry * entry };
     for (whose, bytes) in [("Kafka", &left), ("found", &right)] {
         let end = (begin + entry.max(head)).min(bytes.len());
         let part = bytes.get(begin..end).unwrap_or_default();
@@ -170,11 +136,7 @@ fn first_difference(name: &str, kafka: &Content, found: &Content) -> String {
 
 fn decoded(name: &str, part: &[u8]) -> String {
     let number = |at: usize, length: usize| -> i64 {
-        let mut value: i64 = if part.get(at).is_some_and(|byte| *byte >= 0x80) {
-            -1
-        } else {
-            0
-        };
+        let mut value: i64 = if part.get(at).is_some_and(|byte| *byte >= 0x80) { -1 } else { 0 };
         for byte in part.get(at..at + length).unwrap_or_default() {
             value = value << 8 | i64::from(*byte);
         }
@@ -182,16 +144,8 @@ fn decoded(name: &str, part: &[u8]) -> String {
     };
     match name.rsplit('.').next() {
         _ if part.is_empty() => "nothing".to_owned(),
-        Some("index") => format!(
-            "relative offset {}, position {}",
-            number(0, 4),
-            number(4, 4)
-        ),
-        Some("timeindex") => format!(
-            "timestamp {}, relative offset {}",
-            number(0, 8),
-            number(8, 4)
-        ),
+        Some("index") => format!("relative offset {}, position {}", number(0, 4), number(4, 4)),
+        Some("timeindex") => format!("timestamp {}, relative offset {}", number(0, 8), number(8, 4)),
         Some("txnindex") => format!(
             "version {}, producer {}, first {}, last {}, stable {}",
             number(0, 2),

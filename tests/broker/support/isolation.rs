@@ -13,10 +13,7 @@ pub(crate) fn is_inside() -> bool {
 
 /// Returns the command that runs `test` in new namespaces.
 pub(crate) fn test_command(test: &str) -> Command {
-    assert!(
-        nix::unistd::geteuid().is_root(),
-        "this test needs root, for its namespaces and volumes"
-    );
+    assert!(nix::unistd::geteuid().is_root(), "this test needs root, for its namespaces and volumes");
     let mut command = Command::new("unshare");
     command.args(["--mount", "--net", "--pid", "--kill-child", "--mount-proc"]);
     // The shell stays as process 1, and reaps krescue's detached jobs.

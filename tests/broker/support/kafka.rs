@@ -53,16 +53,10 @@ const PROGRAMS: [(&str, &str); 14] = [
     ("Attached.java", include_str!("../java/Attached.java")),
     ("Workload.java", include_str!("../java/Workload.java")),
     ("LoadLogs.java", include_str!("../java/LoadLogs.java")),
-    (
-        "TruncateLogs.java",
-        include_str!("../java/TruncateLogs.java"),
-    ),
+    ("TruncateLogs.java", include_str!("../java/TruncateLogs.java")),
     ("BootAndHalt.java", include_str!("../java/BootAndHalt.java")),
     ("ReadAll.java", include_str!("../java/ReadAll.java")),
-    (
-        "Acknowledged.java",
-        include_str!("../java/Acknowledged.java"),
-    ),
+    ("Acknowledged.java", include_str!("../java/Acknowledged.java")),
     ("Replicas.java", include_str!("../java/Replicas.java")),
     ("RetainLogs.java", include_str!("../java/RetainLogs.java")),
     ("WritePem.java", include_str!("../java/WritePem.java")),
@@ -126,11 +120,7 @@ impl Kafka {
 
     /// Returns the topic key that makes segments smaller than 1 MiB.
     pub(crate) fn segment_key(&self) -> &'static str {
-        if self.is_4() {
-            "internal.segment.bytes"
-        } else {
-            "segment.bytes"
-        }
+        if self.is_4() { "internal.segment.bytes" } else { "segment.bytes" }
     }
 
     /// Checks whether this release accepts [`Kafka::segment_key`]. 4.0 does not.
@@ -209,12 +199,8 @@ impl Kafka {
                 "-XX:+UnlockDiagnosticVMOptions",
                 "-XX:-BytecodeVerificationRemote",
             ])
-            .arg(format!(
-                "-Dlog4j.configuration=file:{settings}/log4j.properties"
-            ))
-            .arg(format!(
-                "-Dlog4j2.configurationFile={settings}/log4j2.properties"
-            ))
+            .arg(format!("-Dlog4j.configuration=file:{settings}/log4j.properties"))
+            .arg(format!("-Dlog4j2.configurationFile={settings}/log4j2.properties"))
             .args(&extras.options)
             .arg("-cp")
             .arg(class_path)
@@ -231,9 +217,7 @@ impl Kafka {
         };
         let programs = match self.parts {
             // The other programs need newer classes. The clients of a later version work with these brokers.
-            Parts::Broker if is_before_3_7(&self.version) => {
-                only(&["Attached.java", "BootAndHalt.java"])
-            }
+            Parts::Broker if is_before_3_7(&self.version) => only(&["Attached.java", "BootAndHalt.java"]),
             Parts::Broker => PROGRAMS.to_vec(),
             Parts::Mirror => {
                 let common = only(&["Attached.java", "Resident.java", "AdminShell.java"]);
@@ -264,10 +248,7 @@ impl Kafka {
             fs::write(folder.join(name), source).unwrap();
             command.arg(folder.join(name));
         }
-        let what = format!(
-            "compiling the tests' Java programs for Kafka {}",
-            self.version
-        );
+        let what = format!("compiling the tests' Java programs for Kafka {}", self.version);
         run(&mut command, &what);
         let mut pack = Command::new(tool("jar"));
         pack.arg("cf").arg(folder.join(CLASSES));
@@ -330,10 +311,7 @@ pub(crate) fn jar(artifact: &str) -> PathBuf {
             .args(["-q", "-B", "dependency:copy"])
             .arg(format!("-Dartifact={artifact}"))
             .arg(format!("-DoutputDirectory={}", folder.display()));
-        maven(
-            &mut command,
-            &format!("fetching {artifact} from Maven Central"),
-        );
+        maven(&mut command, &format!("fetching {artifact} from Maven Central"));
     }
     path
 }
@@ -372,9 +350,7 @@ pub(crate) fn target() -> PathBuf {
 
 /// Runs `command` to its end; fails with its output unless it succeeds.
 pub(crate) fn run(command: &mut Command, what: &str) -> Output {
-    let output = command
-        .output()
-        .unwrap_or_else(|error| panic!("{what}: cannot start {command:?}: {error}"));
+    let output = command.output().unwrap_or_else(|error| panic!("{what}: cannot start {command:?}: {error}"));
     assert!(
         output.status.success(),
         "{what} failed with {}\n{}{}",
@@ -388,9 +364,7 @@ pub(crate) fn run(command: &mut Command, what: &str) -> Output {
 /// Returns a program of the JDK.
 pub(crate) fn tool(name: &str) -> PathBuf {
     match std::env::var_os("JAVA_HOME") {
-        Some(home) if Path::new(&home).join("bin").join(name).exists() => {
-            Path::new(&home).join("bin").join(name)
-        }
+        Some(home) if Path::new(&home).join("bin").join(name).exists() => Path::new(&home).join("bin").join(name),
         _ => PathBuf::from(name),
     }
 }
@@ -406,10 +380,7 @@ fn require_tools() {
             .unwrap_or_else(|error| panic!("{name} does not start ({error}): {need}"));
         let text = [output.stdout, output.stderr].concat();
         let text = String::from_utf8_lossy(&text);
-        assert!(
-            output.status.success(),
-            "{name} {argument} fails: {need}\n{text}"
-        );
+        assert!(output.status.success(), "{name} {argument} fails: {need}\n{text}");
         if name == "javac" {
             let major: u32 = text
                 .trim()
@@ -464,9 +435,6 @@ fn class_path(version: &str, parts: Parts, folder: &Path) -> String {
         .current_dir(folder)
         .args(["-q", "-B", "dependency:build-classpath"])
         .arg(format!("-Dmdep.outputFile={}", file.display()));
-    maven(
-        &mut command,
-        &format!("fetching Kafka {version} from Maven Central (mvn dependency:build-classpath)"),
-    );
+    maven(&mut command, &format!("fetching Kafka {version} from Maven Central (mvn dependency:build-classpath)"));
     fs::read_to_string(&file).unwrap().trim().to_owned()
 }

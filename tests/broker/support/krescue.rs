@@ -40,8 +40,7 @@ impl Target<'_> {
     /// Runs krescue on this node with `arguments` after the global ones.
     pub(crate) fn run(self, arguments: &[&str]) -> Answer {
         let binary = std::env::var_os("KRESCUE_BINARY");
-        let mut command =
-            Command::new(binary.unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into()));
+        let mut command = Command::new(binary.unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into()));
         let folder = self.folder;
         command
             .env_remove("XDG_STATE_HOME")
@@ -49,12 +48,7 @@ impl Target<'_> {
             .arg(folder.join("server.properties"))
             .arg("--log-dirs")
             .arg(format!("{0}/data1,{0}/data2", folder.display()))
-            .args([
-                "--kafka-version",
-                self.version,
-                "--now",
-                &self.now.to_string(),
-            ])
+            .args(["--kafka-version", self.version, "--now", &self.now.to_string()])
             .arg("--state-dir")
             .arg(self.state());
         // The data may come from another release, whose metadata log has keys that this one does not know.
@@ -80,12 +74,7 @@ impl Target<'_> {
             "--apply",
             "--yes-to-all",
         ]);
-        assert!(
-            matches!(answer.exit, 0 | 3),
-            "exit {}\n{}",
-            answer.exit,
-            answer.tail()
-        );
+        assert!(matches!(answer.exit, 0 | 3), "exit {}\n{}", answer.exit, answer.tail());
         answer
     }
 
@@ -99,21 +88,14 @@ impl Answer {
         let out = String::from_utf8_lossy(&output.stdout);
         Self {
             exit: output.status.code().unwrap_or(-1),
-            lines: out
-                .lines()
-                .filter_map(|line| serde_json::from_str(line).ok())
-                .collect(),
+            lines: out.lines().filter_map(|line| serde_json::from_str(line).ok()).collect(),
             text: format!("{out}{}", String::from_utf8_lossy(&output.stderr)),
         }
     }
 
     /// Returns the last lines of stdout, and stderr.
     pub(crate) fn tail(&self) -> String {
-        let lines: Vec<_> = self
-            .text
-            .lines()
-            .filter(|line| !line.contains("\"kind\":\"step\""))
-            .collect();
+        let lines: Vec<_> = self.text.lines().filter(|line| !line.contains("\"kind\":\"step\"")).collect();
         lines[lines.len().saturating_sub(8)..].join("\n")
     }
 
@@ -122,11 +104,7 @@ impl Answer {
         let partitions = self.lines.iter().filter(|line| line["kind"] == "partition");
         partitions
             .filter_map(|line| {
-                let name = format!(
-                    "{}-{}",
-                    line["topic"].as_str()?,
-                    line["partition"].as_i64()?
-                );
+                let name = format!("{}-{}", line["topic"].as_str()?, line["partition"].as_i64()?);
                 Some((name, line["log_end_offset"].as_i64()?))
             })
             .collect()
@@ -137,18 +115,10 @@ impl Answer {
         let mut findings: BTreeMap<String, Vec<_>> = BTreeMap::new();
         for line in self.lines.iter().filter(|line| line["kind"] == "finding") {
             let field = |name: &str| line[name].as_str().map(str::to_owned);
-            if let (Some(dir), Some(partition), Some(code)) =
-                (field("dir"), field("partition"), field("code"))
-            {
-                let dir = Path::new(&dir)
-                    .file_name()
-                    .unwrap_or_default()
-                    .to_string_lossy();
+            if let (Some(dir), Some(partition), Some(code)) = (field("dir"), field("partition"), field("code")) {
+                let dir = Path::new(&dir).file_name().unwrap_or_default().to_string_lossy();
                 let finding = (code, field("text").unwrap_or_default());
-                findings
-                    .entry(format!("{dir}/{partition}"))
-                    .or_default()
-                    .push(finding);
+                findings.entry(format!("{dir}/{partition}")).or_default().push(finding);
             }
         }
         findings

@@ -27,11 +27,7 @@ pub(crate) struct Node<'a> {
 /// Loads every log with the version's own `LogManager` and does nothing more; returns the outcome by partition dir.
 pub(crate) fn load(kafka: &Kafka, node: &Node<'_>) -> BTreeMap<PathBuf, Loaded> {
     let mut command = kafka.program("LoadLogs");
-    command
-        .arg(node.properties)
-        .arg(node.topics)
-        .arg(node.now.to_string())
-        .args(&node.log_dirs);
+    command.arg(node.properties).arg(node.topics).arg(node.now.to_string()).args(&node.log_dirs);
     let output = command.run("loading the logs with Kafka's own LogManager");
     assert!(output.ends_with("DONE\n"), "{output}");
     output

@@ -32,11 +32,7 @@ pub(crate) fn multiply(source: &Source, to: &Path, plan: Plan<'_>) -> Damaged {
     let originals: Vec<_> = ["data1", "data2"]
         .into_iter()
         .enumerate()
-        .flat_map(|(dir, name)| {
-            partitions(&to.join(name))
-                .into_iter()
-                .map(move |partition| (dir, name, partition))
-        })
+        .flat_map(|(dir, name)| partitions(&to.join(name)).into_iter().map(move |partition| (dir, name, partition)))
         .collect();
     // Each kind of damage is applied first once before any kind repeats.
     let mut first = random.below(plan.kinds.len());
@@ -49,38 +45,20 @@ pub(crate) fn multiply(source: &Source, to: &Path, plan: Plan<'_>) -> Damaged {
             }
             let target = random.below(2);
             let key = (topic.clone(), number + copy * 100);
-            let path = to
-                .join(["data1", "data2"][target])
-                .join(format!("{topic}-{}", key.1));
+            let path = to.join(["data1", "data2"][target]).join(format!("{topic}-{}", key.1));
             tree::copy(&source.folder.join(&relative), &path);
-            let was = |kind: usize, points: &[[Offsets; 2]; 2]| {
-                points[kind][*from].get(&(topic.clone(), *number)).copied()
-            };
-            let mut victim = Victim {
-                path,
-                recovery_point: was(0, &points),
-                log_start: was(1, &points),
-                only_last: false,
-            };
+            let was =
+                |kind: usize, points: &[[Offsets; 2]; 2]| points[kind][*from].get(&(topic.clone(), *number)).copied();
+            let mut victim =
+                Victim { path, recovery_point: was(0, &points), log_start: was(1, &points), only_last: false };
             let what = damage(&mut victim, plan.kinds, first, &mut random);
             first += 1;
-            for (kind, offset) in [victim.recovery_point, victim.log_start]
-                .into_iter()
-                .enumerate()
-            {
+            for (kind, offset) in [victim.recovery_point, victim.log_start].into_iter().enumerate() {
                 if let Some(offset) = offset {
                     points[kind][target].insert(key.clone(), offset);
                 }
             }
-            done.insert(
-                victim
-                    .path
-                    .strip_prefix(to)
-                    .unwrap()
-                    .to_string_lossy()
-                    .into_owned(),
-                what,
-            );
+            done.insert(victim.path.strip_prefix(to).unwrap().to_string_lossy().into_owned(), what);
         }
     }
     for (name, dirs) in [RECOVERY_POINT, LOG_START].iter().zip(&points) {

@@ -12,23 +12,12 @@ use super::kafka::run;
 pub(crate) fn pack(tree: &Path, names: &[&str], file: &str) -> u64 {
     let archive = tree.with_extension("tar");
     let mut tar = Command::new("tar");
-    tar.args([
-        "--format=gnu",
-        "-S",
-        "--owner=0",
-        "--group=0",
-        "--numeric-owner",
-        "--sort=name",
-        "-cf",
-    ]);
+    tar.args(["--format=gnu", "-S", "--owner=0", "--group=0", "--numeric-owner", "--sort=name", "-cf"]);
     tar.arg(&archive).arg("-C").arg(tree).args(names);
     run(&mut tar, "tar");
     let packed = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
     let mut zstd = Command::new("zstd");
-    zstd.args(["-19", "-f", "-q"])
-        .arg(archive)
-        .arg("-o")
-        .arg(&packed);
+    zstd.args(["-19", "-f", "-q"]).arg(archive).arg("-o").arg(&packed);
     run(&mut zstd, "zstd");
     fs::metadata(&packed).unwrap().len()
 }

@@ -27,10 +27,7 @@ impl Process {
             .process_group(0)
             .spawn()
             .unwrap_or_else(|error| panic!("cannot start {command:?}: {error}"));
-        Self {
-            child,
-            log: log.to_owned(),
-        }
+        Self { child, log: log.to_owned() }
     }
 
     /// Returns the child's piped stdin. Dropping it closes the pipe.
@@ -65,11 +62,7 @@ impl Process {
             if let Some(status) = self.child.try_wait().unwrap() {
                 return status;
             }
-            assert!(
-                Instant::now() < end,
-                "still running after {limit:?}\n{}",
-                self.tail()
-            );
+            assert!(Instant::now() < end, "still running after {limit:?}\n{}", self.tail());
             std::thread::sleep(Duration::from_millis(20));
         }
     }
@@ -90,11 +83,7 @@ impl Process {
             if let Some(status) = ended {
                 panic!("ended with {status} before {text:?}\n{}", self.tail());
             }
-            assert!(
-                Instant::now() < end,
-                "no {text:?} after {limit:?}\n{}",
-                self.tail()
-            );
+            assert!(Instant::now() < end, "no {text:?} after {limit:?}\n{}", self.tail());
             std::thread::sleep(Duration::from_millis(10));
         }
     }

@@ -18,11 +18,7 @@ pub(crate) struct Program<'a> {
 
 impl<'a> Program<'a> {
     pub(super) fn new(kafka: &'a Kafka, class: &str) -> Self {
-        Self {
-            kafka,
-            words: vec![class.to_owned()],
-            extras: JvmExtras::default(),
-        }
+        Self { kafka, words: vec![class.to_owned()], extras: JvmExtras::default() }
     }
 
     /// Returns the further JVM options and jars. A program that has any runs in a JVM of its own.
@@ -38,8 +34,7 @@ impl<'a> Program<'a> {
     /// Adds arguments.
     pub(crate) fn args(&mut self, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> &mut Self {
         for argument in arguments {
-            self.words
-                .push(argument.as_ref().to_str().unwrap().to_owned());
+            self.words.push(argument.as_ref().to_str().unwrap().to_owned());
         }
         self
     }
@@ -62,10 +57,7 @@ impl<'a> Program<'a> {
                 return String::from_utf8_lossy(output).into_owned();
             }
         }
-        let (status, output) = (
-            resident.child.wait().unwrap(),
-            String::from_utf8_lossy(&output),
-        );
+        let (status, output) = (resident.child.wait().unwrap(), String::from_utf8_lossy(&output));
         assert!(status.success(), "{what} failed with {status}\n{output}");
         output.into_owned()
     }
@@ -82,13 +74,7 @@ impl PooledJvm {
     fn start(kafka: &Kafka) -> Self {
         let (output, into) = std::io::pipe().unwrap();
         let mut command = kafka.java("768m", "Resident");
-        command
-            .stdin(Stdio::piped())
-            .stdout(into.try_clone().unwrap())
-            .stderr(into);
-        Self {
-            child: command.spawn().unwrap(),
-            output: BufReader::new(output),
-        }
+        command.stdin(Stdio::piped()).stdout(into.try_clone().unwrap()).stderr(into);
+        Self { child: command.spawn().unwrap(), output: BufReader::new(output) }
     }
 }

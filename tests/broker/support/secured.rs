@@ -26,11 +26,7 @@ impl Secured {
         for name in ["broker", "client"] {
             certificate(kafka, folder, name);
         }
-        Self {
-            folder: folder.to_owned(),
-            sasl: free_ports(brokers),
-            mutual: free_ports(brokers),
-        }
+        Self { folder: folder.to_owned(), sasl: free_ports(brokers), mutual: free_ports(brokers) }
     }
 
     /// Returns the lines of a broker's settings; its plain listener stays.
@@ -38,12 +34,8 @@ impl Secured {
         let index = seat.id as usize - 1;
         let (plain, controller) = seat.ports();
         let at = |name: &str, port: u16| format!("{name}://127.0.0.1:{port}");
-        let outside = [
-            at("PLAINTEXT", plain),
-            at("SASL_SSL", self.sasl[index]),
-            at("SSL", self.mutual[index]),
-        ]
-        .join(",");
+        let outside =
+            [at("PLAINTEXT", plain), at("SASL_SSL", self.sasl[index]), at("SSL", self.mutual[index])].join(",");
         let place = self.folder.display();
         let settings = [
             format!("listeners={outside},{}", at("CONTROLLER", controller)),
@@ -62,8 +54,7 @@ impl Secured {
 
     /// Returns the arguments by which Kafka's storage tool makes the user.
     pub(super) fn users() -> [String; 2] {
-        ["SCRAM-SHA-256", "SCRAM-SHA-512"]
-            .map(|hash| format!("--add-scram={hash}=[name=anna,password={PASSWORD}]"))
+        ["SCRAM-SHA-256", "SCRAM-SHA-512"].map(|hash| format!("--add-scram={hash}=[name=anna,password={PASSWORD}]"))
     }
 
     /// Returns the settings by which a client trusts the brokers.
@@ -84,9 +75,7 @@ impl Secured {
     /// Returns the settings of a client that shows its certificate.
     pub(crate) fn identity(&self) -> String {
         let (tls, place) = (self.trust(), self.folder.display());
-        format!(
-            "security.protocol=SSL\n{tls}ssl.keystore.type=PEM\nssl.keystore.location={place}/client.pem\n"
-        )
+        format!("security.protocol=SSL\n{tls}ssl.keystore.type=PEM\nssl.keystore.location={place}/client.pem\n")
     }
 }
 
@@ -95,30 +84,9 @@ fn certificate(kafka: &Kafka, folder: &Path, name: &str) {
     let store = folder.join(format!("{name}.p12"));
     let mut keytool = Command::new(tool("keytool"));
     keytool
-        .args([
-            "-genkeypair",
-            "-alias",
-            name,
-            "-keyalg",
-            "RSA",
-            "-keysize",
-            "2048",
-        ])
-        .args([
-            "-dname",
-            &format!("CN={name}"),
-            "-ext",
-            "san=ip:127.0.0.1",
-            "-validity",
-            "30",
-        ])
-        .args([
-            "-storetype",
-            "PKCS12",
-            "-storepass",
-            "password",
-            "-keystore",
-        ])
+        .args(["-genkeypair", "-alias", name, "-keyalg", "RSA", "-keysize", "2048"])
+        .args(["-dname", &format!("CN={name}"), "-ext", "san=ip:127.0.0.1", "-validity", "30"])
+        .args(["-storetype", "PKCS12", "-storepass", "password", "-keystore"])
         .arg(&store);
     run(&mut keytool, "making a certificate");
     let mut pem = kafka.program("WritePem");

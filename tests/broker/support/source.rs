@@ -35,21 +35,13 @@ pub(crate) struct Recipe<'a> {
 }
 
 /// The recipe for the comparison with Kafka.
-pub(crate) const EVERY_KIND_RECIPE: Recipe<'_> = Recipe {
-    topics: &EVERY_KIND,
-    rounds: [5, 5, 4, 6],
-    settings: &SOURCE_SETTINGS,
-};
+pub(crate) const EVERY_KIND_RECIPE: Recipe<'_> =
+    Recipe { topics: &EVERY_KIND, rounds: [5, 5, 4, 6], settings: &SOURCE_SETTINGS };
 
 /// The settings of the shared source. They postpone the tasks that a broker starts after 30 seconds, which would
 /// otherwise run on slow machines and not on fast ones.
-const SOURCE_SETTINGS: [&str; 5] = [
-    SETTINGS[0],
-    SETTINGS[1],
-    SETTINGS[2],
-    SETTINGS[3],
-    "log.initial.task.delay.ms=3600000",
-];
+const SOURCE_SETTINGS: [&str; 5] =
+    [SETTINGS[0], SETTINGS[1], SETTINGS[2], SETTINGS[3], "log.initial.task.delay.ms=3600000"];
 
 /// Settings that a test's own broker keeps when it is started again.
 pub(crate) const SETTINGS: [&str; 4] = [
@@ -62,8 +54,7 @@ pub(crate) const SETTINGS: [&str; 4] = [
 impl Source {
     /// Returns the crashed broker of `version` that all tests share.
     pub(crate) fn shared(version: &str) -> Arc<Self> {
-        static SHARED: Mutex<BTreeMap<String, Arc<OnceLock<Arc<Source>>>>> =
-            Mutex::new(BTreeMap::new());
+        static SHARED: Mutex<BTreeMap<String, Arc<OnceLock<Arc<Source>>>>> = Mutex::new(BTreeMap::new());
         let place = {
             let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
             Arc::clone(shared.entry(version.to_owned()).or_default())
@@ -131,11 +122,7 @@ impl Source {
     /// Opens a crashed broker that [`Source::make`] left.
     pub(crate) fn open(kafka: Arc<Kafka>, folder: PathBuf) -> Self {
         let now = fs::read_to_string(folder.join("now")).unwrap();
-        Self {
-            kafka,
-            folder,
-            now: now.trim().parse().unwrap(),
-        }
+        Self { kafka, folder, now: now.trim().parse().unwrap() }
     }
 
     /// Runs a broker in `folder`, stops it cleanly twice, kills it once, and kills it again under load.
@@ -147,46 +134,22 @@ impl Source {
 
     /// Works like [`Source::make`] with the new `broker` of the release `kafka`. The traffic comes from the release
     /// `clients`. The second and the third phase are left out if they have no rounds.
-    pub(crate) fn crash(
-        broker: &mut Broker,
-        kafka: Arc<Kafka>,
-        clients: &Kafka,
-        recipe: Recipe<'_>,
-    ) -> Self {
+    pub(crate) fn crash(broker: &mut Broker, kafka: Arc<Kafka>, clients: &Kafka, recipe: Recipe<'_>) -> Self {
         let folder = broker.folder().to_owned();
-        fs::write(
-            folder.join("workload"),
-            workload_lines(recipe.topics, &kafka),
-        )
-        .unwrap();
+        fs::write(folder.join("workload"), workload_lines(recipe.topics, &kafka)).unwrap();
         fs::write(folder.join("topics"), override_lines(recipe.topics, &kafka)).unwrap();
         let workload = |broker: &Broker, phase: usize| -> Command {
-            let name = if phase == 3 {
-                "last".to_owned()
-            } else {
-                phase.to_string()
-            };
-            let mut command = if phase == 3 {
-                clients.attached("256m", "Workload")
-            } else {
-                clients.java("256m", "Workload")
-            };
+            let name = if phase == 3 { "last".to_owned() } else { phase.to_string() };
+            let mut command =
+                if phase == 3 { clients.attached("256m", "Workload") } else { clients.java("256m", "Workload") };
             command
-                .args([
-                    broker.bootstrap(),
-                    name,
-                    "7".to_owned(),
-                    recipe.rounds[phase].to_string(),
-                ])
+                .args([broker.bootstrap(), name, "7".to_owned(), recipe.rounds[phase].to_string()])
                 .arg(folder.join("workload"));
             command
         };
         for phase in (0..3).filter(|phase| *phase == 0 || recipe.rounds[*phase] > 0) {
             broker.start();
-            run(
-                &mut workload(broker, phase),
-                &format!("workload, phase {phase}"),
-            );
+            run(&mut workload(broker, phase), &format!("workload, phase {phase}"));
             if phase == 1 {
                 broker.kill();
             } else {

@@ -26,11 +26,7 @@ pub(crate) struct Shape {
 
 impl Shape {
     /// Ten partitions of 64 MiB among 150 small ones.
-    pub(crate) const USUAL: Self = Self {
-        logs: 160,
-        every: 16,
-        bytes: 64 << 20,
-    };
+    pub(crate) const USUAL: Self = Self { logs: 160, every: 16, bytes: 64 << 20 };
 }
 
 /// The bytes that the recovery threads had read at a moment between `begin` and `end`, in ms since 1970.
@@ -105,9 +101,7 @@ pub(crate) fn write_logs(node: &Path, shape: Shape) -> u64 {
     let mut total = 0;
     for at in 0..shape.logs {
         // The second dir has less, so that one of them is the slowest.
-        let dir = node
-            .join(dirs[usize::from(at % 3 == 2)])
-            .join(format!("bulk-{at}"));
+        let dir = node.join(dirs[usize::from(at % 3 == 2)]).join(format!("bulk-{at}"));
         fs::create_dir(&dir).unwrap();
         let file = |ending: &str| dir.join(format!("{:020}.{ending}", 0));
         let is_large = at % shape.every == 0;

@@ -19,27 +19,19 @@ pub(crate) struct Systemd {
 impl Systemd {
     pub(crate) fn boot(home: &Path) -> Self {
         let mut supervisor = Command::new("bash")
-            .arg(concat!(
-                env!("CARGO_MANIFEST_DIR"),
-                "/tests/broker/support/systemd.sh"
-            ))
+            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/broker/support/systemd.sh"))
             .arg(home)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
         let mut lines = BufReader::new(supervisor.stdout.take().unwrap()).lines();
-        let init = lines
-            .next()
-            .unwrap_or_else(|| panic!("this test needs root, cgroup2 and systemd"))
-            .unwrap();
-        let this = Self {
-            supervisor,
-            init,
-            home: home.to_owned(),
-        };
+        let init = lines.next().unwrap_or_else(|| panic!("this test needs root, cgroup2 and systemd")).unwrap();
+        let this = Self { supervisor, init, home: home.to_owned() };
         // Until the script has hidden the host's /run, systemctl would talk to the host's systemd.
-        this.wait_until("grep -qx systemd /proc/1/comm && test -e /run/systemd/krescue-test && systemctl is-active test.target");
+        this.wait_until(
+            "grep -qx systemd /proc/1/comm && test -e /run/systemd/krescue-test && systemctl is-active test.target",
+        );
         this
     }
 
@@ -57,12 +49,7 @@ impl Systemd {
         );
         fs::write(&config, settings).unwrap();
         let mut format = kafka.java("256m", "kafka.tools.StorageTool");
-        run(
-            format
-                .args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"])
-                .arg(&config),
-            "formatting",
-        );
+        run(format.args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"]).arg(&config), "formatting");
         let java = kafka.java("1g", "kafka.Kafka");
         let arguments: Vec<&str> = java.get_args().map(|it| it.to_str().unwrap()).collect();
         let unit = format!(
@@ -74,10 +61,7 @@ impl Systemd {
         fs::write(home.join("kafka.service"), unit).unwrap();
 
         let host = Self::boot(&home);
-        host.run(&format!(
-            "cp '{}/kafka.service' {unit_dir} && systemctl daemon-reload",
-            home.display()
-        ));
+        host.run(&format!("cp '{}/kafka.service' {unit_dir} && systemctl daemon-reload", home.display()));
         host
     }
 
@@ -99,19 +83,13 @@ impl Systemd {
     pub(crate) fn wait_until(&self, script: &str) {
         let deadline = std::time::Instant::now() + STARTUP_TIMEOUT;
         while !self.shell(script).status.success() {
-            assert!(
-                std::time::Instant::now() < deadline,
-                "{script}: {:?}",
-                self.shell("journalctl -n 30")
-            );
+            assert!(std::time::Instant::now() < deadline, "{script}: {:?}", self.shell("journalctl -n 30"));
             std::thread::sleep(std::time::Duration::from_millis(500));
         }
     }
 
     pub(crate) fn wait_for_startup(&self, number: u32) {
-        self.wait_until(&format!(
-            "test $(journalctl -u kafka | grep -c 'Kafka Server started') = {number}"
-        ));
+        self.wait_until(&format!("test $(journalctl -u kafka | grep -c 'Kafka Server started') = {number}"));
     }
 
     pub(crate) fn krescue(&self, command: &str) -> Answer {

@@ -20,13 +20,7 @@ const fn topic(
     segment: u32,
     config: &'static str,
 ) -> Topic {
-    Topic {
-        name,
-        partitions,
-        traffic,
-        segment,
-        config,
-    }
+    Topic { name, partitions, traffic, segment, config }
 }
 
 const COMPACT: &str = "cleanup.policy=compact min.cleanable.dirty.ratio=0.01";
@@ -44,29 +38,11 @@ pub(crate) const EVERY_KIND: [Topic; 22] = [
     topic("transactions", 3, "transactions-interleaved", 16_384, ""),
     topic("long-transactions", 2, "transactions", 32_768, ""),
     topic("compacted", 2, "compacted", 16_384, COMPACT),
-    topic(
-        "compacted-transactions",
-        2,
-        "transactions-compacted",
-        16_384,
-        COMPACT,
-    ),
-    topic(
-        "append-time",
-        2,
-        "gzip",
-        16_384,
-        "message.timestamp.type=LogAppendTime",
-    ),
+    topic("compacted-transactions", 2, "transactions-compacted", 16_384, COMPACT),
+    topic("append-time", 2, "gzip", 16_384, "message.timestamp.type=LogAppendTime"),
     topic("deleted-prefix", 3, "delete-records", 16_384, ""),
     topic("preallocated", 2, "idempotent", 65_536, "preallocate=true"),
-    topic(
-        "small-index",
-        2,
-        "idempotent",
-        32_768,
-        "segment.index.bytes=512 index.interval.bytes=1024",
-    ),
+    topic("small-index", 2, "idempotent", 32_768, "segment.index.bytes=512 index.interval.bytes=1024"),
     topic("dense-index", 1, "mixed", 0, "index.interval.bytes=0"),
     topic("one-segment", 1, "lz4", 0, ""),
     topic("idle", 2, "idle", 0, ""),
@@ -77,23 +53,11 @@ pub(crate) const EVERY_KIND: [Topic; 22] = [
 
 /// The topics of the demo, which resemble those of a real cluster.
 pub(crate) const DEMO: [Topic; 11] = [
-    topic(
-        "orders",
-        3,
-        "transactions-interleaved",
-        65_536,
-        "index.interval.bytes=2048",
-    ),
+    topic("orders", 3, "transactions-interleaved", 65_536, "index.interval.bytes=2048"),
     topic("payments", 2, "idempotent", 65_536, ""),
     topic("clicks", 3, "snappy", 65_536, ""),
     topic("metrics", 1, "lz4", 131_072, ""),
-    topic(
-        "audit",
-        1,
-        "gzip",
-        65_536,
-        "message.timestamp.type=LogAppendTime",
-    ),
+    topic("audit", 1, "gzip", 65_536, "message.timestamp.type=LogAppendTime"),
     topic("users", 1, "compacted", 131_072, COMPACT),
     topic("sessions", 1, "transactions-compacted", 32_768, COMPACT),
     topic("invoices", 1, "zstd", 0, ""),
@@ -115,12 +79,7 @@ impl Topic {
 /// Returns the workload's file.
 pub(crate) fn workload_lines(topics: &[Topic], kafka: &Kafka) -> String {
     let line = |topic: &Topic| {
-        let Topic {
-            name,
-            partitions,
-            traffic,
-            ..
-        } = topic;
+        let Topic { name, partitions, traffic, .. } = topic;
         format!("{name} {partitions} {traffic} {}\n", topic.overrides(kafka))
     };
     topics.iter().map(line).collect::<Vec<_>>().concat()

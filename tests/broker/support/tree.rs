@@ -27,10 +27,7 @@ impl Content {
             let [from, to] = [begin, end].map(|at| usize::try_from(at).unwrap());
             file.read_exact_at(&mut bytes[from..to], begin).unwrap();
         }
-        Self {
-            length,
-            ..Self::of(&bytes)
-        }
+        Self { length, ..Self::of(&bytes) }
     }
 
     /// Returns the content of a file that holds `bytes`.
@@ -44,21 +41,13 @@ impl Content {
             used = rest;
         }
         let end = used.iter().rposition(|&byte| byte != 0);
-        Self {
-            length: bytes.len() as u64,
-            bytes: used[..end.map_or(0, |last| last + 1)].to_vec(),
-        }
+        Self { length: bytes.len() as u64, bytes: used[..end.map_or(0, |last| last + 1)].to_vec() }
     }
 
     /// Writes the file `path`, with a hole for the zeros at the end.
     pub(crate) fn write(&self, path: &Path) {
         fs::write(path, &self.bytes).unwrap();
-        File::options()
-            .write(true)
-            .open(path)
-            .unwrap()
-            .set_len(self.length)
-            .unwrap();
+        File::options().write(true).open(path).unwrap().set_len(self.length).unwrap();
     }
 
     /// Returns the whole content, zeros at the end included.
@@ -151,10 +140,8 @@ pub(crate) fn stamps(folder: &Path) -> Vec<String> {
 }
 
 fn walk(folder: &Path, below: &str, visit: &mut impl FnMut(&str, &Path)) {
-    let mut names: Vec<_> = fs::read_dir(folder)
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
-        .collect();
+    let mut names: Vec<_> =
+        fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     names.sort();
     for name in names {
         let path = folder.join(&name);

@@ -38,8 +38,7 @@ pub(crate) enum Security {
     Mutual,
 }
 
-pub(crate) const SECURITY_MODES: [Security; 3] =
-    [Security::Plain, Security::Scram, Security::Mutual];
+pub(crate) const SECURITY_MODES: [Security; 3] = [Security::Plain, Security::Scram, Security::Mutual];
 
 /// Three running brokers with the ids 1, 2 and 3.
 #[derive(Debug)]
@@ -83,14 +82,7 @@ impl Trio {
         let admin = Admin::start(&kafka, &bootstrap.join(","));
         let home = folder.join("home");
         fs::create_dir_all(&home).unwrap();
-        Self {
-            kafka,
-            brokers,
-            admin,
-            secured,
-            way: Security::Plain,
-            home,
-        }
+        Self { kafka, brokers, admin, secured, way: Security::Plain, home }
     }
 
     /// Returns the broker `id`.
@@ -118,10 +110,7 @@ impl Trio {
     /// Returns krescue with `words`, the listeners of `way` and its security.
     pub(crate) fn command_by(&self, way: Security, words: &[&str]) -> Command {
         let list = |ports: &[u16]| {
-            let all: Vec<_> = ports
-                .iter()
-                .map(|port| format!("127.0.0.1:{port}"))
-                .collect();
+            let all: Vec<_> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
             all.join(",")
         };
         let bootstrap = match way {
@@ -147,11 +136,7 @@ impl Trio {
     /// Returns krescue with `words` alone.
     pub(crate) fn command(&self, words: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-        command
-            .env("XDG_STATE_HOME", self.home.join("state"))
-            .current_dir(&self.home)
-            .args(words)
-            .stdin(Stdio::null());
+        command.env("XDG_STATE_HOME", self.home.join("state")).current_dir(&self.home).args(words).stdin(Stdio::null());
         command
     }
 
@@ -176,15 +161,8 @@ impl RunOutput {
 
     /// Parses the output of a run that has no exit code yet.
     pub(crate) fn read(out: &str) -> Self {
-        let lines = out
-            .lines()
-            .filter_map(|line| serde_json::from_str(line).ok());
-        Self {
-            exit: 0,
-            lines: lines.collect(),
-            err: String::new(),
-            out: out.to_owned(),
-        }
+        let lines = out.lines().filter_map(|line| serde_json::from_str(line).ok());
+        Self { exit: 0, lines: lines.collect(), err: String::new(), out: out.to_owned() }
     }
 
     /// Fails unless the exit is `exit`.
@@ -198,12 +176,7 @@ impl RunOutput {
     #[track_caller]
     pub(crate) fn of_topic(&self, topic: &str, partition: i64, broker: i64) -> Value {
         let of_topic = Self {
-            lines: self
-                .lines
-                .iter()
-                .filter(|line| line["topic"] == topic)
-                .cloned()
-                .collect(),
+            lines: self.lines.iter().filter(|line| line["topic"] == topic).cloned().collect(),
             exit: self.exit,
             out: self.out.clone(),
             err: self.err.clone(),
@@ -214,28 +187,18 @@ impl RunOutput {
     /// Returns the line of a replica.
     #[track_caller]
     pub(crate) fn replica(&self, partition: i64, broker: i64) -> Value {
-        let wanted = |line: &&Value| {
-            line["kind"] == "replica" && line["partition"] == partition && line["broker"] == broker
-        };
+        let wanted =
+            |line: &&Value| line["kind"] == "replica" && line["partition"] == partition && line["broker"] == broker;
         let found = self.lines.iter().find(wanted);
-        found
-            .unwrap_or_else(|| panic!("no replica {partition} {broker}: {self:?}"))
-            .clone()
+        found.unwrap_or_else(|| panic!("no replica {partition} {broker}: {self:?}")).clone()
     }
 }
 
 /// Reads the end offset of a broker's `orders-0` from its batch headers. That is faster than starting a JVM.
 pub(crate) fn end_of_files(folder: &Path) -> i64 {
     let dirs = ["data1", "data2"].map(|dir| fs::read_dir(folder.join(dir).join("orders-0")));
-    let paths = dirs
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.unwrap().path());
-    let last = paths
-        .filter(|path| path.extension().is_some_and(|suffix| suffix == "log"))
-        .max()
-        .unwrap();
+    let paths = dirs.into_iter().flatten().flatten().map(|entry| entry.unwrap().path());
+    let last = paths.filter(|path| path.extension().is_some_and(|suffix| suffix == "log")).max().unwrap();
     let mut end = last.file_stem().unwrap().to_str().unwrap().parse().unwrap();
     let (bytes, mut position) = (fs::read(last).unwrap(), 0);
     while let Some(header) = bytes.get(position..position + 27) {

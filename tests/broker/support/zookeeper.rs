@@ -35,10 +35,7 @@ impl ZooKeeper {
         let mut process = Process::spawn(command.arg(properties), &folder.join("zookeeper.log"));
         // The container manager starts after the server has begun to serve.
         process.wait_for("Using checkIntervalMs", STARTUP_TIMEOUT);
-        Self {
-            port,
-            _process: process,
-        }
+        Self { port, _process: process }
     }
 
     /// Returns the value of `zookeeper.connect` for a cluster below `chroot`.
@@ -49,10 +46,7 @@ impl ZooKeeper {
     /// Replaces the content of the znode at `path`.
     pub(crate) fn set(&self, path: &str, content: &str) {
         with_client(&format!("127.0.0.1:{}", self.port), async |client| {
-            client
-                .set_data(path, content.as_bytes(), None)
-                .await
-                .unwrap();
+            client.set_data(path, content.as_bytes(), None).await.unwrap();
         });
     }
 }
@@ -76,10 +70,7 @@ pub(crate) fn expire_session(connect: &str, id: u32) {
             let stat = client.check_stat(path).await.unwrap();
             if stat.is_some_and(|stat| stat.ephemeral_owner == session.ephemeral_owner) {
                 let deleted = client.delete(path, None).await;
-                assert!(
-                    matches!(deleted, Ok(()) | Err(Error::NoNode)),
-                    "{deleted:?}"
-                );
+                assert!(matches!(deleted, Ok(()) | Err(Error::NoNode)), "{deleted:?}");
             }
         }
     });

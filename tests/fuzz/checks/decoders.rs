@@ -11,8 +11,7 @@ use krescue::format::leader_epoch_checkpoint;
 use krescue::format::legacy_message::{base_offset, messages};
 use krescue::format::meta_properties::MetaProperties;
 use krescue::format::metadata_record::{
-    MetadataRecord, decode_kraft_version, decode_leader_change, decode_snapshot_header,
-    decode_voters,
+    MetadataRecord, decode_kraft_version, decode_leader_change, decode_snapshot_header, decode_voters,
 };
 use krescue::format::offset_checkpoint::OffsetCheckpoint;
 use krescue::format::partition_metadata::PartitionMetadata;
@@ -67,11 +66,7 @@ pub(crate) fn compression(bytes: &[u8]) {
     let Some((choice, bytes)) = bytes.split_first() else {
         return;
     };
-    let header = if choice & 0x80 == 0 {
-        Lz4Header::Checked
-    } else {
-        Lz4Header::Unreliable
-    };
+    let header = if choice & 0x80 == 0 { Lz4Header::Checked } else { Lz4Header::Unreliable };
     if let Ok(codec) = Compression::from_id(choice & 7)
         && let Ok(plain) = decompress(codec, header, bytes, 1 << 20)
     {
@@ -107,10 +102,7 @@ pub(crate) fn producer_snapshot(bytes: &[u8]) {
 /// Parses offset and leader epoch checkpoints.
 pub(crate) fn checkpoints(bytes: &[u8]) {
     if let Ok(checkpoint) = OffsetCheckpoint::parse(bytes) {
-        assert_eq!(
-            OffsetCheckpoint::parse(&checkpoint.encode()),
-            Ok(checkpoint)
-        );
+        assert_eq!(OffsetCheckpoint::parse(&checkpoint.encode()), Ok(checkpoint));
     }
     if let Ok(entries) = leader_epoch_checkpoint::parse(bytes) {
         let encoded = leader_epoch_checkpoint::encode(&entries);
@@ -148,10 +140,7 @@ pub(crate) fn file_names(bytes: &[u8]) {
     if let PartitionFile::Segment { offset, kind } = PartitionFile::parse(name) {
         assert_eq!(leading_offset(name), Some(offset));
         let written = segment_file_name(offset, kind);
-        assert_eq!(
-            PartitionFile::parse(&written),
-            PartitionFile::Segment { offset, kind }
-        );
+        assert_eq!(PartitionFile::parse(&written), PartitionFile::Segment { offset, kind });
     }
 }
 
@@ -176,14 +165,10 @@ pub(crate) fn metadata_image(bytes: &[u8]) {
 }
 
 fn fold(snapshot: &[u8], log: &[u8]) {
-    let names = [
-        "00000000000000000000.log".to_owned(),
-        "00000000000000000007-0000000001.checkpoint".to_owned(),
-    ];
+    let names = ["00000000000000000000.log".to_owned(), "00000000000000000007-0000000001.checkpoint".to_owned()];
     let folded = fold_dir(&names, None, |name, position, count| {
         let file = if name.contains('-') { snapshot } else { log };
-        let from =
-            usize::try_from(position).map_or(&[][..], |at| file.get(at..).unwrap_or_default());
+        let from = usize::try_from(position).map_or(&[][..], |at| file.get(at..).unwrap_or_default());
         Ok::<_, ()>(from[..count.min(from.len())].to_vec())
     });
     assert!(folded.is_ok());

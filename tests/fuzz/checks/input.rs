@@ -26,16 +26,8 @@ pub(crate) fn values(bytes: &[u8]) {
         if let Ok(size) = parse_size(text) {
             assert_eq!(parse_size(&size.to_string()), Ok(size));
         }
-        assert!(
-            parse_percent(text)
-                .ok()
-                .is_none_or(|hundredths| hundredths <= 10_000)
-        );
-        assert!(
-            parse_partition(text)
-                .ok()
-                .is_none_or(|it| it.partition >= 0 && !it.topic.contains('/'))
-        );
+        assert!(parse_percent(text).ok().is_none_or(|hundredths| hundredths <= 10_000));
+        assert!(parse_partition(text).ok().is_none_or(|it| it.partition >= 0 && !it.topic.contains('/')));
         let _ = parse_time(text);
         let _ = parse_rate(text);
         let _ = seconds_of(text);
@@ -49,9 +41,7 @@ pub(crate) fn values(bytes: &[u8]) {
 /// Rewrites a command line with one word per line. The program's name stays first.
 pub(crate) fn command_line(bytes: &[u8]) {
     let words = bytes.split(|byte| *byte == b'\n').map(OsStr::from_bytes);
-    let words = std::iter::once(OsStr::new("krescue"))
-        .chain(words)
-        .map(OsStr::to_owned);
+    let words = std::iter::once(OsStr::new("krescue")).chain(words).map(OsStr::to_owned);
     if let Ok(words) = normalized(words.collect()) {
         assert_eq!(words.first().and_then(|it| it.to_str()), Some("krescue"));
     }
@@ -94,11 +84,7 @@ pub(crate) fn topic_config(bytes: &[u8]) {
 /// Parses connector JSON or Strimzi YAML. A file that is accepted names its clusters.
 pub(crate) fn connect_file(bytes: &[u8]) {
     if let Ok(Some(file)) = ConnectFile::parse(&String::from_utf8_lossy(bytes)) {
-        assert!(
-            file.properties
-                .get("clusters")
-                .is_some_and(|list| list.contains(','))
-        );
+        assert!(file.properties.get("clusters").is_some_and(|list| list.contains(',')));
     }
 }
 
@@ -106,9 +92,7 @@ pub(crate) fn connect_file(bytes: &[u8]) {
 pub(crate) fn broker_config(bytes: &[u8]) {
     // With these keys the check would open the paths that the input names.
     let names_files = |key: &str| key.contains("providers") || key.contains("location");
-    if !Properties::parse(bytes)
-        .is_ok_and(|file| !file.entries.iter().any(|it| names_files(&it.key)))
-    {
+    if !Properties::parse(bytes).is_ok_and(|file| !file.entries.iter().any(|it| names_files(&it.key))) {
         return;
     }
     let check = ConfigCheck::new(bytes, Vec::new());

@@ -6,16 +6,11 @@ use krescue::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::log::{ScanStop, SegmentLimits, SegmentScan, SegmentScanner};
 use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, StopState};
-use krescue::terms::{
-    KafkaVersion, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition,
-};
+use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 use crate::memory_dir::{MemoryDir, feed};
 
-const LIMITS: SegmentLimits = SegmentLimits {
-    index_interval_bytes: 100,
-    segment_index_bytes: 4096,
-};
+const LIMITS: SegmentLimits = SegmentLimits { index_interval_bytes: 100, segment_index_bytes: 4096 };
 
 fn scan(base: Offset, bytes: &[u8]) -> SegmentScan {
     let mut scanner = SegmentScanner::new(base, bytes.len() as u64, LIMITS);
@@ -29,8 +24,7 @@ pub(crate) fn batch_search(bytes: &[u8]) {
     for range in krescue::log::valid_batches(bytes, Offset(0)) {
         assert!(position <= range.start);
         position = range.end;
-        let batch =
-            &bytes[usize::try_from(range.start).unwrap()..usize::try_from(range.end).unwrap()];
+        let batch = &bytes[usize::try_from(range.start).unwrap()..usize::try_from(range.end).unwrap()];
         assert!(krescue::format::record_batch::crc_matches(batch));
         let header = BatchHeader::decode(batch).unwrap();
         assert!(header.base_offset.0 >= next_offset);
@@ -53,9 +47,7 @@ fn scan_twice(bytes: &[u8]) {
         && matches!(again.stop, ScanStop::OffsetsGoBack { .. })
         && matches!(
             whole.stop,
-            ScanStop::OffsetOverflow { .. }
-                | ScanStop::Fatal { .. }
-                | ScanStop::OffsetsGoBack { .. }
+            ScanStop::OffsetOverflow { .. } | ScanStop::Fatal { .. } | ScanStop::OffsetsGoBack { .. }
         );
     // Some stop reasons keep the batch that caused them.
     assert!(again.stop == ScanStop::EndOfFile || again.stop == whole.stop || was_hidden);
@@ -83,11 +75,7 @@ fn batch(base: i64, producer: i64) -> Vec<u8> {
         max_timestamp: Timestamp(1_700_000_000_002 + base),
         producer_id: ProducerId(producer),
         producer_epoch: ProducerEpoch(if producer < 0 { -1 } else { 0 }),
-        base_sequence: if producer < 0 {
-            -1
-        } else {
-            i32::try_from(base).unwrap()
-        },
+        base_sequence: if producer < 0 { -1 } else { i32::try_from(base).unwrap() },
         records_count: 3,
     };
     encode_batch(&header, &records)
@@ -104,10 +92,7 @@ fn good_log(inputs: &RecoveryInputs) -> MemoryDir {
     }
     let metadata = b"version: 0\ntopic_id: WJP-YmuvQ7ieid7KZyv-lA";
     files.insert("partition.metadata".to_owned(), Some(metadata.to_vec()));
-    let dir = MemoryDir {
-        name: "t-0".to_owned(),
-        files,
-    };
+    let dir = MemoryDir { name: "t-0".to_owned(), files };
     after(&dir, inputs)
 }
 
@@ -131,11 +116,7 @@ fn inputs(recovery_point: Offset) -> RecoveryInputs {
         recovery_point: Some(recovery_point),
         log_start_offset: None,
         high_watermark: None,
-        config: LogConfig {
-            index_interval_bytes: 100,
-            segment_index_bytes: 4096,
-            ..LogConfig::default()
-        },
+        config: LogConfig { index_interval_bytes: 100, segment_index_bytes: 4096, ..LogConfig::default() },
         on_loss: OnLoss::LikeKafka,
         checkpoint_io_error: false,
         hand_over: krescue::plan::HandOver::Verify,
@@ -166,11 +147,7 @@ pub(crate) fn recovery_plan(bytes: &[u8]) {
     }
     let end = after(&dir, &inputs);
     for (name, bytes) in &end.files {
-        let PartitionFile::Segment {
-            offset,
-            kind: FileKind::Log,
-        } = PartitionFile::parse(name)
-        else {
+        let PartitionFile::Segment { offset, kind: FileKind::Log } = PartitionFile::parse(name) else {
             continue;
         };
         if recovery_point == Offset(0) {
@@ -182,14 +159,9 @@ pub(crate) fn recovery_plan(bytes: &[u8]) {
     let again = end.plan(&inputs);
     // In a second recovery Kafka adds epochs that a stale entry kept out of the first. It also drops the producers of a
     // snapshot at the start of a log whose first segment is gone.
-    let others = again
-        .steps
-        .iter()
-        .filter(|step| step.file != "leader-epoch-checkpoint" && !step.file.ends_with(".snapshot"));
-    assert_eq!(
-        others.collect::<Vec<_>>(),
-        Vec::<&krescue::plan::Step>::new()
-    );
+    let others =
+        again.steps.iter().filter(|step| step.file != "leader-epoch-checkpoint" && !step.file.ends_with(".snapshot"));
+    assert_eq!(others.collect::<Vec<_>>(), Vec::<&krescue::plan::Step>::new());
     assert_eq!(again.log_end_offset, plan.log_end_offset);
 }
 
@@ -206,17 +178,9 @@ fn apply_damage(dir: &mut MemoryDir, [file, how, high, low, value]: [u8; 5]) {
         1 => bytes.truncate(at),
         2 => bytes.extend(std::iter::repeat_n(0, usize::from(value) * 16)),
         3 => bytes.extend(std::iter::repeat_n(value, usize::from(low) % 40 + 1)),
-        4 => bytes
-            .iter_mut()
-            .skip(at)
-            .take(8)
-            .for_each(|byte| *byte = value),
+        4 => bytes.iter_mut().skip(at).take(8).for_each(|byte| *byte = value),
         5 => drop(bytes.splice(at..at, [value])),
-        _ => bytes
-            .iter_mut()
-            .skip(at)
-            .take(1)
-            .for_each(|byte| *byte ^= value),
+        _ => bytes.iter_mut().skip(at).take(1).for_each(|byte| *byte ^= value),
     }
     if dir.files.is_empty() {
         let name = segment_file_name(Offset(0), FileKind::Log);

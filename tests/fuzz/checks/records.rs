@@ -27,10 +27,7 @@ pub(crate) fn mirror_records(bytes: &[u8]) {
     let value = Some(value).filter(|it| !it.is_empty());
     if let Ok((_, _, Some(sync))) = OffsetSync::decode(key, value) {
         let (key, value) = sync.encode();
-        assert_eq!(
-            OffsetSync::decode(&key, Some(&value)).unwrap().2,
-            Some(sync)
-        );
+        assert_eq!(OffsetSync::decode(&key, Some(&value)).unwrap().2, Some(sync));
     }
     if let Ok((_, Some(checkpoint))) = MirrorCheckpoint::decode(key, value) {
         let (key, value) = checkpoint.encode();

@@ -37,9 +37,7 @@ fn read<'a>(pieces: impl Iterator<Item = &'a [u8]>) -> (Vec<Vec<u8>>, bool) {
 }
 
 /// The keys of the APIs that krescue calls.
-const KEYS: [i16; 23] = [
-    2, 3, 9, 16, 17, 18, 21, 23, 32, 34, 35, 36, 44, 48, 49, 55, 75, 1, 8, 10, 15, 29, 61,
-];
+const KEYS: [i16; 23] = [2, 3, 9, 16, 17, 18, 21, 23, 32, 34, 35, 36, 44, 48, 49, 55, 75, 1, 8, 10, 15, 29, 61];
 
 /// Decodes a response. The first two bytes select the API and version, and the rest is the message after its header.
 pub(crate) fn responses(bytes: &[u8]) {

@@ -18,14 +18,7 @@ struct Loss {
 }
 
 /// `audit-0` has committed offset 38, `billing` 39, and the others 70.
-const GROUPS: &[&str] = &[
-    "audit-0",
-    "audit-1",
-    "audit-2",
-    "audit-last",
-    "billing",
-    "search",
-];
+const GROUPS: &[&str] = &["audit-0", "audit-1", "audit-2", "audit-last", "billing", "search"];
 
 const TAIL: Loss = Loss {
     cause: |it| {
@@ -57,9 +50,7 @@ fn after(loss: &Loss) -> Broker {
 }
 
 fn only_entry(summary: &Value) -> &Value {
-    let [entry] = losses(summary) else {
-        panic!("{summary}")
-    };
+    let [entry] = losses(summary) else { panic!("{summary}") };
     entry
 }
 
@@ -77,33 +68,14 @@ fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
         let broker = after(&loss);
         let shown = broker.run("accept-loss --json").summary();
         let entry = only_entry(&shown);
-        let fields = [
-            "partition",
-            "cause",
-            "first_offset",
-            "last_offset",
-            "count",
-            "records",
-            "other_copies",
-        ];
+        let fields = ["partition", "cause", "first_offset", "last_offset", "count", "records", "other_copies"];
         let ((first, last), (count, records)) = (loss.offsets, loss.count);
         assert_eq!(
             json!(fields.map(|it| &entry[it])),
-            json!([
-                CONSUMED,
-                "already_lost",
-                first,
-                last,
-                count,
-                records,
-                "none"
-            ])
+            json!([CONSUMED, "already_lost", first, last, count, records, "none"])
         );
         let groups = entry["groups"].as_array().unwrap().iter();
-        assert_eq!(
-            groups.map(|it| &it["group"]).collect::<Vec<_>>(),
-            loss.groups
-        );
+        assert_eq!(groups.map(|it| &it["group"]).collect::<Vec<_>>(), loss.groups);
         assert_eq!(entry["groups_complete"], true);
         assert_eq!(broker.verdict()["verdict"], "do_not_start");
 
@@ -118,9 +90,7 @@ fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
         let again = broker.run("accept-loss --json").summary();
         assert_eq!(broker.step(&again), None);
 
-        broker
-            .run(&format!("undo {hash} --apply --yes-to-all"))
-            .exits(0);
+        broker.run(&format!("undo {hash} --apply --yes-to-all")).exits(0);
         assert_eq!(broker.verdict()["verdict"], "do_not_start");
     }
 }
@@ -201,9 +171,7 @@ fn a_plan_does_not_accept_a_loss_that_happened_after_it_was_shown() {
 fn records_that_startup_would_cut_cannot_be_accepted() {
     let broker = Broker::sole();
     super::states::flip_bit(&broker);
-    let applied = broker
-        .run("accept-loss --apply --yes-to-all --json")
-        .summary();
+    let applied = broker.run("accept-loss --apply --yes-to-all --json").summary();
     assert!(applied["job"].is_null());
     assert_eq!(broker.verdict()["verdict"], "do_not_start");
 }

@@ -23,20 +23,11 @@ impl Damaged {
         let broker = Broker::sole();
         let last = segment(&broker, PLAIN, 179);
         let (batch, bytes) = last.batches.last().unwrap().clone();
-        let end = if is_acknowledged {
-            batch.last + 1
-        } else {
-            batch.first
-        };
+        let end = if is_acknowledged { batch.last + 1 } else { batch.first };
         set_high_watermark(&broker, end);
         let original = fs::read(&last.path).unwrap();
         edit(&last.path, damage);
-        Self {
-            broker,
-            batch,
-            original,
-            position: bytes.start,
-        }
+        Self { broker, batch, original, position: bytes.start }
     }
 
     fn bytes(&self) -> Vec<u8> {
@@ -52,10 +43,7 @@ impl Damaged {
 fn set_high_watermark(broker: &Broker, offset: i64) {
     let file = format!("data1/{HIGH_WATERMARKS}");
     let marks = broker.read(&file);
-    broker.write(
-        &file,
-        marks.replace("plain 0 184", &format!("plain 0 {offset}")),
-    );
+    broker.write(&file, marks.replace("plain 0 184", &format!("plain 0 {offset}")));
 }
 
 fn flip(bytes: &mut Vec<u8>) {
@@ -77,10 +65,7 @@ fn a_plain_recovery_corrects_the_last_acknowledged_batch() {
     let damaged = Damaged::new(true, flip);
     assert_eq!(damaged.broker.verdict()["verdict"], "do_not_start");
     let applied = damaged.recover("", 0);
-    assert_eq!(
-        applied["loss_account"],
-        json!({"entries": [], "unchecked": ["flushed_batches"]})
-    );
+    assert_eq!(applied["loss_account"], json!({"entries": [], "unchecked": ["flushed_batches"]}));
     assert!(damaged.bytes() == damaged.original);
     assert_eq!(damaged.broker.verdict()["verdict"], "safe_to_start");
 }
@@ -96,17 +81,11 @@ fn an_acknowledged_batch_that_cannot_be_corrected_needs_a_decision() {
         let step = broker.step(&undecided).unwrap();
         assert_eq!(step, "recover --hand-over clean --decide plain-0=salvage");
         let decided = broker.follow(&undecided);
-        let [entry] = losses(&decided) else {
-            panic!("{decided}")
-        };
+        let [entry] = losses(&decided) else { panic!("{decided}") };
         assert_eq!(entry["first_offset"], damaged.batch.first);
         assert_eq!(entry["records"], damaged.batch.records, "{entry}");
         assert_eq!(entry["other_copies"], "none");
-        assert!(
-            damaged
-                .bytes()
-                .starts_with(&damaged.original[..damaged.position])
-        );
+        assert!(damaged.bytes().starts_with(&damaged.original[..damaged.position]));
         assert_ne!(broker.verdict()["verdict"], "do_not_start");
     }
 }
@@ -138,11 +117,7 @@ fn zeros_from_inside_a_batch_hide_how_many_records_followed() {
         let broker = Broker::sole();
         let last = segment(&broker, PLAIN, 179);
         let (batch, bytes) = &last.batches[1];
-        let end = if is_acknowledged {
-            batch.last + 1
-        } else {
-            batch.first
-        };
+        let end = if is_acknowledged { batch.last + 1 } else { batch.first };
         set_high_watermark(&broker, end);
         edit(&last.path, |it| it[bytes.start + 70..].fill(0));
         let verdict = broker.verdict();
@@ -166,8 +141,5 @@ fn zeros_in_place_of_acknowledged_batches_are_reported_as_a_lower_bound() {
     assert_eq!(verdict["verdict"], "do_not_start");
     assert_eq!(losses(&verdict)[0]["count"], "at_least");
     assert_eq!(losses(&verdict)[0]["records"], damaged.batch.records);
-    assert_eq!(
-        verdict["loss_account"]["unchecked"],
-        json!(["flushed_batches", "lost_writes"])
-    );
+    assert_eq!(verdict["loss_account"]["unchecked"], json!(["flushed_batches", "lost_writes"]));
 }

@@ -17,11 +17,7 @@ use crate::support::random::Random;
 const MAX_STEPS: usize = 6;
 
 pub(super) fn seeds(default_count: u64) -> Range<u64> {
-    let number = |name| {
-        std::env::var(name)
-            .ok()
-            .map(|it| it.parse::<u64>().unwrap())
-    };
+    let number = |name| std::env::var(name).ok().map(|it| it.parse::<u64>().unwrap());
     let first = number("KRESCUE_SEED").unwrap_or(0);
     first..first + number("KRESCUE_ROUNDS").unwrap_or(default_count)
 }
@@ -53,9 +49,7 @@ fn next_commands_lead_from_a_full_disk_to_a_start() {
 /// Keeps the times of the segments, as a crash does. A later time would mean that the other partitions had gone idle.
 fn keeping_times(broker: &Broker, damage: impl FnOnce() -> Damages) -> Damages {
     let segments = read_logs(broker).into_values().flat_map(|it| it.segments);
-    let times: Vec<_> = segments
-        .map(|it| (it.path.metadata().unwrap().modified().unwrap(), it.path))
-        .collect();
+    let times: Vec<_> = segments.map(|it| (it.path.metadata().unwrap().modified().unwrap(), it.path)).collect();
     let done = damage();
     for (time, path) in times.into_iter().filter(|it| it.1.exists()) {
         File::open(path).unwrap().set_modified(time).unwrap();
@@ -68,9 +62,7 @@ fn check_seeds(seeds: Range<u64>, make: impl Fn(Random) -> Case) {
         let mut case = make(Random::new(seed));
         let difference = case.check().err()?;
         let (damages, steps) = (case.damages.described.join("; "), case.steps.join("; "));
-        Some(format!(
-            "seed {seed}\n  damage: {damages}\n  steps: {steps}\n  {difference}"
-        ))
+        Some(format!("seed {seed}\n  damage: {damages}\n  steps: {steps}\n  {difference}"))
     });
     let failures: Vec<String> = failures.collect();
     assert!(failures.is_empty(), "\n{}", failures.join("\n"));
@@ -129,31 +121,18 @@ impl Case {
     /// Shows and applies a step, and returns the partitions after it.
     fn apply(&mut self, command: &[String], before: &Logs) -> Result<Logs, String> {
         let shown = self.broker.run_exactly(command, "--json").summary();
-        let ran = self
-            .broker
-            .run_exactly(command, "--json --apply --yes-to-all");
+        let ran = self.broker.run_exactly(command, "--json --apply --yes-to-all");
         if !matches!(ran.exit, 0 | 3) || ran.summary()["job"].is_null() {
             return Err(format!("exit code {}, or no job: {}", ran.exit, ran.err));
         }
         let after = read_logs(&self.broker);
         let own = |it: &&Value| it["cause"] == "plan";
-        let mut deleted = missing(
-            &batches(before, Log::on_disk),
-            &batches(&after, Log::on_disk),
-        );
+        let mut deleted = missing(&batches(before, Log::on_disk), &batches(&after, Log::on_disk));
         deleted.retain(|it| self.written[&it.0].contains(&it.1) && self.is_served(it));
-        deleted.retain(|it| {
-            !losses(&shown)
-                .iter()
-                .filter(own)
-                .any(|entry| names(entry, it))
-        });
+        deleted.retain(|it| !losses(&shown).iter().filter(own).any(|entry| names(entry, it)));
         if !deleted.is_empty() {
             let account = &shown["loss_account"];
-            return Err(format!(
-                "deleted {} after showing {account}",
-                ranges_text(&deleted)
-            ));
+            return Err(format!("deleted {} after showing {account}", ranges_text(&deleted)));
         }
         self.check_counts(&shown, &after)?;
         let told = losses(&shown).iter();
@@ -167,11 +146,7 @@ impl Case {
         let left = batches(logs, Log::after_startup);
         // The judge does not know where Kafka takes a log with a wrong base offset to end.
         let is_known = |it: &&Value| {
-            it["cause"] != "startup_recovery"
-                || !self
-                    .damages
-                    .misnumbered
-                    .contains(it["partition"].as_str().unwrap())
+            it["cause"] != "startup_recovery" || !self.damages.misnumbered.contains(it["partition"].as_str().unwrap())
         };
         let mut entries = losses(summary).iter().filter(is_known);
         entries.try_for_each(|it| check_count(it, (&self.written, &left)))
@@ -193,11 +168,7 @@ impl Case {
         if untold.is_empty() {
             return Ok(());
         }
-        Err(format!(
-            "{} is missing, but was not in {}",
-            ranges_text(&untold),
-            serde_json::json!(told)
-        ))
+        Err(format!("{} is missing, but was not in {}", ranges_text(&untold), serde_json::json!(told)))
     }
 
     /// Checks whether a salvage is refused after the damage destroyed a marker. Only the operator knows its outcome.
@@ -222,11 +193,7 @@ impl Case {
     /// Checks whether the damaged files look as if Kafka had never written a batch, or had deleted it itself.
     fn left_no_trace(&self, (name, batch): &(String, Batch)) -> bool {
         let log = &self.damaged[name];
-        let home = self.before[name]
-            .segments
-            .iter()
-            .rfind(|it| it.base <= batch.first)
-            .unwrap();
+        let home = self.before[name].segments.iter().rfind(|it| it.base <= batch.first).unwrap();
         let (_, bytes) = home.batches.iter().find(|(it, _)| it == batch).unwrap();
         let now = log.segments.iter().find(|it| it.base == home.base);
         if now.is_some_and(|it| it.used_len() > bytes.start) {
@@ -234,8 +201,7 @@ impl Case {
         }
         let is_before_all = log.segments.first().is_some_and(|it| it.base > batch.first);
         let is_after_all = log.segments.last().is_none_or(|it| it.base <= batch.first);
-        let has_bytes =
-            now.is_some_and(|it| it.len > bytes.start) && !name.starts_with("preallocated");
+        let has_bytes = now.is_some_and(|it| it.len > bytes.start) && !name.starts_with("preallocated");
         let is_checkpointed = batch.first < log.high_watermark;
         match () {
             // Retention deletes the oldest segments.

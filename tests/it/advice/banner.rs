@@ -17,14 +17,8 @@ use crate::support::terminal::Terminal;
 /// Compares the two front ends, and returns the verdict.
 fn assert_same(case: &str, home: &Path, config: &Path) -> String {
     let state = home.join("banner-state");
-    let options = [
-        "--config",
-        config.to_str().unwrap(),
-        "--state-dir",
-        state.to_str().unwrap(),
-        "--kafka-version",
-        "4.4.0",
-    ];
+    let options =
+        ["--config", config.to_str().unwrap(), "--state-dir", state.to_str().unwrap(), "--kafka-version", "4.4.0"];
     let summary = run(home, &[&options[..], &["preflight", "--json"]].concat()).summary();
     let verdict = summary["verdict"].as_str().unwrap();
     let step = summary["next_text"].as_str().unwrap();
@@ -32,17 +26,10 @@ fn assert_same(case: &str, home: &Path, config: &Path) -> String {
     let mut terminal = Terminal::krescue(&options, home, (400, 24));
     let squeeze = |text: &str| text.to_lowercase().split_whitespace().collect::<String>();
     let label = verdict.replace('_', "");
-    let key = if summary["next_command"].is_null() {
-        ""
-    } else {
-        "press R to"
-    };
+    let key = if summary["next_command"].is_null() { "" } else { "press R to" };
     let step = squeeze(&format!("{key}{}", step.trim_end_matches('.')));
     terminal.wait_for(&format!("{case}: {summary}"), |screen| {
-        let lines = screen
-            .lines()
-            .skip(1)
-            .take_while(|it| !it.contains("1 Overview"));
+        let lines = screen.lines().skip(1).take_while(|it| !it.contains("1 Overview"));
         let banner = squeeze(&lines.collect::<String>());
         banner.split_once("next:").is_some_and(|(head, next)| {
             head.starts_with(&label) && !head.contains("stillchecking") && next.contains(&step)
@@ -54,11 +41,7 @@ fn assert_same(case: &str, home: &Path, config: &Path) -> String {
 }
 
 fn assert_same_in(case: &str, cluster: &Scripted) -> String {
-    assert_same(
-        case,
-        &cluster.tree.path("."),
-        &cluster.tree.path("server.properties"),
-    )
+    assert_same(case, &cluster.tree.path("."), &cluster.tree.path("server.properties"))
 }
 
 #[test]
@@ -66,10 +49,7 @@ fn any_damage_of_a_sole_broker() {
     for seed in seeds(6) {
         let (broker, mut random) = (Broker::sole(), Random::new(seed));
         let count = random.below(4);
-        let case = format!(
-            "seed {seed}: {:?}",
-            damage(&broker, random, count).described
-        );
+        let case = format!("seed {seed}: {:?}", damage(&broker, random, count).described);
         assert_same(&case, broker.home(), &broker.path("server.properties"));
     }
 }
@@ -80,20 +60,12 @@ fn any_damage_in_any_state_of_the_cluster() {
         let mut random = Random::new(seed);
         let ends = [(); 2].map(|()| [2500, 4000, 5000][random.below(3)]);
         let (leader, isr) = [(3, &[2, 3][..]), (3, &[3]), (-1, &[1]), (-1, &[3])][random.below(4)];
-        let cluster = if leader < 0 {
-            leaderless(ends)
-        } else {
-            Scripted::start()
-        };
+        let cluster = if leader < 0 { leaderless(ends) } else { Scripted::start() };
         assign(&cluster, [isr, &[1, 2, 3]][random.below(2)]);
         let mut script = cluster.script();
         (script.leader, script.isr, script.ends) = (leader, isr.to_vec(), ends);
         script.epoch_end = [None, Some(2500), Some(ends[1])][random.below(3)];
-        script.listed = if (leader, isr) == (-1, &[3][..]) {
-            1
-        } else {
-            2
-        };
+        script.listed = if (leader, isr) == (-1, &[3][..]) { 1 } else { 2 };
         script.commits = vec![("billing", [10, 4500][random.below(2)])];
         drop(script);
         let (tree, kind) = (&cluster.tree, random.below(6));
@@ -108,10 +80,7 @@ fn any_damage_in_any_state_of_the_cluster() {
             4 => tree.write("d1/recovery-point-offset-checkpoint", "0\n2\n"),
             _ => {}
         }
-        assert_same_in(
-            &format!("seed {seed}: damage {kind}, leader {leader}, ISR {isr:?}, ends {ends:?}"),
-            &cluster,
-        );
+        assert_same_in(&format!("seed {seed}: damage {kind}, leader {leader}, ISR {isr:?}, ends {ends:?}"), &cluster);
     }
 }
 
@@ -122,9 +91,7 @@ fn a_follower_that_lost_its_tail_may_start_without_a_leader() {
     // Broker 3 is down too.
     cluster.script().listed = 1;
     assign(&cluster, &[3]);
-    cluster
-        .tree
-        .write("d1/replication-offset-checkpoint", "0\n1\nt 0 4050\n");
+    cluster.tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 4050\n");
     assert_eq!(assert_same_in("lost tail", &cluster), "start_with_care");
 }
 
@@ -135,8 +102,6 @@ fn a_broker_without_its_controller_may_not_start() {
     let held = std::net::TcpStream::connect(cluster.address()).unwrap();
     let config = fs::read_to_string(cluster.tree.path("server.properties")).unwrap();
     let voters = format!("controller.quorum.voters=9@{}", held.local_addr().unwrap());
-    cluster
-        .tree
-        .write("server.properties", format!("{config}\n{voters}\n"));
+    cluster.tree.write("server.properties", format!("{config}\n{voters}\n"));
     assert_eq!(assert_same_in("no controller", &cluster), "do_not_start");
 }

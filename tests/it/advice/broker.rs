@@ -43,10 +43,7 @@ impl Broker {
     fn empty() -> Self {
         let home = fast_tempdir();
         fs::create_dir(home.path().join(FOLDER)).unwrap();
-        Self {
-            home,
-            mounted: Vec::new(),
-        }
+        Self { home, mounted: Vec::new() }
     }
 
     /// Returns the only node of a cluster.
@@ -136,14 +133,7 @@ impl Broker {
     pub(super) fn dashboard(&self, size: (u16, u16)) -> crate::support::terminal::Terminal {
         let paths = ["server.properties", "kept"].map(|it| self.path(it));
         let [config, state] = paths.each_ref().map(|it| it.to_str().unwrap());
-        let words = [
-            "--config",
-            config,
-            "--state-dir",
-            state,
-            "--kafka-version",
-            "4.4.0",
-        ];
+        let words = ["--config", config, "--state-dir", state, "--kafka-version", "4.4.0"];
         crate::support::terminal::Terminal::krescue(&words, self.home(), size)
     }
 
@@ -171,8 +161,7 @@ impl Broker {
 
     /// Returns a file of the segment of `partition` that starts at `base`.
     pub(super) fn file(&self, partition: &str, base: i64, suffix: &str) -> PathBuf {
-        self.partition(partition)
-            .join(format!("{base:020}.{suffix}"))
+        self.partition(partition).join(format!("{base:020}.{suffix}"))
     }
 
     /// Returns the global options that select this broker.
@@ -201,10 +190,7 @@ impl Broker {
 
     /// Runs a command with `--json`, and returns its last line. That is the summary, or the whole result of `status`.
     pub(super) fn result(&self, command: &str) -> Value {
-        self.run(&format!("{command} --json"))
-            .lines()
-            .pop()
-            .unwrap()
+        self.run(&format!("{command} --json")).lines().pop().unwrap()
     }
 
     /// Applies the `next_command` of a summary, and returns the summary of that run.

@@ -38,15 +38,12 @@ const RECOVER: &str = "recover --hand-over clean";
 const SALVAGE: &str = "recover --hand-over clean --decide plain-0=salvage";
 
 const OF_A_PLAN: Next = Next::Harmless("It describes a plan, and is no problem of the broker.");
-const OF_A_CHECK: Next = Next::Harmless(
-    "It says what krescue does not know, and lowers the verdict to START WITH CARE.",
-);
+const OF_A_CHECK: Next =
+    Next::Harmless("It says what krescue does not know, and lowers the verdict to START WITH CARE.");
 const OF_A_STOP: Next = Next::Harmless("It is about stopping a running broker.");
-const HOST_LIMIT: Next =
-    Next::Outside("The limit is set by the host or by the broker's service unit.");
-const MOUNT: Next = Next::Outside(
-    "Only the administrator knows which device belongs there, and whether it is healthy.",
-);
+const HOST_LIMIT: Next = Next::Outside("The limit is set by the host or by the broker's service unit.");
+const MOUNT: Next =
+    Next::Outside("Only the administrator knows which device belongs there, and whether it is healthy.");
 const OTHER_PROCESS: Next = Next::Outside("krescue neither starts nor stops other processes.");
 
 /// Lists the codes with their steps. The match has no wildcard, so a new code does not compile without a row.
@@ -189,10 +186,7 @@ fn add_empty_duplicate(broker: &Broker) {
 fn forbid_writing(broker: &Broker) {
     if nix::unistd::geteuid().is_root() {
         let mut chown = std::process::Command::new("chown");
-        let status = chown
-            .args(["-R", "1234:1234"])
-            .arg(broker.path(""))
-            .status();
+        let status = chown.args(["-R", "1234:1234"]).arg(broker.path("")).status();
         assert!(status.unwrap().success());
     }
     let mode = fs::Permissions::from_mode(0o444);
@@ -203,10 +197,7 @@ fn forbid_writing(broker: &Broker) {
 fn check(broker: &Broker, command: &str, code: FindingCode) -> (Value, Vec<String>) {
     let ran = broker.run(&format!("{command} --json"));
     let code = serde_json::to_value(code).unwrap();
-    let findings = ran
-        .kind("finding")
-        .into_iter()
-        .filter(|it| it["code"] == code);
+    let findings = ran.kind("finding").into_iter().filter(|it| it["code"] == code);
     let severities = findings.map(|it| it["severity"].as_str().unwrap().to_owned());
     (ran.summary(), severities.collect())
 }
@@ -226,9 +217,7 @@ fn settles(broker: &Broker, command: &str, code: FindingCode, step: &str) -> Res
     let next = broker.step(&before);
     let is_step = |it: &String| it == step || step.starts_with("cleanup") && it.starts_with(step);
     if !is_serious(&found) || !next.as_ref().is_some_and(is_step) {
-        return Err(format!(
-            "found {found:?}, and the step is {next:?}: {before}"
-        ));
+        return Err(format!("found {found:?}, and the step is {next:?}: {before}"));
     }
     broker.follow(&before);
     let (after, found) = check(broker, command, code);
@@ -255,16 +244,12 @@ fn prove(code: FindingCode) -> Result<(), String> {
         && summary["next_command"].is_null()
         && summary["next_code"] == serde_json::to_value(about).unwrap()
         && (summary["verdict"] == "do_not_start") == about.is_some();
-    holds
-        .then_some(())
-        .ok_or_else(|| format!("{why} But found {found:?}: {summary}"))
+    holds.then_some(()).ok_or_else(|| format!("{why} But found {found:?}: {summary}"))
 }
 
 #[test]
 fn every_finding_has_a_step_that_removes_it_or_a_reason_why_not() {
-    let failures = CODES
-        .iter()
-        .filter_map(|code| Some(format!("{code:?}: {}", prove(*code).err()?)));
+    let failures = CODES.iter().filter_map(|code| Some(format!("{code:?}: {}", prove(*code).err()?)));
     let failures: Vec<String> = failures.collect();
     assert!(failures.is_empty(), "\n{}", failures.join("\n"));
 }
@@ -304,11 +289,7 @@ fn an_invalid_transaction_index_is_rebuilt_as_kafka_wrote_it() {
 #[test]
 fn a_partition_that_no_plan_makes_loadable_gets_no_command() {
     let broker = Broker::sole();
-    fs::rename(
-        broker.file(PLAIN, 47, "log"),
-        broker.path("data1/plain-0/47.log"),
-    )
-    .unwrap();
+    fs::rename(broker.file(PLAIN, 47, "log"), broker.path("data1/plain-0/47.log")).unwrap();
     let verdict = broker.verdict();
     assert_eq!(verdict["verdict"], "do_not_start");
     assert_eq!(broker.step(&verdict), None);

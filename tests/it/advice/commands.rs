@@ -12,9 +12,7 @@ use crate::support::program::RunOutput;
 
 /// Returns the arguments of the last command in a text, as a shell splits them.
 fn printed_command(text: &str) -> Vec<String> {
-    let (_, line) = text
-        .rsplit_once("krescue --")
-        .unwrap_or_else(|| panic!("{text}"));
+    let (_, line) = text.rsplit_once("krescue --").unwrap_or_else(|| panic!("{text}"));
     let script = format!("printf '%s\\n' --{}", line.lines().next().unwrap());
     let words = Command::new("sh").args(["-c", &script]).output().unwrap();
     let words = String::from_utf8(words.stdout).unwrap();
@@ -36,18 +34,10 @@ fn each_check_prints_the_command_that_makes_progress() {
     let index: fn(&Broker) = |it| edit(&it.file(PLAIN, 47, "index"), |bytes| bytes[7] ^= 1);
     let epoch: fn(&Broker) = |it| states::edit_batch(it, 47, |batch| batch[15] ^= 64);
     for (command, state, step) in [
-        (
-            "preflight",
-            states::flip_bit as fn(&Broker),
-            "recover --hand-over clean --decide plain-0=salvage",
-        ),
+        ("preflight", states::flip_bit as fn(&Broker), "recover --hand-over clean --decide plain-0=salvage"),
         ("status", checkpoint, "preflight --fix"),
         ("status", states::damage_metadata, "metadata repair"),
-        (
-            "verify",
-            states::flip_flushed_bit,
-            "recover --hand-over clean --decide plain-0=salvage",
-        ),
+        ("verify", states::flip_flushed_bit, "recover --hand-over clean --decide plain-0=salvage"),
         ("verify", index, "verify --fix"),
         ("verify", epoch, "salvage plain-0"),
     ] {
@@ -68,21 +58,11 @@ fn status_leads_to_the_repair_of_damage_that_an_earlier_check_found() {
     states::flip_bit(&broker);
     broker.run("preflight").exits(3);
     let status = broker.result("status");
-    let [entry] = losses(&status) else {
-        panic!("{status}")
-    };
+    let [entry] = losses(&status) else { panic!("{status}") };
     assert_eq!(entry["cause"], "startup_recovery");
-    assert_eq!(
-        (&entry["first_offset"], &entry["last_offset"]),
-        (&json!(157), &Value::Null)
-    );
+    assert_eq!((&entry["first_offset"], &entry["last_offset"]), (&json!(157), &Value::Null));
     assert_eq!(broker.step(&status), None);
-    assert!(
-        status["next_text"]
-            .as_str()
-            .unwrap()
-            .ends_with(" preflight")
-    );
+    assert!(status["next_text"].as_str().unwrap().ends_with(" preflight"));
     broker.follow(&broker.verdict());
     assert_eq!(broker.verdict()["verdict"], "safe_to_start");
 }
@@ -95,12 +75,7 @@ fn the_command_has_the_global_options_that_it_needs() {
     options.extend(["--state-dir", "my state", "--read-only"].map(str::to_owned));
     let summary = broker.run_exactly(&options, "preflight --json").summary();
     let command = next_command(&summary).unwrap();
-    assert!(
-        command
-            .windows(2)
-            .any(|it| it == ["--state-dir", "my state"]),
-        "{command:?}"
-    );
+    assert!(command.windows(2).any(|it| it == ["--state-dir", "my state"]), "{command:?}");
     for word in ["--read-only", "--json", "--apply"] {
         assert!(!command.iter().any(|it| it == word), "{command:?}");
     }
@@ -124,11 +99,7 @@ fn a_refusal_names_the_command_that_works() {
     });
     let ran = broker.run("salvage orders-1 --apply --yes-to-all --json");
     let refused = ran.exits(4).summary();
-    assert_eq!(
-        broker.step(&refused),
-        None,
-        "another broker may have the records"
-    );
+    assert_eq!(broker.step(&refused), None, "another broker may have the records");
     assert!(refused["next_text"].is_string());
 }
 
@@ -136,17 +107,9 @@ fn a_refusal_names_the_command_that_works() {
 fn without_a_kafka_version_the_step_is_outside_krescue() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
-    let summary = broker
-        .run_exactly(&Broker::options()[..2], "preflight --json")
-        .summary();
+    let summary = broker.run_exactly(&Broker::options()[..2], "preflight --json").summary();
     assert_eq!(next_command(&summary), None);
-    assert!(
-        summary["next_text"]
-            .as_str()
-            .unwrap()
-            .contains("--kafka-version"),
-        "{summary}"
-    );
+    assert!(summary["next_text"].as_str().unwrap().contains("--kafka-version"), "{summary}");
 }
 
 #[test]
@@ -156,10 +119,7 @@ fn a_fix_ends_with_the_verdict_and_its_exit_code() {
     let shown = broker.run("preflight --fix --json").exits(3).summary();
     assert_eq!(shown["verdict"], "do_not_start");
     let apply = "preflight --fix --apply --yes-to-all --json";
-    assert_eq!(
-        broker.run(apply).exits(0).summary()["verdict"],
-        "start_with_care"
-    );
+    assert_eq!(broker.run(apply).exits(0).summary()["verdict"], "start_with_care");
 
     states::damage_metadata(&broker);
     for breaks_checkpoint in [false, true] {
@@ -176,18 +136,11 @@ fn a_fix_ends_with_the_verdict_and_its_exit_code() {
 #[test]
 fn the_verdict_says_what_retention_deletes_at_startup() {
     let broker = Broker::sole();
-    assert_eq!(
-        broker.verdict()["loss_account"],
-        json!({"entries": [], "unchecked": ["flushed_batches"]})
-    );
+    assert_eq!(broker.verdict()["loss_account"], json!({"entries": [], "unchecked": ["flushed_batches"]}));
     broker.pass_time(Duration::from_hours(8 * 24));
     let verdict = broker.run("preflight --json").exits(0).summary();
     assert_eq!(verdict["verdict"], "safe_to_start");
-    assert!(
-        losses(&verdict)
-            .iter()
-            .all(|it| it["cause"] == "startup_retention")
-    );
+    assert!(losses(&verdict).iter().all(|it| it["cause"] == "startup_retention"));
     let entry = |name: &str| losses(&verdict).iter().find(|it| it["partition"] == name);
     let log = &read_logs(&broker)[PLAIN];
     let bytes: usize = log.segments.iter().map(|it| it.len).sum();
@@ -216,23 +169,15 @@ fn a_stored_scan_gives_a_metadata_repair_the_same_replica_ends() {
     states::tear_tail(&broker);
     // The producer ids must come from the batches.
     for dir in super::broker::LOG_DIRS {
-        broker.write(
-            &format!("{dir}/{}", super::broker::RECOVERY_POINTS),
-            "0\n0\n",
-        );
+        broker.write(&format!("{dir}/{}", super::broker::RECOVERY_POINTS), "0\n0\n");
     }
     let mut delete = Command::new("find");
-    delete
-        .arg(broker.path(""))
-        .args(["-name", "*.snapshot", "-delete"]);
+    delete.arg(broker.path("")).args(["-name", "*.snapshot", "-delete"]);
     assert!(delete.status().unwrap().success());
     let fields = regex::Regex::new(r#""(highest_\w+|last_epoch|end_offset)": ?-?\d+"#).unwrap();
     let ends = || -> Vec<String> {
         let facts = broker.run("metadata export").exits(0).out;
-        fields
-            .find_iter(&facts)
-            .map(|it| it.as_str().to_owned())
-            .collect()
+        fields.find_iter(&facts).map(|it| it.as_str().to_owned()).collect()
     };
     let read = ends();
     let is_producer = |it: &String| it.contains("producer_id") && !it.ends_with("-1");
@@ -245,10 +190,7 @@ fn a_stored_scan_gives_a_metadata_repair_the_same_replica_ends() {
 fn a_release_that_cannot_load_the_metadata_is_replaced_before_a_salvage() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
-    let ran = broker.run_exactly(
-        &Broker::options()[..2],
-        "--kafka-version 4.3.1 preflight --json",
-    );
+    let ran = broker.run_exactly(&Broker::options()[..2], "--kafka-version 4.3.1 preflight --json");
     assert_eq!(ran.summary()["next_code"], "metadata_incompatible");
     assert_eq!(next_command(&ran.summary()), None);
 }
@@ -258,20 +200,11 @@ fn status_tells_a_recovery_from_a_clean_shutdown() {
     let broker = Broker::sole();
     states::stop_cleanly(&broker);
     let text = broker.run("status").out;
-    assert!(
-        text.contains("was recovered by krescue") && text.contains("  recovered  "),
-        "{text}"
-    );
+    assert!(text.contains("was recovered by krescue") && text.contains("  recovered  "), "{text}");
     assert_eq!(broker.result("status")["dirs"][0]["state"], "clean");
     for dir in super::broker::LOG_DIRS {
-        broker.write(
-            &format!("{dir}/.kafka_cleanshutdown"),
-            r#"{"version":0,"brokerEpoch":7}"#,
-        );
+        broker.write(&format!("{dir}/.kafka_cleanshutdown"), r#"{"version":0,"brokerEpoch":7}"#);
     }
     let text = broker.run("status").out;
-    assert!(
-        text.contains("after a clean shutdown") && !text.contains("recovered"),
-        "{text}"
-    );
+    assert!(text.contains("after a clean shutdown") && !text.contains("recovered"), "{text}");
 }

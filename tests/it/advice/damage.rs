@@ -5,8 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use super::broker::{
-    Broker, HIGH_WATERMARKS, LOG_DIRS, LOG_STARTS, METADATA, RECOVERY_POINTS, delete_segment, edit,
-    resize,
+    Broker, HIGH_WATERMARKS, LOG_DIRS, LOG_STARTS, METADATA, RECOVERY_POINTS, delete_segment, edit, resize,
 };
 use super::logs::{Log, Segment};
 use super::states::stop_cleanly;
@@ -44,11 +43,7 @@ pub(super) struct Damages {
 
 /// Damages `broker` in `count` ways.
 pub(super) fn damage(broker: &Broker, random: Random, count: usize) -> Damages {
-    let mut damager = Damager {
-        broker,
-        random,
-        done: Damages::default(),
-    };
+    let mut damager = Damager { broker, random, done: Damages::default() };
     let mut name = damager.pick(&PARTITIONS);
     let stop = damager.stop();
     while damager.done.described.len() < count {
@@ -102,9 +97,7 @@ impl Damager<'_> {
             let dir = self.broker.partition(name);
             let log = Log::read(&dir);
             let firsts = log.on_disk().into_iter().map(|it| it.first);
-            let firsts = firsts
-                .filter(|it| *it >= log.recovery_point)
-                .collect::<Vec<_>>();
+            let firsts = firsts.filter(|it| *it >= log.recovery_point).collect::<Vec<_>>();
             let (topic, number) = name.rsplit_once('-').unwrap();
             let line = |offset| format!("\n{topic} {number} {offset}\n");
             let file = dir.with_file_name(HIGH_WATERMARKS);
@@ -170,10 +163,7 @@ impl Damager<'_> {
         let log = Log::read(&self.broker.partition(name));
         let later = log.segments.iter().filter(|it| it.base > segment.base);
         later.for_each(|it| delete_segment(&it.path));
-        Some(format!(
-            "{what} the tail from byte {at} of {name}/{}",
-            segment.base
-        ))
+        Some(format!("{what} the tail from byte {at} of {name}/{}", segment.base))
     }
 
     fn index(&mut self, name: &str) -> Option<String> {
@@ -185,12 +175,7 @@ impl Damager<'_> {
 
     fn checkpoint(&mut self, name: &str) -> Option<String> {
         let dir = self.pick(&LOG_DIRS);
-        let of_dir = [
-            HIGH_WATERMARKS,
-            RECOVERY_POINTS,
-            LOG_STARTS,
-            "cleaner-offset-checkpoint",
-        ];
+        let of_dir = [HIGH_WATERMARKS, RECOVERY_POINTS, LOG_STARTS, "cleaner-offset-checkpoint"];
         let of_log = ["leader-epoch-checkpoint", "partition.metadata"];
         let of_dir = of_dir.map(|it| self.broker.path(dir).join(it));
         let of_log = of_log.map(|it| self.broker.partition(name).join(it));

@@ -20,10 +20,7 @@ pub(super) fn cleanup(broker: &Broker, rows: &[String], more: &str) -> RunOutput
     let mut words = Broker::options();
     words.extend(["cleanup".to_owned(), "--on".to_owned()]);
     words.push(broker.path("data1").display().to_string());
-    words.extend(
-        rows.iter()
-            .flat_map(|it| ["--select".to_owned(), it.clone()]),
-    );
+    words.extend(rows.iter().flat_map(|it| ["--select".to_owned(), it.clone()]));
     broker.run_exactly(&words, more)
 }
 
@@ -42,13 +39,8 @@ fn segments(broker: &Broker) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
     for dir in ["data1", "data2"].map(|it| broker.path(it)) {
         let partitions = fs::read_dir(&dir).unwrap().map(|it| it.unwrap().path());
-        for partition in
-            partitions.filter(|it| it.is_dir() && !it.to_str().unwrap().ends_with("-delete"))
-        {
-            for file in fs::read_dir(partition)
-                .unwrap()
-                .map(|it| it.unwrap().path())
-            {
+        for partition in partitions.filter(|it| it.is_dir() && !it.to_str().unwrap().ends_with("-delete")) {
+            for file in fs::read_dir(partition).unwrap().map(|it| it.unwrap().path()) {
                 if file.extension().is_some_and(|it| it == "log") {
                     let name = file.strip_prefix(&dir).unwrap().to_owned();
                     assert!(found.insert(name, fs::read(&file).unwrap()).is_none());
@@ -68,19 +60,12 @@ fn the_list_is_in_the_order_of_loss_and_released_flags_take_no_new_kind() {
     broker.write(DUMP, vec![1; 4 << 20]);
     let ran = cleanup(&broker, &[], "--free 600k --quarantine none --json");
     let rows = rows(&ran);
-    let mut orders: Vec<u64> = rows
-        .iter()
-        .map(|it| it["order"].as_u64().unwrap())
-        .collect();
+    let mut orders: Vec<u64> = rows.iter().map(|it| it["order"].as_u64().unwrap()).collect();
     orders.dedup();
     assert_eq!(orders, [1, 2, 4, 6]);
     let others = rows.iter().filter(|it| it["kind"] == "freeable_other");
     assert!(others.clone().count() > 2 && others.clone().all(|it| it["chosen"] == false));
-    assert!(
-        losses(&ran.summary())
-            .iter()
-            .any(|it| it["cause"] == "plan")
-    );
+    assert!(losses(&ran.summary()).iter().any(|it| it["cause"] == "plan"));
     // The next step is the plan that loses nothing.
     let before = segments(&broker);
     let step = broker.step(&ran.summary()).unwrap();
@@ -102,12 +87,7 @@ fn the_way_that_loses_less_is_named_once() {
     }
     let broker = Broker::sole_on_a_volume();
     for mode in ["--dry-run", "--apply --yes-to-all"] {
-        let text = cleanup(
-            &broker,
-            &[],
-            &format!("--free 600k --quarantine none {mode}"),
-        )
-        .out;
+        let text = cleanup(&broker, &[], &format!("--free 600k --quarantine none {mode}")).out;
         assert_eq!(text.matches("--also moves --lossless").count(), 1, "{text}");
     }
 }
@@ -129,11 +109,7 @@ fn volumes_has_one_next_step_and_it_deletes_no_record() {
     assert_eq!(next_step(0).last().unwrap(), "preflight");
     let plan = broker.run_exactly(&next_step(free / 12)[1..], "--json");
     assert!(rows(&plan).iter().any(|it| it["chosen"] == true));
-    assert!(
-        losses(&plan.summary())
-            .iter()
-            .all(|it| it["cause"] != "plan")
-    );
+    assert!(losses(&plan.summary()).iter().all(|it| it["cause"] != "plan"));
 }
 
 #[test]
@@ -146,9 +122,7 @@ fn a_refused_plan_names_the_way_that_loses_less_once() {
     let dir = broker.path("data1").display().to_string();
     let both = format!("{dir},{}", broker.path("data2").display());
     let without_version = ["--log-dirs", &both, "cleanup", "--on", &dir].map(str::to_owned);
-    let text = broker
-        .run_exactly(&without_version, "--free 1G --quarantine none")
-        .out;
+    let text = broker.run_exactly(&without_version, "--free 1G --quarantine none").out;
     assert!(text.contains("cannot be applied"), "{text}");
     assert_eq!(text.matches("--lossless").count(), 1, "{text}");
 }
@@ -163,12 +137,7 @@ fn a_plan_that_deletes_records_says_how_to_delete_the_heap_dump_that_it_leaves()
     broker.write("data1/unknown.db", vec![1; 3 << 20]);
     let dump = broker.path("data1/old heap.hprof").display().to_string();
     let commands = |rows: &[String], more: &str| -> Vec<Vec<String>> {
-        let text = cleanup(
-            &broker,
-            rows,
-            &format!("--free 1G --quarantine none {more}"),
-        )
-        .out;
+        let text = cleanup(&broker, rows, &format!("--free 1G --quarantine none {more}")).out;
         let lines = text.lines().filter(|it| it.trim().starts_with("rm "));
         lines.map(|it| shlex::split(it).unwrap()).collect()
     };
@@ -185,47 +154,18 @@ fn a_file_that_is_not_kafkas_is_moved_away_only_if_selected_and_undo_brings_it_b
     let broker = Broker::sole_on_a_volume();
     broker.write(DUMP, vec![7; 4 << 20]);
     for day in 1..=3 {
-        broker.write(
-            &format!("data1/server.log.2026-01-0{day}"),
-            vec![1; 512 << 10],
-        );
+        broker.write(&format!("data1/server.log.2026-01-0{day}"), vec![1; 512 << 10]);
     }
     broker.fill_volume(0);
-    let listed = rows(&cleanup(
-        &broker,
-        &[],
-        "--free 1g --also backups,moves,replicas --lossless --json",
-    ));
-    let files: Vec<_> = listed
-        .iter()
-        .filter(|it| it["what"] == "other_files")
-        .collect();
-    let sizes: Vec<_> = files
-        .iter()
-        .map(|it| (it["allocated"].as_u64(), it["chosen"].as_bool()))
-        .collect();
-    assert_eq!(
-        sizes,
-        [
-            (Some(4 << 20), Some(false)),
-            (Some(1536 << 10), Some(false))
-        ]
-    );
-    let names: Vec<String> = files
-        .iter()
-        .map(|it| it["row"].as_str().unwrap().to_owned())
-        .collect();
+    let listed = rows(&cleanup(&broker, &[], "--free 1g --also backups,moves,replicas --lossless --json"));
+    let files: Vec<_> = listed.iter().filter(|it| it["what"] == "other_files").collect();
+    let sizes: Vec<_> = files.iter().map(|it| (it["allocated"].as_u64(), it["chosen"].as_bool())).collect();
+    assert_eq!(sizes, [(Some(4 << 20), Some(false)), (Some(1536 << 10), Some(false))]);
+    let names: Vec<String> = files.iter().map(|it| it["row"].as_str().unwrap().to_owned()).collect();
 
-    let hash = cleanup(&broker, &names, "--json").summary()["plan"]
-        .as_str()
-        .unwrap()
-        .to_owned();
+    let hash = cleanup(&broker, &names, "--json").summary()["plan"].as_str().unwrap().to_owned();
     let applied = cleanup(&broker, &names, &format!("--apply --yes {hash} --json")).exits(0);
-    assert!(
-        losses(&applied.summary())
-            .iter()
-            .all(|it| it["cause"] != "plan")
-    );
+    assert!(losses(&applied.summary()).iter().all(|it| it["cause"] != "plan"));
     assert_eq!(free_bytes(&broker.path("data1")), (4 << 20) + (1536 << 10));
     assert!(!broker.path(DUMP).exists());
 
@@ -270,17 +210,11 @@ fn a_backup_on_the_volume_is_a_row_and_ends_its_undo() {
     let hash = ran.summary()["plan"].as_str().unwrap().to_owned();
     let listed = rows(&cleanup(&broker, &[], "--free 1 --json"));
     let backup = listed.iter().find(|it| it["what"] == "backup").unwrap();
-    assert_eq!(
-        (&backup["order"], &backup["chosen"]),
-        (&1.into(), &false.into())
-    );
+    assert_eq!((&backup["order"], &backup["chosen"]), (&1.into(), &false.into()));
 
     let free = free_bytes(&broker.path("data1"));
     cleanup(&broker, &[format!("backup:{hash}")], APPLY).exits(0);
-    assert_eq!(
-        free_bytes(&broker.path("data1")) - free,
-        backup["allocated"]
-    );
+    assert_eq!(free_bytes(&broker.path("data1")) - free, backup["allocated"]);
     broker.run(&format!("undo {hash} {APPLY}")).exits(4);
     let audit = broker.run("audit --json").out;
     assert!(audit.contains("\"purge\""), "{audit}");
@@ -297,10 +231,7 @@ fn a_move_needs_no_free_byte_and_no_free_inode() {
     let _ = fs::remove_file(dir.join(".lock"));
     broker.fill_volume(0);
     let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
-    remount_tmpfs(
-        &dir,
-        &format!("nr_inodes={}", stat.files() - stat.files_free()),
-    );
+    remount_tmpfs(&dir, &format!("nr_inodes={}", stat.files() - stat.files_free()));
     assert!(fs::File::create(dir.join("probe")).is_err());
     let mut words = Broker::options();
     words.extend(["move", "plain-0", "--to"].map(str::to_owned));
@@ -308,11 +239,7 @@ fn a_move_needs_no_free_byte_and_no_free_inode() {
     broker.run_exactly(&words, APPLY).exits(0);
     assert!(broker.path("data2/plain-0").exists() && !dir.join("plain-0").exists());
     assert_eq!(segments(&broker), before);
-    assert!(
-        !broker
-            .read("data1/replication-offset-checkpoint")
-            .contains("\nplain 0 ")
-    );
+    assert!(!broker.read("data1/replication-offset-checkpoint").contains("\nplain 0 "));
 }
 
 #[test]
@@ -323,32 +250,16 @@ fn a_plan_with_a_move_and_a_deletion_keeps_both_log_start_offsets() {
     let broker = Broker::sole_on_a_volume();
     broker.write("data1/log-start-offset-checkpoint", "0\n1\nplain 0 3\n");
     let listed = rows(&cleanup(&broker, &[], "--free 1 --json"));
-    let records = listed
-        .iter()
-        .find(|it| it["order"] == 6 && it["dir_name"] != "plain-0");
+    let records = listed.iter().find(|it| it["order"] == 6 && it["dir_name"] != "plain-0");
     let records = records.unwrap();
-    let rows = [
-        records["row"].as_str().unwrap().to_owned(),
-        "move:plain-0".to_owned(),
-    ];
+    let rows = [records["row"].as_str().unwrap().to_owned(), "move:plain-0".to_owned()];
     // The move rules out a backup of the records, and only the operator may give that up.
     cleanup(&broker, &rows, APPLY).exits(4);
     cleanup(&broker, &rows, &format!("--quarantine none {APPLY}")).exits(0);
-    let (topic, number) = records["dir_name"]
-        .as_str()
-        .unwrap()
-        .rsplit_once('-')
-        .unwrap();
+    let (topic, number) = records["dir_name"].as_str().unwrap().rsplit_once('-').unwrap();
     let start = &records["log_start_offset"];
-    assert_eq!(
-        broker.read("data1/log-start-offset-checkpoint"),
-        format!("0\n1\n{topic} {number} {start}\n")
-    );
-    assert!(
-        broker
-            .read("data2/log-start-offset-checkpoint")
-            .contains("\nplain 0 3\n")
-    );
+    assert_eq!(broker.read("data1/log-start-offset-checkpoint"), format!("0\n1\n{topic} {number} {start}\n"));
+    assert!(broker.read("data2/log-start-offset-checkpoint").contains("\nplain 0 3\n"));
 }
 
 #[test]
@@ -359,23 +270,11 @@ fn every_command_gives_one_figure_for_the_space_needed() {
     let broker = Broker::sole_on_a_volume();
     broker.fill_volume(0);
     let figure = regex::Regex::new(r"needs about (\S+ \S+) free").unwrap();
-    let texts = [
-        broker.run("preflight").out,
-        cleanup(&broker, &[], "--free 1 --verbose").out,
-    ];
-    let found: Vec<Vec<&str>> = (texts.iter())
-        .map(|text| {
-            figure
-                .captures_iter(text)
-                .map(|it| it.get(1).unwrap().as_str())
-                .collect()
-        })
-        .collect();
+    let texts = [broker.run("preflight").out, cleanup(&broker, &[], "--free 1 --verbose").out];
+    let found: Vec<Vec<&str>> =
+        (texts.iter()).map(|text| figure.captures_iter(text).map(|it| it.get(1).unwrap().as_str()).collect()).collect();
     assert!(!found[0].is_empty() && !found[1].is_empty(), "{texts:#?}");
-    assert!(
-        found.iter().flatten().all(|it| *it == found[0][0]),
-        "{texts:#?}"
-    );
+    assert!(found.iter().flatten().all(|it| *it == found[0][0]), "{texts:#?}");
 }
 
 #[test]
@@ -386,10 +285,6 @@ fn a_move_out_of_an_offline_log_dir_names_the_true_obstacle() {
     let broker = Broker::sole_on_a_volume();
     let _online = hold_lock_as_broker(&broker.path("data2"));
     let refused = broker.run("move plain-0 --to data2").exits(4);
-    assert!(
-        refused.err.contains("offline") && refused.err.contains("Stop the broker"),
-        "{}",
-        refused.err
-    );
+    assert!(refused.err.contains("offline") && refused.err.contains("Stop the broker"), "{}", refused.err);
     cleanup(&broker, &["move:plain-0".to_owned()], "--beside-broker").exits(4);
 }

@@ -40,12 +40,8 @@ fn best(broker: &Broker, more: &str) -> Option<Value> {
 }
 
 fn segments(broker: &Broker, partition: &str) -> Vec<PathBuf> {
-    let files = fs::read_dir(broker.partition(partition))
-        .unwrap()
-        .map(|it| it.unwrap().path());
-    let mut logs: Vec<_> = files
-        .filter(|it| it.extension().is_some_and(|it| it == "log"))
-        .collect();
+    let files = fs::read_dir(broker.partition(partition)).unwrap().map(|it| it.unwrap().path());
+    let mut logs: Vec<_> = files.filter(|it| it.extension().is_some_and(|it| it == "log")).collect();
     logs.sort();
     logs
 }
@@ -55,8 +51,7 @@ fn pad(segments: &[PathBuf]) {
     for path in segments {
         let mut file = File::options().append(true).open(path).unwrap();
         file.write_all(&vec![0; 8 * MIB]).unwrap();
-        file.set_modified(UNIX_EPOCH + Duration::from_hours(1))
-            .unwrap();
+        file.set_modified(UNIX_EPOCH + Duration::from_hours(1)).unwrap();
     }
 }
 
@@ -70,30 +65,13 @@ fn a_heap_dump_is_deleted_while_kafka_writes_and_undo_brings_it_back() {
     let locks = serve(&broker);
     let command = next_command(&broker.result("status")).unwrap();
     assert_eq!(next_command(&broker.result("volumes")).unwrap(), command);
-    assert_eq!(
-        next_command(&cleanup(&broker, "--free 5MiB --json").summary()).unwrap(),
-        command
-    );
-    let refused = cleanup(&broker, &format!("--free 5MiB {APPLY}"))
-        .exits(4)
-        .summary();
+    assert_eq!(next_command(&cleanup(&broker, "--free 5MiB --json").summary()).unwrap(), command);
+    let refused = cleanup(&broker, &format!("--free 5MiB {APPLY}")).exits(4).summary();
     assert_eq!(next_command(&refused).unwrap(), command);
     let text = cleanup(&broker, "--free 5MiB").out;
-    assert!(
-        text.rsplit_once("Next: ")
-            .unwrap()
-            .1
-            .contains("--while-running"),
-        "{text}"
-    );
+    assert!(text.rsplit_once("Next: ").unwrap().1.contains("--while-running"), "{text}");
 
-    assert!(
-        broker
-            .run("cleanup")
-            .exits(2)
-            .err
-            .contains("java_pid7.hprof")
-    );
+    assert!(broker.run("cleanup").exits(2).err.contains("java_pid7.hprof"));
 
     let plan = broker.run_exactly(&command, "--json").summary();
     assert!(losses(&plan).is_empty());
@@ -101,17 +79,10 @@ fn a_heap_dump_is_deleted_while_kafka_writes_and_undo_brings_it_back() {
     let apply = format!("--apply --yes {hash} --json");
     let reader = File::open(broker.path(DUMP)).unwrap();
     broker.run_exactly(&command, &apply).exits(4);
-    assert!(
-        ways(&broker, "--free 5MiB")
-            .iter()
-            .all(|it| it["what"] != "other_files")
-    );
+    assert!(ways(&broker, "--free 5MiB").iter().all(|it| it["what"] != "other_files"));
     drop(reader);
 
-    let mut active = File::options()
-        .append(true)
-        .open(segments(&broker, "plain-0").pop().unwrap())
-        .unwrap();
+    let mut active = File::options().append(true).open(segments(&broker, "plain-0").pop().unwrap()).unwrap();
     active.write_all(&[0; 64]).unwrap();
     broker.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n0\n");
     fs::create_dir(broker.path("data1/new-0")).unwrap();
@@ -134,14 +105,10 @@ fn no_file_of_kafka_goes_with_a_heap_dump() {
     let _locks = serve(&broker);
     let command = next_command(&broker.result("status")).unwrap();
     for more in ["--select segments:plain-0:1", "--free 21MiB"] {
-        broker
-            .run_exactly(&command, &format!("{more} {APPLY}"))
-            .exits(4);
+        broker.run_exactly(&command, &format!("{more} {APPLY}")).exits(4);
         assert!(broker.path(DUMP).exists());
     }
-    broker
-        .run_exactly(&command, &format!("--free 5MiB {APPLY}"))
-        .exits(0);
+    broker.run_exactly(&command, &format!("--free 5MiB {APPLY}")).exits(0);
     assert!(!broker.path(DUMP).exists());
 }
 
@@ -170,28 +137,11 @@ fn the_ways_are_in_the_order_of_loss_and_sized_for_the_amount() {
     let mut ways = ways(&broker, "--free 5MiB");
     ways.dedup_by_key(|it| it["what"].clone());
     let mib = |it: &Value| it["allocated"].as_u64().unwrap() >> 20;
-    let rows: Vec<_> = ways
-        .iter()
-        .map(|it| (it["what"].as_str().unwrap(), mib(it)))
-        .collect();
-    assert_eq!(
-        rows,
-        [
-            ("other_files", 4),
-            ("move", 24),
-            ("retention", 8),
-            ("delete_records", 8)
-        ]
-    );
-    assert!(
-        ways.iter()
-            .all(|it| it["brokers"].as_array().unwrap().len() == 1)
-    );
+    let rows: Vec<_> = ways.iter().map(|it| (it["what"].as_str().unwrap(), mib(it))).collect();
+    assert_eq!(rows, [("other_files", 4), ("move", 24), ("retention", 8), ("delete_records", 8)]);
+    assert!(ways.iter().all(|it| it["brokers"].as_array().unwrap().len() == 1));
     // Two padded segments remain.
-    assert_eq!(
-        ways[2]["command"].as_array().unwrap().last().unwrap(),
-        "retention.bytes=16777216"
-    );
+    assert_eq!(ways[2]["command"].as_array().unwrap().last().unwrap(), "retention.bytes=16777216");
 }
 
 #[test]
@@ -203,17 +153,10 @@ fn records_go_last_and_not_while_kafka_is_freeing_space() {
     let logs = segments(&broker, "plain-0");
     pad(&logs[..3]);
     let _locks = serve(&broker);
-    assert_eq!(
-        best(&broker, "--free 5MiB --from-topic plain").unwrap()["what"],
-        "retention"
-    );
+    assert_eq!(best(&broker, "--free 5MiB --from-topic plain").unwrap()["what"], "retention");
     // No topic floods the volume, so only the operator chooses one.
     assert_eq!(best(&broker, "--free 5MiB"), None);
-    assert!(
-        ways(&broker, "--free 5MiB --lossless")
-            .iter()
-            .all(|it| it["class"] != "C")
-    );
+    assert!(ways(&broker, "--free 5MiB --lossless").iter().all(|it| it["class"] != "C"));
     fs::rename(&logs[0], logs[0].with_extension("log.deleted")).unwrap();
     assert_eq!(best(&broker, "--free 12MiB --from-topic plain"), None);
     assert_eq!(broker.result("status")["next_code"], "freeing_space");
@@ -228,10 +171,7 @@ fn a_large_active_segment_of_the_offsets_topic_is_rolled() {
     pad(&[segments(&broker, "__consumer_offsets-0").pop().unwrap()]);
     let _locks = serve(&broker);
     let way = best(&broker, "--free 5MiB").unwrap();
-    assert_eq!(
-        [&way["what"], &way["topic"]],
-        ["roll", "__consumer_offsets"]
-    );
+    assert_eq!([&way["what"], &way["topic"]], ["roll", "__consumer_offsets"]);
     let config = broker.read("server.properties") + "\nlog.roll.ms=300000\n";
     broker.write("server.properties", config);
     assert_eq!(best(&broker, "--free 5MiB"), None);
@@ -255,11 +195,7 @@ fn a_segment_that_another_program_has_open_frees_nothing() {
             .max()
     };
     assert_eq!(most(), Some(16));
-    let mut reader = Command::new("cat")
-        .stdin(Stdio::piped())
-        .stdout(File::open(&logs[0]).unwrap())
-        .spawn()
-        .unwrap();
+    let mut reader = Command::new("cat").stdin(Stdio::piped()).stdout(File::open(&logs[0]).unwrap()).spawn().unwrap();
     assert_eq!(most(), Some(8));
     reader.wait().unwrap();
 }

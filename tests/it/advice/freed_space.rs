@@ -15,11 +15,7 @@ use crate::support::skip::skip;
 const EVERYTHING: &str = "--free 1g --quarantine none";
 
 fn shell(broker: &Broker, script: &str) {
-    let ran = Command::new("sh")
-        .args(["-ec", script])
-        .current_dir(broker.path(""))
-        .output()
-        .unwrap();
+    let ran = Command::new("sh").args(["-ec", script]).current_dir(broker.path("")).output().unwrap();
     assert!(ran.status.success(), "{script}: {ran:?}");
 }
 
@@ -33,10 +29,7 @@ fn delete_oldest(broker: &Broker, more: &str) -> RunOutput {
 
 /// Makes each segment of `plain-0` take 2 MiB, with the same content.
 fn enlarge(broker: &Broker) {
-    shell(
-        broker,
-        "for f in data1/plain-0/*.log; do fallocate -n -l 2M $f; done",
-    );
+    shell(broker, "for f in data1/plain-0/*.log; do fallocate -n -l 2M $f; done");
 }
 
 /// Returns a broker whose log dirs are made by `mkdir` on one new file system, which is mounted on `disk`.
@@ -61,25 +54,14 @@ fn on_file_system(mkfs: &str, mkdir: &str) -> Option<Broker> {
 fn free_all(broker: &Broker) {
     let planned = cleanup(broker, &[], &format!("{EVERYTHING} --json")).summary();
     if let bytes @ 1.. = planned["freed_bytes"].as_u64().unwrap() {
-        cleanup(
-            broker,
-            &[],
-            &format!("--free {bytes} --quarantine none {APPLY}"),
-        )
-        .exits(0);
+        cleanup(broker, &[], &format!("--free {bytes} --quarantine none {APPLY}")).exits(0);
     }
 }
 
 #[track_caller]
 fn assert_spared(broker: &Broker, cause: &str) {
     let text = cleanup(broker, &[], EVERYTHING).out;
-    assert!(
-        text.split_whitespace()
-            .collect::<Vec<_>>()
-            .join(" ")
-            .contains(cause),
-        "{text}"
-    );
+    assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(cause), "{text}");
     free_all(broker);
     assert!(oldest(broker).iter().all(|it| it.exists()), "{cause}");
 }
@@ -90,11 +72,7 @@ fn linked_and_open_segments_keep_their_records_until_they_are_released() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
-    let ([first, ..], link, away) = (
-        oldest(&broker),
-        broker.path("data1/link"),
-        broker.path("away"),
-    );
+    let ([first, ..], link, away) = (oldest(&broker), broker.path("data1/link"), broker.path("away"));
     fs::hard_link(&first, &link).unwrap();
     assert_spared(&broker, "hard links");
     fs::copy(&first, &away).unwrap();
@@ -103,11 +81,7 @@ fn linked_and_open_segments_keep_their_records_until_they_are_released() {
     assert_spared(&broker, "symbolic links");
     fs::rename(&link, &first).unwrap();
     let file = File::open(&first).unwrap();
-    let mut reader = Command::new("cat")
-        .stdin(Stdio::piped())
-        .stdout(file)
-        .spawn()
-        .unwrap();
+    let mut reader = Command::new("cat").stdin(Stdio::piped()).stdout(file).spawn().unwrap();
     assert_spared(&broker, &format!("process {}", reader.id()));
     reader.wait().unwrap();
     free_all(&broker);
@@ -126,10 +100,7 @@ fn a_reflink_copy_on_xfs_keeps_the_records() {
     // Freezing waits until XFS has released the blocks of the copy.
     shell(&broker, "fsfreeze -f disk; fsfreeze -u disk");
     let summary = delete_oldest(&broker, APPLY).exits(0).summary();
-    assert!(
-        summary["measured_freed_bytes"].as_u64() > Some(5 << 20),
-        "{summary}"
-    );
+    assert!(summary["measured_freed_bytes"].as_u64() > Some(5 << 20), "{summary}");
     shell(&broker, "umount disk");
 }
 
@@ -138,20 +109,12 @@ fn subvolumes_of_btrfs_are_one_volume_and_a_snapshot_keeps_the_records() {
     let Some(broker) = on_file_system("mkfs.btrfs", "btrfs subvolume create") else {
         return;
     };
-    let listed = cleanup(&broker, &[], &format!("{EVERYTHING} --json"))
-        .exits(3)
-        .out;
+    let listed = cleanup(&broker, &[], &format!("{EVERYTHING} --json")).exits(3).out;
     assert!(!listed.contains("\"move:"), "{listed}");
-    shell(
-        &broker,
-        "btrfs subvolume create disk/backups; ln -s \"$PWD/disk/backups\" ../backups",
-    );
+    shell(&broker, "btrfs subvolume create disk/backups; ln -s \"$PWD/disk/backups\" ../backups");
     let refused = delete_oldest(&broker, "--quarantine backups").exits(4);
     assert!(refused.err.contains("frees nothing"), "{}", refused.err);
-    shell(
-        &broker,
-        "btrfs subvolume snapshot -r disk/data1 disk/snapshot",
-    );
+    shell(&broker, "btrfs subvolume snapshot -r disk/data1 disk/snapshot");
     assert_spared(&broker, "a snapshot");
     shell(&broker, "umount disk");
 }
@@ -170,25 +133,14 @@ fn a_job_that_frees_nothing_stops_after_one_segment_and_has_copied_no_other() {
         let apply = || delete_oldest(&broker, &format!("--apply --yes {hash} --json"));
         shell(&broker, "ln data1/plain-0/*.log data1");
         let stopped = apply().exits(1).summary();
-        assert!(
-            stopped["measured_freed_bytes"].as_u64().unwrap() < 64 << 10,
-            "{stopped}"
-        );
+        assert!(stopped["measured_freed_bytes"].as_u64().unwrap() < 64 << 10, "{stopped}");
         assert_eq!(oldest(&broker).map(|it| it.exists()), [false, true, true]);
         let copies = contents(&broker.home().join("state/krescue/quarantine")).into_keys();
-        assert_eq!(
-            copies
-                .filter(|it| it.to_str().unwrap().contains(".log~"))
-                .count(),
-            1
-        );
+        assert_eq!(copies.filter(|it| it.to_str().unwrap().contains(".log~")).count(), 1);
         broker.fill_volume(0);
         let verdict = broker.verdict();
         assert_eq!(broker.step(&verdict), None, "{verdict}");
-        assert!(
-            verdict["next_text"].as_str().unwrap().contains(&hash[..8]),
-            "{verdict}"
-        );
+        assert!(verdict["next_text"].as_str().unwrap().contains(&hash[..8]), "{verdict}");
         broker.fill_volume(8 << 20);
         shell(&broker, "rm data1/*.log");
         if resumes {
@@ -213,19 +165,10 @@ fn the_result_is_the_measured_figure() {
     let rows = [format!("file:{}", dump.display())];
     let planned = cleanup(&broker, &rows, "--json").summary();
     fs::hard_link(&dump, broker.path("data1/link")).unwrap();
-    let text = cleanup(
-        &broker,
-        &rows,
-        &format!("--apply --yes {}", planned["plan"].as_str().unwrap()),
-    )
-    .exits(0)
-    .out;
+    let text = cleanup(&broker, &rows, &format!("--apply --yes {}", planned["plan"].as_str().unwrap())).exits(0).out;
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(text.contains("Copying 4.00 MiB takes about"), "{text}");
-    assert!(
-        text.contains("Freed only 0 B of the planned 4.00 MiB"),
-        "{text}"
-    );
+    assert!(text.contains("Freed only 0 B of the planned 4.00 MiB"), "{text}");
 }
 
 #[test]
@@ -237,10 +180,7 @@ fn a_next_step_promises_no_more_than_it_frees() {
     broker.write("data1/heap.hprof", vec![1; 4 << 20]);
     let summary = cleanup(&broker, &[], &format!("{EVERYTHING} --json")).summary();
     let text = summary["next_text"].as_str().unwrap();
-    assert!(
-        text.contains("heap.hprof") && !text.contains("1.00 GiB"),
-        "{text}"
-    );
+    assert!(text.contains("heap.hprof") && !text.contains("1.00 GiB"), "{text}");
 }
 
 #[test]
@@ -251,28 +191,17 @@ fn no_way_promises_the_space_of_linked_partitions() {
     let broker = Broker::sole_on_one_volume();
     let offers_retention = || {
         let text = || cleanup(&broker, &[], EVERYTHING).out;
-        let stopped = cleanup(&broker, &[], &format!("{EVERYTHING} --json"))
-            .out
-            .contains("--what-if");
+        let stopped = cleanup(&broker, &[], &format!("{EVERYTHING} --json")).out.contains("--what-if");
         let _locks = ["data1", "data2"].map(|it| hold_lock_as_broker(&broker.path(it)));
         [stopped, text().contains("delete-records")]
     };
     broker.pass_time(std::time::Duration::from_hours(2));
     assert_eq!(offers_retention(), [true; 2]);
-    shell(
-        &broker,
-        "mkdir disk/copy; cp -al disk/data1 disk/data2 disk/copy",
-    );
+    shell(&broker, "mkdir disk/copy; cp -al disk/data1 disk/data2 disk/copy");
     assert_eq!(offers_retention(), [false; 2]);
     broker.fill_volume(0);
     let verdict = broker.verdict();
-    assert!(
-        verdict["next_text"]
-            .as_str()
-            .unwrap()
-            .contains("hard links"),
-        "{verdict}"
-    );
+    assert!(verdict["next_text"].as_str().unwrap().contains("hard links"), "{verdict}");
 }
 
 #[test]
@@ -286,10 +215,7 @@ fn a_linked_file_that_is_not_kafkas_is_named_but_not_offered() {
     for is_running in [false, true] {
         let _lock = is_running.then(|| hold_lock_as_broker(&broker.path("data1")));
         let text = cleanup(&broker, &[], EVERYTHING).out;
-        assert!(
-            text.contains("db.tar frees its 4.00 MiB only once all its 2 hard links"),
-            "{text}"
-        );
+        assert!(text.contains("db.tar frees its 4.00 MiB only once all its 2 hard links"), "{text}");
         assert!(!text.contains("file:"), "{text}");
     }
 }
@@ -302,20 +228,8 @@ fn a_move_does_not_promise_the_space_of_a_linked_segment() {
     let broker = Broker::sole_on_a_volume();
     enlarge(&broker);
     let mut words = Broker::options();
-    words.extend(
-        [
-            "move",
-            "plain-0",
-            "--to",
-            broker.path("data2").to_str().unwrap(),
-        ]
-        .map(str::to_owned),
-    );
-    let freed = || {
-        broker.run_exactly(&words, "--json").summary()["freed_bytes"]
-            .as_u64()
-            .unwrap()
-    };
+    words.extend(["move", "plain-0", "--to", broker.path("data2").to_str().unwrap()].map(str::to_owned));
+    let freed = || broker.run_exactly(&words, "--json").summary()["freed_bytes"].as_u64().unwrap();
     let whole = freed();
     fs::hard_link(&oldest(&broker)[0], broker.path("data1/link")).unwrap();
     assert_eq!(whole - freed(), 2 << 20);

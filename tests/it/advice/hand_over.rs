@@ -11,13 +11,9 @@ use super::states::{PLAIN, flip_bit, tear_tail};
 const CLEAN: &str = "recover --hand-over clean --apply --yes-to-all";
 
 fn files(broker: &Broker) -> BTreeMap<PathBuf, u64> {
-    let dirs = read_logs(broker)
-        .into_keys()
-        .map(|it| broker.partition(&it));
+    let dirs = read_logs(broker).into_keys().map(|it| broker.partition(&it));
     let entries = dirs.flat_map(|it| fs::read_dir(it).unwrap().map(Result::unwrap));
-    entries
-        .map(|it| (it.path(), it.metadata().unwrap().len()))
-        .collect()
+    entries.map(|it| (it.path(), it.metadata().unwrap().len())).collect()
 }
 
 #[test]
@@ -36,9 +32,7 @@ fn the_partitions_beside_an_undecided_one_end_in_an_empty_segment_until_the_undo
         assert_eq!((last.base, last.len), (log.recovery_point, 0), "{name}");
     }
     let plan = applied["plan"].as_str().unwrap();
-    broker
-        .run(&format!("undo {plan} --apply --yes-to-all"))
-        .exits(0);
+    broker.run(&format!("undo {plan} --apply --yes-to-all")).exits(0);
     assert_eq!(files(&broker), before);
 }
 
@@ -49,12 +43,7 @@ fn those_segments_are_no_sign_of_a_power_cut_and_the_decision_brings_the_marker(
     broker.run(CLEAN).exits(3);
     let open = broker.verdict();
     broker.follow(&open);
-    assert!(
-        broker
-            .partition(PLAIN)
-            .with_file_name(".kafka_cleanshutdown")
-            .exists()
-    );
+    assert!(broker.partition(PLAIN).with_file_name(".kafka_cleanshutdown").exists());
     for summary in [open, broker.verdict()] {
         let unchecked = summary["loss_account"]["unchecked"].as_array().unwrap();
         assert!(!unchecked.contains(&"lost_writes".into()), "{summary}");
@@ -84,10 +73,7 @@ fn the_default_plan_says_what_kafka_rereads_and_names_the_faster_command() {
     tear_tail(&broker);
     let plan = broker.run("recover").out;
     let size = krescue::plan::size_text(bytes);
-    assert!(
-        plan.contains(&format!("Kafka rereads {size}")),
-        "{size}: {plan}"
-    );
+    assert!(plan.contains(&format!("Kafka rereads {size}")), "{size}: {plan}");
     assert!(plan.contains(" recover --hand-over clean\n"), "{plan}");
     flip_bit(&broker);
     let plan = broker.run("recover --decide plain-0=leave").out;

@@ -16,27 +16,19 @@ pub(super) fn batches(logs: &Logs, of: fn(&Log) -> BTreeSet<Batch>) -> Batches {
 
 /// Returns the batches of `before` that hold records and are not in `after`.
 pub(super) fn missing(before: &Batches, after: &Batches) -> Vec<(String, Batch)> {
-    let all = before
-        .iter()
-        .flat_map(|(name, batches)| batches.iter().map(move |it| (name.clone(), *it)));
-    all.filter(|(name, it)| it.records > 0 && !after.get(name).is_some_and(|of| of.contains(it)))
-        .collect()
+    let all = before.iter().flat_map(|(name, batches)| batches.iter().map(move |it| (name.clone(), *it)));
+    all.filter(|(name, it)| it.records > 0 && !after.get(name).is_some_and(|of| of.contains(it))).collect()
 }
 
 /// Checks whether the range of an entry has some offset of a batch.
 pub(super) fn names(entry: &Value, (partition, batch): &(String, Batch)) -> bool {
     entry["partition"] == *partition
         && entry["first_offset"].as_i64() <= Some(batch.last)
-        && entry["last_offset"]
-            .as_i64()
-            .is_none_or(|it| batch.first <= it)
+        && entry["last_offset"].as_i64().is_none_or(|it| batch.first <= it)
 }
 
 /// Checks the count of an entry against `written` and `left`, the batches before the damage and after the loss.
-pub(super) fn check_count(
-    entry: &Value,
-    (written, left): (&Batches, &Batches),
-) -> Result<(), String> {
+pub(super) fn check_count(entry: &Value, (written, left): (&Batches, &Batches)) -> Result<(), String> {
     let named = |batches: Vec<(String, Batch)>| -> u64 {
         let named = batches.into_iter().filter(|it| names(entry, it));
         named.map(|(_, it)| it.records).sum()
@@ -53,21 +45,12 @@ pub(super) fn check_count(
     if holds {
         return Ok(());
     }
-    Err(format!(
-        "{lost} of the {all} records in this range are missing: {entry}"
-    ))
+    Err(format!("{lost} of the {all} records in this range are missing: {entry}"))
 }
 
 /// Formats batches as ranges of offsets.
 pub(super) fn ranges_text(batches: &[(String, Batch)]) -> String {
     let runs = batches.chunk_by(|a, b| a.0 == b.0 && a.1.last + 1 == b.1.first);
-    let runs = runs.map(|run| {
-        format!(
-            "{} {}..={}",
-            run[0].0,
-            run[0].1.first,
-            run[run.len() - 1].1.last
-        )
-    });
+    let runs = runs.map(|run| format!("{} {}..={}", run[0].0, run[0].1.first, run[run.len() - 1].1.last));
     runs.collect::<Vec<_>>().join(", ")
 }

@@ -51,10 +51,7 @@ fn parse(bytes: &[u8]) -> Option<(Batch, usize)> {
         last: first.saturating_add(int(23).into()),
         records: int(57).into(),
         content: match (bytes[22] & CONTROL, size) {
-            (CONTROL, MARKER_SIZE) => Content::Marker {
-                producer: int(47),
-                outcome: int(66),
-            },
+            (CONTROL, MARKER_SIZE) => Content::Marker { producer: int(47), outcome: int(66) },
             _ => Content::Checksum(crc),
         },
     };
@@ -153,11 +150,7 @@ impl Log {
         let mut left = BTreeSet::new();
         for (number, segment) in self.segments.iter().enumerate() {
             let is_unflushed = self.is_unflushed(number);
-            let end = if is_unflushed || !segment.has_index {
-                segment.valid_len
-            } else {
-                segment.len
-            };
+            let end = if is_unflushed || !segment.has_index { segment.valid_len } else { segment.len };
             let kept = segment.batches.iter().filter(|(_, it)| it.end <= end);
             left.extend(kept.map(|(batch, _)| *batch));
             if is_unflushed && segment.has_index && end < segment.len {

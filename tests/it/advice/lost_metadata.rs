@@ -17,30 +17,14 @@ fn damage_the_log(broker: &Broker) {
 
 /// Returns the topics whose valid records a plan deletes.
 fn losing_topics(summary: &Value) -> BTreeSet<&str> {
-    let entries = losses(summary)
-        .iter()
-        .filter(|it| it["cause"] == "plan" && it["state"] == "valid");
-    entries
-        .map(|it| {
-            it["partition"]
-                .as_str()
-                .unwrap()
-                .rsplit_once('-')
-                .unwrap()
-                .0
-        })
-        .collect()
+    let entries = losses(summary).iter().filter(|it| it["cause"] == "plan" && it["state"] == "valid");
+    entries.map(|it| it["partition"].as_str().unwrap().rsplit_once('-').unwrap().0).collect()
 }
 
 fn cleanup(broker: &Broker, options: &str) -> Value {
     let mut command = Broker::options();
     command.extend(["cleanup", "--on", broker.path("data1").to_str().unwrap()].map(str::to_owned));
-    broker
-        .run_exactly(
-            &command,
-            &format!("--free 1GiB --quarantine none --json {options}"),
-        )
-        .summary()
+    broker.run_exactly(&command, &format!("--free 1GiB --quarantine none --json {options}")).summary()
 }
 
 /// Takes each step until the broker may start, and returns their codes.
@@ -55,11 +39,7 @@ fn follow_all(broker: &Broker) -> Vec<Value> {
         assert!(codes.len() <= 8, "{codes:?}");
         if summary["next_code"] == "name_topic" {
             assert_eq!(next_command(&summary), None);
-            let (_, command) = summary["next_text"]
-                .as_str()
-                .unwrap()
-                .split_once("run: krescue ")
-                .unwrap();
+            let (_, command) = summary["next_text"].as_str().unwrap().split_once("run: krescue ").unwrap();
             summary["next_command"] = shlex::split(command).into();
         }
         broker.follow(&summary);
@@ -94,10 +74,7 @@ fn a_backup_supplies_the_settings() {
     broker.fill_volume(0);
     let all = cleanup(&broker, "");
     let topics = losing_topics(&all);
-    assert!(
-        topics.contains("plain") && !topics.contains("compacted"),
-        "{topics:?}"
-    );
+    assert!(topics.contains("plain") && !topics.contains("compacted"), "{topics:?}");
     let codes = follow_all(&broker);
     assert!(!codes.contains(&"name_topic".into()), "{codes:?}");
     assert!(codes.contains(&"metadata_log".into()), "{codes:?}");
@@ -111,8 +88,7 @@ fn only_the_named_topic_loses_records_unless_it_was_compacted() {
         let named = cleanup(&broker, "--from-topic plain");
         assert_eq!(losing_topics(&named), ["plain"].into());
         assert_eq!(named["class"], "C");
-        let shortened = broker
-            .result("cleanup --past-retention plain --what-if retention.bytes=1 --quarantine none");
+        let shortened = broker.result("cleanup --past-retention plain --what-if retention.bytes=1 --quarantine none");
         assert_eq!(losing_topics(&shortened), ["plain"].into());
         for options in ["--from-topic compacted", "--from-topic __consumer_offsets"] {
             assert_ne!(cleanup(&broker, options)["class"], "C", "{options}");
@@ -126,9 +102,6 @@ fn a_backup_from_before_a_topic_was_recreated_is_not_used() {
     broker.run("metadata backup --to backups").exits(0);
     empty_the_log(&broker);
     assert!(losing_topics(&cleanup(&broker, "")).contains("plain"));
-    broker.write(
-        "data1/plain-0/partition.metadata",
-        "version: 0\ntopic_id: MkU3OEVBNTcwNTJENDM2Qg",
-    );
+    broker.write("data1/plain-0/partition.metadata", "version: 0\ntopic_id: MkU3OEVBNTcwNTJENDM2Qg");
     assert!(!losing_topics(&cleanup(&broker, "")).contains("plain"));
 }

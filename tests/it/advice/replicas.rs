@@ -11,34 +11,24 @@ const COMMANDS: [&str; 4] = ["preflight", "status", "verify", "recover"];
 /// Checks whether a sentence sends the operator to another replica.
 fn names_another_replica(advice: &str) -> bool {
     let advice = advice.to_lowercase();
-    ["other replica", "refetch", "the leader", "stopped replica"]
-        .iter()
-        .any(|it| advice.contains(it))
+    ["other replica", "refetch", "the leader", "stopped replica"].iter().any(|it| advice.contains(it))
 }
 
 /// Returns every piece of advice that a command gives: that of each finding, and its next step.
 fn advice(broker: &Broker, command: &str) -> Vec<String> {
     let lines = broker.run(&format!("{command} --json")).lines();
     let texts = lines.iter().flat_map(|it| [&it["next"], &it["next_text"]]);
-    texts
-        .filter_map(|it| it.as_str())
-        .map(str::to_owned)
-        .collect()
+    texts.filter_map(|it| it.as_str()).map(str::to_owned).collect()
 }
 
 /// Damages the segments with these base offsets in one way each, which no plan of krescue repairs.
 fn damage_beyond_repair(broker: &Broker, places: [(&str, i64); 5]) {
-    let [gap, large, irregular, misnamed, twice] =
-        places.map(|(name, base)| broker.file(name, base, "log"));
+    let [gap, large, irregular, misnamed, twice] = places.map(|(name, base)| broker.file(name, base, "log"));
     delete_segment(&gap);
     resize(&large, 1 << 31);
     fs::remove_file(&irregular).unwrap();
     fs::create_dir(&irregular).unwrap();
-    fs::rename(
-        &misnamed,
-        misnamed.with_file_name(format!("{}.log", places[3].1)),
-    )
-    .unwrap();
+    fs::rename(&misnamed, misnamed.with_file_name(format!("{}.log", places[3].1))).unwrap();
     let name = places[4].0;
     let other = ["data1", "data2"].map(|dir| broker.path(dir).join(name));
     let other = other.iter().find(|it| !it.exists()).unwrap();
@@ -49,13 +39,7 @@ fn damage_beyond_repair(broker: &Broker, places: [(&str, i64); 5]) {
 #[test]
 fn a_sole_replica_is_never_sent_to_another_replica() {
     let broker = Broker::sole();
-    let places = [
-        ("lz4-0", 48),
-        ("consumed-0", 36),
-        ("idempotent-2", 45),
-        ("append-time-0", 69),
-        ("mixed-2", 0),
-    ];
+    let places = [("lz4-0", 48), ("consumed-0", 36), ("idempotent-2", 45), ("append-time-0", 69), ("mixed-2", 0)];
     damage_beyond_repair(&broker, places);
     states::flip_flushed_bit(&broker);
     states::append_batch_at(&broker, 3_000_000_000);
@@ -68,10 +52,7 @@ fn a_sole_replica_is_never_sent_to_another_replica() {
         bytes[15] ^= 0x40;
     });
     resize(&broker.file("transactions-0", 32, "log"), 100);
-    for command in COMMANDS
-        .into_iter()
-        .chain(["salvage many-producers-0", "salvage transactions-0"])
-    {
+    for command in COMMANDS.into_iter().chain(["salvage many-producers-0", "salvage transactions-0"]) {
         let mut advice = advice(&broker, command);
         assert!(advice.iter().any(|it| !it.is_empty()), "{command}");
         advice.retain(|it| names_another_replica(it));
@@ -82,21 +63,12 @@ fn a_sole_replica_is_never_sent_to_another_replica() {
 #[test]
 fn a_replicated_partition_is_sent_to_its_other_replicas() {
     let broker = Broker::replicated();
-    let places = [
-        ("clicks-1", 1089),
-        ("orders-1", 246),
-        ("metrics-0", 1115),
-        ("orders-0", 249),
-        ("audit-0", 0),
-    ];
+    let places = [("clicks-1", 1089), ("orders-1", 246), ("metrics-0", 1115), ("orders-0", 249), ("audit-0", 0)];
     damage_beyond_repair(&broker, places);
     let findings = broker.run("preflight --json").kind("finding");
     for (partition, _) in places {
         let mut of_it = findings.iter().filter(|it| it["partition"] == partition);
-        assert!(
-            of_it.any(|it| names_another_replica(it["next"].as_str().unwrap())),
-            "{partition}"
-        );
+        assert!(of_it.any(|it| names_another_replica(it["next"].as_str().unwrap())), "{partition}");
     }
 }
 
@@ -119,10 +91,7 @@ fn the_leader_replaces_what_a_salvage_would_lose() {
     });
     let applied = broker.follow(&broker.verdict());
     let mut own = losses(&applied).iter().filter(|it| it["cause"] == "plan");
-    assert!(
-        own.clone().any(|it| it["partition"] == "payments-1"),
-        "{applied}"
-    );
+    assert!(own.clone().any(|it| it["partition"] == "payments-1"), "{applied}");
     assert!(own.all(|it| it["other_copies"] == "proved"), "{applied}");
     assert_ne!(broker.verdict()["verdict"], "do_not_start");
 }
@@ -163,20 +132,11 @@ fn a_cleanup_lists_what_the_other_brokers_delete_as_a_result() {
         arguments.extend(command.split(' ').chain(["--on", dir]).map(str::to_owned));
         let shown = broker.run_exactly(&arguments, "--json").summary();
         let ranges = |cause: &str| -> Vec<_> {
-            let entries = losses(&shown)
-                .iter()
-                .filter(|it| it["cause"] == cause && it["state"] == "valid");
-            entries
-                .map(|it| {
-                    ["partition", "first_offset", "last_offset", "other_copies"].map(|key| &it[key])
-                })
-                .collect()
+            let entries = losses(&shown).iter().filter(|it| it["cause"] == cause && it["state"] == "valid");
+            entries.map(|it| ["partition", "first_offset", "last_offset", "other_copies"].map(|key| &it[key])).collect()
         };
         let (own, others) = (ranges("plan"), ranges("other_brokers"));
-        assert!(
-            !own.is_empty() && own.iter().all(|it| it[3] == "none"),
-            "{shown}"
-        );
+        assert!(!own.is_empty() && own.iter().all(|it| it[3] == "none"), "{shown}");
         assert_eq!(others, if is_replicated { own } else { Vec::new() });
     }
 }

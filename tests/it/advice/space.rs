@@ -54,47 +54,22 @@ fn many_moves_for_inodes_have_one_name() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
-    for entry in fs::read_dir(broker.path("data2"))
-        .unwrap()
-        .flatten()
-        .filter(|it| it.path().is_dir())
-    {
+    for entry in fs::read_dir(broker.path("data2")).unwrap().flatten().filter(|it| it.path().is_dir()) {
         let mut command = std::process::Command::new("mv");
-        assert!(
-            command
-                .arg(entry.path())
-                .arg(broker.path("data1"))
-                .status()
-                .unwrap()
-                .success()
-        );
+        assert!(command.arg(entry.path()).arg(broker.path("data1")).status().unwrap().success());
     }
     let dir = broker.path("data1");
     let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
-    remount_tmpfs(
-        &dir,
-        &format!("nr_inodes={}", stat.files() - stat.files_free()),
-    );
+    remount_tmpfs(&dir, &format!("nr_inodes={}", stat.files() - stat.files_free()));
     let before = broker.verdict();
     let step = broker.step(&before).unwrap();
-    assert!(
-        step.contains("move:@") && step.matches("--select").count() == 1,
-        "{step}"
-    );
-    let partitions = || {
-        fs::read_dir(&dir)
-            .unwrap()
-            .flatten()
-            .filter(|it| it.path().join("partition.metadata").exists())
-            .count()
-    };
+    assert!(step.contains("move:@") && step.matches("--select").count() == 1, "{step}");
+    let partitions =
+        || fs::read_dir(&dir).unwrap().flatten().filter(|it| it.path().join("partition.metadata").exists()).count();
     let count = partitions();
     broker.follow(&before);
     let moved = format!("by moving {} partitions", count - partitions());
-    assert!(
-        before["next_text"].as_str().unwrap().contains(&moved),
-        "{moved}: {before}"
-    );
+    assert!(before["next_text"].as_str().unwrap().contains(&moved), "{moved}: {before}");
     assert_ne!(broker.verdict()["next_code"], "no_inodes");
 }
 
@@ -133,10 +108,7 @@ fn no_confirmation_is_asked_for_a_plan_that_lacks_space() {
     let mut terminal = Terminal::open(command, (200, 200));
     // A question would wait for its answer, and the next step would never appear.
     let screen = terminal.see("cleanup --free");
-    assert!(
-        !screen.contains("to apply this plan:") && !screen.contains("y/N"),
-        "{screen}"
-    );
+    assert!(!screen.contains("to apply this plan:") && !screen.contains("y/N"), "{screen}");
     assert!(!terminal.end());
 }
 
@@ -151,12 +123,7 @@ fn other_files_on_the_volume_go_before_any_record() {
     let verdict = broker.verdict();
     assert_eq!(verdict["next_code"], "other_files");
     assert_eq!(broker.step(&verdict), None, "{verdict}");
-    assert!(
-        verdict["next_text"]
-            .as_str()
-            .unwrap()
-            .contains("heap.hprof")
-    );
+    assert!(verdict["next_text"].as_str().unwrap().contains("heap.hprof"));
     fs::remove_file(broker.path("data1/heap.hprof")).unwrap();
     assert_ne!(broker.verdict()["verdict"], "do_not_start");
 }
@@ -191,19 +158,12 @@ fn an_offline_log_dir_with_enough_stale_files_is_cleaned_before_the_restart() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
-    broker.write(
-        "data1/plain-0/00000000000000000007.log.deleted",
-        vec![1; 8 << 20],
-    );
+    broker.write("data1/plain-0/00000000000000000007.log.deleted", vec![1; 8 << 20]);
     broker.fill_volume(0);
     let _online = hold_lock_as_broker(&broker.path("data2"));
     let status = broker.result("status");
     assert!(broker.step(&status).unwrap().contains("--while-running"));
-    assert!(
-        losses(&broker.follow(&status))
-            .iter()
-            .all(|it| it["cause"] != "plan")
-    );
+    assert!(losses(&broker.follow(&status)).iter().all(|it| it["cause"] != "plan"));
     assert_eq!(broker.result("status")["next_code"], "dir_offline");
 }
 
@@ -241,29 +201,15 @@ fn a_flood_loses_only_its_own_records_and_its_producers_are_stopped_before_the_s
     }
     let broker = flooded();
     let verdict = broker.verdict();
-    assert!(
-        broker
-            .step(&verdict)
-            .unwrap()
-            .contains("--from-topic plain"),
-        "{verdict}"
-    );
+    assert!(broker.step(&verdict).unwrap().contains("--from-topic plain"), "{verdict}");
     assert!(verdict["next_text"].as_str().unwrap().contains("lasts"));
     let words = super::broker::next_command(&verdict).unwrap();
-    let misspelled: Vec<_> = words
-        .iter()
-        .map(|it| it.replace("plain", "plian"))
-        .collect();
+    let misspelled: Vec<_> = words.iter().map(|it| it.replace("plain", "plian")).collect();
     broker.run_exactly(&misspelled, "").exits(2);
     let applied = broker.follow(&verdict);
-    let lost = losses(&applied)
-        .iter()
-        .filter(|it| it["cause"] == "plan" && it["state"] != "expired");
+    let lost = losses(&applied).iter().filter(|it| it["cause"] == "plan" && it["state"] != "expired");
     let lost: Vec<_> = lost.map(|it| it["partition"].as_str().unwrap()).collect();
-    assert!(
-        !lost.is_empty() && lost.iter().all(|it| it.starts_with("plain-")),
-        "{lost:?}"
-    );
+    assert!(!lost.is_empty() && lost.iter().all(|it| it.starts_with("plain-")), "{lost:?}");
     let stat = nix::sys::statvfs::statvfs(&broker.path("data1")).unwrap();
     assert!(stat.blocks_free() * 4 >= stat.blocks());
     let verdict = broker.verdict();
@@ -292,8 +238,7 @@ fn no_bystander_pays_for_several_floods() {
     let floods = ["plain-0", "lz4-0", "zstd-0", "gzip-0", "snappy-0"];
     let broker = filled_by(&floods);
     let step = broker.step(&broker.verdict()).unwrap();
-    let is_source =
-        |it: &&str| step.contains(&format!("--from-topic {}", it.trim_end_matches("-0")));
+    let is_source = |it: &&str| step.contains(&format!("--from-topic {}", it.trim_end_matches("-0")));
     assert!(floods.iter().any(is_source), "{step}");
 }
 
@@ -322,11 +267,7 @@ fn the_banner_names_a_refilling_volume_and_its_flood_once() {
     let mut terminal = broker.dashboard((200, 50));
     let screen = terminal.see("may soon be full");
     let banner = screen.split_once("Next:").unwrap().0;
-    assert_eq!(
-        ["data1", " plain "].map(|it| banner.matches(it).count()),
-        [1, 1],
-        "{banner}"
-    );
+    assert_eq!(["data1", " plain "].map(|it| banner.matches(it).count()), [1, 1], "{banner}");
     terminal.type_keys("\x03");
     assert!(terminal.end());
 }
@@ -347,24 +288,15 @@ fn old_records_are_a_flood_only_in_a_replica_that_was_in_sync() {
     }
     let is_blamed = || {
         let out = broker.run("status").out;
-        out.split_whitespace()
-            .collect::<Vec<_>>()
-            .join(" ")
-            .contains("Topic plain grows")
+        out.split_whitespace().collect::<Vec<_>>().join(" ").contains("Topic plain grows")
     };
     assert!(is_blamed());
     let text = broker.read("data1/plain-0/partition.metadata");
     let id = krescue::terms::Uuid::parse(text.split_whitespace().last().unwrap()).unwrap();
     // A `PartitionRecord` by which broker 9 leads, and is alone in the ISR.
     let (replicas, isr) = ([3, 0, 0, 0, 1, 0, 0, 0, 9], [2, 0, 0, 0, 9]);
-    let record = [
-        &[1, 3, 0, 0, 0, 0, 0][..],
-        &id.0,
-        &replicas,
-        &isr,
-        &[1, 1, 0, 0, 0, 9],
-        &[0, 0, 0, 99, 0, 0, 0, 99, 0],
-    ];
+    let record =
+        [&[1, 3, 0, 0, 0, 0, 0][..], &id.0, &replicas, &isr, &[1, 1, 0, 0, 0, 9], &[0, 0, 0, 99, 0, 0, 0, 99, 0]];
     let log = broker.partition(super::broker::METADATA);
     crate::growth::clusters::append(&log, &[(Vec::new(), record.concat())]);
     assert!(!is_blamed());

@@ -61,9 +61,7 @@ pub(super) fn append_zeros(broker: &Broker) {
 
 /// Leaves the files as a clean shutdown does.
 pub(super) fn stop_cleanly(broker: &Broker) {
-    broker
-        .run("recover --hand-over clean --apply --yes-to-all")
-        .exits(0);
+    broker.run("recover --hand-over clean --apply --yes-to-all").exits(0);
 }
 
 pub(super) fn start_beyond_end(broker: &Broker) {

@@ -8,24 +8,11 @@ use super::states;
 #[test]
 fn records_that_kafka_refetches_do_not_forbid_the_start() {
     let broker = Broker::replicated();
-    let summary = broker
-        .run("preflight --fail-on loss --json")
-        .exits(0)
-        .summary();
+    let summary = broker.run("preflight --fail-on loss --json").exits(0).summary();
     assert_eq!(summary["verdict"], "start_with_care");
-    let cuts = losses(&summary)
-        .iter()
-        .filter(|it| it["cause"] == "startup_recovery");
-    assert_eq!(
-        cuts.map(|it| &it["other_copies"]).collect::<Vec<_>>(),
-        ["proved"; 2]
-    );
-    assert!(
-        broker
-            .step(&summary)
-            .unwrap()
-            .contains("payments-1=salvage")
-    );
+    let cuts = losses(&summary).iter().filter(|it| it["cause"] == "startup_recovery");
+    assert_eq!(cuts.map(|it| &it["other_copies"]).collect::<Vec<_>>(), ["proved"; 2]);
+    assert!(broker.step(&summary).unwrap().contains("payments-1=salvage"));
     assert!(!broker.run("recover").out.contains("DO NOT START"));
 }
 
@@ -48,19 +35,14 @@ fn a_cut_of_a_sole_replica_is_confirmed_only_once() {
     assert_eq!(summary["next_text"], "Start the broker.");
     assert_eq!(losses(&summary)[0]["accepted"], true);
     let plan = applied["plan"].as_str().unwrap();
-    broker
-        .run(&format!("undo {plan} --apply --yes-to-all"))
-        .exits(0);
+    broker.run(&format!("undo {plan} --apply --yes-to-all")).exits(0);
     assert_eq!(broker.verdict()["verdict"], "do_not_start");
 }
 
 #[test]
 fn the_same_damage_forbids_the_start_without_the_leaders_answer() {
     let broker = Broker::replicated().without_peers();
-    let summary = broker
-        .run("preflight --fail-on loss --json")
-        .exits(3)
-        .summary();
+    let summary = broker.run("preflight --fail-on loss --json").exits(3).summary();
     assert_eq!(summary["verdict"], "do_not_start");
     assert!(broker.run("recover").out.contains("DO NOT START"));
 }
@@ -90,31 +72,19 @@ fn status_gives_the_report_of_a_structure_check_and_prints_why_it_fails() {
         let broker = Broker::sole();
         fault(&broker);
         broker.run("recover");
-        let (status, structure) = (
-            broker.result("status"),
-            broker.result("preflight --structure"),
-        );
+        let (status, structure) = (broker.result("status"), broker.result("preflight --structure"));
         for field in ["verdict", "next_command", "next_code", "exit"] {
             assert_eq!(status[field], structure[field], "{field}: {status}");
         }
         let text = broker.run("status").exits(3).out;
-        assert!(
-            text.contains(&format!("[{}]", status["next_code"].as_str().unwrap())),
-            "{text}"
-        );
+        assert!(text.contains(&format!("[{}]", status["next_code"].as_str().unwrap())), "{text}");
     }
 }
 
 #[test]
 fn many_replicas_without_their_oldest_segment_have_one_name() {
     let broker = Broker::replicated();
-    let names = [
-        "audit-0",
-        "notifications-0",
-        "payments-0",
-        "sessions-0",
-        "users-0",
-    ];
+    let names = ["audit-0", "notifications-0", "payments-0", "sessions-0", "users-0"];
     for name in names {
         for suffix in ["index", "timeindex", "log"] {
             fs::remove_file(broker.file(name, 0, suffix)).unwrap();
@@ -123,19 +93,11 @@ fn many_replicas_without_their_oldest_segment_have_one_name() {
     let step = broker.step(&broker.verdict()).unwrap();
     assert!(step.contains("--decide @") && step.len() < 80, "{step}");
     // A read-only check saves no list.
-    let long = broker
-        .step(&broker.result("--read-only preflight"))
-        .unwrap();
+    let long = broker.step(&broker.result("--read-only preflight")).unwrap();
     for name in names {
-        assert!(
-            long.contains(&format!("--decide {name}=set-aside")),
-            "{name}: {long}"
-        );
+        assert!(long.contains(&format!("--decide {name}=set-aside")), "{name}: {long}");
     }
-    assert_eq!(
-        broker.result(&step)["plan"].as_str().unwrap(),
-        broker.result(&long)["plan"]
-    );
+    assert_eq!(broker.result(&step)["plan"].as_str().unwrap(), broker.result(&long)["plan"]);
     broker.follow(&broker.verdict());
 }
 

@@ -15,11 +15,7 @@ const MAX_LINES: usize = 500;
 const UPPER_LAYERS: [&str; 6] = ["present", "ops", "app", "tui", "dashboard", "cli"];
 
 /// The only parts of `cli` that may use `app`, `tui` and `dashboard`.
-const OPEN_THE_DASHBOARD: [&str; 3] = [
-    "cli/command/dashboard.rs",
-    "cli/command/demo",
-    "cli/command/replay.rs",
-];
+const OPEN_THE_DASHBOARD: [&str; 3] = ["cli/command/dashboard.rs", "cli/command/demo", "cli/command/replay.rs"];
 
 /// Returns the "may use" cell of each layer's row, split at its commas.
 fn layer_table() -> BTreeMap<String, Vec<String>> {
@@ -28,17 +24,11 @@ fn layer_table() -> BTreeMap<String, Vec<String>> {
         let Some(row) = line.strip_prefix("//! | ") else {
             continue;
         };
-        let cells: Vec<String> = row
-            .split('|')
-            .map(|it| it.trim().replace('`', ""))
-            .collect();
+        let cells: Vec<String> = row.split('|').map(|it| it.trim().replace('`', "")).collect();
         let mut allowed = Vec::new();
         for entry in cells[2].split(", ") {
             // "all that X uses" stands for the entries of X's row.
-            match entry
-                .strip_prefix("all that ")
-                .and_then(|it| it.strip_suffix(" uses"))
-            {
+            match entry.strip_prefix("all that ").and_then(|it| it.strip_suffix(" uses")) {
                 Some(layer) => allowed.extend(table[layer].iter().cloned()),
                 None => allowed.push(entry.to_owned()),
             }
@@ -50,16 +40,10 @@ fn layer_table() -> BTreeMap<String, Vec<String>> {
 
 fn may_use(file: &SourceFile, layer: &str, table: &BTreeMap<String, Vec<String>>) -> bool {
     let own = file.layer().unwrap();
-    let opens_dashboard = OPEN_THE_DASHBOARD
-        .iter()
-        .any(|it| file.path.starts_with(it));
-    let row = table
-        .get(&own)
-        .unwrap_or_else(|| panic!("{own} is not in the layer table"));
+    let opens_dashboard = OPEN_THE_DASHBOARD.iter().any(|it| file.path.starts_with(it));
+    let row = table.get(&own).unwrap_or_else(|| panic!("{own} is not in the layer table"));
     layer == own
-        || row
-            .iter()
-            .any(|entry| entry.split(' ').next() == Some(layer))
+        || row.iter().any(|entry| entry.split(' ').next() == Some(layer))
         || (opens_dashboard && ["app", "tui", "dashboard"].contains(&layer))
 }
 
@@ -107,10 +91,7 @@ fn a_forbidden_use_is_found_in_groups_and_through_reexports() {
         SourceFile::new("dashboard/mod.rs", "pub use crate::app::State as Shown;"),
         SourceFile::new("dashboard/a.rs", "use crate::{ops::{Context, Exit}, cli};"),
         SourceFile::new("ops/mod.rs", "use super::app::State;"),
-        SourceFile::new(
-            "cli/command/demo/mod.rs",
-            "pub use crate::dashboard::Shown;",
-        ),
+        SourceFile::new("cli/command/demo/mod.rs", "pub use crate::dashboard::Shown;"),
         SourceFile::new("cli/b.rs", "fn f(_: crate::cli::command::demo::Shown) {}"),
     ];
     assert_eq!(
@@ -131,20 +112,10 @@ fn released_paths_are_only_for_other_programs() {
     let mut wrong = Vec::new();
     for compat in files.iter().filter(|file| file.is_compat()) {
         let layer = compat.layer().unwrap();
-        let moved = compat
-            .reexports()
-            .into_iter()
-            .filter(|it| it.target[0] != layer);
+        let moved = compat.reexports().into_iter().filter(|it| it.target[0] != layer);
         let names: BTreeSet<String> = moved.map(|import| import.name).collect();
-        for file in files
-            .iter()
-            .filter(|file| file.layer().as_ref() != Some(&layer))
-        {
-            for path in file
-                .paths()
-                .iter()
-                .filter(|path| path.first() == Some(&layer))
-            {
+        for file in files.iter().filter(|file| file.layer().as_ref() != Some(&layer)) {
+            for path in file.paths().iter().filter(|path| path.first() == Some(&layer)) {
                 let is_module = |end| files.iter().any(|it| it.module() == path[..end]);
                 let item = (1..path.len()).find(|&index| !is_module(index + 1));
                 if item.is_some_and(|index| names.contains(&path[index])) {
@@ -160,10 +131,7 @@ fn released_paths_are_only_for_other_programs() {
 fn pure_layers_use_only_the_events_of_the_engine() {
     let engine = read("engine/mod.rs");
     let (_, mut group) = engine.split_once("pub use event::").unwrap();
-    let events: Vec<String> = expand(&[], &mut group)
-        .into_iter()
-        .map(|it| it.name)
-        .collect();
+    let events: Vec<String> = expand(&[], &mut group).into_iter().map(|it| it.name).collect();
     // An audit entry is a stored event.
     let is_event = |name: &String| events.contains(name) || name.starts_with("Audit");
     let table = layer_table();
@@ -173,11 +141,7 @@ fn pure_layers_use_only_the_events_of_the_engine() {
         if row.contains(&"engine (events)".to_owned()) && !row.contains(&"engine".to_owned()) {
             for path in file.paths() {
                 if matches!(&path[..], [layer, name, ..] if layer == "engine" && !is_event(name)) {
-                    wrong.push(format!(
-                        "{}: {} is not an event",
-                        file.path.display(),
-                        path[1]
-                    ));
+                    wrong.push(format!("{}: {} is not an event", file.path.display(), path[1]));
                 }
             }
         }
@@ -187,14 +151,7 @@ fn pure_layers_use_only_the_events_of_the_engine() {
 
 #[test]
 fn layers_keep_out_of_the_terminal_and_the_file_system() {
-    let terminal = [
-        "clap::",
-        "crossterm",
-        "ratatui",
-        "stdout()",
-        "stderr()",
-        "stdin()",
-    ];
+    let terminal = ["clap::", "crossterm", "ratatui", "stdout()", "stderr()", "stdin()"];
     let io = ["std::fs", "std::net::Tcp", "std::process", "tokio::"];
     let mut wrong = Vec::new();
     for file in all_files() {
@@ -213,9 +170,7 @@ fn layers_keep_out_of_the_terminal_and_the_file_system() {
 /// The tests above do not follow such paths.
 #[test]
 fn no_path_climbs_two_modules() {
-    let files = all_files()
-        .into_iter()
-        .filter(|it| it.code.contains("super::super"));
+    let files = all_files().into_iter().filter(|it| it.code.contains("super::super"));
     assert_none(files.map(|file| file.path.display().to_string()));
 }
 
@@ -243,22 +198,12 @@ fn only_the_disk_layer_changes_files() {
     let change = r"\bfs::(write|copy|rename|remove_\w+|create_dir\w*|set_permissions|hard_link|symlink|l?chown)\b|\bFile::(create|options)|\b(OpenOptions|DirBuilder|tempfile_in)\b";
     let change = regex::Regex::new(change).unwrap();
     // These read /dev/kmsg, and count the requests to a demo's cluster.
-    let exempt = [
-        "disk",
-        "observe/kernel_records.rs",
-        "client/recorded/mod.rs",
-    ];
+    let exempt = ["disk", "observe/kernel_records.rs", "client/recorded/mod.rs"];
     let mut found = Vec::new();
     for file in all_files() {
         if !exempt.iter().any(|it| file.path.starts_with(it)) {
             let calls = change.find_iter(&file.code);
-            found.extend(calls.map(|it| {
-                format!(
-                    "{}: use disk::files, not {}",
-                    file.path.display(),
-                    it.as_str()
-                )
-            }));
+            found.extend(calls.map(|it| format!("{}: use disk::files, not {}", file.path.display(), it.as_str())));
         }
     }
     assert_none(found);

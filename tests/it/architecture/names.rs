@@ -6,16 +6,11 @@ use super::assert_none;
 use super::source::{SourceFile, all_files};
 
 /// The last words of the variables and fields that hold such a name.
-const NAMES: &str =
-    "topic|remote|group|alias|host|mirror|source|target|user|principal|client|connector";
+const NAMES: &str = "topic|remote|group|alias|host|mirror|source|target|user|principal|client|connector";
 
 /// The modules in which such a variable holds something else: a label, a file, a device, or a phrase to be typed.
-const OTHER_MEANING: [&str; 4] = [
-    "app/replica_pane/mod.rs",
-    "ops/rescue_pod/pod.rs",
-    "plan/preflight/volumes.rs",
-    "present/confirm.rs",
-];
+const OTHER_MEANING: [&str; 4] =
+    ["app/replica_pane/mod.rs", "ops/rescue_pod/pod.rs", "plan/preflight/volumes.rs", "present/confirm.rs"];
 
 /// Returns each format string that starts with a name, followed by two words or more.
 fn led_by_a_name(files: &[SourceFile]) -> Vec<String> {
@@ -31,11 +26,7 @@ fn led_by_a_name(files: &[SourceFile]) -> Vec<String> {
             let words = parts[2].split_whitespace();
             let words = words.filter(|word| word.chars().all(char::is_alphabetic));
             if name.is_match(first) && words.count() >= 2 {
-                found.push(format!(
-                    "{}: start with a noun, as in `topic NAME`: {}",
-                    file.path.display(),
-                    &parts[0]
-                ));
+                found.push(format!("{}: start with a noun, as in `topic NAME`: {}", file.path.display(), &parts[0]));
             }
         }
     }

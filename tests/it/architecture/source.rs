@@ -19,20 +19,14 @@ impl SourceFile {
     pub(crate) fn new(path: impl Into<PathBuf>, text: &str) -> Self {
         let text = without_tests(text).to_owned();
         let lines = text.lines().map(|line| line.split("//").next().unwrap());
-        Self {
-            path: path.into(),
-            code: lines.collect::<Vec<_>>().join("\n"),
-            text,
-        }
+        Self { path: path.into(), code: lines.collect::<Vec<_>>().join("\n"), text }
     }
 
     /// Returns the module's path, whose first part is its layer. It is empty for `lib.rs` and `main.rs`.
     pub(crate) fn module(&self) -> ItemPath {
         let path = self.path.with_extension("");
         let parts = path.iter().map(|part| part.to_str().unwrap().to_owned());
-        parts
-            .filter(|part| !matches!(part.as_str(), "mod" | "lib" | "main"))
-            .collect()
+        parts.filter(|part| !matches!(part.as_str(), "mod" | "lib" | "main")).collect()
     }
 
     pub(super) fn layer(&self) -> Option<String> {
@@ -63,9 +57,7 @@ impl SourceFile {
     pub(super) fn reexports(&self) -> Vec<Import> {
         let markers = ["pub use crate::", "pub(crate) use crate::"];
         let found = markers.iter().flat_map(|it| self.code.match_indices(it));
-        found
-            .flat_map(|(at, marker)| expand(&[], &mut &self.code[at + marker.len()..]))
-            .collect()
+        found.flat_map(|(at, marker)| expand(&[], &mut &self.code[at + marker.len()..])).collect()
     }
 }
 
@@ -110,22 +102,14 @@ pub(crate) fn expand(prefix: &[String], text: &mut &str) -> Vec<Import> {
     if take(text, "::") {
         return expand(&target, text);
     }
-    let name = if take(text, "as ") {
-        take_name(text)
-    } else {
-        target.last().cloned().unwrap_or_default()
-    };
+    let name = if take(text, "as ") { take_name(text) } else { target.last().cloned().unwrap_or_default() };
     vec![Import { target, name }]
 }
 
 fn without_tests(text: &str) -> &str {
     text.match_indices("#[cfg(test)]")
         .find(|(at, marker)| {
-            let first = text[at + marker.len()..]
-                .trim_start()
-                .lines()
-                .next()
-                .unwrap();
+            let first = text[at + marker.len()..].trim_start().lines().next().unwrap();
             first.contains("mod ") && first.ends_with('{')
         })
         .map_or(text, |(at, _)| &text[..at])
@@ -149,10 +133,7 @@ pub(crate) fn all_files() -> Vec<SourceFile> {
                 dirs.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let text = fs::read_to_string(&path).unwrap();
-                files.push(SourceFile::new(
-                    path.strip_prefix(source_dir()).unwrap(),
-                    &text,
-                ));
+                files.push(SourceFile::new(path.strip_prefix(source_dir()).unwrap(), &text));
             }
         }
     }

@@ -91,10 +91,7 @@ fn only_parsers_decide_from_words() {
 fn a_decision_from_words_is_found_in_each_form() {
     let count = |code: &str| {
         let files = [
-            SourceFile::new(
-                "plan/a.rs",
-                r#"const GUESS: &str = "not detected"; const LOG: &str = ".log";"#,
-            ),
+            SourceFile::new("plan/a.rs", r#"const GUESS: &str = "not detected"; const LOG: &str = ".log";"#),
             SourceFile::new("ops/b.rs", code),
         ];
         tests_of_words(&files).len()

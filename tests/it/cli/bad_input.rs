@@ -62,24 +62,13 @@ fn a_configuration_that_kafka_does_not_take() {
         run(&home, &["--config", "server.properties", "scan"])
     };
     clear_error(&with("log.dirs=\n"), 2, &["log.dirs in", "line 1"]);
-    clear_error(
-        &with("log.dirs=/x\nlog.segment.bytes=big\n"),
-        2,
-        &["log.segment.bytes", "line 2"],
-    );
+    clear_error(&with("log.dirs=/x\nlog.segment.bytes=big\n"), 2, &["log.segment.bytes", "line 2"]);
     clear_error(&with("a=\\u00zz\n"), 2, &["server.properties"]);
     clear_error(&with("log.dirs=/nowhere/at/all\n"), 1, &["/nowhere/at/all"]);
-    clear_error(
-        &run(&home, &["--config", "missing.properties", "scan"]),
-        1,
-        &["missing.properties"],
-    );
+    clear_error(&run(&home, &["--config", "missing.properties", "scan"]), 1, &["missing.properties"]);
     clear_error(&run(&home, &["--config", "d1", "scan"]), 1, &["d1"]);
     tree.write("topics", "t\n");
-    let ran = run(
-        &home,
-        &["--log-dirs", "d1", "--topic-config", "topics", "scan"],
-    );
+    let ran = run(&home, &["--log-dirs", "d1", "--topic-config", "topics", "scan"]);
     clear_error(&ran, 2, &["topics line 1"]);
 }
 
@@ -108,21 +97,13 @@ fn a_log_dir_that_may_not_be_read_fails_with_its_cause_and_what_to_do() {
         run(&tree.path("."), &["--log-dirs", "d1", "scan", "--json"])
     };
     fs::set_permissions(tree.path("d1"), fs::Permissions::from_mode(0o755)).unwrap();
-    clear_error(
-        &ran,
-        1,
-        &["d1", "ermission denied", "as root or as the broker's user"],
-    );
+    clear_error(&ran, 1, &["d1", "ermission denied", "as root or as the broker's user"]);
     assert_eq!(ran.summary()["exit"], 1);
 }
 
 #[test]
 fn a_dir_where_a_file_should_be() {
-    for name in [
-        "00000000000000003000.log",
-        "00000000000000003000.index",
-        "leader-epoch-checkpoint",
-    ] {
+    for name in ["00000000000000003000.log", "00000000000000003000.index", "leader-epoch-checkpoint"] {
         let tree = Tree::t4();
         let path = tree.path("d1/t-0").join(name);
         fs::remove_file(&path).unwrap();
@@ -160,11 +141,7 @@ fn no_file_where_a_segment_keeps_one() {
         ];
         run(&tree.path("."), &arguments)
     };
-    for name in [
-        "00000000000000001000.txnindex",
-        "00000000000000003000.txnindex",
-        "00000000000000003000.index",
-    ] {
+    for name in ["00000000000000001000.txnindex", "00000000000000003000.txnindex", "00000000000000003000.index"] {
         for is_link in [false, true] {
             let tree = Tree::t4_unflushed();
             put(&tree, name, is_link);
@@ -176,15 +153,9 @@ fn no_file_where_a_segment_keeps_one() {
     let tree = Tree::t4_unflushed();
     put(&tree, "00000000000000001000.log", false);
     let ran = scan(&tree, "d1");
-    assert_eq!(
-        ran.finding("not_a_file")["file"],
-        "00000000000000001000.log"
-    );
+    assert_eq!(ran.finding("not_a_file")["file"], "00000000000000001000.log");
     let gap = ran.finding("segment_missing");
-    assert_eq!(
-        (gap["offset"].as_i64(), gap["severity"].as_str()),
-        (Some(1000), Some("warning"))
-    );
+    assert_eq!((gap["offset"].as_i64(), gap["severity"].as_str()), (Some(1000), Some("warning")));
 }
 
 /// What cannot be read to an end is not waited for.
@@ -201,11 +172,7 @@ fn a_pipe_or_an_endless_file_in_place_of_the_dirs_identity() {
         }
         for command in ["scan", "status"] {
             let ran = run(&tree.path("."), &["--log-dirs", "d1", command, "--json"]);
-            assert!(
-                ran.err.is_empty() || ran.err.contains("next: "),
-                "{}",
-                ran.err
-            );
+            assert!(ran.err.is_empty() || ran.err.contains("next: "), "{}", ran.err);
             assert!(ran.exit < 4, "{ran:?}");
         }
     }
@@ -226,11 +193,7 @@ fn a_file_that_is_missing() {
         let ran = scan(&tree, "d1");
         assert!(matches!(ran.exit, 0 | 3), "{file}: {} {}", ran.out, ran.err);
         if let Some(code) = code {
-            assert!(
-                ran.codes().contains(&code.to_owned()),
-                "{file}: {:?}",
-                ran.codes()
-            );
+            assert!(ran.codes().contains(&code.to_owned()), "{file}: {:?}", ran.codes());
         }
         ran.summary();
     }
@@ -244,14 +207,7 @@ fn a_file_that_vanishes_behind_a_plan() {
     let tree = Tree::t4();
     tree.tear_tail(10);
     let home = tree.path(".");
-    let common = [
-        "--log-dirs",
-        "d1",
-        "--kafka-version",
-        "4.4.0",
-        "recover",
-        "--json",
-    ];
+    let common = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover", "--json"];
     let plan = run(&home, &common).exits(3).summary();
     let hash = plan["plan"].as_str().unwrap().to_owned();
     fs::remove_file(tree.t0(3000, "log")).unwrap();
@@ -275,11 +231,7 @@ fn with_mounts(tree: &Tree, script: &str) -> RunOutput {
         .env("XDG_STATE_HOME", tree.path("state"))
         .output();
     let ran = crate::support::program::run_output(output.unwrap());
-    assert!(
-        !ran.err.contains("unshare:") && !ran.err.contains("mount:"),
-        "{}",
-        ran.err
-    );
+    assert!(!ran.err.contains("unshare:") && !ran.err.contains("mount:"), "{}", ran.err);
     ran
 }
 
@@ -294,19 +246,10 @@ fn a_read_only_mount_is_looked_at_and_not_applied_to() {
     let mounted = "mount --bind d1 d1; mount -o remount,ro,bind d1;";
     let look = format!("{mounted} $K --log-dirs d1 scan --json");
     let ran = with_mounts(&tree, &look);
-    assert_eq!(
-        ran.exits(3).finding("torn_tail")["position"],
-        SEGMENT - BATCH
-    );
-    let apply = format!(
-        "{mounted} $K --log-dirs d1 --kafka-version 4.4.0 recover --apply --yes-to-all --json"
-    );
+    assert_eq!(ran.exits(3).finding("torn_tail")["position"], SEGMENT - BATCH);
+    let apply = format!("{mounted} $K --log-dirs d1 --kafka-version 4.4.0 recover --apply --yes-to-all --json");
     let ran = with_mounts(&tree, &apply).exits(4);
-    assert!(
-        ran.err.contains("read-only") || ran.err.contains("Read-only"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("read-only") || ran.err.contains("Read-only"), "{}", ran.err);
     assert_eq!(tree.fingerprint("d1"), before);
 }
 
@@ -325,11 +268,7 @@ fn a_full_volume_is_refused_before_any_change() {
     fs::create_dir(tree.path("mnt")).unwrap();
     tree.write("d1/recovery-point-offset-checkpoint", "");
     let ran = with_mounts(&tree, script).exits(4);
-    assert!(
-        ran.err.contains("free") || ran.err.contains("space") || ran.err.contains("room"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("free") || ran.err.contains("space") || ran.err.contains("room"), "{}", ran.err);
     let read = |name: &str| fs::read_to_string(tree.path(name)).unwrap();
     assert_eq!(read("before"), read("after"));
 }
@@ -385,10 +324,7 @@ fn a_foreign_dir_stops_a_boot() {
     let ran = scan(&tree, "d1").exits(3);
     let finding = ran.finding("foreign_name");
     assert_eq!(finding["severity"], "fatal");
-    assert!(
-        finding["text"].as_str().unwrap().contains("lost+found"),
-        "{finding}"
-    );
+    assert!(finding["text"].as_str().unwrap().contains("lost+found"), "{finding}");
     assert_ne!(finding["next"], "");
 }
 
@@ -400,10 +336,7 @@ fn the_same_partition_in_two_dirs_is_refused_in_both() {
     let ran = scan(&tree, "d1,d2").exits(3);
     let partitions = ran.kind("partition");
     assert_eq!(partitions.len(), 2);
-    assert!(
-        partitions.iter().all(|line| line["verdict"] == "refused"),
-        "{partitions:?}"
-    );
+    assert!(partitions.iter().all(|line| line["verdict"] == "refused"), "{partitions:?}");
     assert!(ran.codes().contains(&"duplicate_partition".to_owned()));
     let before = [tree.fingerprint("d1"), tree.fingerprint("d2")];
     for more in [&[][..], &["--like-kafka", "--hand-over", "clean"]] {
@@ -437,11 +370,7 @@ fn what_may_not_be_read_is_said() {
     let tree = Tree::t4();
     fs::set_permissions(tree.t0(3000, "log"), fs::Permissions::from_mode(0o000)).unwrap();
     // Root reads everything, and becomes somebody who does not.
-    let ran = if nix::unistd::geteuid().is_root() {
-        as_nobody(&tree)
-    } else {
-        scan(&tree, "d1")
-    };
+    let ran = if nix::unistd::geteuid().is_root() { as_nobody(&tree) } else { scan(&tree, "d1") };
     let ran = ran.exits(3);
     assert_eq!(ran.kind("partition")[0]["verdict"], "unreadable");
     let finding = ran.finding("unreadable");
@@ -461,14 +390,7 @@ fn as_nobody(tree: &Tree) -> RunOutput {
     let output = std::process::Command::new("setpriv")
         .args(["--reuid=65534", "--regid=65534", "--clear-groups"])
         .arg(&program)
-        .args([
-            "--log-dirs",
-            "d1",
-            "--state-dir",
-            "/nonexistent/state",
-            "scan",
-            "--json",
-        ])
+        .args(["--log-dirs", "d1", "--state-dir", "/nonexistent/state", "scan", "--json"])
         .current_dir(tree.path("."))
         .env_clear()
         .output();
@@ -504,17 +426,9 @@ fn checkpoints_of_any_bytes() {
         let tree = Tree::t4();
         tree.write("d1/recovery-point-offset-checkpoint", text);
         let ran = scan(&tree, "d1");
-        assert_eq!(
-            ran.kind("partition")[0]["scan_bytes"],
-            SEGMENT * 4,
-            "{text:?}"
-        );
+        assert_eq!(ran.kind("partition")[0]["scan_bytes"], SEGMENT * 4, "{text:?}");
         match code {
-            Some(code) => assert!(
-                ran.codes().contains(&code.to_owned()),
-                "{text:?}: {:?}",
-                ran.codes()
-            ),
+            Some(code) => assert!(ran.codes().contains(&code.to_owned()), "{text:?}: {:?}", ran.codes()),
             None => assert_eq!(ran.exit, 0, "{text:?}: {}", ran.out),
         }
     }
@@ -523,9 +437,7 @@ fn checkpoints_of_any_bytes() {
 #[test]
 fn any_bytes_in_any_file() {
     // The same junk in each file in turn: nothing panics, and the run ends with its summary.
-    let junk: Vec<u8> = (0..5000_u32)
-        .map(|i| u8::try_from(i.wrapping_mul(2_654_435_761) >> 24).unwrap())
-        .collect();
+    let junk: Vec<u8> = (0..5000_u32).map(|i| u8::try_from(i.wrapping_mul(2_654_435_761) >> 24).unwrap()).collect();
     let files = [
         "d1/t-0/00000000000000000000.log",
         "d1/t-0/00000000000000003000.log",
@@ -546,11 +458,7 @@ fn any_bytes_in_any_file() {
         "d1/__cluster_metadata-0/00000000000000000000.log",
         "d1/__cluster_metadata-0/00000000000000000007-0000000001.checkpoint",
     ];
-    for file in files
-        .into_iter()
-        .chain(metadata)
-        .chain(["d1/.kafka_cleanshutdown"])
-    {
+    for file in files.into_iter().chain(metadata).chain(["d1/.kafka_cleanshutdown"]) {
         for bytes in [&junk[..], &junk[..7], b""] {
             let tree = Tree::t4();
             if file.contains("__cluster_metadata") {
@@ -565,14 +473,7 @@ fn any_bytes_in_any_file() {
             let ran = scan(&tree, "d1");
             assert!(matches!(ran.exit, 0 | 3), "{file}: {} {}", ran.out, ran.err);
             ran.summary();
-            let words = [
-                "--log-dirs",
-                "d1",
-                "--kafka-version",
-                "4.4.0",
-                "recover",
-                "--json",
-            ];
+            let words = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover", "--json"];
             let ran = run(&tree.path("."), &words);
             assert!(matches!(ran.exit, 0 | 3), "{file}: {} {}", ran.out, ran.err);
             ran.summary();

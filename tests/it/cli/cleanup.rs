@@ -19,16 +19,8 @@ fn write(tree: &Tree, file: &str, len: usize) {
 /// Returns `T4` with stale files of each kind.
 fn with_stale_files() -> Tree {
     let tree = Tree::t4();
-    write(
-        &tree,
-        &format!("t-9.{ID}-delete/00000000000000000000.log"),
-        50_000,
-    );
-    write(
-        &tree,
-        &format!("t-9.{ID}-delete/leader-epoch-checkpoint"),
-        8,
-    );
+    write(&tree, &format!("t-9.{ID}-delete/00000000000000000000.log"), 50_000);
+    write(&tree, &format!("t-9.{ID}-delete/leader-epoch-checkpoint"), 8);
     write(&tree, "t-0/00000000000000000500.log.deleted", 30_000);
     write(&tree, "t-0/00000000000000000600.log.cleaned", 5_000);
     std::fs::create_dir(tree.path("d1").join(format!("t-6.{ID}-delete"))).unwrap();
@@ -68,11 +60,7 @@ fn only_stale_files_are_deleted() {
     let before = tree_of(&tree);
     assert!(before.len() > tree_of(&whole).len());
     let ran = cleanup(&tree, &["--leftovers", "--apply", "--yes", &hash, "--json"]).exits(0);
-    let freed: u64 = ran
-        .kind("partition")
-        .iter()
-        .map(|line| line["freed_bytes"].as_u64().unwrap())
-        .sum();
+    let freed: u64 = ran.kind("partition").iter().map(|line| line["freed_bytes"].as_u64().unwrap()).sum();
     assert!(freed >= 85_000, "{freed}");
     assert_eq!(tree_of(&tree), tree_of(&whole));
     assert_eq!(dirs(&tree), ["t-0"]);
@@ -87,14 +75,7 @@ fn undo_restores_stale_files_from_another_volume() {
     let tree = with_stale_files();
     let before = tree_of(&tree);
     mount_tmpfs(&tree.path("kept"), "size=4m");
-    let words = [
-        "--leftovers",
-        "--quarantine",
-        "kept",
-        "--apply",
-        "--yes-to-all",
-        "--json",
-    ];
+    let words = ["--leftovers", "--quarantine", "kept", "--apply", "--yes-to-all", "--json"];
     let ran = cleanup(&tree, &words).exits(0);
     let hash = ran.summary()["plan"].as_str().unwrap().to_owned();
     assert_eq!(dirs(&tree), ["t-0"]);
@@ -106,16 +87,8 @@ fn undo_restores_stale_files_from_another_volume() {
 #[test]
 fn files_not_confirmed_as_stale_are_kept() {
     let tree = Tree::t4();
-    write(
-        &tree,
-        &format!("t-8.{ID}-stray/00000000000000000000.log"),
-        20_000,
-    );
-    write(
-        &tree,
-        &format!("t-7.{ID}-future/00000000000000000000.log"),
-        9_000,
-    );
+    write(&tree, &format!("t-8.{ID}-stray/00000000000000000000.log"), 20_000);
+    write(&tree, &format!("t-7.{ID}-future/00000000000000000000.log"), 9_000);
     write(&tree, "t-0/00000000000000000700.log.swap", 5_000);
     write(&tree, "t-0/00000000000000000800.index.cleaned", 500);
     let before = tree_of(&tree);
@@ -141,13 +114,7 @@ fn a_possible_last_copy_is_not_deleted_without_evidence() {
 #[test]
 fn a_quarantine_on_the_volume_that_is_to_become_free_is_refused() {
     let tree = with_stale_files();
-    let words = [
-        "--leftovers",
-        "--quarantine",
-        "kept",
-        "--apply",
-        "--yes-to-all",
-    ];
+    let words = ["--leftovers", "--quarantine", "kept", "--apply", "--yes-to-all"];
     let ran = cleanup(&tree, &words).exits(4);
     assert!(ran.err.contains("frees nothing"), "{}", ran.err);
 }
@@ -159,37 +126,24 @@ fn ranked_of_demo(size: &str) -> (RunOutput, String) {
     let stale = demo.log_dirs[0].join(format!("t-9.{ID}-delete"));
     std::fs::create_dir(&stale).unwrap();
     std::fs::write(stale.join("00000000000000000000.log"), vec![7; 9_000]).unwrap();
-    let dirs: Vec<&str> = demo
-        .log_dirs
-        .iter()
-        .map(|dir| dir.to_str().unwrap())
-        .collect();
+    let dirs: Vec<&str> = demo.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
     let (all, version) = (dirs.join(","), demo.kafka_version.to_string());
     let words = ["--log-dirs", &all, "--kafka-version", &version, "cleanup"];
     let free = ["--free", size, "--on", dirs[0], "--quarantine", "none"];
     let words = [&words[..], &free].concat();
     let text = run(home.path(), &words).exits(3).out;
-    (
-        run(home.path(), &[&words[..], &["--json"]].concat()).exits(3),
-        text,
-    )
+    (run(home.path(), &[&words[..], &["--json"]].concat()).exits(3), text)
 }
 
 #[test]
 fn candidates_are_ranked_by_risk_with_a_running_total() {
     let (ran, text) = ranked_of_demo("1MiB");
     let lines = ran.kind("freeable");
-    let classes: Vec<&str> = lines
-        .iter()
-        .map(|line| line["class"].as_str().unwrap())
-        .collect();
+    let classes: Vec<&str> = lines.iter().map(|line| line["class"].as_str().unwrap()).collect();
     let mut sorted = classes.clone();
     sorted.sort_unstable();
     assert_eq!(classes, sorted, "the safest is not first");
-    assert!(
-        classes.contains(&"A") && classes.contains(&"C"),
-        "{classes:?}"
-    );
+    assert!(classes.contains(&"A") && classes.contains(&"C"), "{classes:?}");
     let mut total = 0;
     for (line, rank) in lines.iter().zip(1..) {
         assert_eq!(line["rank"], rank);
@@ -202,10 +156,7 @@ fn candidates_are_ranked_by_risk_with_a_running_total() {
         }
         let is_loss = line["cost"] == "oldest_records";
         assert_eq!(line["lost_bytes"].as_u64().unwrap() > 0, is_loss, "{line}");
-        assert_eq!(
-            line["log_start_offset"].is_null(),
-            line["cost"] == "leftover"
-        );
+        assert_eq!(line["log_start_offset"].is_null(), line["cost"] == "leftover");
     }
     // What the plan frees is what the chosen lines free.
     assert_eq!(ran.summary()["freed_bytes"], total);
@@ -228,12 +179,7 @@ fn requesting_too_much_is_a_warning_in_json() {
     let (ran, _) = ranked_of_demo("1TiB");
     let doubts = ran.kind("doubt");
     let texts = doubts.iter().map(|line| line["text"].as_str().unwrap());
-    assert!(
-        texts
-            .clone()
-            .any(|text| text.contains("less than requested")),
-        "{doubts:?}"
-    );
+    assert!(texts.clone().any(|text| text.contains("less than requested")), "{doubts:?}");
 }
 
 /// The log dirs and the metadata of a broker are on a full volume of their own.
@@ -267,11 +213,7 @@ fn the_oldest_segments_are_deleted_until_enough_is_free() {
     };
     let plan = words(&[]).exits(3);
     assert_eq!(plan.summary()["class"], "C", "{}", plan.out);
-    let planned: u64 = plan
-        .kind("partition")
-        .iter()
-        .map(|line| line["freed_bytes"].as_u64().unwrap())
-        .sum();
+    let planned: u64 = plan.kind("partition").iter().map(|line| line["freed_bytes"].as_u64().unwrap()).sum();
     assert_eq!(free(), 0);
     let ran = words(&["--apply", "--yes-to-all"]).exits(0);
     assert!(free() >= 1 << 20, "{}", free());

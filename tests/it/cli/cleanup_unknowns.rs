@@ -38,10 +38,7 @@ fn cleanup(home: &Path, words: &str) -> RunOutput {
 
 fn plan(home: &TempDir, words: &str) -> RunOutput {
     let now = NOW.as_millis();
-    cleanup(
-        home.path(),
-        &format!("{words} --config server.properties --now {now}"),
-    )
+    cleanup(home.path(), &format!("{words} --config server.properties --now {now}"))
 }
 
 /// Returns the partitions whose oldest segments are deleted, with the bytes that count as lost.
@@ -49,12 +46,7 @@ fn lost_bytes_by_partition(ran: &RunOutput) -> BTreeMap<String, u64> {
     let findings = ran.kind("finding").into_iter();
     findings
         .filter(|line| line["code"] == "log_start_moves")
-        .map(|line| {
-            (
-                line["partition"].as_str().unwrap().to_owned(),
-                line["lost_bytes"].as_u64().unwrap(),
-            )
-        })
+        .map(|line| (line["partition"].as_str().unwrap().to_owned(), line["lost_bytes"].as_u64().unwrap()))
         .collect()
 }
 
@@ -71,9 +63,7 @@ fn without_metadata_every_deletion_is_a_loss_and_compacted_topics_are_kept() {
 }
 
 fn is_compacted(log: &str) -> bool {
-    ["__", "users", "sessions"]
-        .iter()
-        .any(|of| log.starts_with(of))
+    ["__", "users", "sessions"].iter().any(|of| log.starts_with(of))
 }
 
 #[test]
@@ -84,12 +74,7 @@ fn a_topic_that_looks_compacted_is_known_only_with_its_policy() {
     fs::write(home.path().join("topics"), topics).unwrap();
     let ran = plan(&home, "--past-retention --topic-config topics").exits(3);
     assert_eq!(ran.summary()["class"], "B");
-    assert_eq!(
-        lost_bytes_by_partition(&ran)
-            .into_keys()
-            .collect::<Vec<_>>(),
-        ["users-0"]
-    );
+    assert_eq!(lost_bytes_by_partition(&ran).into_keys().collect::<Vec<_>>(), ["users-0"]);
 }
 
 #[test]
@@ -100,20 +85,14 @@ fn a_damaged_metadata_log_lets_nothing_pass_as_harmless() {
     // Damage after the topic records hides later changes of their settings.
     *bytes.last_mut().unwrap() ^= 1;
     fs::write(&log, &bytes).unwrap();
-    assert_eq!(
-        lost_bytes_by_partition(&plan(&home, PAST).exits(3)),
-        BTreeMap::new()
-    );
+    assert_eq!(lost_bytes_by_partition(&plan(&home, PAST).exits(3)), BTreeMap::new());
     assert!(lost_bytes_by_partition(&plan(&home, FREE).exits(3))["orders-1"] > 0);
     // Damage before them hides all settings.
     bytes[400] ^= 1;
     fs::write(&log, &bytes).unwrap();
     let ran = plan(&home, PAST).exits(4);
     assert!(ran.err.contains("--topic-config"), "{}", ran.err);
-    assert_eq!(
-        lost_bytes_by_partition(&plan(&home, FREE).exits(3)),
-        BTreeMap::new()
-    );
+    assert_eq!(lost_bytes_by_partition(&plan(&home, FREE).exits(3)), BTreeMap::new());
 }
 
 #[test]
@@ -139,17 +118,12 @@ fn a_partition_on_another_mount_frees_nothing_on_the_volume() {
         return;
     }
     let home = crashed(0);
-    let (log, aside) = (
-        home.path().join("data1/orders-1"),
-        home.path().join("aside"),
-    );
+    let (log, aside) = (home.path().join("data1/orders-1"), home.path().join("aside"));
     fs::write(log.join("00000000000000000007.log.deleted"), [7; 5000]).unwrap();
     let freed = |words: &str| {
         let lines = plan(&home, words).exits(3).kind("partition").into_iter();
         let lines = lines.filter(|line| line["dir_name"] == "orders-1");
-        lines
-            .filter_map(|line| line["freed_bytes"].as_u64())
-            .sum::<u64>()
+        lines.filter_map(|line| line["freed_bytes"].as_u64()).sum::<u64>()
     };
     assert!(freed(FREE) > 0);
     fs::rename(&log, &aside).unwrap();

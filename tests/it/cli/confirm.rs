@@ -16,28 +16,14 @@ struct Answered {
 /// Runs `recover --apply` on a terminal: types `ahead` at once and `answer` after the question.
 fn apply(tree: &Tree, more: &[&str], ahead: &str, answer: &str) -> Answered {
     let pty = native_pty_system();
-    let pair = pty
-        .openpty(PtySize {
-            rows: 50,
-            cols: 200,
-            pixel_width: 0,
-            pixel_height: 0,
-        })
-        .unwrap();
+    let pair = pty.openpty(PtySize { rows: 50, cols: 200, pixel_width: 0, pixel_height: 0 }).unwrap();
     let home = tree.path(".");
     let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
     command.env_clear();
     command.env("HOME", &home);
     command.env("XDG_STATE_HOME", home.join("state"));
     command.cwd(&home);
-    command.args([
-        "--log-dirs",
-        "d1",
-        "--kafka-version",
-        "4.4.0",
-        "recover",
-        "--apply",
-    ]);
+    command.args(["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover", "--apply"]);
     command.args(more);
     let mut writer = pair.master.take_writer().unwrap();
     writer.write_all(ahead.as_bytes()).unwrap();
@@ -56,10 +42,7 @@ fn apply(tree: &Tree, more: &[&str], ahead: &str, answer: &str) -> Answered {
             writer.write_all(answer.as_bytes()).unwrap();
         }
     }
-    Answered {
-        exit: child.wait().unwrap().exit_code(),
-        screen: String::from_utf8_lossy(&screen).into_owned(),
-    }
+    Answered { exit: child.wait().unwrap().exit_code(), screen: String::from_utf8_lossy(&screen).into_owned() }
 }
 
 /// A tree whose plan has class A: an index is missing.
@@ -155,12 +138,7 @@ fn the_phrase_leaves_out_a_long_name() {
     let segment = tree.path(&format!("d1/{name}/00000000000000000000.log"));
     tree.edit(&segment, |bytes| bytes[100] ^= 0xff);
     let screen = refused(&tree, &["--like-kafka"], "", "y\n");
-    let question = screen
-        .lines()
-        .find(|it| it.contains("to apply this plan: "));
+    let question = screen.lines().find(|it| it.contains("to apply this plan: "));
     let question = question.unwrap();
-    assert!(
-        question.contains(" records") && !question.contains("long."),
-        "{screen}"
-    );
+    assert!(question.contains(" records") && !question.contains("long."), "{screen}");
 }

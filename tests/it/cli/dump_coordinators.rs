@@ -11,11 +11,7 @@ const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/coordina
 fn dump(partition: &str, options: &[&str]) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
     let file = format!("{GOLDEN}/{partition}/00000000000000000000.log");
-    run(
-        home.path(),
-        &[&["dump", &file, "--records"], options].concat(),
-    )
-    .exits(0)
+    run(home.path(), &[&["dump", &file, "--records"], options].concat()).exits(0)
 }
 
 #[test]
@@ -39,10 +35,7 @@ fn json_has_the_fields_that_kafka_encoded_and_keeps_the_bytes() {
 #[test]
 fn text_has_bytes_only_for_a_value_that_is_not_decoded() {
     let text = dump("__transaction_state-0", &[]).out;
-    assert!(
-        text.contains("partitions [orders-0,orders-7,audit-2]"),
-        "{text}"
-    );
+    assert!(text.contains("partitions [orders-0,orders-7,audit-2]"), "{text}");
     assert!(text.contains("value_hex 0009ff"), "{text}");
     assert_eq!(text.matches("_hex").count(), 1, "{text}");
 }

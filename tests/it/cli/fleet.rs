@@ -11,30 +11,13 @@ use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::ports::stop_listening;
 use crate::support::program::{program, run, run_output};
 
-const STATUS: [&str; 6] = [
-    "--log-dirs",
-    "d1",
-    "--kafka-version",
-    "4.4.0",
-    "status",
-    "--json",
-];
+const STATUS: [&str; 6] = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "status", "--json"];
 
 fn merge(tree: &Tree, lines: &str, more: &[&str]) -> crate::support::program::RunOutput {
     let mut command = program(&tree.path("."));
     command.args(["status", "--merge", "-"]).args(more);
-    let mut child = command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    child
-        .stdin
-        .take()
-        .unwrap()
-        .write_all(lines.as_bytes())
-        .unwrap();
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(lines.as_bytes()).unwrap();
     run_output(child.wait_with_output().unwrap())
 }
 
@@ -60,10 +43,7 @@ fn a_startup_failure_is_the_situation() {
     let status: Value = serde_json::from_str(&ran.out).unwrap();
     let situation = status["situation"].as_str().unwrap();
     assert_eq!(status["verdict"], "do_not_start");
-    assert!(
-        situation.contains("t-0/leader-epoch-checkpoint line 3"),
-        "{situation}"
-    );
+    assert!(situation.contains("t-0/leader-epoch-checkpoint line 3"), "{situation}");
     assert_eq!(status["preflight"]["fatal"], 1);
 }
 
@@ -84,10 +64,7 @@ fn an_open_decision_is_the_situation() {
     assert_eq!(asks["undecided_asks"], 1);
     assert_eq!(asks["exit"], 3);
     let situation = asks["situation"].as_str().unwrap();
-    assert!(
-        situation.starts_with("DO NOT START") && situation.contains("of t-0"),
-        "{situation}"
-    );
+    assert!(situation.starts_with("DO NOT START") && situation.contains("of t-0"), "{situation}");
     // An open decision takes precedence over a startup failure.
     tree.write("d1/t-0/leader-epoch-checkpoint", "0\n1\nx 0\n");
     let both = status(&tree, 3);
@@ -96,10 +73,7 @@ fn an_open_decision_is_the_situation() {
     tree.write("d1/t-0/leader-epoch-checkpoint", "0\n1\n0 0\n");
     // A plan for another partition says nothing of this one.
     tree.add_partition("d1", "u-0", 1);
-    run(
-        &tree.path("."),
-        &[&RECOVER[..], &["--partition", "u-0"]].concat(),
-    );
+    run(&tree.path("."), &[&RECOVER[..], &["--partition", "u-0"]].concat());
     assert_eq!(status(&tree, 3)["undecided_asks"], 1);
     // The plan that was made last counts, even if the same plan was made before.
     let decide = ["--decide", "t-0=cut-here"];
@@ -112,17 +86,11 @@ fn an_open_decision_is_the_situation() {
     run(&tree.path("."), &[&RECOVER[..], &decide].concat()).exits(0);
     let decided = status(&tree, 3);
     let worst = decided["preflight"].clone();
-    assert_eq!(
-        worst["fatal"].as_u64().zip(worst["loss"].as_u64()),
-        Some((0, 0))
-    );
+    assert_eq!(worst["fatal"].as_u64().zip(worst["loss"].as_u64()), Some((0, 0)));
     assert_eq!(decided["undecided_asks"], 0);
     let situation = decided["situation"].as_str().unwrap();
     let alarms = ["DO NOT START", "would fail"];
-    assert!(
-        !alarms.iter().any(|it| situation.contains(it)),
-        "{situation}"
-    );
+    assert!(!alarms.iter().any(|it| situation.contains(it)), "{situation}");
 }
 
 #[test]
@@ -195,18 +163,12 @@ fn a_stopped_cluster_gets_its_newest_replicas_and_a_startup_order() {
     super::assert_snapshot("cli-status-cold-start", &ran.out);
     let json = merge(&tree, &lines, &["--json"]).exits(3);
     let line = |kind: &str| -> Vec<Value> {
-        let lines = json
-            .out
-            .lines()
-            .map(|line| serde_json::from_str(line).unwrap());
+        let lines = json.out.lines().map(|line| serde_json::from_str(line).unwrap());
         lines.filter(|line: &Value| line["kind"] == kind).collect()
     };
     assert_eq!(line("newest_log")[0]["behind"][0]["records"], 10);
     assert_eq!(line("quorum_outlook")[0]["can_form"], true);
-    let order: Vec<_> = line("boot_place")
-        .iter()
-        .map(|at| at["broker"].clone())
-        .collect();
+    let order: Vec<_> = line("boot_place").iter().map(|at| at["broker"].clone()).collect();
     assert_eq!(order, [3, 1]);
 
     // Equal replicas are no problem. One voter of three is no quorum.
@@ -220,10 +182,9 @@ fn a_stopped_cluster_gets_its_newest_replicas_and_a_startup_order() {
 
     // Replicas are compared neither while a broker is running nor across clusters.
     let id = status["cluster_id"].as_str().unwrap();
-    for (of, other) in [
-        ("\"broker\":\"down\"", "\"broker\":\"running\"".to_owned()),
-        (id, id.replace('A', "B").to_lowercase()),
-    ] {
+    for (of, other) in
+        [("\"broker\":\"down\"", "\"broker\":\"running\"".to_owned()), (id, id.replace('A', "B").to_lowercase())]
+    {
         let ran = merge(&tree, &lines.replacen(of, &other, 1), &["--json"]).exits(0);
         assert_eq!(ran.lines().len(), 2, "{}", ran.out);
     }
@@ -237,11 +198,9 @@ fn the_steps_of_a_cold_start_depend_on_the_release_and_on_the_controllers() {
     let tree = Tree::t4();
     let status: Value = serde_json::from_str(&run(&tree.path("."), &STATUS).out).unwrap();
     // Each of two brokers has the newest log of one partition.
-    for (release, voters, method, refilled) in [
-        ("3.9.1", [1, 2, 3], "order", 1),
-        ("4.4.0", [1, 2, 3], "refill", 2),
-        ("4.4.0", [7, 8, 9], "hold_back", 0),
-    ] {
+    for (release, voters, method, refilled) in
+        [("3.9.1", [1, 2, 3], "order", 1), ("4.4.0", [1, 2, 3], "refill", 2), ("4.4.0", [7, 8, 9], "hold_back", 0)]
+    {
         let host = |id, ends: [i64; 2]| {
             let mut line: Value = serde_json::from_str(&down(&status, id, ends[0])).unwrap();
             let mut second = line["ends"][0].clone();
@@ -252,9 +211,7 @@ fn the_steps_of_a_cold_start_depend_on_the_release_and_on_the_controllers() {
             format!("{line}\n")
         };
         let lines = [host(1, [100, 300]), host(2, [300, 200])].concat();
-        let steps = &merge(&tree, &lines, &["--json"])
-            .exits(3)
-            .kind("cold_start")[0];
+        let steps = &merge(&tree, &lines, &["--json"]).exits(3).kind("cold_start")[0];
         assert_eq!(steps["method"], method);
         let refills = steps["refills"].as_array().unwrap();
         assert_eq!(refills.len(), refilled, "{steps}");
@@ -271,45 +228,23 @@ fn a_collector_reads_a_whole_file_or_none() {
     tree.write("d1/meta.properties", "");
     let path = tree.path("krescue.prom");
     fs::write(&path, "old").unwrap();
-    let arguments = [
-        "--log-dirs",
-        "d1",
-        "--kafka-version",
-        "4.4.0",
-        "status",
-        "--prometheus",
-        "krescue.prom",
-    ];
+    let arguments = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "status", "--prometheus", "krescue.prom"];
     run(&tree.path("."), &arguments).exits(3);
     let text = fs::read_to_string(&path).unwrap();
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         let (name, value) = line.rsplit_once(' ').unwrap();
-        assert!(
-            name.starts_with("krescue_") && name.ends_with('}'),
-            "{line}"
-        );
+        assert!(name.starts_with("krescue_") && name.ends_with('}'), "{line}");
         assert!(value.parse::<f64>().is_ok(), "{line}");
     }
     assert!(text.contains("severity=\"fatal\"} 1\n"), "{text}");
-    assert!(
-        text.contains(&format!(
-            "krescue_crash_cost_bytes{{node_id=\"\",cluster_id=\"\"}} {SEGMENT}\n"
-        )),
-        "{text}"
-    );
+    assert!(text.contains(&format!("krescue_crash_cost_bytes{{node_id=\"\",cluster_id=\"\"}} {SEGMENT}\n")), "{text}");
     assert!(!text.contains("undecided_asks"), "unknown is left out");
     let left = fs::read_dir(tree.path(".")).unwrap().filter(|entry| {
         let name = entry.as_ref().unwrap().file_name();
         name.to_string_lossy().ends_with(".tmp")
     });
     assert_eq!(left.count(), 0);
-    let inside = [
-        "--log-dirs",
-        "d1",
-        "status",
-        "--prometheus",
-        "d1/krescue.prom",
-    ];
+    let inside = ["--log-dirs", "d1", "status", "--prometheus", "d1/krescue.prom"];
     run(&tree.path("."), &inside).exits(2);
     assert!(!tree.path("d1/krescue.prom").exists());
 }
@@ -323,14 +258,7 @@ fn a_starting_broker_reports_its_progress() {
     let dir = tree.path("d1").display().to_string();
     let settings = format!("node.id=1\nlog.dirs={dir}\nlisteners=PLAINTEXT://{address}\n");
     tree.write("server.properties", settings);
-    let words = [
-        "--config",
-        "server.properties",
-        "status",
-        "--json",
-        "--prometheus",
-        "krescue.prom",
-    ];
+    let words = ["--config", "server.properties", "status", "--json", "--prometheus", "krescue.prom"];
     let sample = || {
         let ran = run(&tree.path("."), &words);
         let text = fs::read_to_string(tree.path("krescue.prom")).unwrap();
@@ -340,24 +268,13 @@ fn a_starting_broker_reports_its_progress() {
     let (taken, _) = sample();
     assert_eq!(taken["preflight"]["fatal"], 1, "{taken:#}");
     let worst = taken["preflight"]["worst"].to_string();
-    assert!(
-        worst.contains("another process listens on 127.0.0.1"),
-        "{worst}"
-    );
+    assert!(worst.contains("another process listens on 127.0.0.1"), "{worst}");
     stop_listening(free);
     let (down, text) = sample();
     assert_eq!(down["preflight"]["fatal"], 0, "{down:#}");
-    assert_eq!(
-        (&down["booting"], &down["boot"]),
-        (&false.into(), &Value::Null)
-    );
-    assert!(text.contains(
-        "krescue_broker_booting{node_id=\"1\",cluster_id=\"MkU3OEVBNTcwNTJENDM2Qg\"} 0\n"
-    ));
-    assert!(
-        !text.contains("krescue_boot_"),
-        "unknown is left out: {text}"
-    );
+    assert_eq!((&down["booting"], &down["boot"]), (&false.into(), &Value::Null));
+    assert!(text.contains("krescue_broker_booting{node_id=\"1\",cluster_id=\"MkU3OEVBNTcwNTJENDM2Qg\"} 0\n"));
+    assert!(!text.contains("krescue_boot_"), "unknown is left out: {text}");
 
     let log = fs::File::create(tree.path("server.log")).unwrap();
     let _broker = FakeBroker::writing(&tree.path("server.properties"), log.try_clone().unwrap());
@@ -366,46 +283,29 @@ fn a_starting_broker_reports_its_progress() {
         let now = now.strftime("%Y-%m-%d %H:%M:%S,%3f");
         writeln!(&log, "[{now}] INFO {text}").unwrap();
     };
-    say(
-        "Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)",
-    );
-    say(&format!(
-        "Loading logs from log dirs ArrayBuffer({dir}) (kafka.log.LogManager)"
-    ));
-    say(&format!(
-        "Recovering 2 logs from {dir} since no clean shutdown file was found (kafka.log.LogManager)"
-    ));
+    say("Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)");
+    say(&format!("Loading logs from log dirs ArrayBuffer({dir}) (kafka.log.LogManager)"));
+    say(&format!("Recovering 2 logs from {dir} since no clean shutdown file was found (kafka.log.LogManager)"));
     say(&format!(
         "[LogLoader partition=t-0, dir={dir}] Recovering unflushed segment 2000. 2/4 recovered for t-0. (kafka.log.LogLoader)"
     ));
     let (boots, text) = sample();
     assert_eq!(boots["booting"], true);
     let situation = boots["situation"].as_str().unwrap();
-    assert!(
-        situation.contains("is starting") && situation.contains("0 of 2 partitions"),
-        "{situation}"
-    );
+    assert!(situation.contains("is starting") && situation.contains("0 of 2 partitions"), "{situation}");
     let boot = &boots["boot"];
     assert_eq!(boot["phase"], "loading");
     assert_eq!(boot["bytes_total"], 5 * SEGMENT);
     assert_eq!(boot["bytes_done"], 2 * SEGMENT);
-    assert_eq!(
-        (&boot["logs_done"], &boot["logs_total"]),
-        (&0.into(), &2.into())
-    );
+    assert_eq!((&boot["logs_done"], &boot["logs_total"]), (&0.into(), &2.into()));
     for (name, value) in [
         ("broker_booting", 1_usize),
         ("boot_bytes_done", 2 * SEGMENT),
         ("boot_bytes_total", 5 * SEGMENT),
         ("boot_logs_total", 2),
     ] {
-        let line = text
-            .lines()
-            .find(|line| line.starts_with(&format!("krescue_{name}{{")));
-        assert!(
-            line.is_some_and(|line| line.ends_with(&format!(" {value}"))),
-            "{name}: {text}"
-        );
+        let line = text.lines().find(|line| line.starts_with(&format!("krescue_{name}{{")));
+        assert!(line.is_some_and(|line| line.ends_with(&format!(" {value}"))), "{name}: {text}");
     }
 
     say("[KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)");
@@ -429,10 +329,7 @@ fn status_connects_to_nothing() {
         ),
     );
     let options = ["--config", "server.properties", "--bootstrap", &address];
-    let ran = run(
-        &tree.path("."),
-        &[&options[..], &["status", "--json"]].concat(),
-    );
+    let ran = run(&tree.path("."), &[&options[..], &["status", "--json"]].concat());
     assert_eq!(ran.kind("status").len(), 1, "{ran:?}");
     let error = listener.accept().unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::WouldBlock);
@@ -442,15 +339,10 @@ fn status_connects_to_nothing() {
 fn the_prometheus_file_is_readable_by_others_under_any_umask() {
     use std::os::unix::fs::PermissionsExt as _;
     let tree = Tree::t4();
-    let script =
-        "umask 077 && exec \"$0\" --log-dirs d1 --state-dir state status --prometheus krescue.prom";
+    let script = "umask 077 && exec \"$0\" --log-dirs d1 --state-dir state status --prometheus krescue.prom";
     let mut shell = std::process::Command::new("/bin/sh");
     shell.args(["-c", script, env!("CARGO_BIN_EXE_krescue")]);
-    let output = shell
-        .env_clear()
-        .current_dir(tree.path("."))
-        .output()
-        .unwrap();
+    let output = shell.env_clear().current_dir(tree.path(".")).output().unwrap();
     let file = fs::metadata(tree.path("krescue.prom")).unwrap_or_else(|_| panic!("{output:?}"));
     assert_eq!(file.permissions().mode() & 0o777, 0o644);
 }

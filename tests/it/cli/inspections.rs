@@ -5,19 +5,7 @@ use crate::support::program::{RunOutput, run};
 
 /// Scans the log dir `d1` and checks that nothing was changed.
 fn scan(tree: &Tree) -> RunOutput {
-    inspect(
-        tree,
-        &[
-            "--log-dirs",
-            "d1",
-            "--now",
-            "1700000400000",
-            "scan",
-            "--json",
-            "--threads",
-            "1",
-        ],
-    )
+    inspect(tree, &["--log-dirs", "d1", "--now", "1700000400000", "scan", "--json", "--threads", "1"])
 }
 
 fn inspect(tree: &Tree, arguments: &[&str]) -> RunOutput {
@@ -32,10 +20,7 @@ fn an_undamaged_crash_is_routine() {
     let tree = Tree::t4();
     let ran = scan(&tree).exits(0);
     let findings = ran.kind("finding");
-    assert!(
-        findings.iter().all(|line| line["severity"] == "routine"),
-        "{findings:?}"
-    );
+    assert!(findings.iter().all(|line| line["severity"] == "routine"), "{findings:?}");
     let partition = &ran.kind("partition")[0];
     assert_eq!(partition["topic"], "t");
     assert_eq!(partition["partition"], 0);
@@ -64,19 +49,11 @@ fn scan_reads_every_batch_of_every_log() {
 fn structure_reads_no_batch() {
     let tree = Tree::t4();
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes[60_000] ^= 0xff);
-    let ran = inspect(
-        &tree,
-        &["--log-dirs", "d1", "scan", "--structure", "--json"],
-    )
-    .exits(0);
+    let ran = inspect(&tree, &["--log-dirs", "d1", "scan", "--structure", "--json"]).exits(0);
     assert_eq!(ran.kind("run")[0]["reading"], "structure");
     let segments = ran.kind("segment");
     assert_eq!(segments.len(), 4);
-    assert!(
-        segments
-            .iter()
-            .all(|segment| segment["batches"].is_null() && segment["next_offset"].is_null())
-    );
+    assert!(segments.iter().all(|segment| segment["batches"].is_null() && segment["next_offset"].is_null()));
 }
 
 #[test]
@@ -113,18 +90,7 @@ fn tiny_tails_are_torn() {
 fn a_flipped_bit_before_valid_segments_needs_a_decision() {
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[57_650] ^= 0xff);
-    let ran = inspect(
-        &tree,
-        &[
-            "recover",
-            "--log-dirs",
-            "d1",
-            "--kafka-version",
-            "4.4.0",
-            "--json",
-        ],
-    )
-    .exits(3);
+    let ran = inspect(&tree, &["recover", "--log-dirs", "d1", "--kafka-version", "4.4.0", "--json"]).exits(3);
     let partition = &ran.kind("partition")[0];
     assert_eq!(partition["verdict"], "ask");
     assert!(partition["cause"].is_string());
@@ -138,33 +104,14 @@ fn a_flipped_bit_before_valid_segments_needs_a_decision() {
     assert_eq!(finding["position"], 57_550);
     assert_eq!(finding["offset"], 1500);
     // With --like-kafka, the plan truncates as Kafka would.
-    let ran = inspect(
-        &tree,
-        &[
-            "recover",
-            "--log-dirs",
-            "d1",
-            "--kafka-version",
-            "4.4.0",
-            "--like-kafka",
-            "--json",
-        ],
-    )
-    .exits(3);
+    let ran =
+        inspect(&tree, &["recover", "--log-dirs", "d1", "--kafka-version", "4.4.0", "--like-kafka", "--json"]).exits(3);
     let partition = &ran.kind("partition")[0];
     assert_eq!(partition["log_end_offset"], 1500);
     assert_eq!(ran.summary()["class"], "C");
     let steps = ran.kind("step");
-    assert!(
-        steps
-            .iter()
-            .any(|step| step["action"] == "set_len" && step["to"] == 57_550)
-    );
-    assert!(
-        steps
-            .iter()
-            .any(|step| step["action"] == "remove" && step["file"] == "00000000000000003000.log")
-    );
+    assert!(steps.iter().any(|step| step["action"] == "set_len" && step["to"] == 57_550));
+    assert!(steps.iter().any(|step| step["action"] == "remove" && step["file"] == "00000000000000003000.log"));
 }
 
 #[test]
@@ -172,14 +119,7 @@ fn a_plan_has_a_hash_that_only_its_inputs_change() {
     let tree = Tree::t4();
     tree.tear_tail(10);
     let hash = |more: &[&str]| {
-        let mut arguments = vec![
-            "--log-dirs",
-            "d1",
-            "--now",
-            "1700000400000",
-            "recover",
-            "--json",
-        ];
+        let mut arguments = vec!["--log-dirs", "d1", "--now", "1700000400000", "recover", "--json"];
         arguments.extend(more);
         let ran = inspect(&tree, &arguments).exits(3);
         ran.summary()["plan"].as_str().unwrap().to_owned()
@@ -211,13 +151,7 @@ fn status_is_one_object_in_one_line() {
 fn a_configuration_gives_log_dirs_and_log_settings() {
     let tree = Tree::t4();
     let dir = tree.path("d1");
-    tree.write(
-        "server.properties",
-        format!(
-            "node.id=1\nlog.dirs={}\nlog.index.interval.bytes=1024\n",
-            dir.display()
-        ),
-    );
+    tree.write("server.properties", format!("node.id=1\nlog.dirs={}\nlog.index.interval.bytes=1024\n", dir.display()));
     tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 0\n");
     let rebuilt = |more: &[&str]| {
         let mut arguments = vec!["recover", "--json", "--config", "server.properties"];
@@ -227,10 +161,7 @@ fn a_configuration_gives_log_dirs_and_log_settings() {
         assert_eq!(run_line["log_dirs"][0], dir.display().to_string());
         assert_eq!(run_line["found_by"], "--config");
         let steps = ran.kind("step");
-        steps
-            .iter()
-            .filter(|step| step["reason"] == "rebuilt from the log")
-            .count()
+        steps.iter().filter(|step| step["reason"] == "rebuilt from the log").count()
     };
     // The indexes were made with another interval, so startup builds different ones.
     assert_eq!(rebuilt(&[]), 8);
@@ -255,14 +186,9 @@ fn progress_goes_to_the_standard_error_and_a_closed_pipe_is_no_error() {
 #[test]
 fn a_zookeeper_mode_dir_says_how_to_get_the_topic_settings() {
     let tree = Tree::t4();
-    tree.write(
-        "d1/meta.properties",
-        "version=0\nbroker.id=7\ncluster.id=Zk\n",
-    );
+    tree.write("d1/meta.properties", "version=0\nbroker.id=7\ncluster.id=Zk\n");
     let home = tree.path(".");
-    let line = run(&home, &["--log-dirs", "d1", "status", "--json"])
-        .lines()
-        .remove(0);
+    let line = run(&home, &["--log-dirs", "d1", "status", "--json"]).lines().remove(0);
     assert_eq!(line["metadata"]["mode"], "zookeeper");
     assert!(line["metadata"]["features"].is_null());
     let text = run(&home, &["--log-dirs", "d1", "status", "--verbose"]).out;
@@ -271,17 +197,10 @@ fn a_zookeeper_mode_dir_says_how_to_get_the_topic_settings() {
     assert!(text.contains(sentence), "{text}");
     let plan = run(&home, &["--log-dirs", "d1", "recover", "--json"]);
     let finding = plan.finding("topic_config_unknown");
-    assert!(
-        finding["next"]
-            .as_str()
-            .unwrap()
-            .contains("--topic-config FILE")
-    );
+    assert!(finding["next"].as_str().unwrap().contains("--topic-config FILE"));
     // A KRaft node without its metadata log is not mistaken for a ZooKeeper broker.
     let tree = Tree::t4();
-    let line = run(&tree.path("."), &["--log-dirs", "d1", "status", "--json"])
-        .lines()
-        .remove(0);
+    let line = run(&tree.path("."), &["--log-dirs", "d1", "status", "--json"]).lines().remove(0);
     assert!(line["metadata"].is_null(), "{line}");
 }
 
@@ -289,18 +208,9 @@ fn a_zookeeper_mode_dir_says_how_to_get_the_topic_settings() {
 fn the_cluster_metadata_on_disk_is_reported_with_its_source() {
     let home = tempfile::tempdir().unwrap();
     let demo = krescue::demo::write_crashed(home.path()).unwrap();
-    let dirs: Vec<&str> = demo
-        .log_dirs
-        .iter()
-        .map(|dir| dir.to_str().unwrap())
-        .collect();
+    let dirs: Vec<&str> = demo.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
     let all = dirs.join(",");
-    let status = |more: &[&str]| {
-        run(
-            home.path(),
-            &[&["--log-dirs", &all, "status"], more].concat(),
-        )
-    };
+    let status = |more: &[&str]| run(home.path(), &[&["--log-dirs", &all, "status"], more].concat());
     let metadata = &status(&["--json"]).lines().remove(0)["metadata"];
     assert_eq!(metadata["mode"], "kraft");
     assert_eq!(metadata["leader_id"], 1);

@@ -11,10 +11,7 @@ fn shapes(runs: &[RunOutput]) -> String {
     let mut shapes: BTreeMap<String, String> = BTreeMap::new();
     for line in runs.iter().flat_map(|ran| ran.out.lines()) {
         let keys: Vec<String> = keys_of(line);
-        let kind = serde_json::from_str::<serde_json::Value>(line).unwrap()["kind"]
-            .as_str()
-            .unwrap()
-            .to_owned();
+        let kind = serde_json::from_str::<serde_json::Value>(line).unwrap()["kind"].as_str().unwrap().to_owned();
         // A progress line appears only after 10 s, so the tests in `killed` cover it.
         if kind == "progress" {
             continue;
@@ -25,10 +22,7 @@ fn shapes(runs: &[RunOutput]) -> String {
             *known = keys;
         }
     }
-    let lines: Vec<String> = shapes
-        .into_iter()
-        .map(|(kind, keys)| format!("{kind}: {keys}"))
-        .collect();
+    let lines: Vec<String> = shapes.into_iter().map(|(kind, keys)| format!("{kind}: {keys}")).collect();
     lines.join("\n")
 }
 
@@ -72,19 +66,7 @@ fn each_kind_has_its_fields() {
         run(&home, &["--log-dirs", "d1", "recover", "--json"]),
         run(&home, &["--log-dirs", "d1", "status", "--json"]),
         run(&home, &["--log-dirs", "d1", "volumes", "--json"]),
-        run(
-            &home,
-            &[
-                "--log-dirs",
-                "d1",
-                "--kafka-version",
-                "4.4.0",
-                "recover",
-                "--apply",
-                "--yes-to-all",
-                "--json",
-            ],
-        ),
+        run(&home, &["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover", "--apply", "--yes-to-all", "--json"]),
         run(&home, &["jobs", "--json"]),
         run(&home, &["quarantine", "ls", "--json"]),
         run(&home, &["audit", "--json"]),
@@ -102,17 +84,10 @@ fn documented(sections: &[&str]) -> BTreeMap<&'static str, Vec<&'static str>> {
         }
         // A line type has a heading of its own, or an item in a list before the first heading.
         let mut parts = section.split("\n### ");
-        let rows = parts
-            .next()
-            .unwrap()
-            .lines()
-            .filter(|line| line.starts_with("- `"));
+        let rows = parts.next().unwrap().lines().filter(|line| line.starts_with("- `"));
         for part in rows.chain(parts) {
             let mut names = names(part);
-            kinds
-                .entry(names.next().unwrap())
-                .or_default()
-                .extend(names);
+            kinds.entry(names.next().unwrap()).or_default().extend(names);
         }
     }
     kinds
@@ -122,9 +97,7 @@ const COMMON: &str = "Scans and plans";
 
 #[test]
 fn the_reference_names_every_field() {
-    let kinds = documented(&[
-        COMMON, "status", "segments", "volumes", "cleanup", "History",
-    ]);
+    let kinds = documented(&[COMMON, "status", "segments", "volumes", "cleanup", "History"]);
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/snapshots");
     let mut checked = 0;
     for name in ["cli-json-fields", "cli-json-fields-retention"] {
@@ -135,10 +108,7 @@ fn the_reference_names_every_field() {
             };
             for key in keys.split(' ') {
                 let from_run = kind == "status" && kinds["run"].contains(&key);
-                assert!(
-                    from_run || kinds[kind].contains(&key),
-                    "{kind} {key} is not in docs/json.md"
-                );
+                assert!(from_run || kinds[kind].contains(&key), "{kind} {key} is not in docs/json.md");
                 checked += 1;
             }
         }
@@ -181,8 +151,7 @@ fn dump_jobs_and_stop_document_their_exit_codes_and_fields() {
             let fields = &kinds[kind];
             // The fields of a summary depend on what the file contains.
             for key in line.as_object().unwrap().keys() {
-                let is_documented =
-                    key == "kind" || kind == "summary" || fields.contains(&key.as_str());
+                let is_documented = key == "kind" || kind == "summary" || fields.contains(&key.as_str());
                 assert!(is_documented, "{file}: {kind} {key}");
             }
         }
@@ -228,16 +197,7 @@ fn the_fields_that_scripts_rely_on_are_present() {
                 "reason",
             ],
         ),
-        (
-            "partition",
-            &[
-                "dir",
-                "topic",
-                "partition",
-                "log_start_offset",
-                "log_end_offset",
-            ],
-        ),
+        ("partition", &["dir", "topic", "partition", "log_start_offset", "log_end_offset"]),
         ("summary", &["plan", "class", "exit"]),
     ] {
         let lines = ran.kind(kind);
@@ -266,11 +226,7 @@ fn each_kind_of_retention_and_cleanup_has_its_fields() {
     let stale = demo.log_dirs[0].join("t-9.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-delete");
     std::fs::create_dir(&stale).unwrap();
     std::fs::write(stale.join("00000000000000000000.log"), vec![7; 9_000]).unwrap();
-    let dirs: Vec<&str> = demo
-        .log_dirs
-        .iter()
-        .map(|dir| dir.to_str().unwrap())
-        .collect();
+    let dirs: Vec<&str> = demo.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
     let (all, version) = (dirs.join(","), demo.kafka_version.to_string());
     let inspect = |words: &[&str]| {
         let named = ["--log-dirs", &all, "--kafka-version", &version];
@@ -285,25 +241,12 @@ fn each_kind_of_retention_and_cleanup_has_its_fields() {
     names.sort();
     let some = names[0].as_str();
     let segments = inspect(&["segments", some]);
-    let free = [
-        "cleanup",
-        "--free",
-        "1MiB",
-        "--on",
-        dirs[0],
-        "--quarantine",
-        "none",
-    ];
+    let free = ["cleanup", "--free", "1MiB", "--on", dirs[0], "--quarantine", "none"];
     // Which lines there are depends on the age of the records.
     let now = demo.now.0.to_string();
     let cleanup = inspect(&[&free[..], &["--now", &now]].concat());
     let relocation = inspect(&["move", some, "--to", dirs[1]]);
-    let shown =
-        |name: &str, ran: &RunOutput| format!("# {name}\n{}\n", shapes(std::slice::from_ref(ran)));
-    let text = [
-        shown("segments", &segments),
-        shown("cleanup", &cleanup),
-        shown("move", &relocation),
-    ];
+    let shown = |name: &str, ran: &RunOutput| format!("# {name}\n{}\n", shapes(std::slice::from_ref(ran)));
+    let text = [shown("segments", &segments), shown("cleanup", &cleanup), shown("move", &relocation)];
     super::assert_snapshot("cli-json-fields-retention", &text.concat());
 }

@@ -18,7 +18,8 @@ use crate::support::ports::stop_listening;
 use crate::support::program::{NO_BROKER, RunOutput, program, run, run_output};
 
 const OPTIONS: [&str; 4] = ["--config", "server.properties", "--kafka-version", "4.4.0"];
-pub(crate) const SIGTERM: &str = "Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.LoggingSignalHandler)";
+pub(crate) const SIGTERM: &str =
+    "Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.LoggingSignalHandler)";
 pub(crate) const WRONG_PASSWORD: &str = "java.io.IOException: keystore password was incorrect";
 
 /// A stopped broker that is safe to start, on ports that the kernel chose.
@@ -62,11 +63,7 @@ impl Host {
 
     pub(crate) fn open(&self, name: &str) -> File {
         let mut options = File::options();
-        options
-            .create(true)
-            .append(true)
-            .open(self.path(name))
-            .unwrap()
+        options.create(true).append(true).open(self.path(name)).unwrap()
     }
 
     /// Appends INFO lines to the server log.
@@ -79,15 +76,8 @@ impl Host {
 
     /// Appends a startup that dies of `exception`.
     pub(crate) fn fail(&self, exception: &str) {
-        self.log(&[
-            BEGUN[0],
-            "Exiting Kafka due to fatal exception during startup. (kafka.Kafka$)",
-        ]);
-        writeln!(
-            self.open("logs/server.log"),
-            "{exception}\n\tat a.B.c(B.java:1)"
-        )
-        .unwrap();
+        self.log(&[BEGUN[0], "Exiting Kafka due to fatal exception during startup. (kafka.Kafka$)"]);
+        writeln!(self.open("logs/server.log"), "{exception}\n\tat a.B.c(B.java:1)").unwrap();
     }
 
     /// Takes the broker's port, and logs the startup that fails on it.
@@ -104,36 +94,24 @@ impl Host {
         command.args(OPTIONS).args(["watch", "--json"]);
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        (
-            child,
-            lines.map(|it| serde_json::from_str(&it.unwrap()).unwrap()),
-        )
+        (child, lines.map(|it| serde_json::from_str(&it.unwrap()).unwrap()))
     }
 }
 
 #[track_caller]
 fn assert_has(value: &Value, part: &str) {
-    assert!(
-        value.as_str().is_some_and(|it| it.contains(part)),
-        "no {part:?} in {value}"
-    );
+    assert!(value.as_str().is_some_and(|it| it.contains(part)), "no {part:?} in {value}");
 }
 
 #[test]
 fn a_clean_stop_is_information_with_its_time() {
     let host = Host::new();
     assert_eq!(host.preflight(0)["last_stop"]["outcome"], "unknown");
-    let stop = format!(
-        "[2026-11-30 07:00:00,000] INFO {STARTED}\n[2026-11-30 14:00:05,000] INFO {SIGTERM}\n"
-    );
+    let stop = format!("[2026-11-30 07:00:00,000] INFO {STARTED}\n[2026-11-30 14:00:05,000] INFO {SIGTERM}\n");
     fs::write(host.path("logs/server.log"), stop).unwrap();
     // The broker's clock is two hours ahead of UTC.
     let at: jiff::Timestamp = "2026-11-30T12:00:06Z".parse().unwrap();
-    for file in [
-        "logs/server.log",
-        "data1/replication-offset-checkpoint",
-        "data2/replication-offset-checkpoint",
-    ] {
+    for file in ["logs/server.log", "data1/replication-offset-checkpoint", "data2/replication-offset-checkpoint"] {
         host.open(file).set_modified(at.into()).unwrap();
     }
     let summary = host.preflight(0);
@@ -142,11 +120,7 @@ fn a_clean_stop_is_information_with_its_time() {
     assert_has(&summary["last_stop"]["at"], "2026-11-30T12:00:05");
     for command in ["preflight", "status"] {
         let ran = host.run(&[command]).exits(0);
-        assert!(
-            ran.out.contains("SIGTERM stopped the broker at 2026-1"),
-            "{}",
-            ran.out
-        );
+        assert!(ran.out.contains("SIGTERM stopped the broker at 2026-1"), "{}", ran.out);
     }
 }
 
@@ -154,16 +128,8 @@ fn a_clean_stop_is_information_with_its_time() {
 fn a_failure_that_may_remain_is_a_warning_and_leads_to_a_start() {
     for (exception, code, remedy) in [
         (WRONG_PASSWORD, "config_invalid", "ssl.keystore.password"),
-        (
-            "java.lang.OutOfMemoryError: Java heap space",
-            "heap_limit",
-            "KAFKA_HEAP_OPTS",
-        ),
-        (
-            "java.lang.IllegalStateException: new",
-            "host_advice",
-            "logs/server.log",
-        ),
+        ("java.lang.OutOfMemoryError: Java heap space", "heap_limit", "KAFKA_HEAP_OPTS"),
+        ("java.lang.IllegalStateException: new", "host_advice", "logs/server.log"),
     ] {
         let host = Host::new();
         host.fail(exception);
@@ -233,10 +199,7 @@ fn failures_are_counted_across_rotated_files() {
     host.fail(WRONG_PASSWORD);
     fs::rename(host.path("logs/server.log"), host.path("logs/server.log.1")).unwrap();
     host.log(&[]);
-    assert_has(
-        &host.preflight(3)["last_stop"]["text"],
-        "2 startups in a row",
-    );
+    assert_has(&host.preflight(3)["last_stop"]["text"], "2 startups in a row");
 }
 
 #[test]
@@ -245,11 +208,7 @@ fn a_killed_startup_is_a_warning_but_a_killed_broker_or_one_stopped_startup_is_n
         (&[BEGUN[0]][..], "startup_killed", 3),
         (&[BEGUN[0], STARTED], "killed", 0),
         (&[BEGUN[0], SIGTERM], "startup_stopped", 0),
-        (
-            &[BEGUN[0], SIGTERM, BEGUN[0], SIGTERM],
-            "startup_stopped",
-            3,
-        ),
+        (&[BEGUN[0], SIGTERM, BEGUN[0], SIGTERM], "startup_stopped", 3),
         // The startup has been rotated away.
         (&["Kafka version: 4.4.0 (x)", SIGTERM], "stopped", 0),
     ] {
@@ -266,16 +225,8 @@ fn the_log_of_another_broker_or_of_an_earlier_run_is_no_alarm() {
     assert_eq!(host.preflight(0)["last_stop"]["source"], Value::Null);
     fs::remove_file(host.path("logs/server.log")).unwrap();
     host.fail(WRONG_PASSWORD);
-    let later = host
-        .path("logs/server.log")
-        .metadata()
-        .unwrap()
-        .modified()
-        .unwrap()
-        + Duration::from_mins(10);
-    host.open("data1/replication-offset-checkpoint")
-        .set_modified(later)
-        .unwrap();
+    let later = host.path("logs/server.log").metadata().unwrap().modified().unwrap() + Duration::from_mins(10);
+    host.open("data1/replication-offset-checkpoint").set_modified(later).unwrap();
     let summary = host.preflight(0);
     assert_eq!(summary["last_stop"]["outcome"], "unknown");
     assert_has(&summary["last_stop"]["text"], "not the last stop");
@@ -293,8 +244,7 @@ fn a_log_that_cannot_be_read_is_named() {
 #[test]
 fn a_jvm_that_cannot_start_is_found_in_its_output() {
     let host = Host::new();
-    let output =
-        "Unrecognized VM option 'UseFoo'\nError: Could not create the Java Virtual Machine.\n";
+    let output = "Unrecognized VM option 'UseFoo'\nError: Could not create the Java Virtual Machine.\n";
     fs::write(host.path("logs/kafkaServer.out"), output).unwrap();
     let stop = &host.preflight(3)["last_stop"];
     assert_has(&stop["text"], "UseFoo");
@@ -315,15 +265,9 @@ fn a_unit_without_a_log_file_is_looked_up_in_the_journal() {
     fs::set_permissions(host.path("journalctl"), fs::Permissions::from_mode(0o755)).unwrap();
     let mut command = program(host.home());
     command.env("PATH", format!("{}:/usr/bin:/bin", host.home().display()));
-    command
-        .env("TZ", "UTC")
-        .args(OPTIONS)
-        .args(["preflight", "--json"]);
+    command.env("TZ", "UTC").args(OPTIONS).args(["preflight", "--json"]);
     let summary = run_output(command.output().unwrap()).exits(3).summary();
-    assert_eq!(
-        summary["last_stop"]["source"],
-        "the journal of kafka.service"
-    );
+    assert_eq!(summary["last_stop"]["source"], "the journal of kafka.service");
     assert_has(&summary["next_text"], "systemctl start kafka.service");
 }
 
@@ -343,9 +287,7 @@ fn watch_gives_the_last_stop_and_ends_at_a_failure_between_two_polls() {
 #[test]
 fn watch_moves_from_standard_output_to_an_open_log_of_any_name() {
     let host = Host::new();
-    let (out, other, log) = ["out", "controller.log", "broker-1.txt"]
-        .map(|name| host.open(name))
-        .into();
+    let (out, other, log) = ["out", "controller.log", "broker-1.txt"].map(|name| host.open(name)).into();
     say(&out, BEGUN[0]);
     say(&other, "Replayed a record (x)");
     let _broker = FakeBroker::with_open_files(
@@ -413,13 +355,9 @@ fn watch_explains_an_excerpt() {
         let mut piped = program(home.path());
         piped.args([NO_BROKER, "watch", "--log", "-", "--json"]);
         piped.stdin(File::open(home.path().join("pasted")).unwrap());
-        for ran in [
-            run(
-                home.path(),
-                &[NO_BROKER, "watch", "--log", "pasted", "--json"],
-            ),
-            run_output(piped.output().unwrap()),
-        ] {
+        for ran in
+            [run(home.path(), &[NO_BROKER, "watch", "--log", "pasted", "--json"]), run_output(piped.output().unwrap())]
+        {
             let summary = ran.exits(1).summary();
             assert_eq!(summary["outcome"], "failed", "{excerpt}");
             assert_has(&summary["text"], cause);

@@ -28,11 +28,7 @@ fn some_partition(tree: &DemoTree) -> String {
 }
 
 fn moves(home: &Path, tree: &DemoTree, rest: &[&str]) -> RunOutput {
-    let dirs: Vec<&str> = tree
-        .log_dirs
-        .iter()
-        .map(|dir| dir.to_str().unwrap())
-        .collect();
+    let dirs: Vec<&str> = tree.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
     let (dirs, version) = (dirs.join(","), tree.kafka_version.to_string());
     run(home, &words(&dirs, &version, rest))
 }
@@ -66,36 +62,19 @@ fn a_partition_is_moved_by_hash_and_moved_back() {
     assert!(Path::new(to).join(&name).is_dir());
     // `undo` refuses a move, and names the move that reverses it.
     let undo = moves(home.path(), &tree, &["undo", &hash]).exits(4);
-    assert!(
-        undo.err.contains(&format!("move {name} --to {from}")),
-        "{}",
-        undo.err
-    );
+    assert!(undo.err.contains(&format!("move {name} --to {from}")), "{}", undo.err);
     let there = moves(home.path(), &tree, &named).exits(0);
     assert_eq!(there.summary()["steps"], 0);
     let now = tree.now.0.to_string();
-    let back = [
-        "--now",
-        &now,
-        "move",
-        &name,
-        "--to",
-        from,
-        "--apply",
-        "--yes-to-all",
-    ];
+    let back = ["--now", &now, "move", &name, "--to", from, "--apply", "--yes-to-all"];
     let said = moves(home.path(), &tree, &back).exits(0).out;
     assert!(said.contains(&format!("move {name} --to {to}")), "{said}");
     assert_text("cli-move-offline", home.path(), &said);
     let now: Vec<_> = tree.log_dirs.iter().map(|dir| contents(dir)).collect();
     for (now, before) in now.iter().zip(&before) {
         let logs = |files: &std::collections::BTreeMap<std::path::PathBuf, Vec<u8>>| {
-            let of_logs = files
-                .iter()
-                .filter(|(path, _)| path.components().count() > 1);
-            of_logs
-                .map(|(path, bytes)| (path.clone(), bytes.clone()))
-                .collect::<Vec<_>>()
+            let of_logs = files.iter().filter(|(path, _)| path.components().count() > 1);
+            of_logs.map(|(path, bytes)| (path.clone(), bytes.clone())).collect::<Vec<_>>()
         };
         assert_eq!(logs(now), logs(before));
     }
@@ -108,21 +87,9 @@ fn what_cannot_be_moved_is_refused_before_any_change() {
     let name = some_partition(&tree);
     let to = tree.log_dirs[1].to_str().unwrap();
     for (words, exit, want) in [
-        (
-            ["move", "nobody-0", "--to", to],
-            2,
-            "no log dir contains nobody-0",
-        ),
-        (
-            ["move", &name, "--to", "/nowhere"],
-            2,
-            "is not a log dir of this broker",
-        ),
-        (
-            ["move", "__cluster_metadata-0", "--to", to],
-            4,
-            "cannot be moved",
-        ),
+        (["move", "nobody-0", "--to", to], 2, "no log dir contains nobody-0"),
+        (["move", &name, "--to", "/nowhere"], 2, "is not a log dir of this broker"),
+        (["move", "__cluster_metadata-0", "--to", to], 4, "cannot be moved"),
     ] {
         let ran = moves(home.path(), &tree, &words).exits(exit);
         assert!(ran.err.contains(want), "{want}: {}", ran.err);
@@ -131,15 +98,9 @@ fn what_cannot_be_moved_is_refused_before_any_change() {
     let alone = Tree::t4();
     alone.add_log_dir("d2", 2);
     alone.add_partition("d2", "u-0", 1);
-    let ran = run(
-        &alone.path("."),
-        &words(
-            "d1,d2",
-            "4.4.0",
-            &["move", "t-0", "--to", "d2", "--apply", "--yes-to-all"],
-        ),
-    )
-    .exits(4);
+    let ran =
+        run(&alone.path("."), &words("d1,d2", "4.4.0", &["move", "t-0", "--to", "d2", "--apply", "--yes-to-all"]))
+            .exits(4);
     assert!(ran.err.contains("last copy"), "{}", ran.err);
     assert!(alone.path("d1/t-0").is_dir());
 }
@@ -149,20 +110,10 @@ fn a_running_broker_gets_the_command_for_a_live_move() {
     let tree = Tree::t4();
     tree.add_log_dir("d2", 2);
     let _lock = hold_lock(&tree.path("d1"));
-    let ran = run(
-        &tree.path("."),
-        &words(
-            "d1,d2",
-            "4.4.0",
-            &["move", "t-0", "--to", "d2", "--apply", "--yes-to-all"],
-        ),
-    )
-    .exits(4);
+    let ran = run(&tree.path("."), &words("d1,d2", "4.4.0", &["move", "t-0", "--to", "d2", "--apply", "--yes-to-all"]))
+        .exits(4);
     assert!(
-        ran.err.contains(&format!(
-            "--bootstrap HOST:PORT move t-0 --to {}",
-            tree.path("d2").display()
-        )),
+        ran.err.contains(&format!("--bootstrap HOST:PORT move t-0 --to {}", tree.path("d2").display())),
         "{}",
         ran.err
     );

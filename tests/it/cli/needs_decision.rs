@@ -20,11 +20,7 @@ fn cases() -> Vec<Case> {
     let case = |reason, options, damage: fn(&Tree)| {
         let tree = Tree::t4_unflushed();
         damage(&tree);
-        Case {
-            reason,
-            tree,
-            options,
-        }
+        Case { reason, tree, options }
     };
     let all = &["like-kafka", "cut-here", "leave"];
     vec![
@@ -91,11 +87,7 @@ fn an_undecided_partition_is_untouched_and_no_marker_is_written() {
             assert!(ran.kind("step").is_empty(), "{reason}: {}", ran.out);
             assert_eq!(ran.summary()["ask"], 1, "{reason} {hand_over}");
             assert!(ran.err.contains("DO NOT START"), "{reason}: {}", ran.err);
-            assert_eq!(
-                tree.fingerprint("d1/t-0"),
-                before,
-                "{reason} under {hand_over}"
-            );
+            assert_eq!(tree.fingerprint("d1/t-0"), before, "{reason} under {hand_over}");
             let marker = tree.path("d1/.kafka_cleanshutdown");
             assert!(!marker.exists(), "{reason} under {hand_over}");
         }
@@ -107,10 +99,7 @@ fn text_shows_no_log_end_offset_for_an_undecided_partition() {
     for Case { reason, tree, .. } in cases() {
         for more in [&[][..], &["--apply", "--yes-to-all"]] {
             let ran = recover(&tree, more).exits(3);
-            let line = ran
-                .out
-                .lines()
-                .find(|line| line.contains("t-0: needs a decision"));
+            let line = ran.out.lines().find(|line| line.contains("t-0: needs a decision"));
             let line = line.unwrap_or_else(|| panic!("{reason}: {}", ran.out));
             assert!(!line.contains("log end"), "{reason}: {line}");
         }
@@ -119,22 +108,12 @@ fn text_shows_no_log_end_offset_for_an_undecided_partition() {
 
 #[test]
 fn only_options_that_work_are_offered_and_the_example_runs() {
-    for Case {
-        reason,
-        tree,
-        options,
-    } in cases()
-    {
+    for Case { reason, tree, options } in cases() {
         let ran = recover(&tree, &[]).exits(3);
         let rows = ran.out.lines().skip_while(|line| !line.contains("OPTION"));
         let rows = rows.skip(1).take_while(|line| !line.is_empty());
         let needs_marker = |text: &str| text.contains("Needs --hand-over clean");
-        assert_eq!(
-            needs_marker(&ran.out),
-            reason.ends_with("in the last segment"),
-            "{reason}: {}",
-            ran.out
-        );
+        assert_eq!(needs_marker(&ran.out), reason.ends_with("in the last segment"), "{reason}: {}", ran.out);
         let rows = rows.filter(|line| !line.contains("Not available.") && !needs_marker(line));
         let mut offered: Vec<_> = rows.filter_map(|it| it.split_whitespace().next()).collect();
         let mut expected = options.to_vec();
@@ -155,12 +134,7 @@ fn only_options_that_work_are_offered_and_the_example_runs() {
             let decide = format!("t-0={option}");
             let ran = recover(&tree, &["--json", "--decide", &decide]);
             let refused = ran.codes().contains(&"decision_refused".to_owned());
-            assert_eq!(
-                refused,
-                !options.contains(&option),
-                "{reason} {option}: {}",
-                ran.out
-            );
+            assert_eq!(refused, !options.contains(&option), "{reason} {option}: {}", ran.out);
         }
     }
 }
@@ -191,10 +165,7 @@ fn the_other_partitions_are_recovered_while_one_is_undecided() {
     let ran = recover(&tree, &["--json", "--apply", "--yes-to-all"]).exits(3);
     let steps = ran.kind("step");
     assert!(!steps.is_empty());
-    assert!(
-        steps.iter().all(|step| step["partition"] == "u-0"),
-        "{steps:?}"
-    );
+    assert!(steps.iter().all(|step| step["partition"] == "u-0"), "{steps:?}");
     let line = |name: &str| {
         let lines = ran.kind("partition").into_iter();
         let mut of = lines.filter(|line| line["dir_name"] == name);

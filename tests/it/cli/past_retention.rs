@@ -10,14 +10,7 @@ use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::{RunOutput, run};
 
 /// The global options of every run.
-const NAMED: [&str; 6] = [
-    "--log-dirs",
-    "d1",
-    "--topic-config",
-    "topics",
-    "--kafka-version",
-    "4.4.0",
-];
+const NAMED: [&str; 6] = ["--log-dirs", "d1", "--topic-config", "topics", "--kafka-version", "4.4.0"];
 const CLEANUP: [&str; 2] = ["cleanup", "--past-retention"];
 
 /// Returns a `T4` with records from 2023 and a retention of one day, whose broker has just stopped cleanly.
@@ -87,11 +80,7 @@ fn with_a_full_state_dir_the_plan_is_shown_but_not_applied() {
     assert_eq!(shown.summary()["stored"], false);
     assert_eq!(shown.kind("partition")[0]["verdict"], "delete");
     let refused = at_full(&["--apply", "--yes-to-all"]).exits(4);
-    assert!(
-        refused.err.contains("full/state") && refused.err.contains("--state-dir"),
-        "{}",
-        refused.err
-    );
+    assert!(refused.err.contains("full/state") && refused.err.contains("--state-dir"), "{}", refused.err);
     assert_eq!(contents(&tree.path("d1")), before);
 }
 
@@ -99,14 +88,8 @@ fn with_a_full_state_dir_the_plan_is_shown_but_not_applied() {
 fn only_named_topics_are_deleted_from_and_an_unknown_name_is_refused() {
     let tree = tree();
     tree.add_partition("d1", "u-0", 2);
-    tree.write(
-        "topics",
-        "t retention.ms=86400000\nu retention.ms=86400000\n",
-    );
-    tree.write(
-        "d1/replication-offset-checkpoint",
-        "0\n2\nt 0 4000\nu 0 2000\n",
-    );
+    tree.write("topics", "t retention.ms=86400000\nu retention.ms=86400000\n");
+    tree.write("d1/replication-offset-checkpoint", "0\n2\nt 0 4000\nu 0 2000\n");
     let ran = cleanup(&tree, &["u", "--json"]).exits(3);
     let deleted: Vec<_> = ran
         .kind("partition")
@@ -119,21 +102,13 @@ fn only_named_topics_are_deleted_from_and_an_unknown_name_is_refused() {
     // A partition can be named too. Other limits make its segments count as valid records.
     let ran = cleanup(&tree, &["t-0", "--what-if", "retention.ms=2h", "--json"]).exits(0);
     let deleted = ran.kind("partition").into_iter();
-    let deleted: Vec<_> = deleted
-        .filter(|line| line["verdict"] == "delete")
-        .map(|line| line["dir_name"].clone())
-        .collect();
-    assert_eq!(
-        deleted,
-        Vec::<serde_json::Value>::new(),
-        "the ISR is unknown"
-    );
+    let deleted: Vec<_> =
+        deleted.filter(|line| line["verdict"] == "delete").map(|line| line["dir_name"].clone()).collect();
+    assert_eq!(deleted, Vec::<serde_json::Value>::new(), "the ISR is unknown");
     let ran = cleanup(&tree, &["t-0", "--json"]).exits(3);
     let deleted = ran.kind("partition").into_iter();
-    let deleted: Vec<_> = deleted
-        .filter(|line| line["verdict"] == "delete")
-        .map(|line| line["dir_name"].clone())
-        .collect();
+    let deleted: Vec<_> =
+        deleted.filter(|line| line["verdict"] == "delete").map(|line| line["dir_name"].clone()).collect();
     assert_eq!(deleted, ["t-0"]);
     cleanup(&tree, &["t-1", "--json"]).exits(2);
 }
@@ -153,16 +128,7 @@ fn with_an_untrusted_clock_and_no_metadata_only_free_deletes_segments() {
     assert_eq!(ran.summary()["class"], json!(null));
     let text = cleanup(&tree, &[]).out;
     assert!(text.contains("this host's clock is wrong"), "{text}");
-    let free = [
-        "cleanup",
-        "--free",
-        "1KiB",
-        "--on",
-        "d1",
-        "--quarantine",
-        "none",
-        "--json",
-    ];
+    let free = ["cleanup", "--free", "1KiB", "--on", "d1", "--quarantine", "none", "--json"];
     let ran = run(&tree.path("."), &[&NAMED[..], &free].concat()).exits(3);
     assert_eq!(ran.summary()["class"], "C");
     assert_eq!(ran.kind("partition")[0]["lost_bytes"], SEGMENT);
@@ -172,10 +138,7 @@ fn with_an_untrusted_clock_and_no_metadata_only_free_deletes_segments() {
 fn a_plan_made_with_now_cannot_be_applied() {
     let tree = tree();
     let at = ["--now", "1700300000000"];
-    let ran = cleanup(
-        &tree,
-        &[&at[..], &["--json", "--apply", "--yes-to-all"]].concat(),
-    );
+    let ran = cleanup(&tree, &[&at[..], &["--json", "--apply", "--yes-to-all"]].concat());
     assert_eq!(ran.exit, 4, "{}", ran.err);
     assert_eq!(names(&tree).len(), 4);
     // The hash of such a plan must not be a way around the refusal.
@@ -207,27 +170,15 @@ fn undo_restores_segments_from_a_quarantine_and_fails_without_one() {
     let epochs = std::fs::read(tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap();
     assert_eq!(epochs, b"0\n1\n3 3000\n");
     let hash = ran.summary()["plan"].as_str().unwrap().to_owned();
-    run(
-        &tree.path("."),
-        &[&NAMED[..], &["undo", &hash], &apply].concat(),
-    )
-    .exits(0);
+    run(&tree.path("."), &[&NAMED[..], &["undo", &hash], &apply].concat()).exits(0);
     assert_eq!(contents(&tree.path("d1")), before);
 
     let ran = cleanup(&tree, &apply).exits(0);
     let hash = ran.summary()["plan"].as_str().unwrap().to_owned();
     let after = contents(&tree.path("d1"));
-    let ran = run(
-        &tree.path("."),
-        &[&NAMED[..], &["undo", &hash], &apply].concat(),
-    );
+    let ran = run(&tree.path("."), &[&NAMED[..], &["undo", &hash], &apply].concat());
     assert_ne!(ran.exit, 0);
-    assert!(
-        ran.err
-            .contains("without a quarantine, so there is no backup"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("without a quarantine, so there is no backup"), "{}", ran.err);
     assert_eq!(contents(&tree.path("d1")), after);
 }
 

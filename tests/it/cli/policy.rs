@@ -34,11 +34,7 @@ fn refused(tree: &Tree, more: &[&str], place: &str) {
     let before = contents(&tree.path("d1"));
     let ran = recover(tree, more).exits(4);
     assert!(ran.err.contains(place), "{}", ran.err);
-    assert!(
-        ran.err.contains("/etc/krescue/policy.toml line "),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("/etc/krescue/policy.toml line "), "{}", ran.err);
     assert_eq!(contents(&tree.path("d1")), before);
 }
 
@@ -85,11 +81,7 @@ fn answers_repairs_and_classes_can_be_forbidden() {
     }
     policy("forbid_yes_to_all = true\n");
     let tree = torn();
-    refused(
-        &tree,
-        &["--apply", "--yes-to-all"],
-        "--yes-to-all is forbidden",
-    );
+    refused(&tree, &["--apply", "--yes-to-all"], "--yes-to-all is forbidden");
     let plan = recover(&tree, &["--json"]).exits(3).summary()["plan"].clone();
     let hash = plan.as_str().unwrap();
     policy("forbid_classes = [\"C\", \"B\"]\n");
@@ -98,19 +90,13 @@ fn answers_repairs_and_classes_can_be_forbidden() {
     let last = audit(&tree).pop().unwrap();
     assert_eq!(last["act"], "refused");
     let entry = last.to_string();
-    assert!(
-        entry.contains(&hash[..8]) && entry.contains("class B is forbidden"),
-        "{entry}"
-    );
+    assert!(entry.contains(&hash[..8]) && entry.contains("class B is forbidden"), "{entry}");
     policy("forbid_classes = [\"C\"]\n");
     recover(&tree, &["--apply", "--yes", hash]).exits(0);
 
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[BATCH * 50 + 300] ^= 1);
-    let plan = recover(&tree, &["--json", "--like-kafka"])
-        .exits(3)
-        .summary()["plan"]
-        .clone();
+    let plan = recover(&tree, &["--json", "--like-kafka"]).exits(3).summary()["plan"].clone();
     policy("forbid_like_kafka = true\n");
     let cause = "doing what Kafka would do is forbidden";
     refused(&tree, &["--apply", "--yes-to-all", "--like-kafka"], cause);
@@ -124,21 +110,9 @@ fn state_dir_and_quarantine_are_those_of_the_policy() {
     }
     let tree = torn();
     let (state, kept) = (tree.path("fleet"), tree.path("kept"));
-    policy(&format!(
-        "state_dir = \"{}\"\nquarantine_dir = \"{}\"\n",
-        state.display(),
-        kept.display()
-    ));
-    refused(
-        &tree,
-        &["--state-dir", "elsewhere", "--apply", "--yes-to-all"],
-        "state_dir in",
-    );
-    refused(
-        &tree,
-        &["--quarantine", "none", "--apply", "--yes-to-all"],
-        "quarantine_dir in",
-    );
+    policy(&format!("state_dir = \"{}\"\nquarantine_dir = \"{}\"\n", state.display(), kept.display()));
+    refused(&tree, &["--state-dir", "elsewhere", "--apply", "--yes-to-all"], "state_dir in");
+    refused(&tree, &["--quarantine", "none", "--apply", "--yes-to-all"], "quarantine_dir in");
     recover(&tree, &["--apply", "--yes-to-all"]).exits(0);
     assert!(state.join("audit.jsonl").exists());
     let kept = contents(&kept);

@@ -13,16 +13,8 @@ use crate::support::ports::stop_listening;
 use crate::support::program::{RunOutput, run};
 
 fn preflight(tree: &Tree, version: &str, more: &[&str]) -> RunOutput {
-    let mut arguments = vec![
-        "--log-dirs",
-        "d1,d2",
-        "--kafka-version",
-        version,
-        "--now",
-        "1700000400000",
-        "preflight",
-        "--json",
-    ];
+    let mut arguments =
+        vec!["--log-dirs", "d1,d2", "--kafka-version", version, "--now", "1700000400000", "preflight", "--json"];
     arguments.extend(more);
     run(&tree.path("."), &arguments)
 }
@@ -43,10 +35,7 @@ fn found(tree: &Tree, version: &str, rule: &str) -> Value {
     assert_eq!(tree.fingerprint("."), before, "looking changes nothing");
     let mut beyond = ran.kind("finding");
     beyond.retain(|line| line["severity"] != "routine");
-    let told: Vec<String> = beyond
-        .iter()
-        .map(|line| format!("{}: {}", line["rule"], line["text"]))
-        .collect();
+    let told: Vec<String> = beyond.iter().map(|line| format!("{}: {}", line["rule"], line["text"])).collect();
     assert_eq!(beyond.len(), 1, "{told:#?}");
     assert_eq!(beyond[0]["rule"], rule, "{told:#?}");
     ran.summary();
@@ -60,10 +49,7 @@ fn repair_and_undo(tree: &Tree, version: &str) -> Vec<Value> {
     let shown = preflight(tree, version, &["--fix"]).exits(3);
     let summary = shown.summary();
     let hash = summary["plan"].as_str().unwrap().to_owned();
-    assert_eq!(
-        (&summary["class"], &summary["stored"]),
-        (&"A".into(), &true.into())
-    );
+    assert_eq!((&summary["class"], &summary["stored"]), (&"A".into(), &true.into()));
     let steps = shown.kind("step");
     assert!(!steps.is_empty());
     let applied = preflight(tree, version, &["--fix", "--apply", "--yes", &hash[..8]]).exits(0);
@@ -71,25 +57,14 @@ fn repair_and_undo(tree: &Tree, version: &str) -> Vec<Value> {
     preflight(tree, version, &["--structure"]).exits(0);
     let repaired = contents(&tree.path("."));
     preflight(tree, version, &["--fix"]).exits(0);
-    let undo = [
-        "--log-dirs",
-        "d1,d2",
-        "undo",
-        &hash[..8],
-        "--apply",
-        "--yes-to-all",
-    ];
+    let undo = ["--log-dirs", "d1,d2", "undo", &hash[..8], "--apply", "--yes-to-all"];
     run(&tree.path("."), &undo).exits(0);
     let after = contents(&tree.path("."));
     assert_ne!(repaired, after);
     for (path, bytes) in &before {
         let is_ours = path.starts_with("d1") || path.starts_with("d2");
         let now = after.get(path);
-        assert!(
-            !is_ours || now == Some(bytes),
-            "{} is not as it was: {now:?}",
-            path.display()
-        );
+        assert!(!is_ours || now == Some(bytes), "{} is not as it was: {now:?}", path.display());
     }
     steps
 }
@@ -102,23 +77,8 @@ fn an_undamaged_crash_without_a_configuration_has_no_problems() {
     let ran = preflight(&tree, "4.4.0", &[]).exits(0);
     assert_eq!(log_dirs(), before);
     assert_eq!(ran.kind("run")[0]["reading"], "as_boot");
-    let ran = run(
-        &tree.path("."),
-        &[
-            "--log-dirs",
-            "d1,d2",
-            "--kafka-version",
-            "4.4.0",
-            "preflight",
-        ],
-    )
-    .exits(0);
-    assert!(
-        ran.out
-            .starts_with("START WITH CARE: not everything was checked"),
-        "{}",
-        ran.out
-    );
+    let ran = run(&tree.path("."), &["--log-dirs", "d1,d2", "--kafka-version", "4.4.0", "preflight"]).exits(0);
+    assert!(ran.out.starts_with("START WITH CARE: not everything was checked"), "{}", ran.out);
     assert!(ran.out.contains("configuration was not checked"));
 }
 
@@ -136,41 +96,13 @@ fn a_truncation_at_startup_is_predicted() {
 #[test]
 fn a_malformed_checkpoint_is_reported_with_its_line_and_rewritten() {
     for (name, text, at_boot) in [
-        (
-            "recovery-point-offset-checkpoint",
-            "0\n9\nt 0 3000\n",
-            "dir_offline",
-        ),
-        (
-            "recovery-point-offset-checkpoint",
-            "7\n1\nt 0 3000\n",
-            "dir_offline",
-        ),
-        (
-            "recovery-point-offset-checkpoint",
-            "0\n2\nt 0 3000\nt 0 five\n",
-            "takes_longer",
-        ),
-        (
-            "log-start-offset-checkpoint",
-            "0\n9\nt 0 3\n",
-            "dir_offline",
-        ),
-        (
-            "replication-offset-checkpoint",
-            "0\n9\nt 0 3\n",
-            "dir_offline",
-        ),
-        (
-            "replication-offset-checkpoint",
-            "0\n1\nt 0 five\n",
-            "serves_some",
-        ),
-        (
-            "cleaner-offset-checkpoint",
-            "0\n1\nt 0 five\n",
-            "cleaner_dies",
-        ),
+        ("recovery-point-offset-checkpoint", "0\n9\nt 0 3000\n", "dir_offline"),
+        ("recovery-point-offset-checkpoint", "7\n1\nt 0 3000\n", "dir_offline"),
+        ("recovery-point-offset-checkpoint", "0\n2\nt 0 3000\nt 0 five\n", "takes_longer"),
+        ("log-start-offset-checkpoint", "0\n9\nt 0 3\n", "dir_offline"),
+        ("replication-offset-checkpoint", "0\n9\nt 0 3\n", "dir_offline"),
+        ("replication-offset-checkpoint", "0\n1\nt 0 five\n", "serves_some"),
+        ("cleaner-offset-checkpoint", "0\n1\nt 0 five\n", "cleaner_dies"),
         ("cleaner-offset-checkpoint", "\0\0\0", "dir_offline"),
     ] {
         let tree = two_dirs();
@@ -193,29 +125,19 @@ fn a_malformed_checkpoint_is_reported_with_its_line_and_rewritten() {
 #[test]
 fn a_checkpoint_keeps_its_whole_lines_and_a_whole_successor_wins() {
     let tree = two_dirs();
-    tree.write(
-        "d1/recovery-point-offset-checkpoint",
-        "0\n9\nt 0 3000\ngone 7 3\nt 0",
-    );
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n9\nt 0 3000\ngone 7 3\nt 0");
     preflight(&tree, "4.4.0", &["--fix", "--apply", "--yes-to-all"]).exits(0);
     let read = || fs::read_to_string(tree.path("d1/recovery-point-offset-checkpoint")).unwrap();
     assert_eq!(read(), "0\n1\nt 0 3000\n");
     tree.write("d1/recovery-point-offset-checkpoint", "\0\0\0\0");
-    tree.write(
-        "d1/recovery-point-offset-checkpoint.tmp",
-        "0\n1\nt 0 2000\n",
-    );
+    tree.write("d1/recovery-point-offset-checkpoint.tmp", "0\n1\nt 0 2000\n");
     preflight(&tree, "4.4.0", &["--fix", "--apply", "--yes-to-all"]).exits(0);
     assert_eq!(read(), "0\n1\nt 0 2000\n");
 }
 
 #[test]
 fn a_leader_epoch_checkpoint_is_written_from_the_batches() {
-    for (text, at_boot) in [
-        ("0\n1\nx 0\n", "exits"),
-        ("0\n5\n0 0\n", "dir_offline"),
-        ("0\n1\n-5 0\n", "exits"),
-    ] {
+    for (text, at_boot) in [("0\n1\nx 0\n", "exits"), ("0\n5\n0 0\n", "dir_offline"), ("0\n1\n-5 0\n", "exits")] {
         let tree = two_dirs();
         tree.write("d1/t-0/leader-epoch-checkpoint", text);
         let finding = found(&tree, "4.4.0", "leader_epochs");
@@ -230,12 +152,7 @@ fn a_leader_epoch_checkpoint_is_written_from_the_batches() {
 
 #[test]
 fn an_empty_meta_properties_gets_the_ids_of_the_other_dirs() {
-    for bytes in [
-        &b""[..],
-        &[0; 300],
-        b"version=2\nnode.id=1\n",
-        b"version=1\ncluster.id=X\n",
-    ] {
+    for bytes in [&b""[..], &[0; 300], b"version=2\nnode.id=1\n", b"version=1\ncluster.id=X\n"] {
         let tree = two_dirs();
         tree.write("d2/meta.properties", bytes);
         let finding = found(&tree, "4.4.0", "meta_properties");
@@ -243,17 +160,10 @@ fn an_empty_meta_properties_gets_the_ids_of_the_other_dirs() {
         repair_and_undo(&tree, "4.4.0");
         preflight(&tree, "4.4.0", &["--fix", "--apply", "--yes-to-all"]).exits(0);
         let written = fs::read_to_string(tree.path("d2/meta.properties")).unwrap();
-        for line in [
-            "version=1",
-            "node.id=1",
-            "cluster.id=MkU3OEVBNTcwNTJENDM2Qg",
-        ] {
+        for line in ["version=1", "node.id=1", "cluster.id=MkU3OEVBNTcwNTJENDM2Qg"] {
             assert!(written.lines().any(|of| of == line), "{written}");
         }
-        assert!(
-            !written.contains("directory.id"),
-            "startup creates one: {written}"
-        );
+        assert!(!written.contains("directory.id"), "startup creates one: {written}");
     }
 }
 
@@ -262,10 +172,7 @@ fn a_dir_without_meta_properties_is_not_formatted() {
     let tree = two_dirs();
     fs::remove_file(tree.path("d2/meta.properties")).unwrap();
     let finding = found(&tree, "4.4.0", "meta_properties");
-    assert_eq!(
-        (&finding["at_boot"], &finding["fix"]),
-        (&"exits".into(), &false.into())
-    );
+    assert_eq!((&finding["at_boot"], &finding["fix"]), (&"exits".into(), &false.into()));
     assert!(finding["next"].as_str().unwrap().contains("mounted"));
     fs::remove_dir(tree.path("d2")).unwrap();
     let finding = found(&tree, "4.4.0", "log_dir");
@@ -275,25 +182,14 @@ fn a_dir_without_meta_properties_is_not_formatted() {
 #[test]
 fn conflicting_ids_are_reported_together() {
     for (from, to, says) in [
-        (
-            "cluster.id=MkU3OEVBNTcwNTJENDM2Qg",
-            "cluster.id=other",
-            "Invalid cluster.id",
-        ),
-        (
-            "AAAAAAAAAAAAAAAAAAA02A",
-            "AAAAAAAAAAAAAAAAAAA01A",
-            "Duplicate directory ID",
-        ),
+        ("cluster.id=MkU3OEVBNTcwNTJENDM2Qg", "cluster.id=other", "Invalid cluster.id"),
+        ("AAAAAAAAAAAAAAAAAAA02A", "AAAAAAAAAAAAAAAAAAA01A", "Duplicate directory ID"),
     ] {
         let tree = two_dirs();
         let text = fs::read_to_string(tree.path("d2/meta.properties")).unwrap();
         tree.write("d2/meta.properties", text.replace(from, to));
         let finding = found(&tree, "4.4.0", "ids");
-        assert!(
-            finding["text"].as_str().unwrap().contains(says),
-            "{finding}"
-        );
+        assert!(finding["text"].as_str().unwrap().contains(says), "{finding}");
         assert!(finding["line"].is_u64(), "{finding}");
         assert_eq!(finding["fix"], false, "Do not edit the ids");
     }
@@ -307,21 +203,10 @@ fn conflicting_ids_are_reported_together() {
             tree.path("d2").display()
         ),
     );
-    let arguments = [
-        "--config",
-        "server.properties",
-        "--kafka-version",
-        "4.4.0",
-        "preflight",
-        "--structure",
-        "--json",
-    ];
+    let arguments = ["--config", "server.properties", "--kafka-version", "4.4.0", "preflight", "--structure", "--json"];
     let ran = run(&tree.path("."), &arguments).exits(3);
     let text = ran.finding("identity_mismatch")["text"].to_string();
-    assert!(
-        text.contains("node.id is 1 here but 7 in server.properties"),
-        "{text}"
-    );
+    assert!(text.contains("node.id is 1 here but 7 in server.properties"), "{text}");
 }
 
 #[test]
@@ -329,10 +214,7 @@ fn an_empty_lost_and_found_is_removed_and_a_full_one_is_not() {
     let tree = two_dirs();
     fs::create_dir(tree.path("d1/lost+found")).unwrap();
     let finding = found(&tree, "4.4.0", "dir_names");
-    assert_eq!(
-        (&finding["at_boot"], &finding["file"]),
-        (&"exits".into(), &"lost+found".into())
-    );
+    assert_eq!((&finding["at_boot"], &finding["file"]), (&"exits".into(), &"lost+found".into()));
     let steps = repair_and_undo(&tree, "4.4.0");
     assert_eq!(steps[0]["action"], "remove_dir");
     tree.write("d1/lost+found/#12", "saved");
@@ -384,24 +266,9 @@ fn files_that_the_broker_cannot_write_get_its_owner() {
     for (version, path, bits, at_boot) in [
         ("4.4.0", "d1/t-0", 0o555, "empties_segments"),
         ("3.9.1", "d1/t-0", 0o555, "dir_offline"),
-        (
-            "4.4.0",
-            "d1/t-0/00000000000000003000.log",
-            0o444,
-            "dir_offline",
-        ),
-        (
-            "4.4.0",
-            "d1/t-0/00000000000000001000.index",
-            0o000,
-            "dir_offline",
-        ),
-        (
-            "4.4.0",
-            "d1/recovery-point-offset-checkpoint",
-            0o000,
-            "dir_offline",
-        ),
+        ("4.4.0", "d1/t-0/00000000000000003000.log", 0o444, "dir_offline"),
+        ("4.4.0", "d1/t-0/00000000000000001000.index", 0o000, "dir_offline"),
+        ("4.4.0", "d1/recovery-point-offset-checkpoint", 0o000, "dir_offline"),
     ] {
         // krescue could not repair another user's unreadable file either.
         if bits == 0 && !crate::support::namespace::needs_root() {
@@ -438,10 +305,7 @@ fn a_duplicate_partition_is_quarantined_only_if_it_is_empty() {
     let tree = two_dirs();
     fs::create_dir(tree.path("d2/t-0")).unwrap();
     tree.write("d2/t-0/00000000000000000000.log", "");
-    tree.write(
-        "d2/t-0/partition.metadata",
-        fs::read(tree.path("d1/t-0/partition.metadata")).unwrap(),
-    );
+    tree.write("d2/t-0/partition.metadata", fs::read(tree.path("d1/t-0/partition.metadata")).unwrap());
     let finding = found(&tree, "3.9.1", "twice");
     assert_eq!(finding["at_boot"], "exits");
     let next = finding["next"].as_str().unwrap();
@@ -463,20 +327,14 @@ fn a_lock_held_by_another_process_prevents_startup() {
     let ran = preflight(&tree, "4.4.0", &["--structure"]).exits(0);
     let free = ran.kind("finding");
     let free = free.iter().find(|line| line["rule"] == "lock").unwrap();
-    assert_eq!(
-        (&free["severity"], &free["at_boot"]),
-        (&"routine".into(), &"nothing".into())
-    );
+    assert_eq!((&free["severity"], &free["at_boot"]), (&"routine".into(), &"nothing".into()));
     let _lock = hold_lock(&tree.path("d2"));
     // Closing any descriptor of the file in this process would release the lock.
     let found = preflight(&tree, "4.4.0", &["--structure"]).exits(3);
     let found = found.kind("finding");
     let held = |line: &&Value| line["rule"] == "lock" && line["severity"] != "routine";
     let finding = found.iter().find(held).unwrap();
-    assert_eq!(
-        (&finding["severity"], &finding["at_boot"]),
-        (&"fatal".into(), &"exits".into())
-    );
+    assert_eq!((&finding["severity"], &finding["at_boot"]), (&"fatal".into(), &"exits".into()));
     let me = format!("process {}", std::process::id());
     assert!(finding["text"].as_str().unwrap().contains(&me), "{finding}");
 }
@@ -484,14 +342,7 @@ fn a_lock_held_by_another_process_prevents_startup() {
 #[test]
 fn a_low_open_files_limit_is_reported() {
     let tree = two_dirs();
-    let arguments = [
-        "--log-dirs",
-        "d1,d2",
-        "preflight",
-        "--structure",
-        "--json",
-        "--kafka-version",
-    ];
+    let arguments = ["--log-dirs", "d1,d2", "preflight", "--structure", "--json", "--kafka-version"];
     let under = |limit: u64, version: &str| {
         let output = std::process::Command::new("prlimit")
             .arg(format!("--nofile={limit}:{limit}"))
@@ -503,9 +354,7 @@ fn a_low_open_files_limit_is_reported() {
             .output()
             .unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
-        let lines = text
-            .lines()
-            .map(|line| serde_json::from_str::<Value>(line).unwrap());
+        let lines = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
         let mut lines = lines.filter(|line| line["rule"] == "open_files");
         lines.next().map(|line| {
             let of = |key: &str| line[key].as_str().unwrap().to_owned();
@@ -525,28 +374,17 @@ fn partition_metadata_and_quorum_state_are_read() {
     for (bytes, at_boot) in [("", "exits"), ("garbage", "dir_offline")] {
         let tree = two_dirs();
         tree.write("d1/t-0/partition.metadata", bytes);
-        assert_eq!(
-            found(&tree, "4.4.0", "partition_metadata")["at_boot"],
-            at_boot
-        );
+        assert_eq!(found(&tree, "4.4.0", "partition_metadata")["at_boot"], at_boot);
     }
     let tree = two_dirs();
     fs::create_dir(tree.path("d2/__cluster_metadata-0")).unwrap();
-    tree.write(
-        "d2/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint",
-        "x",
-    );
+    tree.write("d2/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint", "x");
     tree.write("d2/__cluster_metadata-0/quorum-state", "{\"leaderId\":");
     // The snapshot and the log of this tree are damaged too.
     let ran = preflight(&tree, "4.4.0", &["--structure"]).exits(3);
     let mut findings = ran.kind("finding").into_iter();
-    let finding = findings
-        .find(|line| line["file"] == "quorum-state")
-        .unwrap();
-    assert_eq!(
-        (&finding["at_boot"], &finding["file"]),
-        (&"exits".into(), &"quorum-state".into())
-    );
+    let finding = findings.find(|line| line["file"] == "quorum-state").unwrap();
+    assert_eq!((&finding["at_boot"], &finding["file"]), (&"exits".into(), &"quorum-state".into()));
 }
 
 #[test]
@@ -560,25 +398,11 @@ fn a_lost_metadata_log_of_the_only_controller_prevents_startup() {
             tree.path("d2").display()
         )
     };
-    let arguments = [
-        "--config",
-        "server.properties",
-        "--kafka-version",
-        "4.4.0",
-        "preflight",
-        "--structure",
-        "--json",
-    ];
-    tree.write(
-        "server.properties",
-        config("broker,controller", "1@localhost:9093"),
-    );
+    let arguments = ["--config", "server.properties", "--kafka-version", "4.4.0", "preflight", "--structure", "--json"];
+    tree.write("server.properties", config("broker,controller", "1@localhost:9093"));
     let ran = run(&tree.path("."), &arguments).exits(3);
     let finding = ran.finding("metadata_log");
-    assert_eq!(
-        (&finding["severity"], &finding["at_boot"]),
-        (&"fatal".into(), &"marks_stray".into())
-    );
+    assert_eq!((&finding["severity"], &finding["at_boot"]), (&"fatal".into(), &"marks_stray".into()));
     assert_eq!(finding["lost_bytes"], SEGMENT * 4);
     tree.write("server.properties", config("broker", "2@a:1,3@b:1,4@c:1"));
     let ran = run(&tree.path("."), &arguments).exits(3);
@@ -591,26 +415,13 @@ fn oversized_emptied_and_unindexed_segments_are_reported() {
     fs::write(tree.t0(1000, "log"), b"").unwrap();
     assert_eq!(found(&tree, "4.4.0", "segments")["code"], "segment_emptied");
     let tree = two_dirs();
-    fs::File::options()
-        .write(true)
-        .open(tree.t0(1000, "log"))
-        .unwrap()
-        .set_len(1 << 31)
-        .unwrap();
-    assert_eq!(
-        found(&tree, "4.4.0", "segments")["code"],
-        "segment_too_large"
-    );
+    fs::File::options().write(true).open(tree.t0(1000, "log")).unwrap().set_len(1 << 31).unwrap();
+    assert_eq!(found(&tree, "4.4.0", "segments")["code"], "segment_too_large");
     let tree = two_dirs();
     fs::remove_file(tree.t0(1000, "index")).unwrap();
     let finding = found(&tree, "4.4.0", "indexes");
     assert_eq!(finding["at_boot"], "takes_longer");
-    assert!(
-        finding["text"]
-            .as_str()
-            .unwrap()
-            .contains("1 segment (112 KiB)")
-    );
+    assert!(finding["text"].as_str().unwrap().contains("1 segment (112 KiB)"));
 }
 
 #[test]
@@ -621,22 +432,12 @@ fn a_missing_segment_is_reported_unless_the_topic_is_compacted() {
     }
     let finding = found(&tree, "4.4.0", "segments");
     assert_eq!(finding["code"], "segment_missing");
-    assert_eq!(
-        (&finding["severity"], &finding["at_boot"]),
-        (&"warning".into(), &"nothing".into())
-    );
+    assert_eq!((&finding["severity"], &finding["at_boot"]), (&"warning".into(), &"nothing".into()));
     let text = finding["text"].as_str().unwrap();
-    assert!(
-        text.starts_with("Offsets 1000 to 1999 are in no segment"),
-        "{text}"
-    );
+    assert!(text.starts_with("Offsets 1000 to 1999 are in no segment"), "{text}");
     tree.write("d1/cleaner-offset-checkpoint", "0\n1\nt 0 2000\n");
     let ran = preflight(&tree, "4.4.0", &["--json"]);
-    let codes: Vec<_> = ran
-        .kind("finding")
-        .iter()
-        .map(|line| line["code"].clone())
-        .collect();
+    let codes: Vec<_> = ran.kind("finding").iter().map(|line| line["code"].clone()).collect();
     assert!(!codes.contains(&"segment_missing".into()), "{codes:?}");
 }
 
@@ -654,24 +455,10 @@ fn a_port_that_is_taken_is_named_before_hours_of_recovery() {
             tree.path("d2").display()
         ),
     );
-    let arguments = [
-        "--config",
-        "server.properties",
-        "--kafka-version",
-        "4.4.0",
-        "preflight",
-        "--structure",
-        "--json",
-    ];
+    let arguments = ["--config", "server.properties", "--kafka-version", "4.4.0", "preflight", "--structure", "--json"];
     let ran = run(&tree.path("."), &arguments).exits(3);
     let finding = ran.finding("port_in_use");
-    assert!(
-        finding["text"]
-            .as_str()
-            .unwrap()
-            .contains(&port.to_string()),
-        "{finding}"
-    );
+    assert!(finding["text"].as_str().unwrap().contains(&port.to_string()), "{finding}");
     stop_listening(taken);
     let ran = run(&tree.path("."), &arguments);
     assert!(!ran.codes().contains(&"port_in_use".to_owned()));
@@ -681,14 +468,8 @@ fn a_port_that_is_taken_is_named_before_hours_of_recovery() {
 fn controllers_that_cannot_be_reached_are_named() {
     let tree = two_dirs();
     let controllers = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let addresses = controllers
-        .each_ref()
-        .map(|of| of.local_addr().unwrap().to_string());
-    let voters: Vec<String> = addresses
-        .iter()
-        .zip(7..)
-        .map(|(address, id)| format!("{id}@{address}"))
-        .collect();
+    let addresses = controllers.each_ref().map(|of| of.local_addr().unwrap().to_string());
+    let voters: Vec<String> = addresses.iter().zip(7..).map(|(address, id)| format!("{id}@{address}")).collect();
     let text = format!(
         "process.roles=broker\nnode.id=1\nlog.dirs={},{}\nlisteners=PLAINTEXT://127.0.0.1:0\n\
          controller.quorum.voters={}\n",
@@ -711,24 +492,14 @@ fn controllers_that_cannot_be_reached_are_named() {
     assert_eq!(found[0]["severity"], "warning", "{found:#?}");
     stop_listening(left.next().unwrap());
     let found = look();
-    assert_eq!(
-        (&found[0]["code"], &found[0]["at_boot"]),
-        (&"controller_away".into(), &"exits".into())
-    );
+    assert_eq!((&found[0]["code"], &found[0]["at_boot"]), (&"controller_away".into(), &"exits".into()));
     let text = found[0]["text"].as_str().unwrap();
     assert!(
-        text.starts_with("2 of the 3 controllers in controller.quorum.voters")
-            && text.contains(&addresses[0]),
+        text.starts_with("2 of the 3 controllers in controller.quorum.voters") && text.contains(&addresses[0]),
         "{text}"
     );
     // status connects to no controller.
     let words = ["--config", "server.properties", "status", "--json"];
     let status = run(&tree.path("."), &words);
-    assert!(
-        !status
-            .out
-            .contains("controllers in controller.quorum.voters"),
-        "{}",
-        status.out
-    );
+    assert!(!status.out.contains("controllers in controller.quorum.voters"), "{}", status.out);
 }

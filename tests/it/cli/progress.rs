@@ -9,12 +9,7 @@ use crate::support::lock::hold_lock_as_broker;
 use crate::support::program::{program, run};
 
 /// The rate applies while a broker is running.
-const SLOW_SCAN: [&str; 4] = [
-    "--log-dirs=d1",
-    "--kafka-version=4.4.0",
-    "verify",
-    "--rate=128KiB",
-];
+const SLOW_SCAN: [&str; 4] = ["--log-dirs=d1", "--kafka-version=4.4.0", "verify", "--rate=128KiB"];
 
 #[test]
 fn a_phase_without_counters_shows_that_it_is_working() {
@@ -41,10 +36,7 @@ fn a_script_gets_progress_from_a_scan_of_a_few_seconds() {
     let mut lines = ran.kind("progress");
     lines.retain(|it| it["phase"] == "scanning");
     assert!(!lines.is_empty(), "{ran:?}");
-    assert!(
-        lines.iter().all(|it| it["bytes_total"] == total),
-        "{lines:?}"
-    );
+    assert!(lines.iter().all(|it| it["bytes_total"] == total), "{lines:?}");
     assert!(lines.is_sorted_by_key(|it| it["bytes_done"].as_u64()));
 }
 
@@ -55,12 +47,8 @@ fn the_result_replaces_the_bar_on_a_narrow_terminal() {
     let _broker = hold_lock_as_broker(&tree.path("d1"));
     let dirs = format!("--log-dirs={}", tree.path("d1").display());
     let words = [&[dirs.as_str()], &SLOW_SCAN[1..]].concat();
-    let mut terminal =
-        crate::support::terminal::Terminal::krescue(&words, &tree.path("."), (50, 60));
+    let mut terminal = crate::support::terminal::Terminal::krescue(&words, &tree.path("."), (50, 60));
     terminal.see("% Reading");
     let screen = terminal.see("No problems found");
-    assert!(
-        !screen.contains("Reading") && !screen.contains("Working"),
-        "{screen}"
-    );
+    assert!(!screen.contains("Reading") && !screen.contains("Working"), "{screen}");
 }

@@ -28,27 +28,15 @@ fn backups_are_listed_and_purged_by_plan_and_by_age() {
     assert_eq!(kept["can_undo"], true);
     assert_eq!(kept["partitions"], serde_json::json!(["t-0"]));
     let dir = std::path::PathBuf::from(kept["dir"].as_str().unwrap());
-    let bytes: u64 = contents(&dir)
-        .values()
-        .map(|bytes| bytes.len() as u64)
-        .sum();
+    let bytes: u64 = contents(&dir).values().map(|bytes| bytes.len() as u64).sum();
     assert_eq!(kept["bytes"], bytes);
     assert!(bytes >= 1141);
-    let text = run(&home, &["--now", "1700000400000", "quarantine", "ls"])
-        .exits(0)
-        .out;
-    assert!(
-        text.contains(&format!("krescue undo {}", &plan[..8])),
-        "{text}"
-    );
+    let text = run(&home, &["--now", "1700000400000", "quarantine", "ls"]).exits(0).out;
+    assert!(text.contains(&format!("krescue undo {}", &plan[..8])), "{text}");
     // The width of a column depends on the user's name.
     let text = text.replace(kept["who"].as_str().unwrap(), "USER");
     let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert_text(
-        "cli-quarantine-ls",
-        &home,
-        &text.lines().map(words).collect::<Vec<_>>().join("\n"),
-    );
+    assert_text("cli-quarantine-ls", &home, &text.lines().map(words).collect::<Vec<_>>().join("\n"));
 
     // A later write by the broker makes an undo impossible, and `ls` reports that.
     tree.edit(&tree.t0(0, "log"), |bytes| bytes[0] ^= 1);
@@ -56,28 +44,15 @@ fn backups_are_listed_and_purged_by_plan_and_by_age() {
     let kept = &ls.kind("kept")[0];
     assert_eq!(kept["can_undo"], false);
     let why = kept["why_not"].as_str().unwrap();
-    assert!(
-        why.contains("00000000000000000000.log was modified since the plan was applied"),
-        "{why}"
-    );
+    assert!(why.contains("00000000000000000000.log was modified since the plan was applied"), "{why}");
 
     run(&home, &["quarantine", "purge"]).exits(2);
     let asks = run(&home, &["quarantine", "purge", "--plan", &plan]).exits(4);
     assert!(asks.err.contains("[no_terminal]"), "{}", asks.err);
     let young = ["quarantine", "purge", "--older-than", "1d", "--yes-to-all"];
-    assert_eq!(
-        run(&home, &[&young[..], &["--json"]].concat()).exits(0).out,
-        ""
-    );
+    assert_eq!(run(&home, &[&young[..], &["--json"]].concat()).exits(0).out, "");
     assert!(dir.exists());
-    let all = [
-        "quarantine",
-        "purge",
-        "--plan",
-        &plan[..8],
-        "--yes-to-all",
-        "--json",
-    ];
+    let all = ["quarantine", "purge", "--plan", &plan[..8], "--yes-to-all", "--json"];
     let purged = run(&home, &all).exits(0);
     assert_eq!(purged.kind("kept")[0]["purged"], true);
     assert!(!dir.exists());
@@ -91,11 +66,7 @@ fn each_action_is_in_the_audit_with_who_and_what() {
     let (tree, plan) = recovered();
     let home = tree.path(".");
     let audit = run(&home, &["audit", "--json", "--plan", &plan[..8]]).exits(0);
-    let acts: Vec<String> = audit
-        .kind("audit")
-        .iter()
-        .map(|line| line["act"].as_str().unwrap().to_owned())
-        .collect();
+    let acts: Vec<String> = audit.kind("audit").iter().map(|line| line["act"].as_str().unwrap().to_owned()).collect();
     assert_eq!(acts, ["log", "hand_over", "end"]);
     let log = &audit.lines()[0];
     assert_eq!(log["sudo_user"], "anna");
@@ -103,17 +74,11 @@ fn each_action_is_in_the_audit_with_who_and_what() {
     assert_eq!(log["confirmed"], "yes_to_all");
     assert!(log["host"].as_str().is_some_and(|host| !host.is_empty()));
     let steps = log["steps"].as_array().unwrap();
-    let cut = steps
-        .iter()
-        .find(|step| step["before"] == SEGMENT - 10)
-        .unwrap();
+    let cut = steps.iter().find(|step| step["before"] == SEGMENT - 10).unwrap();
     assert_eq!(cut["after"], SEGMENT - 1151);
     let kept = std::fs::read(cut["kept"].as_str().unwrap()).unwrap();
     assert_eq!(kept.len(), 1141);
-    let sha256 = std::process::Command::new("sha256sum")
-        .arg(cut["kept"].as_str().unwrap())
-        .output()
-        .unwrap();
+    let sha256 = std::process::Command::new("sha256sum").arg(cut["kept"].as_str().unwrap()).output().unwrap();
     let sha256 = String::from_utf8(sha256.stdout).unwrap();
     assert!(sha256.starts_with(cut["cut_sha256"].as_str().unwrap()));
     let text = run(&home, &["audit"]).exits(0).out;
@@ -121,10 +86,7 @@ fn each_action_is_in_the_audit_with_who_and_what() {
     let user = format!("{}@", log["who"].as_str().unwrap());
     assert_text("cli-audit", &home, &text.replace(&user, "USER@"));
     let verbose = run(&home, &["audit", "--verbose"]).exits(0).out;
-    assert!(
-        verbose.contains(cut["cut_sha256"].as_str().unwrap()),
-        "{verbose}"
-    );
+    assert!(verbose.contains(cut["cut_sha256"].as_str().unwrap()), "{verbose}");
 
     let undo = ["--log-dirs", "d1", "undo", &plan, "--apply", "--yes-to-all"];
     run(&home, &undo).exits(0);
@@ -134,10 +96,5 @@ fn each_action_is_in_the_audit_with_who_and_what() {
     let undone = audit.iter().filter(|line| line["undoes"] == plan);
     assert_eq!(undone.count(), 3);
     assert_eq!(audit.last().unwrap()["act"], "purge");
-    assert_eq!(
-        run(&home, &["audit", "--json", "--plan", "00000000"])
-            .exits(0)
-            .out,
-        ""
-    );
+    assert_eq!(run(&home, &["audit", "--json", "--plan", "00000000"]).exits(0).out, "");
 }

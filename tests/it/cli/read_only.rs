@@ -32,18 +32,9 @@ fn a_watch_hears_of_an_open_for_writing_that_writes_nothing() {
     let watch = Watch::over(&tree.path("d1"));
     assert!(std::fs::read(tree.t0(0, "log")).is_ok());
     assert_eq!(watch.changes(), Vec::<String>::new());
-    drop(
-        std::fs::File::options()
-            .append(true)
-            .open(tree.t0(0, "log")),
-    );
+    drop(std::fs::File::options().append(true).open(tree.t0(0, "log")));
     assert_eq!(watch.changes().len(), 1);
-    drop(
-        std::fs::File::options()
-            .read(true)
-            .write(true)
-            .open(tree.path("d1/.lock")),
-    );
+    drop(std::fs::File::options().read(true).write(true).open(tree.path("d1/.lock")));
     assert_eq!(watch.changes().len(), 1);
 }
 
@@ -92,11 +83,7 @@ fn no_look_opens_anything_for_writing() {
             let ran = run(&home, look, &[&COMMON[..], read_only].concat());
             assert!(matches!(ran.exit, 0 | 3), "{look:?}: {ran:?}");
             for watch in &watches {
-                assert_eq!(
-                    watch.changes(),
-                    Vec::<String>::new(),
-                    "{look:?} {read_only:?}"
-                );
+                assert_eq!(watch.changes(), Vec::<String>::new(), "{look:?} {read_only:?}");
             }
         }
     }
@@ -119,14 +106,9 @@ fn no_plan_of_a_truncation_or_a_move_opens_anything_for_writing() {
          log.dirs={from},{to}\n"
     );
     std::fs::write(folder.join("server.properties"), properties).unwrap();
-    let name = |entry: std::io::Result<std::fs::DirEntry>| {
-        entry.unwrap().file_name().into_string().unwrap()
-    };
+    let name = |entry: std::io::Result<std::fs::DirEntry>| entry.unwrap().file_name().into_string().unwrap();
     let logs = std::fs::read_dir(from).unwrap().map(name);
-    let log = logs
-        .filter(|name| name.starts_with("orders-"))
-        .min()
-        .unwrap();
+    let log = logs.filter(|name| name.starts_with("orders-")).min().unwrap();
     let looks: [&[&str]; 4] = [
         &["truncate", &log, "--to-offset", "5"],
         &["truncate", &log, "--to-high-watermark"],

@@ -8,16 +8,8 @@ use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::program::{RunOutput, program, run};
 
 /// The options of every apply here.
-const COMMON: [&str; 8] = [
-    "--log-dirs",
-    "d1",
-    "--kafka-version",
-    "4.4.0",
-    "--now",
-    "1700000400000",
-    "recover",
-    "--json",
-];
+const COMMON: [&str; 8] =
+    ["--log-dirs", "d1", "--kafka-version", "4.4.0", "--now", "1700000400000", "recover", "--json"];
 
 fn recover(tree: &Tree, more: &[&str]) -> RunOutput {
     let mut arguments = COMMON.to_vec();
@@ -39,29 +31,19 @@ pub(super) fn assert_text(name: &str, home: &Path, text: &str) {
         let digits = word.replace(|c: char| c.is_ascii_digit(), "0");
         match digits.as_str() {
             "0000-00-00" | "00:00:00" => piece.replace(word, &digits),
-            _ if word.len() == 8 && word.chars().all(|c| c.is_ascii_hexdigit()) => {
-                piece.replace(word, "XXXXXXXX")
-            }
+            _ if word.len() == 8 && word.chars().all(|c| c.is_ascii_hexdigit()) => piece.replace(word, "XXXXXXXX"),
             _ => piece.to_owned(),
         }
     };
     // The state dir gets a warning if the tests run on a tmpfs.
-    let lines = text
-        .split_inclusive('\n')
-        .filter(|line| !line.starts_with("warning: the state dir"));
-    let masked: String = lines
-        .flat_map(|line| line.split_inclusive(' '))
-        .map(mask)
-        .collect();
+    let lines = text.split_inclusive('\n').filter(|line| !line.starts_with("warning: the state dir"));
+    let masked: String = lines.flat_map(|line| line.split_inclusive(' ')).map(mask).collect();
     super::assert_snapshot(name, &masked);
 }
 
 /// Runs the last command that `text` suggests, exactly as it is printed.
 pub(super) fn run_suggested(home: &Path, text: &str) -> RunOutput {
-    let command = text
-        .lines()
-        .rev()
-        .find_map(|line| line.trim().strip_prefix("krescue "));
+    let command = text.lines().rev().find_map(|line| line.trim().strip_prefix("krescue "));
     let command = command.unwrap_or_else(|| panic!("no command in {text}"));
     run(home, &command.split(' ').collect::<Vec<_>>())
 }
@@ -72,24 +54,11 @@ fn a_recovery_as_text_leads_through_the_decision_to_the_apply() {
     let home = home.path();
     let demo = krescue::demo::write_crashed(home).unwrap();
     let now = demo.now.0.to_string();
-    let options = [
-        "--log-dirs",
-        "data1,data2",
-        "--kafka-version",
-        "4.4.0",
-        "--now",
-        &now,
-        "recover",
-    ];
+    let options = ["--log-dirs", "data1,data2", "--kafka-version", "4.4.0", "--now", &now, "recover"];
     let undecided = run(home, &options).exits(3).out;
     assert!(!undecided.contains("--yes"), "{undecided}");
     assert_text("cli-recover-undecided", home, &undecided);
-    let decided = run(
-        home,
-        &[&options[..], &["--decide", "payments-1=cut-here"]].concat(),
-    )
-    .exits(3)
-    .out;
+    let decided = run(home, &[&options[..], &["--decide", "payments-1=cut-here"]].concat()).exits(3).out;
     assert_text("cli-recover-decided", home, &decided);
     let applied = run_suggested(home, &decided).exits(0).out;
     let (_, result) = applied.split_once("\nRecovered").unwrap();
@@ -101,11 +70,7 @@ fn a_plan_that_would_be_refused_names_the_obstacle_and_no_apply_command() {
     let tree = torn();
     let home = tree.path(".");
     let mut endings = Vec::new();
-    for options in [
-        &[][..],
-        &["--kafka-version", "2.7.2"],
-        &["--kafka-version", "4.4.0", "--read-only"],
-    ] {
+    for options in [&[][..], &["--kafka-version", "2.7.2"], &["--kafka-version", "4.4.0", "--read-only"]] {
         let line = [&["--log-dirs", "d1", "recover"], options].concat();
         let text = run(&home, &line).exits(3).out;
         assert!(!text.contains("--apply --yes"), "{text}");
@@ -161,10 +126,7 @@ fn an_apply_without_open_decisions_finishes() {
     assert!(!tree.path("d1/.kafka_cleanshutdown").exists());
     // The removed bytes are in the quarantine.
     let quarantined = files_below(&tree.path("state/krescue/quarantine"));
-    assert!(
-        quarantined.iter().any(|bytes| bytes.len() == 1141),
-        "{quarantined:?}"
-    );
+    assert!(quarantined.iter().any(|bytes| bytes.len() == 1141), "{quarantined:?}");
     // A second run has nothing to do.
     let again = recover(&tree, &["--apply", "--yes-to-all"]).exits(0);
     assert_eq!(again.summary()["steps"], 0);
@@ -221,34 +183,17 @@ fn a_plan_for_other_log_dirs_is_refused() {
     let shown = recover(&tree, &[]).exits(3).summary();
     let hash = shown["plan"].as_str().unwrap();
     let home = tree.path(".");
-    run(
-        &home,
-        &["--log-dirs", "d2", "recover", "--apply", "--yes", hash],
-    )
-    .exits(4);
+    run(&home, &["--log-dirs", "d2", "recover", "--apply", "--yes", hash]).exits(4);
 }
 
 #[test]
 fn a_plan_with_a_guessed_release_needs_the_release_to_be_named() {
     let tree = torn();
     let home = tree.path(".");
-    let shown = run(&home, &["--log-dirs", "d1", "recover", "--json"])
-        .exits(3)
-        .summary();
+    let shown = run(&home, &["--log-dirs", "d1", "recover", "--json"]).exits(3).summary();
     let hash = shown["plan"].as_str().unwrap();
     run(&home, &["recover", "--apply", "--yes", hash]).exits(4);
-    run(
-        &home,
-        &[
-            "recover",
-            "--apply",
-            "--yes",
-            hash,
-            "--kafka-version",
-            "4.4.0",
-        ],
-    )
-    .exits(0);
+    run(&home, &["recover", "--apply", "--yes", hash, "--kafka-version", "4.4.0"]).exits(0);
 }
 
 #[test]
@@ -260,19 +205,9 @@ fn an_undecided_partition_changes_only_with_like_kafka() {
     assert_eq!(ran.summary()["ask"], 1);
     assert_eq!(tree.fingerprint("d1/t-0"), before);
     assert!(!tree.path("d1/.kafka_cleanshutdown").exists());
-    let ran = recover(
-        &tree,
-        &[
-            "--like-kafka",
-            "--hand-over",
-            "none",
-            "--quarantine",
-            "none",
-            "--apply",
-            "--yes-to-all",
-        ],
-    )
-    .exits(0);
+    let ran =
+        recover(&tree, &["--like-kafka", "--hand-over", "none", "--quarantine", "none", "--apply", "--yes-to-all"])
+            .exits(0);
     assert_eq!(ran.kind("partition")[0]["log_end_offset"], 1500);
     assert_eq!(fs::metadata(tree.t0(1000, "log")).unwrap().len(), 57_550);
     assert!(!tree.t0(2000, "log").exists());
@@ -316,10 +251,8 @@ fn a_signal_stops_in_the_middle_and_a_rerun_resumes() {
         tree.edit(&log, |bytes| bytes.truncate(SEGMENT - 10));
     }
     // Without --now, the second run takes over the clock of the first.
-    let arguments: Vec<&str> = COMMON
-        .into_iter()
-        .filter(|argument| !["--now", "1700000400000"].contains(argument))
-        .collect();
+    let arguments: Vec<&str> =
+        COMMON.into_iter().filter(|argument| !["--now", "1700000400000"].contains(argument)).collect();
     let mut child = program(&tree.path("."))
         .args(&arguments)
         .args(["--apply", "--yes-to-all", "--threads", "1"])
@@ -329,13 +262,8 @@ fn a_signal_stops_in_the_middle_and_a_rerun_resumes() {
     // Wait until the job has a folder.
     let jobs = tree.path("state/krescue/jobs");
     let started = Instant::now();
-    while fs::read_dir(&jobs).map_or(0, Iterator::count) == 0
-        && started.elapsed() < Duration::from_mins(1)
-    {
-        assert!(
-            child.try_wait().unwrap().is_none(),
-            "it ended before its job began"
-        );
+    while fs::read_dir(&jobs).map_or(0, Iterator::count) == 0 && started.elapsed() < Duration::from_mins(1) {
+        assert!(child.try_wait().unwrap().is_none(), "it ended before its job began");
         std::thread::sleep(Duration::from_millis(1));
     }
     let pid = nix::unistd::Pid::from_raw(i32::try_from(child.id()).unwrap());
@@ -347,19 +275,10 @@ fn a_signal_stops_in_the_middle_and_a_rerun_resumes() {
     let summary: serde_json::Value = serde_json::from_str(out.lines().last().unwrap()).unwrap();
     assert_eq!(summary["exit"], exit);
     let first: serde_json::Value = serde_json::from_str(out.lines().next().unwrap()).unwrap();
-    let again = run(
-        &tree.path("."),
-        &[&arguments[..], &["--apply", "--yes-to-all"]].concat(),
-    )
-    .exits(0);
+    let again = run(&tree.path("."), &[&arguments[..], &["--apply", "--yes-to-all"]].concat()).exits(0);
     assert_eq!(again.kind("run")[0]["now"] == first["now"], exit == 5);
     assert_eq!(again.kind("partition").len(), 201);
-    assert!(
-        again
-            .kind("partition")
-            .iter()
-            .all(|line| line["applied"] == true)
-    );
+    assert!(again.kind("partition").iter().all(|line| line["applied"] == true));
 }
 
 #[test]
@@ -374,9 +293,7 @@ fn stop_names_a_job() {
     run(&home, &["stop", "20200101T000000-00000000"]).exits(1);
     let text = run(&home, &["--now", "1700000400000", "jobs"]).exits(0).out + &stop.out;
     let who = jobs.kind("job")[0]["who"].as_str().unwrap().to_owned();
-    let text = text
-        .replace(&id, "YYYYMMDDTHHMMSS-XXXXXXXX")
-        .replace(&format!("  {who}\n"), "  USER\n");
+    let text = text.replace(&id, "YYYYMMDDTHHMMSS-XXXXXXXX").replace(&format!("  {who}\n"), "  USER\n");
     assert_text("cli-jobs", &home, &text);
 }
 
@@ -389,35 +306,16 @@ fn a_real_broker_is_recovered_to_a_clean_startup() {
     let config = demo.config.display().to_string();
     let now = demo.now.0.to_string();
     let recover = |more: &[&str]| {
-        let mut arguments = vec![
-            "--config",
-            &config,
-            "--now",
-            &now,
-            "--kafka-version",
-            "4.4.0",
-            "recover",
-            "--json",
-        ];
+        let mut arguments = vec!["--config", &config, "--now", &now, "--kafka-version", "4.4.0", "recover", "--json"];
         arguments.extend(more);
         run(home.path(), &arguments)
     };
     let plan = recover(&[]).exits(3);
     let run_line = &plan.kind("run")[0];
     assert_eq!(run_line["node_id"], 1);
-    assert!(
-        run_line["topic_settings"]
-            .as_str()
-            .unwrap()
-            .contains("__cluster_metadata-0"),
-        "{run_line}"
-    );
+    assert!(run_line["topic_settings"].as_str().unwrap().contains("__cluster_metadata-0"), "{run_line}");
     // The topics' overrides are known, so no finding mentions a guess.
-    assert!(
-        !plan.codes().contains(&"topic_config_unknown".to_owned()),
-        "{:?}",
-        plan.codes()
-    );
+    assert!(!plan.codes().contains(&"topic_config_unknown".to_owned()), "{:?}", plan.codes());
     assert_eq!(plan.summary()["ask"], 1);
     // The undecided partition stays unchanged, and its dir falls back to verify.
     let ran = recover(&["--apply", "--yes-to-all", "--hand-over", "clean"]).exits(3);
@@ -431,28 +329,14 @@ fn a_real_broker_is_recovered_to_a_clean_startup() {
     assert!(!folder.join("data1/.kafka_cleanshutdown").exists());
     assert!(folder.join("data2/.kafka_cleanshutdown").exists());
     // Repair the remaining partition as Kafka would.
-    let ran = recover(&[
-        "--apply",
-        "--yes-to-all",
-        "--hand-over",
-        "clean",
-        "--like-kafka",
-    ])
-    .exits(0);
+    let ran = recover(&["--apply", "--yes-to-all", "--hand-over", "clean", "--like-kafka"]).exits(0);
     assert_eq!(ran.summary()["class"], "C");
     assert!(folder.join("data1/.kafka_cleanshutdown").exists());
     // Nothing is left to do, and nothing to report.
     let again = recover(&[]).exits(0);
     assert_eq!(again.summary()["steps"], 0);
     assert_eq!(again.codes(), Vec::<String>::new());
-    let scan = run(
-        home.path(),
-        &["--config", &config, "--now", &now, "scan", "--json"],
-    );
-    let states: Vec<_> = scan
-        .kind("log_dir")
-        .iter()
-        .map(|dir| dir["state"].clone())
-        .collect();
+    let scan = run(home.path(), &["--config", &config, "--now", &now, "scan", "--json"]);
+    let states: Vec<_> = scan.kind("log_dir").iter().map(|dir| dir["state"].clone()).collect();
     assert_eq!(states, ["clean", "clean"]);
 }

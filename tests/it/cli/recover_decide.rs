@@ -7,15 +7,7 @@ use crate::support::program::{RunOutput, run};
 
 /// Runs `recover` on `d1` at the fixtures' moment.
 pub(super) fn recover(tree: &Tree, more: &[&str]) -> RunOutput {
-    let common = [
-        "--log-dirs",
-        "d1",
-        "--kafka-version",
-        "4.4.0",
-        "--now",
-        "1700000400000",
-        "recover",
-    ];
+    let common = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "--now", "1700000400000", "recover"];
     run(&tree.path("."), &[&common[..], more].concat())
 }
 
@@ -35,21 +27,11 @@ fn an_open_decision_puts_do_not_start_on_the_first_line() {
     let tree = flipped();
     let scan = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "scan"];
     let scan = run(&tree.path("."), &scan);
-    for ran in [
-        recover(&tree, &[]),
-        recover(&tree, &["--apply", "--yes-to-all"]),
-        scan,
-    ] {
+    for ran in [recover(&tree, &[]), recover(&tree, &["--apply", "--yes-to-all"]), scan] {
         let text = ran.exits(3).out;
         let first = text.lines().next().unwrap();
-        assert!(
-            first.starts_with("DO NOT START") && first.contains("t-0"),
-            "{text}"
-        );
-        assert!(
-            text.contains("recover --hand-over clean --decide t-0="),
-            "{text}"
-        );
+        assert!(first.starts_with("DO NOT START") && first.contains("t-0"), "{text}");
+        assert!(text.contains("recover --hand-over clean --decide t-0="), "{text}");
     }
     let decided = recover(&tree, &["--decide", "t-0=cut-here"]);
     assert!(!decided.out.contains("DO NOT START"), "{}", decided.out);
@@ -90,12 +72,7 @@ fn a_decision_that_cannot_work_leaves_the_partition_undecided() {
     assert_eq!(ran.summary()["ask"], 1);
     assert_eq!(ran.kind("partition")[0]["decided"], serde_json::Value::Null);
     let refused = ran.finding("decision_refused");
-    assert!(
-        refused["text"]
-            .as_str()
-            .unwrap()
-            .contains("--hand-over none")
-    );
+    assert!(refused["text"].as_str().unwrap().contains("--hand-over none"));
 }
 
 #[test]
@@ -103,11 +80,7 @@ fn a_decision_that_is_not_needed_is_an_error() {
     let tree = Tree::t4();
     for name in ["t-0=leave", "t-1=like-kafka"] {
         let ran = recover(&tree, &["--decide", name]).exits(2);
-        assert!(
-            ran.err.contains(&format!("--decide names {}", &name[..3])),
-            "{}",
-            ran.err
-        );
+        assert!(ran.err.contains(&format!("--decide names {}", &name[..3])), "{}", ran.err);
     }
     let ran = recover(&tree, &["--decide", "t-0=cut"]).exits(2);
     for option in ["set-aside", "cut-here", "like-kafka", "leave"] {
@@ -138,13 +111,7 @@ fn damage_in_the_last_segment_can_be_left_under_a_marker_and_loses_only_its_batc
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes[57_650] ^= 0xff);
     let text = recover(&tree, &["--hand-over", "clean"]).exits(3).out;
     let row = text.lines().find(|it| it.starts_with("  leave"));
-    assert!(
-        row.is_some_and(|it| it.contains("Needs --hand-over clean")),
-        "{text}"
-    );
+    assert!(row.is_some_and(|it| it.contains("Needs --hand-over clean")), "{text}");
     let plan = recover(&tree, &["--hand-over", "clean", "--decide", "t-0=leave"]).out;
-    assert!(
-        plan.contains("t-0 (offsets 3,500 to 3,509, corrupt)"),
-        "{plan}"
-    );
+    assert!(plan.contains("t-0 (offsets 3,500 to 3,509, corrupt)"), "{plan}");
 }

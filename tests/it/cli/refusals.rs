@@ -42,20 +42,11 @@ fn an_unknown_or_untested_version_is_refused() {
 #[test]
 fn read_only_beats_everything() {
     let tree = Tree::t4();
-    let more = [
-        "--yes-to-all",
-        "--kafka-version",
-        "4.4.0",
-        "--read-only",
-        "--allow-write",
-    ];
+    let more = ["--yes-to-all", "--kafka-version", "4.4.0", "--read-only", "--allow-write"];
     let ran = apply(&tree, &more).exits(4);
     assert!(ran.err.contains("--read-only"), "{}", ran.err);
     // A plan can be shown, but is not stored.
-    let ran = run(
-        &tree.path("."),
-        &["--read-only", "recover", "--log-dirs", "d1", "--json"],
-    );
+    let ran = run(&tree.path("."), &["--read-only", "recover", "--log-dirs", "d1", "--json"]);
     assert_eq!(ran.summary()["stored"], false);
     assert!(!tree.path("state").exists());
 }
@@ -63,11 +54,7 @@ fn read_only_beats_everything() {
 #[test]
 fn a_hash_that_names_no_plan_is_refused() {
     let tree = Tree::t4();
-    let ran = apply(
-        &tree,
-        &["--yes", "0123456789abcdef", "--kafka-version", "4.4.0"],
-    )
-    .exits(4);
+    let ran = apply(&tree, &["--yes", "0123456789abcdef", "--kafka-version", "4.4.0"]).exits(4);
     assert!(ran.err.contains("no plan 0123456789abcdef"), "{}", ran.err);
 }
 
@@ -80,16 +67,7 @@ fn a_lock_in_any_log_dir_is_a_running_broker() {
     let before = tree.fingerprint("d1");
     let ran = run(
         &home,
-        &[
-            "--log-dirs",
-            "d1,d2",
-            "--kafka-version",
-            "4.4.0",
-            "recover",
-            "--apply",
-            "--yes-to-all",
-            "--json",
-        ],
+        &["--log-dirs", "d1,d2", "--kafka-version", "4.4.0", "recover", "--apply", "--yes-to-all", "--json"],
     )
     .exits(4);
     let pid = std::process::id().to_string();
@@ -99,31 +77,13 @@ fn a_lock_in_any_log_dir_is_a_running_broker() {
     // While the broker is running, a scan reads names, sizes and checkpoints only.
     let ran = run(&home, &["--log-dirs", "d1,d2", "scan", "--json"]).exits(0);
     let line = &ran.kind("run")[0];
-    assert_eq!(
-        (line["broker"].as_str(), line["reading"].as_str()),
-        (Some("running"), Some("structure"))
-    );
+    assert_eq!((line["broker"].as_str(), line["reading"].as_str()), (Some("running"), Some("structure")));
     assert_eq!(line["pid"].to_string(), pid);
     // Batches are read when asked for.
-    let ran = run(
-        &home,
-        &[
-            "--log-dirs",
-            "d1,d2",
-            "scan",
-            "--read-batches",
-            "--rate",
-            "1GiB/s",
-            "--json",
-        ],
-    )
-    .exits(0);
+    let ran = run(&home, &["--log-dirs", "d1,d2", "scan", "--read-batches", "--rate", "1GiB/s", "--json"]).exits(0);
     assert_eq!(ran.kind("run")[0]["reading"], "everything");
     let segments = ran.kind("segment");
-    assert!(
-        segments.iter().any(|segment| segment["batches"] == 100),
-        "{segments:?}"
-    );
+    assert!(segments.iter().any(|segment| segment["batches"] == 100), "{segments:?}");
     assert_eq!(tree.fingerprint("d1"), before);
 }
 
@@ -135,10 +95,7 @@ fn a_log_dir_that_was_not_named_keeps_its_broker() {
     tree.add_log_dir("copy", 3);
     tree.add_partition("copy", "t-0", 1);
     let dirs = ["d1", "d2"].map(|dir| tree.path(dir).display().to_string());
-    tree.write(
-        "server.properties",
-        format!("log.dirs={}\n", dirs.join(",")),
-    );
+    tree.write("server.properties", format!("log.dirs={}\n", dirs.join(",")));
     let before = tree.fingerprint("d1");
     let recover = |dir: &str, state: &str| {
         let arguments = [
@@ -171,10 +128,7 @@ fn a_log_dir_that_was_not_named_keeps_its_broker() {
 #[test]
 fn a_file_open_for_writing_is_a_running_broker() {
     let tree = Tree::t4();
-    let _open = File::options()
-        .append(true)
-        .open(tree.t0(3000, "log"))
-        .unwrap();
+    let _open = File::options().append(true).open(tree.t0(3000, "log")).unwrap();
     let ran = apply(&tree, &["--yes-to-all", "--kafka-version", "4.4.0"]).exits(4);
     assert!(ran.err.contains("open for writing"), "{}", ran.err);
 }
@@ -189,10 +143,7 @@ fn a_writer_in_another_mount_namespace_counts_unless_its_file_is_another_one() {
     for (script, count) in [
         ("exec 3>>d1/meta.properties", 1),
         ("exec 3>d1/gone; rm d1/gone", 1),
-        (
-            "mount -t tmpfs tmpfs d1; exec 3>d1/meta.properties 4>d1/new",
-            0,
-        ),
+        ("mount -t tmpfs tmpfs d1; exec 3>d1/meta.properties 4>d1/new", 0),
     ] {
         let mut child = unshare()
             .args(["sh", "-ec", &format!("{script}; echo; read -r line")])
@@ -211,10 +162,7 @@ fn a_writer_in_another_mount_namespace_counts_unless_its_file_is_another_one() {
 #[test]
 fn a_state_dir_or_quarantine_inside_a_log_dir_is_a_usage_error() {
     let tree = Tree::t4();
-    for more in [
-        ["--state-dir", "d1/state"],
-        ["--quarantine", "d1/quarantine"],
-    ] {
+    for more in [["--state-dir", "d1/state"], ["--quarantine", "d1/quarantine"]] {
         let mut arguments = vec!["--yes-to-all", "--kafka-version", "4.4.0"];
         arguments.extend(more);
         apply(&tree, &arguments).exits(2);
@@ -225,10 +173,7 @@ fn a_state_dir_or_quarantine_inside_a_log_dir_is_a_usage_error() {
 fn a_running_broker_is_known_by_its_process() {
     let tree = Tree::t4();
     let config = tree.path("server.properties");
-    tree.write(
-        "server.properties",
-        format!("log.dirs={}\n", tree.path("d1").display()),
-    );
+    tree.write("server.properties", format!("log.dirs={}\n", tree.path("d1").display()));
     let broker = FakeBroker::start(&config);
     let pid = broker.id();
     let home = tree.path(".");
@@ -239,38 +184,15 @@ fn a_running_broker_is_known_by_its_process() {
     assert_eq!(status["pid"], pid);
     assert_eq!(status["kafka_version"], "4.1.2");
     let source = status["version_source"].as_str().unwrap();
-    assert!(
-        source.contains(&format!("class path of process {pid}")),
-        "{source}"
-    );
+    assert!(source.contains(&format!("class path of process {pid}")), "{source}");
     let before = tree.fingerprint("d1");
-    let ran = run(
-        &home,
-        &["--config", &config, "recover", "--apply", "--yes-to-all"],
-    )
-    .exits(4);
+    let ran = run(&home, &["--config", &config, "recover", "--apply", "--yes-to-all"]).exits(4);
     assert!(ran.err.contains(&format!("process {pid}")), "{}", ran.err);
     assert_eq!(tree.fingerprint("d1"), before);
     drop(broker);
     // Its class path is gone with it, so the release must be named again.
-    run(
-        &home,
-        &["--config", &config, "recover", "--apply", "--yes-to-all"],
-    )
-    .exits(4);
-    run(
-        &home,
-        &[
-            "--config",
-            &config,
-            "--kafka-version",
-            "4.1.2",
-            "recover",
-            "--apply",
-            "--yes-to-all",
-        ],
-    )
-    .exits(0);
+    run(&home, &["--config", &config, "recover", "--apply", "--yes-to-all"]).exits(4);
+    run(&home, &["--config", &config, "--kafka-version", "4.1.2", "recover", "--apply", "--yes-to-all"]).exits(0);
 }
 
 #[test]
@@ -300,11 +222,7 @@ fn a_user_without_write_access_is_refused_before_any_change() {
         .current_dir(tree.path("."))
         .output();
     let ran = crate::support::program::run_output(output.unwrap()).exits(4);
-    assert!(
-        ran.err.contains("run as the broker's user or as root"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("run as the broker's user or as root"), "{}", ran.err);
     assert_eq!(tree.fingerprint("d1"), before);
 }
 
@@ -321,9 +239,5 @@ fn check_read_only_files_are_refused(tree: &Tree) {
     let ran = run(&tree.path("."), &words).exits(4);
     assert_eq!(tree.fingerprint("d1/t-0"), before);
     std::fs::set_permissions(tree.path("d1/t-0"), mode(0o755)).unwrap();
-    assert!(
-        ran.err.contains("run as the broker's user or as root"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("run as the broker's user or as root"), "{}", ran.err);
 }

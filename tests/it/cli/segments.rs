@@ -11,15 +11,7 @@ const NOW: &str = "1700300000000";
 fn segments(tree: &Tree, topic_config: &str, more: &[&str]) -> RunOutput {
     tree.write("topics", topic_config);
     let before = tree.fingerprint("d1");
-    let named = [
-        "--log-dirs",
-        "d1",
-        "--topic-config",
-        "topics",
-        "--now",
-        NOW,
-        "segments",
-    ];
+    let named = ["--log-dirs", "d1", "--topic-config", "topics", "--now", NOW, "segments"];
     let ran = run(&tree.path("."), &[&named, more].concat());
     assert_eq!(tree.fingerprint("d1"), before, "segments changes nothing");
     ran
@@ -53,12 +45,7 @@ fn a_future_timestamp_keeps_what_is_newer_and_says_until_when() {
     assert_eq!(log["log_start_offset_after"], 1000);
     assert_eq!(log["retention_ms_source"], "topic");
     let ran = segments(&tree, "t retention.ms=86400000\n", &["t-0"]).exits(0);
-    assert!(
-        ran.out
-            .contains("BLOCKED by a future timestamp (2100-01-01 00:00)"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("BLOCKED by a future timestamp (2100-01-01 00:00)"), "{}", ran.out);
 }
 
 #[test]
@@ -69,21 +56,11 @@ fn other_limits_are_tried_and_named() {
     let limit = format!("retention.bytes={}", 3 * SEGMENT);
     let what_if = ["--what-if", limit.as_str(), "--json"];
     let ran = segments(&tree, "t retention.ms=-1\n", &what_if).exits(0);
-    assert_eq!(
-        verdicts(&ran),
-        ["delete size", "keep size", "keep size", "keep active"]
-    );
+    assert_eq!(verdicts(&ran), ["delete size", "keep size", "keep size", "keep active"]);
     assert_eq!(ran.kind("segment")[1]["over_bytes"], json!(-115_100));
-    assert_eq!(
-        ran.kind("retention")[0]["retention_bytes_source"],
-        "what-if"
-    );
+    assert_eq!(ran.kind("retention")[0]["retention_bytes_source"], "what-if");
     let text = segments(&tree, "t retention.ms=-1\n", &["--what-if", limit.as_str()]).exits(0);
-    assert!(
-        text.out.contains("would delete 1 segment ("),
-        "{}",
-        text.out
-    );
+    assert!(text.out.contains("would delete 1 segment ("), "{}", text.out);
     segments(&tree, "", &["--what-if", "retention.hours=1"]).exits(2);
     segments(&tree, "", &["u-0"]).exits(2);
 }
@@ -92,10 +69,7 @@ fn other_limits_are_tried_and_named() {
 fn an_unknown_or_low_high_watermark_blocks_deletion() {
     let tree = Tree::t4();
     let day = "t retention.ms=86400000\n";
-    assert_eq!(
-        verdicts(&segments(&tree, day, &["--json"])),
-        ["delete time"; 4]
-    );
+    assert_eq!(verdicts(&segments(&tree, day, &["--json"])), ["delete time"; 4]);
     let rolls = &segments(&tree, day, &["--json"]).kind("retention")[0];
     assert_eq!(rolls["rolls_at"], 4000);
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 2500\n");
@@ -114,16 +88,10 @@ fn a_broker_s_key_on_a_topic_is_called_out() {
     let ran = segments(&tree, "t log.retention.ms=5\n", &["--json"]).exits(3);
     let finding = ran.finding("topic_config_unknown");
     let text = finding["text"].as_str().unwrap();
-    assert!(
-        text.contains("log.retention.ms is a broker setting"),
-        "{text}"
-    );
+    assert!(text.contains("log.retention.ms is a broker setting"), "{text}");
     let ran = run(&tree.path("."), &["--log-dirs", "d1", "segments", "--json"]).exits(3);
     let next = ran.finding("topic_config_unknown")["next"].clone();
-    assert!(
-        next.as_str().unwrap().contains("--topic-config FILE"),
-        "{next}"
-    );
+    assert!(next.as_str().unwrap().contains("--topic-config FILE"), "{next}");
 }
 
 #[test]
@@ -132,23 +100,11 @@ fn files_of_deleted_segments_are_stale() {
     tree.write("d1/t-0/00000000000000000000.log.deleted", [7; 5000]);
     let ran = segments(&tree, "t retention.ms=-1\n", &["--json"]).exits(0);
     let line = ran.kind("segment").pop().unwrap();
-    assert_eq!(
-        (&line["verdict"], &line["reason"]),
-        (&json!("leftover"), &json!("deleted"))
-    );
-    assert_eq!(
-        (&line["base_offset"], &line["bytes"]),
-        (&json!(0), &json!(5000))
-    );
-    assert!(
-        line["unlinked_at"].is_null(),
-        "a stopped broker has no timer"
-    );
+    assert_eq!((&line["verdict"], &line["reason"]), (&json!("leftover"), &json!("deleted")));
+    assert_eq!((&line["base_offset"], &line["bytes"]), (&json!(0), &json!(5000)));
+    assert!(line["unlinked_at"].is_null(), "a stopped broker has no timer");
     let text = line["text"].as_str().unwrap();
-    assert!(
-        text.ends_with("Kafka removes it at the next startup."),
-        "{text}"
-    );
+    assert!(text.ends_with("Kafka removes it at the next startup."), "{text}");
     let renamed = std::fs::metadata(tree.path("d1/t-0/00000000000000000000.log.deleted")).unwrap();
     let renamed = std::os::unix::fs::MetadataExt::ctime(&renamed);
     let reported: jiff::Timestamp = line["renamed_at"].as_str().unwrap().parse().unwrap();
@@ -180,12 +136,7 @@ fn a_segment_missing_from_the_middle_is_reported() {
         assert_eq!(finding["severity"], "warning");
         assert_eq!(finding["offset"], 2000);
         assert_eq!(finding["file"], "00000000000000001000.log");
-        assert!(
-            finding["text"]
-                .as_str()
-                .unwrap()
-                .contains("Offsets 2000 to 2999")
-        );
+        assert!(finding["text"].as_str().unwrap().contains("Offsets 2000 to 2999"));
     }
     let compacted = segments(&tree, "t cleanup.policy=compact", &["t-0", "--json"]);
     assert!(!compacted.codes().contains(&"segment_missing".to_owned()));
@@ -197,28 +148,15 @@ fn a_segment_missing_from_the_middle_is_reported() {
 fn every_setting_has_a_line_with_the_values_it_overrides() {
     let tree = Tree::t4();
     let config = tree.path("server.properties");
-    let text = format!(
-        "log.dirs={}\nnode.id=1\nlog.retention.hours=48\n",
-        tree.path("d1").display()
-    );
+    let text = format!("log.dirs={}\nnode.id=1\nlog.retention.hours=48\n", tree.path("d1").display());
     std::fs::write(&config, text).unwrap();
     tree.write("topics", "t retention.ms=1000\n");
-    let named = [
-        "--config",
-        "server.properties",
-        "--topic-config",
-        "topics",
-        "segments",
-        "t-0",
-    ];
+    let named = ["--config", "server.properties", "--topic-config", "topics", "segments", "t-0"];
     let json = run(&tree.path("."), &[&named[..], &["--json"]].concat());
     let lines = json.kind("config");
     let of = |key: &str| lines.iter().find(|line| line["key"] == key).unwrap();
     let retention = of("retention.ms");
-    assert_eq!(
-        (&retention["value"], &retention["source"]),
-        (&json!("1000"), &json!("topic"))
-    );
+    assert_eq!((&retention["value"], &retention["source"]), (&json!("1000"), &json!("topic")));
     let behind = &retention["behind"];
     assert_eq!(behind[0]["value"], "172800000");
     assert_eq!(behind[0]["source_key"], "log.retention.hours");
@@ -226,40 +164,26 @@ fn every_setting_has_a_line_with_the_values_it_overrides() {
     assert_eq!(of("segment.bytes")["source"], "default");
     assert!(lines.len() > 20, "{}", lines.len());
     let text = run(&tree.path("."), &[&named[..], &["--verbose"]].concat()).out;
-    assert!(
-        text.contains("topic, overrides 172800000 (server.properties log.retention.hours)"),
-        "{text}"
-    );
+    assert!(text.contains("topic, overrides 172800000 (server.properties log.retention.hours)"), "{text}");
 }
 
 #[test]
 fn an_open_transaction_and_the_peak_of_a_size_limit_are_shown() {
     let home = tempfile::tempdir().unwrap();
     krescue::demo::write_crashed(home.path()).unwrap();
-    std::fs::write(
-        home.path().join("topics"),
-        "orders retention.bytes=1048576\n",
-    )
-    .unwrap();
+    std::fs::write(home.path().join("topics"), "orders retention.bytes=1048576\n").unwrap();
     // The marker that ends the transaction of offset 501 is in the last segment.
     let last = "data1/sessions-0/00000000000000000502.log";
     std::fs::write(home.path().join(last), b"").unwrap();
     for (partition, words) in [
-        (
-            "sessions-0",
-            "BLOCKED by an open transaction (producer 8, since offset 501)",
-        ),
+        ("sessions-0", "BLOCKED by an open transaction (producer 8, since offset 501)"),
         (
             "orders-1",
             "1.00 MiB x 3 partitions x RF 1 = 3.00 MiB. The peak is 3.20 MiB, plus up to 192 KiB in .deleted files.",
         ),
     ] {
         let named = ["--log-dirs", "data1,data2", "--topic-config", "topics"];
-        let text = run(
-            home.path(),
-            &[&named[..], &["segments", partition]].concat(),
-        )
-        .out;
+        let text = run(home.path(), &[&named[..], &["segments", partition]].concat()).out;
         assert!(text.contains(words), "{text}");
     }
 }

@@ -36,8 +36,7 @@ impl Host {
             fs::create_dir(&dir).unwrap();
             fs::write(dir.join("00000000000000000000.log"), [7; 9000]).unwrap();
         }
-        let config =
-            "node.id=1\nlog.dirs=volume/data1,volume/data2\nlisteners=PLAINTEXT://127.0.0.1:0\n";
+        let config = "node.id=1\nlog.dirs=volume/data1,volume/data2\nlisteners=PLAINTEXT://127.0.0.1:0\n";
         fs::write(home.path().join("server.properties"), config).unwrap();
         let topics = "audit retention.ms=86400000\nclicks retention.ms=86400000\n";
         fs::write(home.path().join("topics"), topics).unwrap();
@@ -52,15 +51,12 @@ impl Host {
     /// Returns the output of a command, without the temporary path, the host name and the plan's hash.
     fn text(&self, command: &str) -> String {
         let now = self.now;
-        let line = format!(
-            "--config server.properties --topic-config topics --kafka-version 4.4.0 --now {now} {command}"
-        );
+        let line =
+            format!("--config server.properties --topic-config topics --kafka-version 4.4.0 --now {now} {command}");
         let words: Vec<&str> = line.split(' ').collect();
         let ran = run(self.home.path(), &words);
         assert_eq!(ran.err, "");
-        let mut text = ran
-            .out
-            .replace(&format!("{}/", self.home.path().display()), "");
+        let mut text = ran.out.replace(&format!("{}/", self.home.path().display()), "");
         let json = run(self.home.path(), &[&words[..], &["--json"]].concat());
         if let Some(hash) = json.summary()["plan"].as_str() {
             let host = json.kind("run")[0]["host"].as_str().unwrap().to_owned();
@@ -117,10 +113,6 @@ fn segments_text() {
             File::open(path).unwrap().set_modified(crashed_at).unwrap();
         }
     }
-    let texts = [
-        "segments",
-        "segments audit-0,sessions-0",
-        "segments orders-1 --what-if retention.ms=1d",
-    ];
+    let texts = ["segments", "segments audit-0,sessions-0", "segments orders-1 --what-if retention.ms=1d"];
     super::assert_snapshot("cli-segments", &texts.map(|it| host.text(it)).join("\n"));
 }

@@ -28,18 +28,13 @@ const TERMINATED: &str = "4.4.0-sigterm-during-recovery.log";
 
 fn server_log(home: &Path) -> File {
     fs::create_dir_all(home.join("logs")).unwrap();
-    File::options()
-        .create(true)
-        .append(true)
-        .open(home.join("logs/server.log"))
-        .unwrap()
+    File::options().create(true).append(true).open(home.join("logs/server.log")).unwrap()
 }
 
 /// Logs the recorded startup `name` once for each of `ages`, which are the seconds since it began.
 pub(crate) fn log_startups(home: &Path, name: &str, ages: &[i64]) {
     let logs = unpack(include_bytes!("../../golden/server-logs/logs.tar.zst"));
-    let text =
-        String::from_utf8_lossy(&logs[name]).replace("/var/lib/kafka", home.to_str().unwrap());
+    let text = String::from_utf8_lossy(&logs[name]).replace("/var/lib/kafka", home.to_str().unwrap());
     let time = |line: &str| line.get(1..24)?.parse::<DateTime>().ok();
     let (first, mut log) = (text.lines().find_map(time).unwrap(), server_log(home));
     let mut last = Timestamp::now();
@@ -48,13 +43,7 @@ pub(crate) fn log_startups(home: &Path, name: &str, ages: &[i64]) {
         for line in text.lines().filter(|it| !it.starts_with('#')) {
             if let Some(at) = time(line) {
                 last = began + at.duration_since(first);
-                writeln!(
-                    log,
-                    "[{}{}",
-                    last.strftime("%Y-%m-%d %H:%M:%S,%3f"),
-                    &line[24..]
-                )
-                .unwrap();
+                writeln!(log, "[{}{}", last.strftime("%Y-%m-%d %H:%M:%S,%3f"), &line[24..]).unwrap();
             } else {
                 writeln!(log, "{line}").unwrap();
             }
@@ -67,10 +56,7 @@ pub(crate) fn log_startups(home: &Path, name: &str, ages: &[i64]) {
 pub(crate) fn start(home: &Path, lines: &[&str]) -> FakeBroker {
     let process = FakeBroker::writing(&home.join("server.properties"), server_log(home));
     for line in lines {
-        say(
-            &server_log(home),
-            &line.replace("/data", home.join("data1").to_str().unwrap()),
-        );
+        say(&server_log(home), &line.replace("/data", home.join("data1").to_str().unwrap()));
     }
     process
 }
@@ -82,32 +68,14 @@ pub(crate) fn full_host() -> Host {
     let dir = host.path("data1");
     fs::rename(&dir, host.path("old")).unwrap();
     mount_tmpfs(&dir, "size=64m");
-    assert!(
-        Command::new("cp")
-            .arg("-aT")
-            .arg(host.path("old"))
-            .arg(&dir)
-            .status()
-            .unwrap()
-            .success()
-    );
+    assert!(Command::new("cp").arg("-aT").arg(host.path("old")).arg(&dir).status().unwrap().success());
     let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
-    remount_tmpfs(
-        &dir,
-        &format!(
-            "size={}",
-            (stat.blocks() - stat.blocks_free()) * stat.block_size()
-        ),
-    );
+    remount_tmpfs(&dir, &format!("size={}", (stat.blocks() - stat.blocks_free()) * stat.block_size()));
     host
 }
 
 fn result(home: &Path, command: &str) -> Value {
-    let words: Vec<_> = OPTIONS
-        .into_iter()
-        .chain(command.split(' '))
-        .chain(["--json"])
-        .collect();
+    let words: Vec<_> = OPTIONS.into_iter().chain(command.split(' ')).chain(["--json"]).collect();
     run(home, &words).lines().pop().unwrap()
 }
 
@@ -129,15 +97,8 @@ fn has(text: &Value, part: &str) -> bool {
 
 /// Returns the first verdict of `watch`.
 fn watched(home: &Path) -> Value {
-    let mut child = program(home)
-        .args(OPTIONS)
-        .args(["watch", "--json"])
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let lines = BufReader::new(child.stdout.take().unwrap())
-        .lines()
-        .take(20);
+    let mut child = program(home).args(OPTIONS).args(["watch", "--json"]).stdout(Stdio::piped()).spawn().unwrap();
+    let lines = BufReader::new(child.stdout.take().unwrap()).lines().take(20);
     let mut lines = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
     let verdict = lines.find(|it| it["code"] == "startup_verdict");
     child.kill().unwrap();
@@ -168,11 +129,7 @@ fn a_forbidden_startup_is_stopped_before_its_first_log_line() {
     let host = Host::new();
     fs::create_dir(host.path("data1/lost+found")).unwrap();
     let process = start(host.home(), &[]);
-    assert_advice(
-        host.home(),
-        Some("starting"),
-        &format!("kill -9 {}", process.id()),
-    );
+    assert_advice(host.home(), Some("starting"), &format!("kill -9 {}", process.id()));
 }
 
 #[test]
@@ -212,14 +169,8 @@ fn a_recovery_that_keeps_being_killed_is_done_offline() {
     log_startups(home, TERMINATED, &[55, 35]);
     let process = start(home, &BEGUN);
     let status = result(home, "status");
-    assert!(
-        has(&status["health_text"], "a probe or a timeout"),
-        "{status}"
-    );
-    assert!(
-        has(&status["next_text"], "recover --hand-over clean"),
-        "{status}"
-    );
+    assert!(has(&status["health_text"], "a probe or a timeout"), "{status}");
+    assert!(has(&status["next_text"], "recover --hand-over clean"), "{status}");
     assert_eq!(watched(home)["next"], status["next_text"]);
     say(&server_log(home), SIGTERM);
     drop(process);
@@ -235,10 +186,7 @@ fn a_recovery_that_keeps_being_killed_is_done_offline() {
 fn a_recovery_that_goes_on_after_sigterm_counts_as_killed() {
     let host = Host::new();
     log_startups(host.home(), TERMINATED, &[55, 35]);
-    say(
-        &server_log(host.home()),
-        "Loaded 4 logs in 5351ms (org.apache.kafka.storage.internals.log.LogManager)",
-    );
+    say(&server_log(host.home()), "Loaded 4 logs in 5351ms (org.apache.kafka.storage.internals.log.LogManager)");
     let stop = &result(host.home(), "status")["next_text"];
     assert!(has(stop, "recover --hand-over clean"), "{stop}");
 }
@@ -251,10 +199,7 @@ fn a_unit_s_timeout_is_named_only_if_the_startups_reached_it() {
     let host = Host::new();
     log_startups(host.home(), TERMINATED, &[55, 35]);
     for (timeout, is_named) in [("12s", true), ("1h", false)] {
-        install_unit(
-            host.home(),
-            &format!("Type=notify\nTimeoutStartSec={timeout}\n"),
-        );
+        install_unit(host.home(), &format!("Type=notify\nTimeoutStartSec={timeout}\n"));
         let stop = &result(host.home(), "preflight")["last_stop"];
         assert_eq!(has(&stop["text"], "TimeoutStartSec="), is_named, "{stop}");
     }
@@ -266,11 +211,7 @@ fn a_broker_that_shuts_down_is_left_to_finish() {
     let _broker = start(host.home(), &[BEGUN[0], STARTED]);
     assert_eq!(result(host.home(), "status")["booting"], false);
     say(&server_log(host.home()), SIGTERM);
-    assert_advice(
-        host.home(),
-        Some("stopping"),
-        "until the process has exited",
-    );
+    assert_advice(host.home(), Some("stopping"), "until the process has exited");
 }
 
 #[test]
@@ -287,11 +228,7 @@ fn a_broker_that_is_still_fenced_is_catching_up() {
     );
     fs::write(folder.path().join("server.properties"), config).unwrap();
     let _broker = start(folder.path(), &[BEGUN[0], STARTED]);
-    assert_advice(
-        folder.path(),
-        Some("catching_up"),
-        "Do not stop another broker",
-    );
+    assert_advice(folder.path(), Some("catching_up"), "Do not stop another broker");
 }
 
 #[test]
@@ -305,25 +242,13 @@ fn a_broker_with_an_offline_log_dir_is_degraded() {
 #[test]
 fn an_unfinished_job_is_finished_before_the_start() {
     let host = Host::new();
-    result(
-        host.home(),
-        "recover --hand-over clean --apply --yes-to-all",
-    );
-    let applied = result(
-        host.home(),
-        "truncate orders-0 --to-offset 10 --apply --yes-to-all",
-    );
-    let job = applied["job"]
-        .as_str()
-        .unwrap_or_else(|| panic!("{applied}"));
+    result(host.home(), "recover --hand-over clean --apply --yes-to-all");
+    let applied = result(host.home(), "truncate orders-0 --to-offset 10 --apply --yes-to-all");
+    let job = applied["job"].as_str().unwrap_or_else(|| panic!("{applied}"));
     simulate_kill(&host.path("state/krescue/jobs").join(job));
     let summary = result(host.home(), "preflight");
     assert_eq!(summary["verdict"], "start_with_care", "{summary}");
-    let (_, resume) = summary["next_text"]
-        .as_str()
-        .unwrap()
-        .split_once("Finish the job: krescue ")
-        .unwrap();
+    let (_, resume) = summary["next_text"].as_str().unwrap().split_once("Finish the job: krescue ").unwrap();
     run(host.home(), &resume.split(' ').collect::<Vec<_>>()).exits(0);
     assert_eq!(result(host.home(), "preflight")["verdict"], "safe_to_start");
 }
@@ -341,10 +266,7 @@ fn a_forbidden_startup_shows_the_cut_that_the_last_check_found() {
     assert!(preflight.contains(lost), "{preflight}");
     for out in [status, preflight] {
         assert!(out.contains("This startup is not safe."), "{out}");
-        assert!(
-            out.contains("Kafka would truncate the segment here"),
-            "{out}"
-        );
+        assert!(out.contains("Kafka would truncate the segment here"), "{out}");
         assert!(!out.contains("does not check this segment"), "{out}");
     }
 }
@@ -366,10 +288,7 @@ fn a_recovery_does_not_change_the_time_of_the_crash() {
     }
     let before = result(home, "preflight")["last_stop"]["at"].clone();
     assert!(has(&before, "2024-01-03T09:00:00"), "{before}");
-    result(
-        home,
-        "recover --hand-over clean --like-kafka --apply --yes-to-all",
-    );
+    result(home, "recover --hand-over clean --like-kafka --apply --yes-to-all");
     assert!(home.join("data1/.kafka_cleanshutdown").exists());
     assert_eq!(result(home, "preflight")["last_stop"]["at"], before);
 }

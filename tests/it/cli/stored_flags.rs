@@ -3,14 +3,7 @@
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::program::{RunOutput, run};
 
-const COMMON: [&str; 6] = [
-    "--log-dirs",
-    "d1",
-    "--kafka-version",
-    "4.4.0",
-    "--now",
-    "1700000400000",
-];
+const COMMON: [&str; 6] = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "--now", "1700000400000"];
 
 fn krescue(tree: &Tree, words: &[&str]) -> RunOutput {
     run(&tree.path("."), &[&COMMON[..], words, &["--json"]].concat())
@@ -37,14 +30,7 @@ fn damaged() -> Tree {
 fn what_differs_from_the_stored_recovery_is_named_and_nothing_is_done() {
     let tree = damaged();
     let before = tree.fingerprint("d1");
-    let made = [
-        "recover",
-        "--partition",
-        "t-0",
-        "u-0",
-        "--decide",
-        "t-0=cut-here",
-    ];
+    let made = ["recover", "--partition", "t-0", "u-0", "--decide", "t-0=cut-here"];
     let hash = hash(krescue(&tree, &made));
     for (flag, more) in [
         ("--hand-over none", &["--hand-over", "none"][..]),
@@ -74,18 +60,10 @@ fn what_differs_from_the_stored_recovery_is_named_and_nothing_is_done() {
 fn like_kafka_is_accepted_only_with_a_plan_that_was_made_with_it() {
     let tree = damaged();
     let left = hash(krescue(&tree, &["recover"]));
-    let ran = krescue(
-        &tree,
-        &["recover", "--apply", "--yes", &left, "--like-kafka"],
-    )
-    .exits(2);
+    let ran = krescue(&tree, &["recover", "--apply", "--yes", &left, "--like-kafka"]).exits(2);
     assert!(ran.err.contains("--like-kafka"), "{}", ran.err);
     let taken = hash(krescue(&tree, &["recover", "--like-kafka"]));
-    krescue(
-        &tree,
-        &["recover", "--apply", "--yes", &taken, "--like-kafka"],
-    )
-    .exits(0);
+    krescue(&tree, &["recover", "--apply", "--yes", &taken, "--like-kafka"]).exits(0);
 }
 
 #[test]
@@ -104,30 +82,16 @@ fn a_fix_keeps_to_its_plan_too() {
 fn a_truncation_keeps_to_its_plan_too() {
     let home = tempfile::tempdir().unwrap();
     let demo = krescue::demo::write_crashed(home.path()).unwrap();
-    let dirs: Vec<&str> = demo
-        .log_dirs
-        .iter()
-        .map(|dir| dir.to_str().unwrap())
-        .collect();
+    let dirs: Vec<&str> = demo.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
     let (dirs, version) = (dirs.join(","), demo.kafka_version.to_string());
     let now = demo.now.0.to_string();
     let krescue = |more: &[&str]| {
-        let named = [
-            "--log-dirs",
-            &dirs,
-            "--kafka-version",
-            &version,
-            "--now",
-            &now,
-        ];
+        let named = ["--log-dirs", &dirs, "--kafka-version", &version, "--now", &now];
         let words = ["truncate", "invoices-0", "--to-offset", "100", "--json"];
         run(home.path(), &[&named[..], &words, more].concat())
     };
     let hash = hash(krescue(&[]));
-    for (flag, more) in [
-        ("--hand-over none", ["--hand-over", "none"]),
-        ("--quarantine", ["--quarantine", "none"]),
-    ] {
+    for (flag, more) in [("--hand-over none", ["--hand-over", "none"]), ("--quarantine", ["--quarantine", "none"])] {
         let ran = krescue(&[&["--apply", "--yes", &hash][..], &more].concat()).exits(2);
         assert!(ran.err.contains(flag), "{flag}: {}", ran.err);
     }

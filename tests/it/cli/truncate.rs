@@ -23,22 +23,10 @@ impl Node {
     }
 
     fn run(&self, words: &[&str]) -> RunOutput {
-        let dirs: Vec<_> = self
-            .tree
-            .log_dirs
-            .iter()
-            .map(|dir| dir.to_str().unwrap())
-            .collect();
+        let dirs: Vec<_> = self.tree.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
         let (dirs, version) = (dirs.join(","), self.tree.kafka_version.to_string());
         let now = self.tree.now.0.to_string();
-        let common = [
-            "--log-dirs",
-            &dirs,
-            "--kafka-version",
-            &version,
-            "--now",
-            &now,
-        ];
+        let common = ["--log-dirs", &dirs, "--kafka-version", &version, "--now", &now];
         run(self.home.path(), &[&common, words].concat())
     }
 
@@ -70,24 +58,11 @@ fn entry(dir: &Path, checkpoint: &str, partition: &str) -> Option<i64> {
 #[test]
 fn a_log_of_a_cleanly_stopped_dir_is_truncated_and_restored() {
     let node = Node::crashed();
-    node.run(&[
-        "recover",
-        "--like-kafka",
-        "--hand-over",
-        "clean",
-        "--apply",
-        "--yes-to-all",
-        "--json",
-    ])
-    .exits(0);
+    node.run(&["recover", "--like-kafka", "--hand-over", "clean", "--apply", "--yes-to-all", "--json"]).exits(0);
     let before = node.all();
     let words = ["truncate", "invoices-0", "--to-offset", "100"];
     let shown = node.run(&[&words[..], &["--json"]].concat()).exits(3);
-    assert_text(
-        "cli-truncate",
-        node.home.path(),
-        &node.run(&words).exits(3).out,
-    );
+    assert_text("cli-truncate", node.home.path(), &node.run(&words).exits(3).out);
     assert_eq!(node.all(), before, "planning changes nothing");
     let partition = partition_of(&shown, "invoices-0");
     assert_eq!(partition["verdict"], "truncate");
@@ -95,53 +70,26 @@ fn a_log_of_a_cleanly_stopped_dir_is_truncated_and_restored() {
     assert!((90..=100).contains(&end), "{partition}");
     assert!(partition["lost_bytes"].as_u64().unwrap() > 0);
     assert_eq!(shown.summary()["class"], "C");
-    assert!(
-        shown.codes().contains(&"last_in_sync_copy".to_owned()),
-        "{:?}",
-        shown.codes()
-    );
+    assert!(shown.codes().contains(&"last_in_sync_copy".to_owned()), "{:?}", shown.codes());
     let hash = shown.summary()["plan"].as_str().unwrap()[..8].to_owned();
 
-    let other = [
-        "truncate",
-        "invoices-0",
-        "--to-offset",
-        "101",
-        "--apply",
-        "--yes",
-        &hash,
-    ];
+    let other = ["truncate", "invoices-0", "--to-offset", "101", "--apply", "--yes", &hash];
     node.run(&other).exits(2);
     node.run(&["recover", "--apply", "--yes", &hash]).exits(2);
     assert_eq!(node.all(), before);
     let answer = ["--apply", "--yes", &hash, "--json"];
     node.run(&[&words[..], &answer].concat()).exits(0);
     let dir = node.log_dir("invoices-0");
-    assert_eq!(
-        entry(dir, "recovery-point-offset-checkpoint", "invoices 0"),
-        Some(100)
-    );
-    assert_eq!(
-        entry(dir, "replication-offset-checkpoint", "invoices 0"),
-        Some(100)
-    );
-    assert_eq!(
-        std::fs::read(dir.join(".kafka_cleanshutdown")).unwrap(),
-        b""
-    );
+    assert_eq!(entry(dir, "recovery-point-offset-checkpoint", "invoices 0"), Some(100));
+    assert_eq!(entry(dir, "replication-offset-checkpoint", "invoices 0"), Some(100));
+    assert_eq!(std::fs::read(dir.join(".kafka_cleanshutdown")).unwrap(), b"");
     let scan = node.run(&["scan", "--json", "--partition", "invoices-0"]);
     assert_eq!(partition_of(&scan, "invoices-0")["log_end_offset"], end);
     // The other dir was not touched.
-    let untouched = node
-        .tree
-        .log_dirs
-        .iter()
-        .position(|other| other != dir)
-        .unwrap();
+    let untouched = node.tree.log_dirs.iter().position(|other| other != dir).unwrap();
     assert_eq!(node.all()[untouched], before[untouched]);
 
-    node.run(&["undo", &hash, "--apply", "--yes-to-all", "--json"])
-        .exits(0);
+    node.run(&["undo", &hash, "--apply", "--yes-to-all", "--json"]).exits(0);
     assert_eq!(node.all(), before);
 }
 
@@ -150,31 +98,11 @@ fn a_refused_truncation_changes_nothing() {
     let node = Node::crashed();
     let before = node.all();
     for (words, exit, text) in [
-        (
-            &["__cluster_metadata-0", "--to-offset", "5"][..],
-            4,
-            "never truncates",
-        ),
-        (
-            &["telemetry-0", "--to-offset", "5"],
-            4,
-            "below the log start",
-        ),
-        (
-            &["orders-0", "--to-epoch", "99"],
-            4,
-            "has no leader epoch 99",
-        ),
-        (
-            &["nobody-0", "--to-offset", "5"],
-            2,
-            "no log dir contains nobody-0",
-        ),
-        (
-            &["orders-0", "--to-offset", "5", "--hand-over", "clean"],
-            2,
-            "not stopped cleanly",
-        ),
+        (&["__cluster_metadata-0", "--to-offset", "5"][..], 4, "never truncates"),
+        (&["telemetry-0", "--to-offset", "5"], 4, "below the log start"),
+        (&["orders-0", "--to-epoch", "99"], 4, "has no leader epoch 99"),
+        (&["nobody-0", "--to-offset", "5"], 2, "no log dir contains nobody-0"),
+        (&["orders-0", "--to-offset", "5", "--hand-over", "clean"], 2, "not stopped cleanly"),
     ] {
         for more in [&[][..], &["--apply", "--yes-to-all"]] {
             let ran = node.run(&[&["truncate"], words, more].concat()).exits(exit);
@@ -189,46 +117,22 @@ fn a_refused_truncation_changes_nothing() {
 #[test]
 fn a_crashed_log_is_recovered_and_truncated_in_one_plan() {
     let node = Node::crashed();
-    let words = [
-        "truncate",
-        "orders-2",
-        "--to-high-watermark",
-        "--apply",
-        "--yes-to-all",
-        "--json",
-    ];
+    let words = ["truncate", "orders-2", "--to-high-watermark", "--apply", "--yes-to-all", "--json"];
     let dir = node.log_dir("orders-2").to_owned();
     let mark = entry(&dir, "replication-offset-checkpoint", "orders 2").unwrap();
     let ran = node.run(&words).exits(0);
     let partition = partition_of(&ran, "orders-2");
     assert_eq!(partition["verdict"], "truncate");
     assert_eq!(ran.summary()["class"], "C");
-    assert!(
-        ran.finding("truncated")["text"]
-            .as_str()
-            .unwrap()
-            .contains("up to 5 s old")
-    );
-    assert_eq!(
-        entry(&dir, "recovery-point-offset-checkpoint", "orders 2"),
-        Some(mark)
-    );
+    assert!(ran.finding("truncated")["text"].as_str().unwrap().contains("up to 5 s old"));
+    assert_eq!(entry(&dir, "recovery-point-offset-checkpoint", "orders 2"), Some(mark));
     assert!(!dir.join(".kafka_cleanshutdown").exists());
 }
 
 #[test]
 fn without_metadata_on_this_host_nothing_is_truncated() {
     let tree = Tree::t4();
-    let words = [
-        "--log-dirs",
-        "d1",
-        "--kafka-version",
-        "4.4.0",
-        "truncate",
-        "t-0",
-        "--to-offset",
-        "5",
-    ];
+    let words = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "truncate", "t-0", "--to-offset", "5"];
     let ran = run(&tree.path("."), &words).exits(4);
     assert!(ran.err.contains("may be the last copy"), "{}", ran.err);
 }

@@ -8,15 +8,7 @@ use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::jobs::simulate_kill;
 use crate::support::program::{RunOutput, run};
 
-const RECOVER: [&str; 7] = [
-    "--log-dirs",
-    "d1",
-    "--kafka-version",
-    "4.4.0",
-    "recover",
-    "--apply",
-    "--yes-to-all",
-];
+const RECOVER: [&str; 7] = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover", "--apply", "--yes-to-all"];
 
 fn torn() -> Tree {
     let tree = Tree::t4();
@@ -57,23 +49,12 @@ fn an_undo_is_shown_then_done_and_everything_is_as_it_was() {
     assert_eq!(contents(&tree.path("d1")), recovered, "it was only shown");
     let hash = summary["plan"].as_str().unwrap();
     let text = undo(&tree, &plan, &[]).exits(3).out;
-    assert!(
-        text.contains(&hash[..8]) && text.contains(&plan[..8]),
-        "{text}"
-    );
+    assert!(text.contains(&hash[..8]) && text.contains(&plan[..8]), "{text}");
     let done = undo(&tree, &plan, &["--apply", "--yes", hash]).exits(0);
-    assert_text(
-        "cli-undo",
-        &tree.path("."),
-        &format!("{text}\n---\n{}", done.out),
-    );
+    assert_text("cli-undo", &tree.path("."), &format!("{text}\n---\n{}", done.out));
     assert_eq!(contents(&tree.path("d1")), before);
     let again = undo(&tree, &plan, &[]).exits(4);
-    assert!(
-        again.err.contains("it was already undone at"),
-        "{}",
-        again.err
-    );
+    assert!(again.err.contains("it was already undone at"), "{}", again.err);
     // And the plan that was undone can be made again.
     recovered_again(&tree, &recovered);
 }
@@ -87,11 +68,7 @@ fn recovered_again(tree: &Tree, want: &std::collections::BTreeMap<std::path::Pat
 fn an_apply_prints_its_undo_command() {
     let tree = torn();
     let ran = run(&tree.path("."), &RECOVER).exits(0);
-    assert!(
-        ran.out.contains("krescue --log-dirs d1 undo "),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("krescue --log-dirs d1 undo "), "{}", ran.out);
 }
 
 #[test]
@@ -108,16 +85,8 @@ fn a_refused_undo_gives_the_reason() {
     let log = tree.t0(3000, "log");
     tree.edit(&log, |bytes| bytes.extend([1; 100]));
     let written = undo(&tree, &plan, &[]).exits(4);
-    assert!(
-        written.err.contains("00000000000000003000.log"),
-        "{}",
-        written.err
-    );
-    assert!(
-        written.err.contains("since the plan was applied"),
-        "{}",
-        written.err
-    );
+    assert!(written.err.contains("00000000000000003000.log"), "{}", written.err);
+    assert!(written.err.contains("since the plan was applied"), "{}", written.err);
 }
 
 #[test]
@@ -131,10 +100,7 @@ fn an_undo_runs_under_its_own_hash_only() {
     let read_only = undo(&tree, &plan, &["--apply", "--yes-to-all", "--read-only"]).exits(4);
     assert!(read_only.err.contains("--read-only"), "{}", read_only.err);
     undo(&tree, &plan, &["--apply", "--yes-to-all"]).exits(0);
-    assert_eq!(
-        fs::metadata(tree.t0(3000, "log")).unwrap().len(),
-        SEGMENT as u64 - 10
-    );
+    assert_eq!(fs::metadata(tree.t0(3000, "log")).unwrap().len(), SEGMENT as u64 - 10);
 }
 
 #[test]
@@ -149,10 +115,7 @@ fn a_killed_job_is_listed_with_its_resume_and_undo_commands() {
     let short = &plan[..8];
     for arguments in [&["jobs"][..], &["--log-dirs", "d1", "status"]] {
         let said = run(&home, arguments).out;
-        assert!(
-            said.contains(&format!("recover --apply --yes {short}")),
-            "{said}"
-        );
+        assert!(said.contains(&format!("recover --apply --yes {short}")), "{said}");
         assert!(said.contains(&format!(" undo {short}")), "{said}");
     }
 }
@@ -163,15 +126,9 @@ fn a_killed_undo_resumes_with_its_own_plan() {
     let plan = recovered(&tree, &[]);
     let undone = undo(&tree, &plan, &["--json", "--apply", "--yes-to-all"]).exits(0);
     let hash = undone.summary()["plan"].as_str().unwrap()[..8].to_owned();
-    let mut jobs: Vec<_> = fs::read_dir(tree.path("state/krescue/jobs"))
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .collect();
-    jobs.sort_by_key(|job| {
-        fs::read_to_string(job.join("spec.json"))
-            .unwrap()
-            .contains(&hash)
-    });
+    let mut jobs: Vec<_> =
+        fs::read_dir(tree.path("state/krescue/jobs")).unwrap().map(|entry| entry.unwrap().path()).collect();
+    jobs.sort_by_key(|job| fs::read_to_string(job.join("spec.json")).unwrap().contains(&hash));
     simulate_kill(&jobs.pop().unwrap());
     let said = run(&tree.path("."), &["jobs"]).out;
     let how = format!("`krescue undo {} --apply --yes {hash}", &plan[..8]);
@@ -193,8 +150,7 @@ fn damage_in_the_quarantine_refuses_an_undo_before_any_change() {
     tree.edit(&cut, |bytes| bytes[0] ^= 1);
     let refused = undo(&tree, &plan, &["--apply", "--yes-to-all"]).exits(4);
     assert!(
-        refused.err.contains("nothing was changed")
-            && refused.err.contains("does not match its hash"),
+        refused.err.contains("nothing was changed") && refused.err.contains("does not match its hash"),
         "{}",
         refused.err
     );

@@ -20,15 +20,7 @@ fn invalid_arguments_exit_with_2() {
         &["recover", "--apply", "--yes", "abc"],
         &["recover", "--hand-over", "maybe"],
         &["recover", "--partition", "t"],
-        &[
-            "recover",
-            "--log-dirs",
-            "d1",
-            "--hand-over",
-            "clean",
-            "--partition",
-            "t-0",
-        ],
+        &["recover", "--log-dirs", "d1", "--hand-over", "clean", "--partition", "t-0"],
         &["recover", "--log-dirs", "d1", "--partition", "nowhere-0"],
         &["scan", "--log-dirs", "d1", "--kafka-version", "new"],
         &["scan", "--config", "d1/nowhere.properties"][..2],
@@ -59,14 +51,8 @@ fn help_matches_its_snapshots() {
     let home = tree.path(".");
     super::assert_snapshot("cli-help", &run(&home, &["--help"]).exits(0).out);
     super::assert_snapshot("cli-help-scan", &run(&home, &["scan", "-h"]).exits(0).out);
-    super::assert_snapshot(
-        "cli-help-recover",
-        &run(&home, &["recover", "-h"]).exits(0).out,
-    );
-    super::assert_snapshot(
-        "cli-help-truncate",
-        &run(&home, &["truncate", "-h"]).exits(0).out,
-    );
+    super::assert_snapshot("cli-help-recover", &run(&home, &["recover", "-h"]).exits(0).out);
+    super::assert_snapshot("cli-help-truncate", &run(&home, &["truncate", "-h"]).exits(0).out);
 }
 
 #[test]
@@ -78,17 +64,12 @@ fn completions_and_manual_name_every_command() {
         assert!(script.contains("recover"), "{shell}");
     }
     let manual = run(&home, &["man"]).exits(0).out;
-    for command in [
-        "scan", "recover", "truncate", "dump", "status", "jobs", "stop", "demo",
-    ] {
+    for command in ["scan", "recover", "truncate", "dump", "status", "jobs", "stop", "demo"] {
         assert!(manual.contains(command), "{command}");
     }
     assert!(!manual.contains("__job"));
     let version = run(&home, &["--version"]).exits(0).out;
-    assert_eq!(
-        version.trim(),
-        concat!("krescue ", env!("CARGO_PKG_VERSION"))
-    );
+    assert_eq!(version.trim(), concat!("krescue ", env!("CARGO_PKG_VERSION")));
 }
 
 #[test]
@@ -96,16 +77,9 @@ fn every_help_fits_80_lines_of_80_columns() {
     let home = tempfile::tempdir().unwrap();
     let mut paths = vec![vec![], vec!["explain".to_owned()]];
     let root = <krescue::cli::args::Args as clap::CommandFactory>::command();
-    for command in root
-        .get_subcommands()
-        .filter(|command| !command.is_hide_set())
-    {
+    for command in root.get_subcommands().filter(|command| !command.is_hide_set()) {
         let name = command.get_name().to_owned();
-        paths.extend(
-            command
-                .get_subcommands()
-                .map(|inner| vec![name.clone(), inner.get_name().to_owned()]),
-        );
+        paths.extend(command.get_subcommands().map(|inner| vec![name.clone(), inner.get_name().to_owned()]));
         paths.push(vec![name]);
     }
     assert!(paths.len() > 30);
@@ -115,22 +89,15 @@ fn every_help_fits_80_lines_of_80_columns() {
             command.env("COLUMNS", "80");
             command
         };
-        let help = run_output(narrow().args(&path).arg("--help").output().unwrap())
-            .exits(0)
-            .out;
+        let help = run_output(narrow().args(&path).arg("--help").output().unwrap()).exits(0).out;
         assert!(help.lines().count() <= 80, "{help}");
         for line in help.lines() {
             // clap does not wrap the usage line.
-            assert!(
-                line.len() <= 80 || line.starts_with("Usage:"),
-                "{path:?}: {line}"
-            );
+            assert!(line.len() <= 80 || line.starts_with("Usage:"), "{path:?}: {line}");
         }
         assert!(help.contains("Examples:"), "{help}");
         assert_eq!(help.contains("--threads"), path.is_empty(), "{help}");
-        let by_command = run_output(narrow().arg("help").args(&path).output().unwrap())
-            .exits(0)
-            .out;
+        let by_command = run_output(narrow().arg("help").args(&path).output().unwrap()).exits(0).out;
         assert_eq!(by_command, help);
     }
 }
@@ -141,10 +108,7 @@ fn help_topics_are_printed() {
     let json = run(home.path(), &["help", "json"]).exits(0).out;
     assert_eq!(json, include_str!("../../../docs/json.md"));
     let options = run(home.path(), &["help", "options"]).exits(0).out;
-    assert!(
-        options.contains("--threads") && options.contains("/var/lib/krescue"),
-        "{options}"
-    );
+    assert!(options.contains("--threads") && options.contains("/var/lib/krescue"), "{options}");
 }
 
 #[test]
@@ -158,29 +122,16 @@ fn color_needs_a_terminal_or_the_option_and_never_reaches_json() {
     assert!(has_color(&["--color", "always", "--help"]));
     assert!(has_color(&["scan", "--color=always", "--help"]));
     assert!(!has_color(&["status"]));
-    let json = run(
-        &tree.path("."),
-        &["--log-dirs", "d1", "scan", "--json", "--color", "always"],
-    );
+    let json = run(&tree.path("."), &["--log-dirs", "d1", "scan", "--json", "--color", "always"]);
     assert!(!json.lines().is_empty() && !json.out.contains("\\u001b"));
 }
 
 #[test]
 fn ascii_applies_to_text_output() {
     let tree = Tree::t4();
-    for command in [
-        "status",
-        "scan",
-        "volumes",
-        "segments",
-        "recover",
-        "preflight",
-    ] {
+    for command in ["status", "scan", "volumes", "segments", "recover", "preflight"] {
         let ran = run(&tree.path("."), &["--log-dirs", "d1", "--ascii", command]);
-        assert!(
-            !ran.out.is_empty() && ran.out.is_ascii() && ran.err.is_ascii(),
-            "{ran:?}"
-        );
+        assert!(!ran.out.is_empty() && ran.out.is_ascii() && ran.err.is_ascii(), "{ran:?}");
     }
 }
 
@@ -188,28 +139,14 @@ fn ascii_applies_to_text_output() {
 fn the_log_file_is_private_appended_to_and_shared_with_the_job() {
     let tree = Tree::t4();
     let home = tree.path(".");
-    let global = [
-        "--log-dirs",
-        "d1",
-        "--kafka-version",
-        "4.4.0",
-        "--log-file",
-        "debug.log",
-    ];
+    let global = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "--log-file", "debug.log"];
     let status = run(&home, &[&global[..], &["status"]].concat());
     assert!(!status.err.contains("DEBUG"), "{}", status.err);
-    run(
-        &home,
-        &[&global[..], &["recover", "--apply", "--yes-to-all"]].concat(),
-    )
-    .exits(0);
+    run(&home, &[&global[..], &["recover", "--apply", "--yes-to-all"]].concat()).exits(0);
     let path = tree.path("debug.log");
     let log = std::fs::read_to_string(&path).unwrap();
     for command in ["status", "recover", "__job"] {
-        assert!(
-            log.contains(&format!("command=\"{command}\"")),
-            "{command}: {log}"
-        );
+        assert!(log.contains(&format!("command=\"{command}\"")), "{command}: {log}");
     }
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     run(&home, &["jobs", "--log-file", "missing/debug.log"]).exits(1);
@@ -218,16 +155,6 @@ fn the_log_file_is_private_appended_to_and_shared_with_the_job() {
 #[test]
 fn debug_events_reach_standard_error_only_with_two_verbose_flags() {
     let home = tempfile::tempdir().unwrap();
-    assert!(
-        !run(home.path(), &["jobs", "-v"])
-            .exits(0)
-            .err
-            .contains("DEBUG")
-    );
-    assert!(
-        run(home.path(), &["jobs", "-vv"])
-            .exits(0)
-            .err
-            .contains("DEBUG")
-    );
+    assert!(!run(home.path(), &["jobs", "-v"]).exits(0).err.contains("DEBUG"));
+    assert!(run(home.path(), &["jobs", "-vv"]).exits(0).err.contains("DEBUG"));
 }

@@ -13,14 +13,7 @@ use crate::support::program::{RunOutput, program, run, run_output};
 
 fn verify(tree: &Tree, more: &[&str]) -> RunOutput {
     let before = tree.fingerprint("d1");
-    let mut arguments = vec![
-        "--log-dirs",
-        "d1",
-        "--now",
-        "1700000400000",
-        "verify",
-        "--json",
-    ];
+    let mut arguments = vec!["--log-dirs", "d1", "--now", "1700000400000", "verify", "--json"];
     arguments.extend(more);
     let ran = run(&tree.path("."), &arguments);
     assert_eq!(tree.fingerprint("d1"), before, "verifying changes nothing");
@@ -48,10 +41,7 @@ fn an_undamaged_partition_is_good() {
     let ran = verify(&clean(), &[]).exits(0);
     let logs = ran.kind("verified");
     assert_eq!(logs.len(), 1);
-    assert_eq!(
-        (&logs[0]["good"], &logs[0]["segments"]),
-        (&true.into(), &4.into())
-    );
+    assert_eq!((&logs[0]["good"], &logs[0]["segments"]), (&true.into(), &4.into()));
     assert_eq!(logs[0]["bytes"], SEGMENT * 4);
     ran.summary();
 }
@@ -72,10 +62,7 @@ fn an_index_entry_that_names_no_batch_is_found() {
     let tree = clean();
     tree.edit(&tree.t0(1000, "index"), |bytes| bytes[15] ^= 1);
     let finding = only(&verify(&tree, &[]).exits(3));
-    assert_eq!(
-        (&finding["code"], &finding["position"]),
-        (&"index_corrupt".into(), &8.into())
-    );
+    assert_eq!((&finding["code"], &finding["position"]), (&"index_corrupt".into(), &8.into()));
     let text = finding["text"].as_str().unwrap();
     assert!(text.contains("no batch begins"), "{text}");
 }
@@ -119,19 +106,9 @@ fn a_segment_that_is_gone_and_a_time_of_the_future_are_found() {
         fs::remove_file(tree.t0(1000, suffix)).unwrap();
     }
     let finding = only(&verify(&tree, &[]).exits(3));
-    assert_eq!(
-        (&finding["code"], &finding["offset"]),
-        (&"segment_dropped".into(), &1000.into())
-    );
+    assert_eq!((&finding["code"], &finding["offset"]), (&"segment_dropped".into(), &1000.into()));
     let tree = clean();
-    let arguments = [
-        "--log-dirs",
-        "d1",
-        "--now",
-        "1600000000000",
-        "verify",
-        "--json",
-    ];
+    let arguments = ["--log-dirs", "d1", "--now", "1600000000000", "verify", "--json"];
     let ran = run(&tree.path("."), &arguments).exits(3);
     assert_eq!(ran.codes(), ["future_timestamp"]);
 }
@@ -170,10 +147,7 @@ fn what_was_verified_is_not_read_again_unless_it_changed() {
 #[track_caller]
 fn reused_of_two(ran: &RunOutput) -> u32 {
     assert_eq!(ran.kind("verified").len(), 2, "{ran:?}");
-    let count = ran
-        .err
-        .split_once("reused for ")
-        .map(|(_, rest)| &rest[..1]);
+    let count = ran.err.split_once("reused for ").map(|(_, rest)| &rest[..1]);
     count.map_or(0, |count| count.parse().unwrap())
 }
 

@@ -29,9 +29,7 @@ fn blocks(dir: &Path) -> u64 {
 /// Returns the line of the log dir whose path ends with `end`.
 fn volume(ran: &RunOutput, end: &str) -> Value {
     let mut lines = ran.kind("volume").into_iter();
-    lines
-        .find(|line| line["dir"].as_str().unwrap().ends_with(end))
-        .unwrap()
+    lines.find(|line| line["dir"].as_str().unwrap().ends_with(end)).unwrap()
 }
 
 /// Returns `T4` with each kind of stale file and with files that are not Kafka's, in `place`.
@@ -48,10 +46,7 @@ fn with_stale_files(place: &str) -> Tree {
         ("t-0/00000000000000000600.log.cleaned".to_owned(), 5_000),
         ("t-0/00000000000000000700.index".to_owned(), 80),
         ("t-0/java_pid7.hprof".to_owned(), 70_000),
-        (
-            "__consumer_offsets-3/00000000000000000000.log".to_owned(),
-            1_151,
-        ),
+        ("__consumer_offsets-3/00000000000000000000.log".to_owned(), 1_151),
         ("backup/old.log".to_owned(), 40_000),
         ("server.log.1".to_owned(), 10_000),
     ] {
@@ -67,18 +62,9 @@ fn kinds_add_up_to_what_the_dir_takes() {
     let tree = with_stale_files("d1");
     // A preallocated index: long, and without blocks.
     let index = tree.t0(3000, "index");
-    std::fs::File::options()
-        .write(true)
-        .open(index)
-        .unwrap()
-        .set_len(10 << 20)
-        .unwrap();
+    std::fs::File::options().write(true).open(index).unwrap().set_len(10 << 20).unwrap();
     let dir = tree.path("d1");
-    let ran = run(
-        &tree.path("."),
-        &["volumes", "--json", "--log-dirs", dir.to_str().unwrap()],
-    )
-    .exits(3);
+    let ran = run(&tree.path("."), &["volumes", "--json", "--log-dirs", dir.to_str().unwrap()]).exits(3);
     let line = volume(&ran, "d1");
     let number = |name: &str| line[name].as_u64().unwrap();
     assert_eq!(number("kafka") + number("foreign_in_dir"), blocks(&dir));
@@ -111,10 +97,7 @@ fn kinds_add_up_to_what_the_dir_takes() {
     assert_eq!(line["state"], "online");
     assert_eq!(number("segments"), 8);
     let name = ran.finding("foreign_name");
-    assert_eq!(
-        (name["file"].as_str(), name["severity"].as_str()),
-        (Some("backup"), Some("fatal"))
-    );
+    assert_eq!((name["file"].as_str(), name["severity"].as_str()), (Some("backup"), Some("fatal")));
 }
 
 #[test]
@@ -127,21 +110,13 @@ fn two_dirs_on_one_full_volume_are_counted_once() {
     for dir in ["mount/d1", "mount/d2"] {
         crate::support::apply::copy_tree(&tree.path("d1"), &tree.path(dir));
     }
-    let dirs = format!(
-        "{},{}",
-        tree.path("mount/d1").display(),
-        tree.path("mount/d2").display()
-    );
-    let volumes =
-        |exit| run(&tree.path("."), &["volumes", "--json", "--log-dirs", &dirs]).exits(exit);
+    let dirs = format!("{},{}", tree.path("mount/d1").display(), tree.path("mount/d2").display());
+    let volumes = |exit| run(&tree.path("."), &["volumes", "--json", "--log-dirs", &dirs]).exits(exit);
     let ran = volumes(3);
     let (first, second) = (volume(&ran, "d1"), volume(&ran, "d2"));
     assert_eq!(first["shares_with"], Value::Null);
     assert_eq!(second["shares_with"], first["dir"]);
-    assert_eq!(
-        (&first["total"], &first["imbalance_percent"]),
-        (&4_194_304.into(), &0.into())
-    );
+    assert_eq!((&first["total"], &first["imbalance_percent"]), (&4_194_304.into(), &0.into()));
     let used = 4_194_304 - first["free"].as_u64().unwrap();
     let kafka = first["kafka"].as_u64().unwrap() + second["kafka"].as_u64().unwrap();
     assert_eq!(first["foreign"].as_u64().unwrap(), used - kafka);
@@ -156,10 +131,7 @@ fn two_dirs_on_one_full_volume_are_counted_once() {
     assert_eq!(first["used_percent"], 100);
     assert_eq!(first["full_in_10m_s"], 0);
     assert_eq!(first["foreign"].as_u64().unwrap(), used - kafka + bytes);
-    let full = ran
-        .kind("finding")
-        .into_iter()
-        .any(|line| line["code"] == "volume" && line["severity"] == "fatal");
+    let full = ran.kind("finding").into_iter().any(|line| line["code"] == "volume" && line["severity"] == "fatal");
     assert!(full, "{}", ran.out);
 }
 
@@ -173,11 +145,7 @@ fn a_volume_that_can_only_be_read_says_so() {
     crate::support::apply::copy_tree(&tree.path("d1"), &tree.path("mount/d1"));
     remount_tmpfs(&tree.path("mount"), "ro");
     let dir = tree.path("mount/d1");
-    let ran = run(
-        &tree.path("."),
-        &["volumes", "--json", "--log-dirs", dir.to_str().unwrap()],
-    )
-    .exits(3);
+    let ran = run(&tree.path("."), &["volumes", "--json", "--log-dirs", dir.to_str().unwrap()]).exits(3);
     assert_eq!(volume(&ran, "d1")["state"], "read_only");
 }
 
@@ -187,10 +155,7 @@ fn a_second_run_measures_the_growth() {
     let dir = tree.path("d1");
     let now = jiff::Timestamp::now().as_millisecond();
     let volumes = || {
-        let ran = run(
-            &tree.path("."),
-            &["volumes", "--json", "--log-dirs", dir.to_str().unwrap()],
-        );
+        let ran = run(&tree.path("."), &["volumes", "--json", "--log-dirs", dir.to_str().unwrap()]);
         volume(&ran, "d1")
     };
     // The fixture's files were just made: all of them were written in the last 10 minutes, by their times.
@@ -222,16 +187,11 @@ fn a_volume_counts_as_full_at_the_share_that_is_named() {
         let words = [&["--log-dirs", "v/d1", "volumes", "--json"], more].concat();
         run(&tree.path("."), &words)
     };
-    let used = volume(&volumes(&[]), "d1")["used_percent"]
-        .as_u64()
-        .unwrap();
+    let used = volume(&volumes(&[]), "d1")["used_percent"].as_u64().unwrap();
     assert!((30..90).contains(&used), "{used}");
     let in_use = |ran: &RunOutput| {
         let findings = ran.kind("finding");
-        findings
-            .iter()
-            .filter(|line| line["text"] == format!("The volume is {used}% full."))
-            .count()
+        findings.iter().filter(|line| line["text"] == format!("The volume is {used}% full.")).count()
     };
     for (share, warnings) in [(used, 1), (used + 1, 0), (1, 1), (100, 0)] {
         let ran = volumes(&["--full-at", &share.to_string()]);
@@ -268,27 +228,16 @@ fn a_server_log_shows_why_a_dir_went_offline() {
     let line = volume(&ran, "d1");
     assert_eq!(line["state"], "offline");
     let cause = line["cause"].as_str().unwrap();
-    assert!(
-        cause.ends_with("java.io.IOException: No space left on device"),
-        "{cause}"
-    );
+    assert!(cause.ends_with("java.io.IOException: No space left on device"), "{cause}");
     assert!(line["since"].is_string(), "{line}");
-    let text = run(
-        &tree.path("."),
-        &["--log-dirs", &all, "volumes", "--log", "server.log"],
-    )
-    .out;
+    let text = run(&tree.path("."), &["--log-dirs", &all, "volumes", "--log", "server.log"]).out;
     assert!(text.contains("offline"), "{text}");
 }
 
 #[test]
 fn a_missing_dir_is_reported_with_the_others() {
     let tree = Tree::t4();
-    let ran = run(
-        &tree.path("."),
-        &["--log-dirs", "d1,gone", "volumes", "--json"],
-    )
-    .exits(3);
+    let ran = run(&tree.path("."), &["--log-dirs", "d1,gone", "volumes", "--json"]).exits(3);
     assert_eq!(volume(&ran, "d1")["state"], "online");
     let line = volume(&ran, "gone");
     assert_eq!(line["state"], "missing");
@@ -304,10 +253,7 @@ fn a_missing_segment_is_reported_only_if_the_broker_is_stopped() {
         std::fs::remove_file(tree.t0(1000, kind)).unwrap();
     }
     let finding = volumes().exits(3).finding("segment_missing");
-    assert_eq!(
-        (&finding["file"], &finding["offset"]),
-        (&"t-0".into(), &1000.into())
-    );
+    assert_eq!((&finding["file"], &finding["offset"]), (&"t-0".into(), &1000.into()));
     let _lock = crate::support::lock::hold_lock(&tree.path("d1"));
     assert!(!volumes().codes().contains(&"segment_missing".to_owned()));
 }
@@ -318,17 +264,10 @@ fn a_sparse_log_file_is_reported() {
     let holes = || {
         let ran = run(&tree.path("."), &["--log-dirs", "d1", "volumes", "--json"]);
         let mut findings = ran.kind("finding").into_iter();
-        findings.find(|line| {
-            line["text"]
-                .as_str()
-                .unwrap()
-                .contains("of unallocated space")
-        })
+        findings.find(|line| line["text"].as_str().unwrap().contains("of unallocated space"))
     };
     assert_eq!(holes(), None);
-    let log = std::fs::File::options()
-        .write(true)
-        .open(tree.t0(3000, "log"));
+    let log = std::fs::File::options().write(true).open(tree.t0(3000, "log"));
     log.unwrap().set_len(4 << 20).unwrap();
     assert_eq!(holes().unwrap()["file"], "t-0");
 }
@@ -339,14 +278,8 @@ fn a_dir_is_cordoned_by_the_configuration() {
     tree.add_log_dir("d2", 2);
     let [d1, d2] = ["d1", "d2"].map(|dir| tree.path(dir).display().to_string());
     for (value, first) in [(d2.as_str(), "online"), ("*", "cordoned")] {
-        tree.write(
-            "server.properties",
-            format!("log.dirs={d1},{d2}\ncordoned.log.dirs={value}\n"),
-        );
-        let ran = run(
-            &tree.path("."),
-            &["--config", "server.properties", "volumes", "--json"],
-        );
+        tree.write("server.properties", format!("log.dirs={d1},{d2}\ncordoned.log.dirs={value}\n"));
+        let ran = run(&tree.path("."), &["--config", "server.properties", "volumes", "--json"]);
         assert_eq!(volume(&ran, "d1")["state"], first);
         assert_eq!(volume(&ran, "d2")["state"], "cordoned");
     }
@@ -363,15 +296,9 @@ fn two_bind_mounts_of_one_volume_share_its_space() {
         let source = format!("v/{name}");
         tree.add_log_dir(&source, number);
         std::fs::create_dir(tree.path(name)).unwrap();
-        mount(
-            &["--bind", tree.path(&source).to_str().unwrap()],
-            &tree.path(name),
-        );
+        mount(&["--bind", tree.path(&source).to_str().unwrap()], &tree.path(name));
     }
-    let ran = run(
-        &tree.path("."),
-        &["--log-dirs", "d1,b1,b2", "volumes", "--json"],
-    );
+    let ran = run(&tree.path("."), &["--log-dirs", "d1,b1,b2", "volumes", "--json"]);
     let (first, second) = (volume(&ran, "b1"), volume(&ran, "b2"));
     assert_eq!(first["shares_with"], Value::Null);
     assert_eq!(second["shares_with"], first["dir"]);

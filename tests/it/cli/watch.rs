@@ -38,25 +38,14 @@ fn the_exit_code_distinguishes_up_failed_and_up_with_a_loss() {
 #[test]
 fn a_loss_is_a_finding_with_its_partition() {
     let ran = watch("4.4.0-corrupt-boot", &["--json"]);
-    let deleted: Vec<_> = ran
-        .kind("finding")
-        .into_iter()
-        .filter(|line| line["code"] == "segments_deleted")
-        .collect();
+    let deleted: Vec<_> = ran.kind("finding").into_iter().filter(|line| line["code"] == "segments_deleted").collect();
     assert_eq!(deleted.len(), 2);
     assert_eq!(deleted[0]["severity"], "loss");
     assert_eq!(deleted[0]["dir"], "/var/lib/kafka/data2");
     assert_eq!(deleted[0]["partition"], "orders-6");
     let last = ran.kind("progress").pop().unwrap();
-    assert_eq!(
-        (&last["logs_done"], &last["logs_total"]),
-        (&22.into(), &22.into())
-    );
-    assert_eq!(
-        last["bytes_total"],
-        serde_json::Value::Null,
-        "no log dir is known"
-    );
+    assert_eq!((&last["logs_done"], &last["logs_total"]), (&22.into(), &22.into()));
+    assert_eq!(last["bytes_total"], serde_json::Value::Null, "no log dir is known");
     assert_eq!(ran.summary()["exit"], 3);
     assert_eq!(ran.summary()["losses"], 3);
 }
@@ -71,27 +60,14 @@ fn startups_in_rotated_log_files_count() {
     for (hour, name, bytes) in [
         (0, "server.log.2026-11-30-07.gz", packed.finish().unwrap()),
         (1, "server.log.2026-11-30-08", killed.clone()),
-        (
-            2,
-            "server.log",
-            logs()["3.9.1-crash-boot-1-thread.log"].clone(),
-        ),
+        (2, "server.log", logs()["3.9.1-crash-boot-1-thread.log"].clone()),
     ] {
         let path = tmp.path().join(name);
         fs::write(&path, bytes).unwrap();
         let written = begin + std::time::Duration::from_secs(hour * 3600);
-        fs::File::options()
-            .write(true)
-            .open(&path)
-            .unwrap()
-            .set_modified(written)
-            .unwrap();
+        fs::File::options().write(true).open(&path).unwrap().set_modified(written).unwrap();
     }
-    let ran = run(
-        tmp.path(),
-        &[NO_BROKER, "watch", "--log", "server.log", "--json"],
-    )
-    .exits(0);
+    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]).exits(0);
     let last = ran.kind("progress").pop().unwrap();
     assert_eq!(last["failed_boots"], 2);
     // Each got the signal at the same age: that is a probe's pattern.
@@ -121,18 +97,12 @@ fn a_failure_is_followed_by_the_preflight_problems() {
         run(&tree.path("."), &words).exits(1)
     };
     let found = watch("ours.log").kind("finding");
-    let named: Vec<_> = found
-        .iter()
-        .filter(|line| line["rule"] == "dir_names")
-        .collect();
+    let named: Vec<_> = found.iter().filter(|line| line["rule"] == "dir_names").collect();
     assert_eq!(named.len(), 1, "{found:#?}");
     assert_eq!(named[0]["file"], "lost+found");
     // The log of another broker does not trigger a check of these files.
     let found = watch("theirs.log").kind("finding");
-    assert!(
-        found.iter().all(|line| line["rule"].is_null()),
-        "{found:#?}"
-    );
+    assert!(found.iter().all(|line| line["rule"].is_null()), "{found:#?}");
 }
 
 #[test]
@@ -144,14 +114,7 @@ fn a_failure_on_a_held_lock_names_the_process() {
     let of_here = reported.replace("/var/lib/kafka/data2", ours.to_str().unwrap());
     fs::write(tree.path("server.log"), of_here).unwrap();
     let _lock = hold_lock(&tree.path("d2"));
-    let words = [
-        "--log-dirs",
-        "d1,d2",
-        "watch",
-        "--log",
-        "server.log",
-        "--json",
-    ];
+    let words = ["--log-dirs", "d1,d2", "watch", "--log", "server.log", "--json"];
     let found = run(&tree.path("."), &words).exits(1).kind("finding");
     let lock = found.iter().find(|line| line["rule"] == "lock").unwrap();
     let me = format!("process {}", std::process::id());
@@ -162,23 +125,14 @@ fn a_failure_on_a_held_lock_names_the_process() {
 fn a_failure_is_reported_with_its_cause() {
     let summary = watch("3.9.1-fatal-port-in-use", &["--json"]).summary();
     assert_eq!(summary["outcome"], "failed");
-    assert!(
-        summary["text"]
-            .to_string()
-            .contains("Address already in use"),
-        "{summary}"
-    );
+    assert!(summary["text"].to_string().contains("Address already in use"), "{summary}");
 }
 
 /// Replaces the wall-clock time at the start of a line, and drops the repeats that depend on timing.
 fn without_times(text: &str) -> String {
     let has_time = |line: &str| line.as_bytes().get(2) == Some(&b':');
     let line = |line: &str| {
-        if has_time(line) {
-            format!("HH:MM:SS{}", &line[8..])
-        } else {
-            line.to_owned()
-        }
+        if has_time(line) { format!("HH:MM:SS{}", &line[8..]) } else { line.to_owned() }
     };
     let mut lines: Vec<String> = text.lines().map(line).collect();
     lines.dedup();
@@ -203,10 +157,7 @@ fn the_text_of_replay_matches_its_snapshot() {
     let tmp = tempfile::tempdir().unwrap();
     let mut file = fs::File::create(tmp.path().join("r.jsonl")).unwrap();
     std::io::copy(&mut krescue::demo::boot_recording(), &mut file).unwrap();
-    let output = program(tmp.path())
-        .env("TZ", "UTC")
-        .args(["replay", "r.jsonl"])
-        .output();
+    let output = program(tmp.path()).env("TZ", "UTC").args(["replay", "r.jsonl"]).output();
     super::assert_snapshot("cli-replay", &finished(output.unwrap()).exits(0).out);
 }
 
@@ -260,16 +211,9 @@ fn the_line_prefixes_of_log_collectors_are_ignored() {
         let plain = watch(&name, &["--json"]);
         let text = String::from_utf8(logs()[&format!("{name}.log")].clone()).unwrap();
         for prefix in prefixes {
-            let lines: Vec<String> = text
-                .lines()
-                .map(|line| format!("{prefix}{line}\n"))
-                .collect();
+            let lines: Vec<String> = text.lines().map(|line| format!("{prefix}{line}\n")).collect();
             fs::write(tmp.path().join("server.log"), lines.concat()).unwrap();
-            let ran = run(
-                tmp.path(),
-                &[NO_BROKER, "watch", "--log", "server.log", "--json"],
-            )
-            .exits(plain.exit);
+            let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]).exits(plain.exit);
             let reported = |ran: &RunOutput| {
                 let end = ran.summary();
                 let of = |key: &str| end[key].to_string();
@@ -311,9 +255,7 @@ fn what_is_lost_right_after_the_start_counts() {
     input.write_all(&text.as_bytes()[cut..]).unwrap();
     input.flush().unwrap();
     let rest: Vec<String> = lines.map(Result::unwrap).collect();
-    let lost = rest
-        .iter()
-        .any(|line| line.contains("metadata_not_applied"));
+    let lost = rest.iter().any(|line| line.contains("metadata_not_applied"));
     assert!(lost, "{rest:#?}");
     assert_eq!(child.wait().unwrap().code(), Some(3));
 }
@@ -347,8 +289,7 @@ pub(crate) const BEGUN: [&str; 3] = [
     "Loading logs from log dirs ArrayBuffer(/data) (kafka.log.LogManager)",
     "Recovering 9 logs from /data since no clean shutdown file was found (kafka.log.LogManager)",
 ];
-pub(crate) const STARTED: &str =
-    "[KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
+pub(crate) const STARTED: &str = "[KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
 
 const NONE_LOADED: &str = r#""logs_done":0,"logs_total":9"#;
 
@@ -372,10 +313,7 @@ fn a_growing_log_is_watched_without_a_process() {
     let mut lines = std::io::BufReader::new(child.stdout.take().unwrap()).lines();
     let mut wait_for = |what: &str| {
         let mut reported = lines.by_ref().map(Result::unwrap);
-        assert!(
-            reported.any(|line| line.contains(what)),
-            "it ended without: {what}"
-        );
+        assert!(reported.any(|line| line.contains(what)), "it ended without: {what}");
     };
     wait_for("the log is quiet and no process is seen writing it");
     wait_for(NONE_LOADED);
@@ -419,10 +357,7 @@ fn watching_a_local_log_ends_when_the_locks_are_released() {
     }
     drop(lock);
     let last = lines.map(Result::unwrap).last().unwrap();
-    assert!(
-        last.contains(r#""outcome":"killed""#) && last.contains("locks"),
-        "{last}"
-    );
+    assert!(last.contains(r#""outcome":"killed""#) && last.contains("locks"), "{last}");
     assert_eq!(child.wait().unwrap().code(), Some(1));
 }
 
@@ -436,16 +371,10 @@ fn an_old_incomplete_log_means_that_the_broker_was_killed() {
     }
     let old = log.metadata().unwrap().modified().unwrap() - std::time::Duration::from_hours(1);
     log.set_modified(old).unwrap();
-    let ran = run(
-        tmp.path(),
-        &[NO_BROKER, "watch", "--log", "server.log", "--json"],
-    );
+    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]);
     let summary = ran.exits(1).summary();
     assert_eq!(summary["outcome"], "killed");
-    assert!(
-        summary["text"].to_string().contains("log file alone"),
-        "{summary}"
-    );
+    assert!(summary["text"].to_string().contains("log file alone"), "{summary}");
 }
 
 #[test]
@@ -457,26 +386,15 @@ fn a_file_that_is_not_a_server_log_is_a_usage_error() {
     assert!(ran.err.contains("--log FILE"), "{}", ran.err);
     let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "missing"]);
     assert_eq!(ran.exit, 2);
-    assert!(
-        ran.err.contains("missing") && ran.err.contains("--log FILE"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("missing") && ran.err.contains("--log FILE"), "{}", ran.err);
 }
 
 #[test]
 fn only_the_losses_of_the_last_startup_are_reported() {
     let tmp = tempfile::tempdir().unwrap();
-    let log = [
-        logs()["4.4.0-fatal-duplicate-partition.log"].as_slice(),
-        logs()["4.4.0-corrupt-boot.log"].as_slice(),
-    ];
+    let log = [logs()["4.4.0-fatal-duplicate-partition.log"].as_slice(), logs()["4.4.0-corrupt-boot.log"].as_slice()];
     fs::write(tmp.path().join("server.log"), log.concat()).unwrap();
-    let ran = run(
-        tmp.path(),
-        &[NO_BROKER, "watch", "--log", "server.log", "--json"],
-    )
-    .exits(3);
+    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]).exits(3);
     let mut losses = ran.kind("finding");
     losses.retain(|line| line["severity"] == "loss");
     assert_eq!(losses.len(), 3, "{}", ran.out);
@@ -488,26 +406,12 @@ fn a_recorded_watch_can_be_replayed() {
     let tmp = tempfile::tempdir().unwrap();
     let log = &logs()["4.4.0-corrupt-boot.log"];
     fs::write(tmp.path().join("server.log"), log).unwrap();
-    let record = [
-        NO_BROKER,
-        "watch",
-        "--log",
-        "server.log",
-        "--record",
-        "r.jsonl",
-    ];
+    let record = [NO_BROKER, "watch", "--log", "server.log", "--record", "r.jsonl"];
     run(tmp.path(), &record).exits(3);
     let again = run(tmp.path(), &["replay", "r.jsonl"]).exits(0);
-    let losses = again
-        .out
-        .lines()
-        .filter(|line| line.starts_with("DATA LOSS"));
+    let losses = again.out.lines().filter(|line| line.starts_with("DATA LOSS"));
     assert_eq!(losses.count(), 3, "{}", again.out);
-    assert!(
-        again.out.contains("Result: The broker is up."),
-        "{}",
-        again.out
-    );
+    assert!(again.out.contains("Result: The broker is up."), "{}", again.out);
     // A recording is never overwritten, and a server log is not a recording.
     let ran = run(tmp.path(), &record).exits(2);
     assert!(ran.err.contains("r.jsonl"), "{}", ran.err);
@@ -517,11 +421,7 @@ fn a_recorded_watch_can_be_replayed() {
     let bytes = fs::read(tmp.path().join("r.jsonl")).unwrap();
     fs::write(tmp.path().join("torn.jsonl"), &bytes[..bytes.len() - 9]).unwrap();
     let torn = run(tmp.path(), &["replay", "torn.jsonl"]).exits(0);
-    assert!(
-        torn.out.lines().last().unwrap().contains("incomplete"),
-        "{}",
-        torn.out
-    );
+    assert!(torn.out.lines().last().unwrap().contains("incomplete"), "{}", torn.out);
     let ran = run(tmp.path(), &["status", "--record", "x"]).exits(2);
     assert!(ran.err.contains("--record"), "{}", ran.err);
 }
@@ -530,9 +430,7 @@ fn a_recorded_watch_can_be_replayed() {
 fn a_recorded_cluster_is_replayed_as_text() {
     let tmp = tempfile::tempdir().unwrap();
     let mut recording = String::new();
-    krescue::demo::cluster_recording()
-        .read_to_string(&mut recording)
-        .unwrap();
+    krescue::demo::cluster_recording().read_to_string(&mut recording).unwrap();
     // Kinds of facts from a newer krescue are skipped and counted.
     let later = "{\"at\":1796101499000,\"weather\":{\"rain\":true}}\n";
     let (head, rest) = recording.split_once('\n').unwrap();
@@ -562,17 +460,12 @@ fn consecutive_failed_startups_are_a_crash_loop() {
     let half = &once[..once.len() / 2];
     let log = [half, b"\n", half, b"\n", once.as_slice()].concat();
     fs::write(tmp.path().join("server.log"), log).unwrap();
-    let ran = run(
-        tmp.path(),
-        &[NO_BROKER, "watch", "--log", "server.log", "--json"],
-    )
-    .exits(0);
+    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]).exits(0);
     let last = ran.kind("progress").pop().unwrap();
     assert_eq!(last["failed_boots"], 2);
     let reported = last["crash_loop"].as_str().unwrap();
     assert!(
-        reported.starts_with("CRASH LOOP: 2 failed startups")
-            && reported.contains("each killed at about"),
+        reported.starts_with("CRASH LOOP: 2 failed startups") && reported.contains("each killed at about"),
         "{reported}"
     );
 }
@@ -606,27 +499,17 @@ fn a_piped_log_predicts_the_kill_and_the_limit_to_raise() {
     let mut write = |lines: &[(i64, &str)]| {
         // The pod's clock is two hours ahead.
         let time = |minutes: i64| at(minutes + 120).strftime("%Y-%m-%d %H:%M:%S,%3f");
-        let lines: Vec<String> = lines
-            .iter()
-            .map(|(minutes, text)| format!("[{}] INFO {text}\n", time(*minutes)))
-            .collect();
+        let lines: Vec<String> =
+            lines.iter().map(|(minutes, text)| format!("[{}] INFO {text}\n", time(*minutes))).collect();
         input.write_all(lines.concat().as_bytes()).unwrap();
     };
     let mut lines = std::io::BufReader::new(child.stdout.take().unwrap()).lines();
-    write(&[
-        (-12, BEGUN[0]),
-        (-2, "Terminating process due to signal SIGTERM (x)"),
-    ]);
+    write(&[(-12, BEGUN[0]), (-2, "Terminating process due to signal SIGTERM (x)")]);
     line_with(&mut lines, "ended");
     write(&BEGUN.map(|text| (-1, text)));
     let reported = line_with(&mut lines, "may be killed");
     let when = format!("at {}", at(9).strftime("%H:%M:%S"));
-    for what in [
-        when.as_str(),
-        "after about 10 min",
-        "startupProbe",
-        "20 min",
-    ] {
+    for what in [when.as_str(), "after about 10 min", "startupProbe", "20 min"] {
         assert!(reported.contains(what), "{what}: {reported}");
     }
     drop(input);
@@ -638,27 +521,15 @@ fn the_first_retention_pass_is_forecast_while_loading() {
     let tmp = tempfile::tempdir().unwrap();
     super::preflight_stop::broker(tmp.path(), "");
     let log = fs::File::create(tmp.path().join("server.log")).unwrap();
-    let broker = FakeBroker::writing(
-        &tmp.path().join("server.properties"),
-        log.try_clone().unwrap(),
-    );
+    let broker = FakeBroker::writing(&tmp.path().join("server.properties"), log.try_clone().unwrap());
     say(&log, BEGUN[0]);
     let mut child = program(tmp.path())
-        .args([
-            "--config",
-            "server.properties",
-            "--now",
-            "4000000000000",
-            "watch",
-        ])
+        .args(["--config", "server.properties", "--now", "4000000000000", "watch"])
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
     let mut lines = std::io::BufReader::new(child.stdout.take().unwrap()).lines();
-    let reported = line_with(
-        &mut lines,
-        "30 s after the partitions are loaded, retention deletes",
-    );
+    let reported = line_with(&mut lines, "30 s after the partitions are loaded, retention deletes");
     assert!(reported.contains("orders"), "{reported}");
     drop(broker);
     assert_eq!(child.wait().unwrap().code(), Some(1));

@@ -32,10 +32,7 @@ fn dir(path: &str, free: Option<u64>) -> LogDirReport {
 
 /// Returns the log dirs of brokers 1 and 2. Broker 3 is down.
 fn sample(free_on_the_first: u64) -> Event {
-    let first = [
-        dir("/var/lib/k1", Some(free_on_the_first)),
-        dir("/var/lib/k2", None),
-    ];
+    let first = [dir("/var/lib/k1", Some(free_on_the_first)), dir("/var/lib/k2", None)];
     let second = [dir("/var/lib/k1", Some(40)), dir("/var/lib/k2", Some(700))];
     let volumes = BrokerVolume::worst_first([(1, &first[..]), (2, &second[..])].into_iter());
     Event::Cluster(Box::new(ClusterFacts { volumes, ..facts() }))
@@ -62,10 +59,7 @@ fn brokers_are_asked_only_while_their_dirs_are_shown() {
     assert!(session.take_acts().contains(&Effect::WatchCluster(true)));
     session.type_keys("r");
     session.press(KeyCode::Esc);
-    assert_eq!(
-        session.take_acts(),
-        [Effect::AskCluster, Effect::WatchCluster(false)]
-    );
+    assert_eq!(session.take_acts(), [Effect::AskCluster, Effect::WatchCluster(false)]);
 }
 
 #[test]
@@ -75,11 +69,7 @@ fn an_action_uses_the_selected_dir_after_the_order_changes() {
     session.event(sample(1));
     session.take();
     session.type_keys("xC");
-    let wish = AdminRequest::Cordon {
-        broker: 2,
-        dir: "/var/lib/k1".to_owned(),
-        on: true,
-    };
+    let wish = AdminRequest::Cordon { broker: 2, dir: "/var/lib/k1".to_owned(), on: true };
     assert_eq!(session.take_acts(), [Effect::PlanLive(wish)]);
 }
 
@@ -88,8 +78,5 @@ fn a_filter_shows_one_broker() {
     let mut session = on_cluster();
     session.type_keys("/broker 2\n");
     let screen = session.screen(80, 24);
-    assert!(
-        screen.contains("96%") && !screen.contains("offline"),
-        "{screen}"
-    );
+    assert!(screen.contains("96%") && !screen.contains("offline"), "{screen}");
 }

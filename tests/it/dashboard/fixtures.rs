@@ -8,9 +8,9 @@ use krescue::app::{Event, PlanRequest};
 use krescue::engine::{DirProgress, Phase, Progress};
 use krescue::log::{Finding, FindingCode, Severity};
 use krescue::plan::{
-    CheckpointEntry, Content, EvidenceSource, FileOwner, HandOver, LogConfig, LogDirPlan,
-    LossDecision, LossReason, OnLoss, PartitionPlan, PlanKind, Quarantine, RecoveryPlan,
-    ReplicaEvidence, SavedFile, SegmentSummary, Step, StepAction, StopState, Verdict,
+    CheckpointEntry, Content, EvidenceSource, FileOwner, HandOver, LogConfig, LogDirPlan, LossDecision, LossReason,
+    OnLoss, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, ReplicaEvidence, SavedFile, SegmentSummary, Step,
+    StepAction, StopState, Verdict,
 };
 use krescue::present::facts::{
     BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts, PartitionFacts, Presence, Supervisor,
@@ -54,10 +54,7 @@ pub(super) fn broker() -> BrokerFacts {
             hold: "systemctl mask --runtime kafka.service".to_owned(),
             release: "systemctl unmask --runtime kafka.service".to_owned(),
         }),
-        flags: vec![
-            "--config".to_owned(),
-            "/etc/kafka/server.properties".to_owned(),
-        ],
+        flags: vec!["--config".to_owned(), "/etc/kafka/server.properties".to_owned()],
         metadata: vec![],
         act_refused: None,
         at: NOW,
@@ -72,11 +69,7 @@ pub(super) fn choices() -> Vec<BrokerChoice> {
     };
     vec![
         choice("broker 1, server1.properties", "process 812", "/data/k1"),
-        choice(
-            "broker 2, server2.properties",
-            "unit kafka2.service",
-            "/data/k2",
-        ),
+        choice("broker 2, server2.properties", "unit kafka2.service", "/data/k2"),
     ]
 }
 
@@ -102,10 +95,7 @@ pub(super) fn listing(stop: StopState) -> Vec<LogDirFacts> {
             .collect(),
     };
     let dirs = dirs();
-    dirs.iter()
-        .enumerate()
-        .map(|(index, path)| facts(index, path))
-        .collect()
+    dirs.iter().enumerate().map(|(index, path)| facts(index, path)).collect()
 }
 
 pub(super) fn torn() -> Finding {
@@ -146,11 +136,7 @@ pub(super) fn evidence() -> ReplicaEvidence {
 }
 
 fn open_ask() -> LossDecision {
-    let replicas = ReplicaEvidence {
-        isr: vec![1, 2, 3],
-        source: EvidenceSource::Disk,
-        ..evidence()
-    };
+    let replicas = ReplicaEvidence { isr: vec![1, 2, 3], source: EvidenceSource::Disk, ..evidence() };
     LossDecision {
         reason: LossReason::LaterSegments,
         lost_bytes: 96 * KIB,
@@ -164,13 +150,7 @@ fn open_ask() -> LossDecision {
 }
 
 fn step(file: &str, action: StepAction, quarantine: Quarantine, reason: &str) -> Step {
-    Step {
-        file: file.to_owned(),
-        action,
-        quarantine,
-        after_sync: true,
-        reason: reason.to_owned(),
-    }
+    Step { file: file.to_owned(), action, quarantine, after_sync: true, reason: reason.to_owned() }
 }
 
 fn segments(name: &str, count: u64, bytes: u64) -> Vec<SegmentSummary> {
@@ -182,13 +162,7 @@ fn segments(name: &str, count: u64, bytes: u64) -> Vec<SegmentSummary> {
                 base_offset: Offset(i64::try_from(index).unwrap() * 1000 + 100),
                 next_offset: last.then(|| Offset(i64::try_from(index).unwrap() * 1000 + 1010)),
                 bytes: len,
-                valid_bytes: last.then(|| {
-                    if name == "notifications-0" {
-                        len - 1_128
-                    } else {
-                        len
-                    }
-                }),
+                valid_bytes: last.then(|| if name == "notifications-0" { len - 1_128 } else { len }),
                 batches: if last { 91 } else { 0 },
                 records: if last { 910 } else { 0 },
                 largest_timestamp: last.then_some(Timestamp(1_796_040_000_000)),
@@ -200,21 +174,10 @@ fn segments(name: &str, count: u64, bytes: u64) -> Vec<SegmentSummary> {
 
 fn rebuild(base: &str) -> Vec<Step> {
     let write = |file: String, len: usize| {
-        let action = StepAction::Write {
-            content: Content::new(vec![0; len]),
-            replaces: Some(10 << 20),
-        };
-        step(
-            &file,
-            action,
-            Quarantine::Regenerable,
-            "rebuilt from the log",
-        )
+        let action = StepAction::Write { content: Content::new(vec![0; len]), replaces: Some(10 << 20) };
+        step(&file, action, Quarantine::Regenerable, "rebuilt from the log")
     };
-    vec![
-        write(format!("{base}.index"), 192),
-        write(format!("{base}.timeindex"), 300),
-    ]
+    vec![write(format!("{base}.index"), 192), write(format!("{base}.timeindex"), 300)]
 }
 
 fn partition(log: &(&str, usize, u64, u64, u64)) -> PartitionPlan {
@@ -243,10 +206,7 @@ fn partition(log: &(&str, usize, u64, u64, u64)) -> PartitionPlan {
                 0,
                 step(
                     "00000000000000003100.log",
-                    StepAction::SetLen {
-                        from: 104_469,
-                        to: 103_341,
-                    },
+                    StepAction::SetLen { from: 104_469, to: 103_341 },
                     Quarantine::Keep,
                     "torn tail",
                 ),
@@ -255,14 +215,10 @@ fn partition(log: &(&str, usize, u64, u64, u64)) -> PartitionPlan {
         "payments-1" => {
             plan.findings = vec![
                 crc(),
-                Finding::new(
-                    FindingCode::SegmentDropped,
-                    Severity::Loss,
-                    "Kafka deletes this whole segment.",
-                )
-                .file("00000000000000001530.log")
-                .offset(Offset(1_530))
-                .loses(64 * KIB, Some(4_010 - 1_530)),
+                Finding::new(FindingCode::SegmentDropped, Severity::Loss, "Kafka deletes this whole segment.")
+                    .file("00000000000000001530.log")
+                    .offset(Offset(1_530))
+                    .loses(64 * KIB, Some(4_010 - 1_530)),
             ];
             plan.verdict = Verdict::Ask(open_ask());
             plan.steps = vec![
@@ -274,10 +230,7 @@ fn partition(log: &(&str, usize, u64, u64, u64)) -> PartitionPlan {
                 ),
                 step(
                     "00000000000000001020.log",
-                    StepAction::SetLen {
-                        from: 64_000,
-                        to: 31_744,
-                    },
+                    StepAction::SetLen { from: 64_000, to: 31_744 },
                     Quarantine::Keep,
                     "checksum mismatch",
                 ),
@@ -291,9 +244,7 @@ fn partition(log: &(&str, usize, u64, u64, u64)) -> PartitionPlan {
             plan.steps = vec![];
         }
         "clicks-10" => {
-            plan.verdict = Verdict::Refused {
-                cause: "offset 2147483653 does not fit segment 0".to_owned(),
-            };
+            plan.verdict = Verdict::Refused { cause: "offset 2147483653 does not fit segment 0".to_owned() };
             plan.steps = vec![];
         }
         "users-0" => {
@@ -364,11 +315,7 @@ type Logs<'a> = &'a dyn Fn(&(&str, usize, u64, u64, u64)) -> Option<PartitionPla
 
 fn plan_of(logs: Logs<'_>) -> RecoveryPlan {
     let dir = |index: usize, path: &PathBuf| {
-        let partitions: Vec<PartitionPlan> = LOGS
-            .iter()
-            .filter(|log| log.1 == index)
-            .filter_map(logs)
-            .collect();
+        let partitions: Vec<PartitionPlan> = LOGS.iter().filter(|log| log.1 == index).filter_map(logs).collect();
         LogDirPlan {
             path: path.clone(),
             stop: StopState::Unclean,
@@ -399,11 +346,7 @@ fn plan_of(logs: Logs<'_>) -> RecoveryPlan {
         now: NOW,
         hand_over: HandOver::Verify,
         quarantine: Some(PathBuf::from("/var/lib/krescue/quarantine")),
-        log_dirs: dirs()
-            .iter()
-            .enumerate()
-            .map(|(index, path)| dir(index, path))
-            .collect(),
+        log_dirs: dirs().iter().enumerate().map(|(index, path)| dir(index, path)).collect(),
     }
 }
 
@@ -513,18 +456,9 @@ pub(super) fn plan_of_undo() -> RecoveryPlan {
             hole: 0,
             sha256: None,
             mtime_ns: 0,
-            owner: FileOwner {
-                uid: 0,
-                gid: 0,
-                mode: 0o644,
-                attributes: Vec::new(),
-            },
+            owner: FileOwner { uid: 0, gid: 0, mode: 0o644, attributes: Vec::new() },
         };
-        let action = StepAction::Append {
-            from: 103_341,
-            to: 104_469,
-            kept: Box::new(kept),
-        };
+        let action = StepAction::Append { from: 103_341, to: 104_469, kept: Box::new(kept) };
         let why = "as it was before 7f3a91c2";
         let log = "00000000000000003100.log";
         plan.steps = vec![step(log, action, Quarantine::Regenerable, why)];

@@ -13,9 +13,7 @@ use super::fixtures::*;
 use super::session::{Session, look, setup};
 
 fn apply() -> Effect {
-    Effect::Apply {
-        plan: HASH.to_owned(),
-    }
+    Effect::Apply { plan: HASH.to_owned() }
 }
 
 fn armed_with(plan: RecoveryPlan) -> Session {
@@ -41,44 +39,24 @@ fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     let mut session = listed();
     session.take();
     session.type_keys("xa");
-    assert_eq!(
-        requests(&mut session),
-        [Effect::Plan(PlanRequest::default())]
-    );
-    session.event(Event::WorkStarted {
-        kind: WorkKind::Scan,
-        at: NOW,
-    });
+    assert_eq!(requests(&mut session), [Effect::Plan(PlanRequest::default())]);
+    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.event(planned(plan_of_cuts()));
     assert!(matches!(session.state.view.top(), Some(Overlay::Plan(_))));
     session.type_keys("a");
     assert!(!prompt(&session), "a read-only session does not ask");
     session.assert_readable("This session is read-only. Press w to enable changes.");
     session.type_keys(":arm\n");
-    assert!(
-        !session.screen(80, 24).contains("Press w"),
-        "the refusal ends with its cause"
-    );
+    assert!(!session.screen(80, 24).contains("Press w"), "the refusal ends with its cause");
     session.type_keys("a");
     assert!(prompt(&session));
     session.later(600);
     session.take();
     session.type_keys("5\n");
     assert_eq!(requests(&mut session), [apply()]);
-    assert!(
-        !session.state.session.is_armed(),
-        "write mode ends with the apply"
-    );
-    session.event(Event::WorkStarted {
-        kind: WorkKind::Apply {
-            job: "J".to_owned(),
-            plan: HASH.to_owned(),
-        },
-        at: NOW,
-    });
-    session.event(Event::Work(JobEvent::Ended {
-        outcome: JobOutcome::Done,
-    }));
+    assert!(!session.state.session.is_armed(), "write mode ends with the apply");
+    session.event(Event::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: HASH.to_owned() }, at: NOW });
+    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
     assert!(requests(&mut session).contains(&Effect::List));
     assert!(session.state.world.plan.as_ref().unwrap().applied);
 }
@@ -106,11 +84,7 @@ fn a_risky_plan_needs_its_phrase_or_that_of_the_command_line() {
         (plan_of_cuts(), "y\n", "5\n"),
         (plan_of_cuts(), "4 partitions\n", "5 partitions\n"),
         (plan_like_kafka(), "payments-1\n", "kafka-07 96.0 KiB\n"),
-        (
-            plan_like_kafka(),
-            "payments-1 2808 records\n",
-            "payments-1 2809 records\n",
-        ),
+        (plan_like_kafka(), "payments-1 2808 records\n", "payments-1 2809 records\n"),
     ] {
         let mut session = armed_with(plan);
         session.type_keys(":plan\na");
@@ -128,9 +102,7 @@ fn a_risky_plan_needs_its_phrase_or_that_of_the_command_line() {
 fn one_partition_is_confirmed_by_its_name() {
     let mut plan = plan_of_cuts();
     plan.log_dirs[1].partitions.clear();
-    plan.log_dirs[0]
-        .partitions
-        .retain(|log| log.dir_name == "notifications-0");
+    plan.log_dirs[0].partitions.retain(|log| log.dir_name == "notifications-0");
     let mut session = armed_with(plan);
     session.type_keys(":plan\na");
     session.later(600);
@@ -181,25 +153,16 @@ fn a_running_broker_refuses_a_recovery_and_allows_a_scan() {
     session.type_keys(":recover\n");
     assert_eq!(requests(&mut session), []);
     session.type_keys(":scan\n");
-    assert_eq!(
-        requests(&mut session),
-        [Effect::Plan(PlanRequest::default())]
-    );
+    assert_eq!(requests(&mut session), [Effect::Plan(PlanRequest::default())]);
 }
 
 #[test]
 fn refetching_comes_first_if_other_replicas_are_in_sync_and_is_refused_otherwise() {
     let mut session = with_plan(plan());
     session.type_keys(":payments-1\nxb");
-    assert!(!matches!(
-        requests(&mut session).last(),
-        Some(Effect::Plan(_))
-    ));
+    assert!(!matches!(requests(&mut session).last(), Some(Effect::Plan(_))));
     let mut elsewhere = plan();
-    let logs = elsewhere
-        .log_dirs
-        .iter_mut()
-        .flat_map(|dir| &mut dir.partitions);
+    let logs = elsewhere.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions);
     for log in logs {
         if let Verdict::Ask(ask) = &mut log.verdict {
             ask.no_set_aside = None;
@@ -210,11 +173,7 @@ fn refetching_comes_first_if_other_replicas_are_in_sync_and_is_refused_otherwise
         let mut session = with_plan(elsewhere.clone());
         session.type_keys(":payments-1\nx");
         let screen = session.screen(120, 32);
-        let place = |text: &str| {
-            screen
-                .find(text)
-                .unwrap_or_else(|| panic!("{text}\n{screen}"))
-        };
+        let place = |text: &str| screen.find(text).unwrap_or_else(|| panic!("{text}\n{screen}"));
         assert!(place("payments-1: Move it away") < place("payments-1: Truncate only"));
         session.press(KeyCode::Esc);
         session.type_keys(keys);
@@ -238,11 +197,7 @@ fn a_plan_is_undone_from_the_list_or_by_its_hash() {
     session.event(Event::Kept(kept()));
     session.press(KeyCode::Down);
     session.press(KeyCode::Enter);
-    assert_eq!(
-        undone(&requests(&mut session)),
-        None,
-        "it was written to since"
-    );
+    assert_eq!(undone(&requests(&mut session)), None, "it was written to since");
     session.press(KeyCode::Up);
     session.press(KeyCode::Enter);
     assert_eq!(undone(&requests(&mut session)), Some("7f3a91c2".repeat(8)));
@@ -256,10 +211,7 @@ fn a_plan_is_undone_from_the_list_or_by_its_hash() {
     let mut session = with_plan(plan());
     session.type_keys("2:undo\n?");
     session.event(Event::Kept(kept()));
-    assert!(matches!(
-        session.state.view.top(),
-        Some(Overlay::Help { .. })
-    ));
+    assert!(matches!(session.state.view.top(), Some(Overlay::Help { .. })));
 }
 
 #[test]
@@ -283,15 +235,8 @@ fn a_preflight_shows_its_progress_and_can_be_stopped() {
     assert_eq!(requests(&mut session), [Effect::Preflight]);
     let kind = WorkKind::Preflight;
     session.event(Event::WorkStarted { kind, at: NOW });
-    let all = DirProgress {
-        logs_done: 1_200,
-        logs_total: 48_000,
-        ..DirProgress::default()
-    };
-    let progress = Progress {
-        dirs: vec![all],
-        ..Progress::default()
-    };
+    let all = DirProgress { logs_done: 1_200, logs_total: 48_000, ..DirProgress::default() };
+    let progress = Progress { dirs: vec![all], ..Progress::default() };
     session.event(Event::Progress { progress, at: NOW });
     session.assert_readable("1200/48000");
     // It is asked for once.
@@ -306,10 +251,7 @@ fn a_preflight_shows_its_progress_and_can_be_stopped() {
     session.take();
     session.type_keys(":preflight\n");
     assert_eq!(requests(&mut session), [Effect::Preflight]);
-    session.event(Event::WorkStarted {
-        kind: WorkKind::Preflight,
-        at: NOW,
-    });
+    session.event(Event::WorkStarted { kind: WorkKind::Preflight, at: NOW });
     session.event(Event::Preflight([0, 0, 0]));
     session.assert_readable("Preflight found no problems");
     assert!(!session.screen(80, 24).contains("SAFE TO START"));

@@ -35,11 +35,7 @@ impl Host {
         demo.log_dirs.iter().for_each(|dir| damage(dir));
         let mut spec = PlanSpec::new(demo.log_dirs.clone(), demo.kafka_version, demo.now);
         spec.quarantine = Some("/var/lib/krescue/quarantine".into());
-        let replicas = ReplicaEvidence {
-            isr: isr.to_vec(),
-            as_of: demo.now,
-            ..evidence()
-        };
+        let replicas = ReplicaEvidence { isr: isr.to_vec(), as_of: demo.now, ..evidence() };
         spec.replicas = Arc::new(move |_| Some(replicas.clone()));
         let mut dirs = listing(StopState::Unclean);
         for (dir, path) in dirs.iter_mut().zip(&demo.log_dirs) {
@@ -51,11 +47,7 @@ impl Host {
         session.event(Event::Listed(dirs));
         session.event(planned(make(&spec)));
         session.take();
-        Self {
-            session,
-            spec,
-            _folder: folder,
-        }
+        Self { session, spec, _folder: folder }
     }
 
     /// Presses keys, and answers the last request that they cause.
@@ -65,12 +57,7 @@ impl Host {
             Effect::ReadForm(request) => Some(request),
             _ => None,
         };
-        let last = self
-            .session
-            .take()
-            .into_iter()
-            .filter_map(request)
-            .next_back();
+        let last = self.session.take().into_iter().filter_map(request).next_back();
         if let Some(request) = last.filter(|it| *it != FormRequest::Cancel) {
             let answer = self.answer(&request);
             let reply = FormReply::Answer(request, answer);
@@ -86,26 +73,15 @@ impl Host {
                     spec.decisions.others = option;
                     (option, make(&spec))
                 };
-                FormAnswer::Repairs(
-                    [OnLoss::CutHere, OnLoss::Leave, OnLoss::Salvage]
-                        .map(trial)
-                        .into(),
-                )
+                FormAnswer::Repairs([OnLoss::CutHere, OnLoss::Leave, OnLoss::Salvage].map(trial).into())
             }
-            FormRequest::Recovery {
-                decisions,
-                hand_over,
-            } => {
+            FormRequest::Recovery { decisions, hand_over } => {
                 spec.hand_over = *hand_over;
                 for (it, decision) in decisions {
                     let key = (it.log_dir.clone(), it.name.clone());
                     spec.decisions.by_dir.insert(key, *decision);
                 }
-                FormAnswer::Recovery {
-                    plan: Arc::new(make(&spec)),
-                    hash: "c0".repeat(32),
-                    unstored: None,
-                }
+                FormAnswer::Recovery { plan: Arc::new(make(&spec)), hash: "c0".repeat(32), unstored: None }
             }
             FormRequest::Truncation { partition, target } => {
                 let name = DirName::parse(&partition.name);
@@ -121,8 +97,7 @@ impl Host {
     fn line(&mut self, text: &str) -> String {
         let screen = self.session.screen(120, 32);
         let line = screen.lines().find(|line| line.contains(text));
-        line.unwrap_or_else(|| panic!("{text}\n{screen}"))
-            .to_owned()
+        line.unwrap_or_else(|| panic!("{text}\n{screen}")).to_owned()
     }
 }
 
@@ -138,20 +113,11 @@ fn is_confirming(session: &Session) -> bool {
 fn the_repairs_are_compared_by_records_lost_with_the_best_one_preselected() {
     let mut host = Host::with_isr(&[2, 3]);
     host.press("R");
-    assert!(
-        host.line("› Salvage the damaged batches (best)")
-            .contains(" 0  ")
-    );
+    assert!(host.line("› Salvage the damaged batches (best)").contains(" 0  "));
     assert!(host.line("Move it away and refetch it").contains(" 0  "));
-    assert!(
-        host.line("Truncate only the damaged segment")
-            .contains(" 72  ")
-    );
+    assert!(host.line("Truncate only the damaged segment").contains(" 72  "));
     assert!(host.line("Do what Kafka would do").contains(" 207  "));
-    assert!(
-        host.line("Leave the damage in place")
-            .contains(" up to 2  ")
-    );
+    assert!(host.line("Leave the damage in place").contains(" up to 2  "));
     keep("repair-options", &mut host.session);
 }
 
@@ -166,8 +132,7 @@ fn a_salvage_that_may_not_drop_records_gives_way_to_a_refetch() {
     });
     host.press("R");
     host.line("› Move it away and refetch it (best)");
-    host.session
-        .assert_readable("offsets 333 to 334 would be missing on this replica only");
+    host.session.assert_readable("offsets 333 to 334 would be missing on this replica only");
 }
 
 #[test]
@@ -175,14 +140,9 @@ fn an_unavailable_repair_shows_its_whole_reason_and_cannot_be_chosen() {
     let mut host = Host::with_isr(&[1]);
     host.press("R");
     host.line("› Salvage the damaged batches (best)");
-    let reason = ReplicaEvidence {
-        isr: vec![1],
-        as_of: host.spec.now,
-        ..evidence()
-    };
+    let reason = ReplicaEvidence { isr: vec![1], as_of: host.spec.now, ..evidence() };
     let reason = reason.forbids_set_aside(host.spec.now).unwrap();
-    host.session
-        .assert_readable(reason.strip_prefix("this ").unwrap());
+    host.session.assert_readable(reason.strip_prefix("this ").unwrap());
     host.session.type_keys("G\na");
     host.line("› Move it away and refetch it");
     assert_eq!(host.session.take_acts(), []);
@@ -203,9 +163,7 @@ fn a_postponed_decision_is_named_in_the_plan() {
     host.press("G\n");
     host.session.assert_readable("payments-1 needs a decision.");
     host.session.type_keys("d");
-    host.session.assert_readable(
-        "207 records of payments-1 (offsets 333 to 539, 100 KiB), at the next startup.",
-    );
+    host.session.assert_readable("207 records of payments-1 (offsets 333 to 539, 100 KiB), at the next startup.");
 }
 
 #[test]
@@ -256,8 +214,7 @@ fn a_running_broker_is_explained_with_the_alternatives() {
     let mut broker = broker();
     broker.presence = Presence::Running { pid: Some(812) };
     session.event(Event::Opened(Box::new(broker)));
-    let cause =
-        "The broker is running (pid 812). krescue changes its files only while it is stopped.";
+    let cause = "The broker is running (pid 812). krescue changes its files only while it is stopped.";
     session.type_keys("R");
     session.assert_readable(cause);
     session.type_keys("T");

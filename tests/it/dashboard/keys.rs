@@ -9,9 +9,7 @@ use krescue::present::facts::Presence;
 use krescue::tui::theme::Theme;
 use ratatui::style::Color;
 
-use super::fixtures::{
-    broker, kept, listed, listing, plan, plan_like_kafka, plan_of_indexes, with_plan,
-};
+use super::fixtures::{broker, kept, listed, listing, plan, plan_like_kafka, plan_of_indexes, with_plan};
 use super::session::Session;
 
 #[test]
@@ -42,11 +40,7 @@ fn paging_shows_every_command_in_the_help_and_in_the_list() {
             session.press(KeyCode::PageDown);
         }
         for command in COMMANDS {
-            assert!(
-                seen.contains(&format!("{prefix}{} ", command.name)),
-                "{}",
-                command.name
-            );
+            assert!(seen.contains(&format!("{prefix}{} ", command.name)), "{}", command.name);
         }
     }
 }
@@ -70,50 +64,24 @@ fn released_names_work_but_are_not_listed() {
 #[test]
 fn the_default_colors_are_legible_on_black_and_on_white() {
     let theme = Theme::named("default").unwrap();
-    for style in [
-        theme.dim,
-        theme.key,
-        theme.good,
-        theme.busy,
-        theme.warn,
-        theme.danger,
-        theme.marked,
-        theme.bar,
-    ] {
+    for style in [theme.dim, theme.key, theme.good, theme.busy, theme.warn, theme.danger, theme.marked, theme.bar] {
         let rgb = match style.fg {
             Some(Color::Indexed(gray @ 232..)) => [8 + 10 * (gray - 232); 3],
-            Some(Color::Indexed(cube @ 16..)) => [36, 6, 1]
-                .map(|step| [0, 95, 135, 175, 215, 255][usize::from((cube - 16) / step % 6)]),
+            Some(Color::Indexed(cube @ 16..)) => {
+                [36, 6, 1].map(|step| [0, 95, 135, 175, 215, 255][usize::from((cube - 16) / step % 6)])
+            }
             other => panic!("{other:?} depends on the terminal"),
         };
         let [r, g, b] = rgb.map(|it| ((f64::from(it) / 255.0 + 0.055) / 1.055).powf(2.4));
         let luminance = 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
-        assert!(
-            luminance / 0.05 >= 3.0 && 1.05 / luminance >= 3.0,
-            "{style:?}"
-        );
+        assert!(luminance / 0.05 >= 3.0 && 1.05 / luminance >= 3.0, "{style:?}");
     }
 }
 
 #[test]
 fn the_common_keys_are_the_same_in_every_dialog() {
     use KeyCode::{Char, Down, Esc, Up};
-    let forms = [
-        "x",
-        "c",
-        "?",
-        "R",
-        "T",
-        "Torders-2\n",
-        "W",
-        "Wk",
-        "Wjj",
-        "F",
-        "Fk",
-        "U",
-        "B",
-        ":plan\n",
-    ];
+    let forms = ["x", "c", "?", "R", "T", "Torders-2\n", "W", "Wk", "Wjj", "F", "Fk", "U", "B", ":plan\n"];
     let prompts = [plan_of_indexes(), plan_like_kafka()].map(|it| (it, ":plan\nw"));
     for (plan, opens) in forms.map(|it| (plan(), it)).into_iter().chain(prompts) {
         let mut session = with_plan(plan);
@@ -128,18 +96,10 @@ fn the_common_keys_are_the_same_in_every_dialog() {
         }
         assert_eq!(action(Char('q')), action(Esc), "{opens:?}");
         // The help has no details, so there the letter starts a search.
-        assert_eq!(
-            action(Char('d')) == Action::Choose('d'),
-            opens != "?",
-            "{opens:?}"
-        );
+        assert_eq!(action(Char('d')) == Action::Choose('d'), opens != "?", "{opens:?}");
         let dialogs = session.state.view.overlays.len();
         session.type_keys(if opens == "?" { "" } else { "y" });
-        assert_eq!(
-            session.state.view.overlays.len(),
-            dialogs,
-            "y after {opens:?}"
-        );
+        assert_eq!(session.state.view.overlays.len(), dialogs, "y after {opens:?}");
         session.type_keys(if opens.ends_with('w') { "qq" } else { "q" });
         assert!(session.state.view.top().is_none(), "q after {opens:?}");
     }
@@ -186,17 +146,11 @@ fn actions_that_cannot_apply_are_hidden() {
 
 #[test]
 fn the_mirror_tab_needs_a_mirror_but_its_key_always_works() {
-    for (partition, next) in [
-        ("connect-offsets-0", PaneId::Log),
-        ("a.checkpoints.internal-0", PaneId::Mirror),
-    ] {
+    for (partition, next) in [("connect-offsets-0", PaneId::Log), ("a.checkpoints.internal-0", PaneId::Mirror)] {
         let (mut session, mut dirs) = (listed(), listing(StopState::Unclean));
         partition.clone_into(&mut dirs[0].partitions[0].dir_name);
         session.event(Event::Listed(dirs));
-        assert_eq!(
-            session.screen(80, 24).contains("6 Mirror"),
-            next == PaneId::Mirror
-        );
+        assert_eq!(session.screen(80, 24).contains("6 Mirror"), next == PaneId::Mirror);
         session.type_keys("5");
         session.press(KeyCode::Tab);
         assert_eq!(session.state.view.pane, next);

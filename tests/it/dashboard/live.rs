@@ -7,8 +7,8 @@ use krescue::app::state::forms::FormRequest;
 use krescue::app::state::{Overlay, PROMPT_GUARD_MS, TemporaryChange};
 use krescue::app::{Effect, Event};
 use krescue::plan::{
-    AdminRequest, BrokerFreed, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss,
-    LiveMirrors, LivePlan, MirrorBelow,
+    AdminRequest, BrokerFreed, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss, LiveMirrors, LivePlan,
+    MirrorBelow,
 };
 use krescue::present::admin::freeing::Freeing;
 use krescue::terms::{Offset, Timestamp, TopicPartition};
@@ -35,10 +35,7 @@ fn shortened() -> LivePlan {
             }],
         },
         restores: None,
-        loss: LiveLoss {
-            bytes: Some(38 << 30),
-            records: Some(11_448_000),
-        },
+        loss: LiveLoss { bytes: Some(38 << 30), records: Some(11_448_000) },
         groups: Vec::new(),
         groups_unasked: Vec::new(),
         notes: Vec::new(),
@@ -56,11 +53,7 @@ fn deleted() -> LivePlan {
             log_start: Offset(36_552_000),
             found_by: None,
         },
-        groups: vec![GroupBelow {
-            group: "billing".to_owned(),
-            partition,
-            committed: Offset(47_900_000),
-        }],
+        groups: vec![GroupBelow { group: "billing".to_owned(), partition, committed: Offset(47_900_000) }],
         groups_unasked: vec!["the groups of broker 3: not authorized".to_owned()],
         mirrors: LiveMirrors {
             below: vec![MirrorBelow {
@@ -120,13 +113,7 @@ fn the_menu_lists_the_actions_of_the_selected_replica() {
     // An action that is not available only shows its reason.
     session.type_keys("O");
     assert_eq!(session.take_acts(), []);
-    assert!(matches!(
-        session.state.view.top(),
-        Some(Overlay::Acts {
-            refused: Some(_),
-            ..
-        })
-    ));
+    assert!(matches!(session.state.view.top(), Some(Overlay::Acts { refused: Some(_), .. })));
     session.assert_readable("krescue has no saved retention of orders to restore.");
     session.press(KeyCode::Esc);
     session.type_keys("xi1h\n");
@@ -141,11 +128,8 @@ fn the_menu_lists_the_actions_of_the_selected_replica() {
     assert_eq!(session.take_acts(), []);
     session.event(Event::LivePlanFailed("topic orders: refused".to_owned()));
     session.type_keys(":move to /d2\n");
-    let wish = AdminRequest::Move {
-        partition: TopicPartition::new("orders", 7),
-        broker: 3,
-        to: Some("/d2".to_owned()),
-    };
+    let wish =
+        AdminRequest::Move { partition: TopicPartition::new("orders", 7), broker: 3, to: Some("/d2".to_owned()) };
     assert_eq!(session.take_acts(), [Effect::PlanLive(wish)]);
 }
 
@@ -154,19 +138,13 @@ fn a_plan_is_applied_after_write_mode_and_the_confirmation() {
     let mut session = at_orders();
     let hash = planned(&mut session, shortened());
     keep("live-plan", &mut session);
-    assert_eq!(
-        refusal(&mut session),
-        "This session is read-only. Press w to enable changes."
-    );
+    assert_eq!(refusal(&mut session), "This session is read-only. Press w to enable changes.");
     session.type_keys(":arm\n");
     confirm(&mut session, "order");
     assert_eq!(session.take_acts(), [], "not the phrase");
     session.press(KeyCode::Esc);
     confirm(&mut session, "orders");
-    assert_eq!(
-        session.take_acts(),
-        [Effect::ApplyLive { hash: hash.clone() }]
-    );
+    assert_eq!(session.take_acts(), [Effect::ApplyLive { hash: hash.clone() }]);
     assert!(!session.state.session.is_armed());
     session.event(Event::LiveEnded {
         hash,
@@ -183,12 +161,8 @@ fn a_plan_is_applied_after_write_mode_and_the_confirmation() {
 
 /// What brokers 1 to 3 have freed `seconds` after the change: 1 has made its pass, 2 has not, 3 does not answer.
 fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> Event {
-    let broker = |broker, now| BrokerFreed {
-        broker,
-        before: 47 << 30,
-        now,
-        records: if broker == 1 { 10_843_107 } else { 0 },
-    };
+    let broker =
+        |broker, now| BrokerFreed { broker, before: 47 << 30, now, records: if broker == 1 { 10_843_107 } else { 0 } };
     let plan = shortened();
     Event::Freed(Box::new(Freeing {
         hash: plan.hash(),
@@ -198,11 +172,7 @@ fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> Event {
             every_ms: Some(300_000),
             delay_ms: Some(60_000),
             promised: plan.loss.bytes,
-            brokers: vec![
-                broker(1, Some(11 << 30)),
-                broker(2, Some(47 << 30)),
-                broker(3, None),
-            ],
+            brokers: vec![broker(1, Some(11 << 30)), broker(2, Some(47 << 30)), broker(3, None)],
         },
         plan: Arc::new(plan),
         done: vec![
@@ -219,10 +189,7 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     let hash = planned(&mut session, shortened());
     session.type_keys(":arm\n");
     confirm(&mut session, "orders");
-    session.event(Event::InForce(vec![TemporaryChange {
-        plan: shortened(),
-        since: NOW,
-    }]));
+    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: NOW }]));
     session.event(Event::LiveEnded {
         hash,
         result: Ok(vec![
@@ -240,8 +207,7 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     let stays = "orders-7: 9 segments, 9.00 GiB, from 47,104,000 on: KEEP time: 12 min under";
     session.event(freed_after(370, Some(vec![stays.to_owned()])));
     let logged = session.take();
-    let is_told =
-        |effect: &Effect| matches!(effect, Effect::Log { text, .. } if text.ends_with(stays));
+    let is_told = |effect: &Effect| matches!(effect, Effect::Log { text, .. } if text.ends_with(stays));
     assert!(logged.iter().any(is_told), "{logged:?}");
     session.type_keys(":freed\n");
     keep("live-freed", &mut session);
@@ -255,10 +221,7 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
 #[test]
 fn the_segments_are_read_again_as_soon_as_kafka_has_deleted_some() {
     let mut session = at_orders();
-    session.event(Event::InForce(vec![TemporaryChange {
-        plan: shortened(),
-        since: NOW,
-    }]));
+    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: NOW }]));
     let facts = Arc::new(super::segments::host::facts());
     let reads = [47, 49].map(|seconds| {
         session.event(Event::Retention(Ok(Arc::clone(&facts))));
@@ -322,15 +285,10 @@ fn a_locked_session_applies_nothing() {
 #[test]
 fn a_temporary_change_is_shown_until_it_is_restored() {
     let mut session = at_orders();
-    session.event(Event::InForce(vec![TemporaryChange {
-        plan: shortened(),
-        since: Timestamp(NOW.0 - 7_200_000),
-    }]));
+    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
     keep("live-in-force", &mut session);
     session.type_keys("xO");
-    let wish = AdminRequest::Restore {
-        topic: "orders".to_owned(),
-    };
+    let wish = AdminRequest::Restore { topic: "orders".to_owned() };
     assert_eq!(session.take_acts(), [Effect::PlanLive(wish)]);
 }
 
@@ -338,27 +296,19 @@ fn a_temporary_change_is_shown_until_it_is_restored() {
 fn the_undo_key_restores_a_setting_and_says_that_records_stay_deleted() {
     let mut session = at_orders();
     session.type_keys("U");
-    session.event(Event::InForce(vec![TemporaryChange {
-        plan: shortened(),
-        since: Timestamp(NOW.0 - 7_200_000),
-    }]));
+    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
     session.event(Event::Kept(Vec::new()));
     let warning = "Records that Kafka has deleted do not come back.";
     session.assert_readable(warning);
     keep("live-undo", &mut session);
     session.take();
     session.type_keys("\n");
-    let restore = AdminRequest::Restore {
-        topic: "orders".to_owned(),
-    };
+    let restore = AdminRequest::Restore { topic: "orders".to_owned() };
     assert_eq!(session.take_acts(), [Effect::PlanLive(restore)]);
     let plan = LivePlan {
         act: shortened().inverse().unwrap(),
         restores: Some(shortened().hash()),
-        loss: LiveLoss {
-            bytes: Some(0),
-            records: Some(0),
-        },
+        loss: LiveLoss { bytes: Some(0), records: Some(0) },
         ..shortened()
     };
     planned(&mut session, plan);
@@ -367,26 +317,15 @@ fn the_undo_key_restores_a_setting_and_says_that_records_stay_deleted() {
 
 #[test]
 fn the_plan_of_a_balance_offers_ever_lower_throttles_and_then_none() {
-    for (shown, next) in [
-        (None::<u64>, Some(200 << 20)),
-        (Some(100 << 20), Some(50 << 20)),
-        (Some(1 << 20), None),
-    ] {
+    for (shown, next) in [(None::<u64>, Some(200 << 20)), (Some(100 << 20), Some(50 << 20)), (Some(1 << 20), None)] {
         let mut session = at_orders();
-        let act =
-            serde_json::json!({"act": "balance", "broker": 3, "moves": [], "throttle": shown});
+        let act = serde_json::json!({"act": "balance", "broker": 3, "moves": [], "throttle": shown});
         let act: LiveAction = serde_json::from_value(act).unwrap();
         planned(&mut session, LivePlan { act, ..shortened() });
         session.assert_readable("t Throttle");
         session.type_keys("t");
-        let request = FormRequest::Balance {
-            broker: 3,
-            throttle: next,
-        };
-        assert!(
-            session.take().contains(&Effect::ReadForm(request)),
-            "{shown:?}"
-        );
+        let request = FormRequest::Balance { broker: 3, throttle: next };
+        assert!(session.take().contains(&Effect::ReadForm(request)), "{shown:?}");
     }
 }
 
@@ -394,10 +333,7 @@ fn the_plan_of_a_balance_offers_ever_lower_throttles_and_then_none() {
 fn a_temporary_change_is_shown_while_the_broker_is_stopped() {
     let mut session = listed();
     assert!(!session.screen(80, 24).contains("EMERGENCY"));
-    session.event(Event::InForce(vec![TemporaryChange {
-        plan: shortened(),
-        since: Timestamp(NOW.0 - 7_200_000),
-    }]));
+    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
     for pane in ["1", "3", "5", "7"] {
         session.type_keys(pane);
         let screen = session.screen(80, 24);
@@ -414,10 +350,7 @@ fn neither_a_longer_retention_nor_a_change_to_another_cluster_is_an_emergency() 
         changes.truncate(1);
         (changes[0].before, changes[0].value) = (Some("1000".to_owned()), Some("-1".to_owned()));
     }
-    let elsewhere = LivePlan {
-        cluster_id: Some("another".to_owned()),
-        ..shortened()
-    };
+    let elsewhere = LivePlan { cluster_id: Some("another".to_owned()), ..shortened() };
     for plan in [longer, elsewhere] {
         let mut session = listed();
         let since = Timestamp(NOW.0 - 7_200_000);
@@ -451,14 +384,7 @@ fn the_details_of_a_plan_repeat_nothing_of_its_summary() {
     planned(&mut session, deleted());
     session.type_keys("d");
     let screen = session.screen(200, 50);
-    for fact in [
-        "11,448,000",
-        "billing",
-        "cluster west",
-        "not authorized",
-        "All replicas",
-        "for cluster",
-    ] {
+    for fact in ["11,448,000", "billing", "cluster west", "not authorized", "All replicas", "for cluster"] {
         assert_eq!(screen.matches(fact).count(), 1, "{fact}: {screen}");
     }
 }

@@ -31,11 +31,7 @@ fn world() -> MirrorState {
     let mut facts = Facts::default();
     let text = fs::read(folder.path().join("mm2.properties")).unwrap();
     let properties = krescue::format::properties::Properties::parse(&text).unwrap();
-    facts.properties = Some(MirrorProperties::new(
-        "/etc/kafka/mm2.properties",
-        &properties,
-        &text,
-    ));
+    facts.properties = Some(MirrorProperties::new("/etc/kafka/mm2.properties", &properties, &text));
     for alias in ["primary", "secondary"] {
         let dirs: Vec<PathBuf> = vec![folder.path().join(alias)];
         let request = FactsRequest {
@@ -50,9 +46,7 @@ fn world() -> MirrorState {
         facts.clusters.insert(alias.to_owned(), cluster);
     }
     MirrorState {
-        words: ["--mm2", "/etc/kafka/mm2.properties"]
-            .map(str::to_owned)
-            .to_vec(),
+        words: ["--mm2", "/etc/kafka/mm2.properties"].map(str::to_owned).to_vec(),
         ..MirrorState::new(&facts, &known_flows(&facts, None), None)
     }
 }
@@ -70,12 +64,8 @@ fn read() -> Session {
 fn selected(session: &mut Session) -> (String, String) {
     session.state.refresh();
     match session.state.view.mirror.selected() {
-        Some(MirrorRow::Group(group, topic, partition)) => {
-            (group.clone(), format!("{topic}-{partition}"))
-        }
-        Some(MirrorRow::Partition(topic, partition)) => {
-            (String::new(), format!("{topic}-{partition}"))
-        }
+        Some(MirrorRow::Group(group, topic, partition)) => (group.clone(), format!("{topic}-{partition}")),
+        Some(MirrorRow::Partition(topic, partition)) => (String::new(), format!("{topic}-{partition}")),
         other => panic!("{other:?}"),
     }
 }
@@ -103,19 +93,12 @@ fn enter_leads_from_a_flow_to_its_partitions_and_groups() {
     assert!(
         matches!(&page, MirrorPage::Groups(name, Some(topic)) if name.source == "primary" && topic.starts_with("sensor"))
     );
-    assert!(
-        session.state.view.mirror.filter.is_active(),
-        "the filter stays until Esc"
-    );
+    assert!(session.state.view.mirror.filter.is_active(), "the filter stays until Esc");
     session.press(KeyCode::Esc);
     keep("mirror-groups", &mut session);
     let before = selected(&mut session).1;
     session.press(KeyCode::Esc);
-    assert_eq!(
-        selected(&mut session).1,
-        before,
-        "Esc returns to the row that was opened"
-    );
+    assert_eq!(selected(&mut session).1, before, "Esc returns to the row that was opened");
     session.press(KeyCode::Esc);
     assert_eq!(session.state.view.mirror.page, MirrorPage::Flows);
     session.press(KeyCode::Esc);
@@ -132,20 +115,13 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     assert_eq!(selected(&mut session), here);
     let again = |session: &mut Session| -> Vec<u64> {
         session.state.refresh();
-        let Some(Ok(world)) = &session.state.world.mirror else {
-            panic!("nothing was read")
-        };
+        let Some(Ok(world)) = &session.state.world.mirror else { panic!("nothing was read") };
         let order = session.state.view.mirror.order().iter();
         let positions = &world.flows[0].positions;
-        order
-            .map(|index| positions[*index].read_again.unwrap_or(u64::MAX))
-            .collect()
+        order.map(|index| positions[*index].read_again.unwrap_or(u64::MAX)).collect()
     };
     let down = again(&mut session);
-    assert!(
-        down.is_sorted_by(|a, b| a >= b) && down.first() > down.last(),
-        "{down:?}"
-    );
+    assert!(down.is_sorted_by(|a, b| a >= b) && down.first() > down.last(), "{down:?}");
     session.type_keys("o");
     let mut up = again(&mut session);
     up.reverse();
@@ -161,11 +137,7 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     session.state.refresh();
     assert_eq!(session.state.view.mirror.order().len(), all);
     session.type_keys(":sort nonsense\n");
-    assert!(
-        session
-            .screen(200, 50)
-            .contains("There is no column named nonsense")
-    );
+    assert!(session.screen(200, 50).contains("There is no column named nonsense"));
 }
 
 #[test]
@@ -173,19 +145,14 @@ fn failover_by_name_goes_to_the_groups_of_the_flow() {
     let mut session = read();
     session.type_keys(":failover\n");
     keep("mirror-failover", &mut session);
-    assert!(matches!(
-        session.state.view.mirror.page,
-        MirrorPage::Groups(_, None)
-    ));
+    assert!(matches!(session.state.view.mirror.page, MirrorPage::Groups(_, None)));
     session.type_keys("y");
     let screen = session.screen(200, 50);
     let line = "krescue mirror failover 'primary->secondary' --csv positions --mm2 /etc/kafka/mm2.properties";
     assert!(screen.contains(line), "{screen}");
 
     let mut session = listed();
-    session.event(Event::Mirror(Err(
-        "cannot read cluster \"primary\"".to_owned()
-    )));
+    session.event(Event::Mirror(Err("cannot read cluster \"primary\"".to_owned())));
     session.type_keys(":failover\n");
     assert!(session.take_acts().contains(&Effect::ReadMirror));
 }
@@ -196,42 +163,22 @@ fn offsets_are_planned_for_the_target_while_the_local_cluster_is_down() {
     session.take_acts();
     session.type_keys(":failover set\n");
     assert_eq!(session.take_acts(), []);
-    assert!(
-        session
-            .screen(120, 32)
-            .contains("--cluster secondary=HOST:PORT")
-    );
-    session.event(Event::Mirror(Ok(Arc::new(MirrorState {
-        living: vec!["secondary".to_owned()],
-        ..world()
-    }))));
-    session.event(Event::ClusterLost {
-        cause: "refused".to_owned(),
-        at: READ_AT,
-    });
+    assert!(session.screen(120, 32).contains("--cluster secondary=HOST:PORT"));
+    session.event(Event::Mirror(Ok(Arc::new(MirrorState { living: vec!["secondary".to_owned()], ..world() }))));
+    session.event(Event::ClusterLost { cause: "refused".to_owned(), at: READ_AT });
     session.type_keys(":failover\n");
     let (group, _) = selected(&mut session);
-    for (keys, groups) in [
-        ("xs", vec![group]),
-        ("xa", vec![]),
-        ("f", vec![]),
-        (":failover set g-101\n", vec!["g-101".to_owned()]),
-    ] {
+    for (keys, groups) in
+        [("xs", vec![group]), ("xa", vec![]), ("f", vec![]), (":failover set g-101\n", vec!["g-101".to_owned()])]
+    {
         session.type_keys(keys);
-        let wish = FailoverRequest {
-            flow: FlowName::new("primary", "secondary"),
-            act: FailoverAction::Set(groups),
-        };
+        let wish = FailoverRequest { flow: FlowName::new("primary", "secondary"), act: FailoverAction::Set(groups) };
         assert_eq!(session.take_acts(), [Effect::PlanFailover(wish)]);
         session.event(Event::LivePlanFailed("no answer".to_owned()));
     }
     session.type_keys(":failover restore\n");
     assert_eq!(session.take_acts(), []);
-    assert!(
-        session
-            .screen(120, 32)
-            .contains("no previous offsets are saved on this host")
-    );
+    assert!(session.screen(120, 32).contains("no previous offsets are saved on this host"));
 }
 
 /// Returns the golden world with one flow of one partition that ends at 1,000, and three groups that read it.
@@ -258,9 +205,7 @@ fn small_world(behind: Option<u64>) -> MirrorState {
         read_again: behind.map(|_| 20),
         notes: Vec::new(),
     };
-    flow.positions = [("done", 1_000), ("fast", 970), ("slow", 500)]
-        .map(group)
-        .into();
+    flow.positions = [("done", 1_000), ("fast", 970), ("slow", 500)].map(group).into();
     world
 }
 
@@ -272,14 +217,9 @@ fn showing(world: MirrorState) -> Session {
 
 /// Returns the last `count` words of the row of `name`.
 fn row_end(screen: &str, name: &str, count: usize) -> String {
-    let line = screen
-        .lines()
-        .find(|line| line.contains(&format!("  {name} ")));
+    let line = screen.lines().find(|line| line.contains(&format!("  {name} ")));
     let line = line.unwrap_or_else(|| panic!("no {name} in\n{screen}"));
-    let words: Vec<_> = line
-        .split([' ', '│', '┃'])
-        .filter(|it| !it.is_empty())
-        .collect();
+    let words: Vec<_> = line.split([' ', '│', '┃']).filter(|it| !it.is_empty()).collect();
     words[words.len() - count..].join(" ")
 }
 
@@ -287,11 +227,7 @@ fn row_end(screen: &str, name: &str, count: usize) -> String {
 fn the_first_page_lists_all_groups_with_what_each_one_loses() {
     let mut session = showing(small_world(Some(100)));
     let screen = session.screen(80, 24);
-    for text in [
-        "failover to secondary loses 100 records",
-        "RESUME AT  REPLAYED  LOST",
-        "f Failover plan",
-    ] {
+    for text in ["failover to secondary loses 100 records", "RESUME AT  REPLAYED  LOST", "f Failover plan"] {
         assert!(screen.contains(text), "{screen}");
     }
     // A group does not lose the records that it has already read on the source.
@@ -305,10 +241,7 @@ fn the_first_page_lists_all_groups_with_what_each_one_loses() {
 fn an_unknown_loss_is_not_shown_as_zero() {
     let mut session = showing(small_world(None));
     let screen = session.screen(120, 32);
-    assert!(
-        screen.contains("loses an unknown number of records"),
-        "{screen}"
-    );
+    assert!(screen.contains("loses an unknown number of records"), "{screen}");
     assert_eq!(row_end(&screen, "done", 2), "unknown unknown");
 
     let mut world = small_world(Some(100));
@@ -321,10 +254,7 @@ fn an_unknown_loss_is_not_shown_as_zero() {
     let screen = session.screen(80, 24);
     let row = |name| screen.lines().find(|line| line.contains(name)).unwrap();
     assert!(row("› orders-0").contains("▇▇▇▇▇▇▇▇▇▇"), "{screen}");
-    assert!(
-        row("  orders-1").contains("unknown") && !row("  orders-1").contains('░'),
-        "{screen}"
-    );
+    assert!(row("  orders-1").contains("unknown") && !row("  orders-1").contains('░'), "{screen}");
 }
 
 #[test]
@@ -360,10 +290,7 @@ fn every_finding_and_its_remedy_are_shown_in_full() {
 fn f_opens_the_failover_plan_and_esc_returns_to_the_flows() {
     let mut session = read();
     session.type_keys("f");
-    assert!(matches!(
-        session.state.view.mirror.page,
-        MirrorPage::Groups(_, None)
-    ));
+    assert!(matches!(session.state.view.mirror.page, MirrorPage::Groups(_, None)));
     session.press(KeyCode::Esc);
     assert_eq!(session.state.view.mirror.page, MirrorPage::Flows);
 }

@@ -9,9 +9,7 @@ use krescue::plan::StopState;
 use krescue::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
 use krescue::terms::Timestamp;
 
-use super::fixtures::{
-    HASH, NOW, broker, bytes, dirs, listed, listing, plan, plan_like_kafka, progress, with_plan,
-};
+use super::fixtures::{HASH, NOW, broker, bytes, dirs, listed, listing, plan, plan_like_kafka, progress, with_plan};
 use super::screens::keep;
 use super::session::Session;
 
@@ -51,10 +49,7 @@ fn selected(session: &mut Session) -> String {
 fn the_smallest_pane_shows_the_loss_and_counts_no_option_itself() {
     let screen = scanned().screen(80, 24);
     line_with(&screen, &format!("Kafka would delete {CUT} (96.0 KiB)"));
-    assert!(
-        line_with(&screen, "Options").contains("Not compared yet"),
-        "{screen}"
-    );
+    assert!(line_with(&screen, "Options").contains("Not compared yet"), "{screen}");
     let counts = "5 OK, 1 to trim, 1 needs a decision, 1 cannot load, 1 unreadable";
     line_with(&screen, counts);
 }
@@ -82,23 +77,16 @@ fn the_metadata_log_has_no_made_up_size_and_is_not_selected_first() {
     }
     let screen = session.screen(200, 50);
     let row = line_with(&screen, "__cluster_metadata-0");
-    assert!(
-        row.contains("Metadata log") && !row.contains(" 0 "),
-        "{row}"
-    );
+    assert!(row.contains("Metadata log") && !row.contains(" 0 "), "{row}");
     assert_eq!(screen.matches("Not scanned").count(), 9, "{screen}");
-    assert!(
-        line_with(&screen, "│ data1").contains("4 partitions"),
-        "{screen}"
-    );
+    assert!(line_with(&screen, "│ data1").contains("4 partitions"), "{screen}");
 }
 
 #[test]
 fn a_preflight_finding_is_a_row_with_its_whole_text_and_remedy() {
     let text = "Kafka rejects the value of log.retention.hours in server.properties, because it is not a number, \
                 and stops before it opens any log dir.";
-    let remedy =
-        "Correct the value in /etc/kafka/server.properties, then run krescue preflight again.";
+    let remedy = "Correct the value in /etc/kafka/server.properties, then run krescue preflight again.";
     let mut dirs = listing(StopState::Unclean);
     let finding = Finding::new(FindingCode::ConfigInvalid, Severity::Fatal, text);
     dirs[0].findings.push(finding.next(remedy));
@@ -117,9 +105,7 @@ fn a_preflight_finding_is_a_row_with_its_whole_text_and_remedy() {
 fn refusals_are_shown_in_full() {
     let mut session = scanned();
     session.type_keys("j");
-    session.assert_readable(
-        "Kafka cannot load this partition. Offset 2147483653 does not fit segment 0.",
-    );
+    session.assert_readable("Kafka cannot load this partition. Offset 2147483653 does not fit segment 0.");
     session.type_keys("j");
     session.assert_readable("00000000000000000100.log at byte 4096: read: Input/output error.");
 }
@@ -163,17 +149,11 @@ fn the_broker_page_has_the_facts_of_the_host() {
 #[test]
 fn a_running_broker_that_was_not_scanned_names_the_key_that_scans() {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(BrokerFacts {
-        presence: Presence::Running { pid: Some(812) },
-        ..broker()
-    })));
+    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
     session.event(Event::Listed(listing(StopState::Unclean)));
     session.assert_readable("Press S to scan for damage.");
     session.type_keys("2");
-    line_with(
-        &session.screen(120, 32),
-        "After a crash, Kafka would recover 709 KiB",
-    );
+    line_with(&session.screen(120, 32), "After a crash, Kafka would recover 709 KiB");
 }
 
 #[test]
@@ -215,15 +195,9 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
 /// Applies `plan` in 2.5 seconds and opens the Broker page.
 fn applied(plan: krescue::plan::RecoveryPlan) -> Session {
     let mut session = with_plan(plan);
-    let kind = WorkKind::Apply {
-        job: "job-1".to_owned(),
-        plan: HASH.to_owned(),
-    };
+    let kind = WorkKind::Apply { job: "job-1".to_owned(), plan: HASH.to_owned() };
     session.event(Event::WorkStarted { kind, at: NOW });
-    session.event(Event::Progress {
-        progress: progress(Phase::Applying, [0, 0], (2, 2)),
-        at: Timestamp(NOW.0 + 2500),
-    });
+    session.event(Event::Progress { progress: progress(Phase::Applying, [0, 0], (2, 2)), at: Timestamp(NOW.0 + 2500) });
     let outcome = JobOutcome::Done;
     session.event(Event::Work(JobEvent::Ended { outcome }));
     session.state.view.overlays.clear();
@@ -234,9 +208,7 @@ fn applied(plan: krescue::plan::RecoveryPlan) -> Session {
 #[test]
 fn a_finished_apply_keeps_its_duration_and_its_loss() {
     let mut session = applied(plan_like_kafka());
-    session.assert_readable(&format!(
-        "Changed 1 partition in 2.5 s, just now. Deleted {CUT}."
-    ));
+    session.assert_readable(&format!("Changed 1 partition in 2.5 s, just now. Deleted {CUT}."));
     session.assert_readable("Saved in /var/lib/krescue/quarantine");
 }
 
@@ -245,10 +217,7 @@ fn every_view_fits_every_size_with_long_names() {
     let mut dirs = with_metadata_log();
     for name in ["x".repeat(249), "日本語".repeat(20)] {
         let dir_name = format!("{name}-0");
-        dirs[1].partitions.push(PartitionFacts {
-            dir_name,
-            ..PartitionFacts::default()
-        });
+        dirs[1].partitions.push(PartitionFacts { dir_name, ..PartitionFacts::default() });
     }
     for keys in ["", "2", "2i", "2b", "2zG", "2/none\n"] {
         let mut session = with_plan(plan());
@@ -267,8 +236,7 @@ fn every_view_fits_every_size_with_long_names() {
 fn many_findings_do_not_hide_the_partitions_in_progress() {
     let mut listing = listing(StopState::Unclean);
     listing[0].findings.extend((0..30).map(|number| {
-        Finding::new(FindingCode::StrayPartition, Severity::Loss, "It is stray.")
-            .file(format!("old-{number}"))
+        Finding::new(FindingCode::StrayPartition, Severity::Loss, "It is stray.").file(format!("old-{number}"))
     }));
     let mut session = listed();
     session.event(Event::Listed(listing));
@@ -290,11 +258,8 @@ fn many_findings_do_not_hide_the_partitions_in_progress() {
 fn a_trimmed_corrupt_batch_shows_its_records() {
     let mut plan = plan();
     let mut partitions = plan.log_dirs[0].partitions.iter_mut();
-    let trimmed = partitions
-        .find(|it| it.dir_name == "notifications-0")
-        .unwrap();
-    let damage =
-        r#"{"first_offset":4010,"last_offset":4014,"resume_offset":null,"survives_startup":false}"#;
+    let trimmed = partitions.find(|it| it.dir_name == "notifications-0").unwrap();
+    let damage = r#"{"first_offset":4010,"last_offset":4014,"resume_offset":null,"survives_startup":false}"#;
     trimmed.findings[0].damage = Some(serde_json::from_str(damage).unwrap());
     let mut session = with_plan(plan);
     session.type_keys("2jjj");
@@ -313,7 +278,5 @@ fn a_refetched_partition_is_not_reported_as_lost() {
         }
     }
     let mut session = applied(plan);
-    session.assert_readable(
-        "Moved payments-1 (95.5 KiB) to the quarantine; Kafka refetches it. Trimmed 1.10 KiB.",
-    );
+    session.assert_readable("Moved payments-1 (95.5 KiB) to the quarantine; Kafka refetches it. Trimmed 1.10 KiB.");
 }

@@ -97,10 +97,7 @@ pub(super) fn facts() -> ClusterFacts {
                 (row.lag_ms, row.lag_ms_exact) = (Some(95_000), false);
                 row.in_sync_in = InSyncIn::Never;
                 row.records_per_s = Some(0.0);
-                row.causes = vec![
-                    Cause::Throttled { rate: 1_048_576 },
-                    Cause::StandsStill { seconds: 95 },
-                ];
+                row.causes = vec![Cause::Throttled { rate: 1_048_576 }, Cause::StandsStill { seconds: 95 }];
             }
             3 => {
                 row.offline = true;
@@ -226,9 +223,7 @@ fn selected(session: &mut Session) -> (usize, String) {
 /// Returns the words of the first line that contains `text`.
 fn words_of_line(screen: &str, text: &str) -> String {
     let line = screen.lines().find(|line| line.contains(text));
-    let words = line
-        .unwrap_or_else(|| panic!("no {text:?} in\n{screen}"))
-        .split_whitespace();
+    let words = line.unwrap_or_else(|| panic!("no {text:?} in\n{screen}")).split_whitespace();
     words.collect::<Vec<_>>().join(" ")
 }
 
@@ -287,19 +282,12 @@ fn v_shows_this_broker_as_a_follower() {
 fn the_overview_says_who_is_behind_in_two_lines() {
     let mut session = sampled(lagging(healthy(4), |it| (it < 2).then_some(512)));
     session.type_keys("1");
-    let lines = [
-        "broker 3  catching up  lag  1.00 MiB",
-        "2 under-replicated  ",
-    ];
+    let lines = ["broker 3  catching up  lag  1.00 MiB", "2 under-replicated  "];
     assert_shows(&mut session, (80, 24), &lines);
     assert_shows(&mut session, (200, 50), &["3 this", "2/4", "in records"]);
     session.event(Event::Cluster(Box::new(facts())));
     keep("replicas-overview", &mut session);
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["broker 3  down", "broker 2  lagging"],
-    );
+    assert_shows(&mut session, (80, 24), &["broker 3  down", "broker 2  lagging"]);
 }
 
 #[test]
@@ -320,9 +308,7 @@ fn the_lag_of_a_broker_that_is_down_comes_from_evidence_or_is_unknown() {
     let mut on_disk = down();
     let mut forecast = facts().forecasts.into_values().next().unwrap();
     (forecast.forecast.log_end, forecast.forecast.cut_to) = (Offset(1_300), Offset(1_250));
-    on_disk.forecasts = [0, 1]
-        .map(|it| (TopicPartition::new("orders", it), forecast))
-        .into();
+    on_disk.forecasts = [0, 1].map(|it| (TopicPartition::new("orders", it), forecast)).into();
     let mut session = sampled(on_disk);
     session.type_keys("1");
     let line = "broker 3  down  lag  ~500 KiB";
@@ -344,10 +330,7 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
 #[test]
 fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
     let mut session = sampled(without_broker(healthy(2), 3));
-    session.event(Event::Opened(Box::new(BrokerFacts {
-        presence: Presence::Running { pid: Some(812) },
-        ..broker()
-    })));
+    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
     let screen = session.screen(120, 32);
     assert!(words_of_line(&screen, "3 this").contains("fenced"));
     assert!(words_of_line(&screen, "orders-0").contains("fenced"));
@@ -355,23 +338,16 @@ fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
 
 #[test]
 fn the_reason_why_no_broker_answers_is_shown_in_full() {
-    let refused =
-        |host| format!("cannot connect to kafka-0{host}:9092: Connection refused (os error 111)");
+    let refused = |host| format!("cannot connect to kafka-0{host}:9092: Connection refused (os error 111)");
     let cause = [1, 2, 3].map(refused).join("; ");
-    let lost = Event::ClusterLost {
-        cause: cause.clone(),
-        at: NOW,
-    };
+    let lost = Event::ClusterLost { cause: cause.clone(), at: NOW };
     let mut session = sampled(healthy(2));
     session.event(lost.clone());
     keep("replicas-lost", &mut session);
     session.assert_readable(&cause);
     let screen = session.screen(200, 50);
     assert!(screen.contains("last answer 2 s ago"), "{screen}");
-    assert!(
-        !screen.contains("live,") && !screen.contains("all in sync"),
-        "{screen}"
-    );
+    assert!(!screen.contains("live,") && !screen.contains("all in sync"), "{screen}");
 
     let mut session = listed();
     session.type_keys("5");
@@ -382,9 +358,7 @@ fn the_reason_why_no_broker_answers_is_shown_in_full() {
 
 #[test]
 fn a_text_longer_than_the_pane_is_read_in_the_details() {
-    let hosts: Vec<_> = (0..60)
-        .map(|it| format!("kafka-{it}:9092 refused the connection"))
-        .collect();
+    let hosts: Vec<_> = (0..60).map(|it| format!("kafka-{it}:9092 refused the connection")).collect();
     let mut session = told();
     let cause = hosts.join("; ");
     session.event(Event::ClusterLost { cause, at: NOW });
@@ -399,45 +373,25 @@ fn a_text_longer_than_the_pane_is_read_in_the_details() {
 fn leaders_and_isr_come_from_the_disk_until_a_broker_answers() {
     let folder = tempfile::tempdir().unwrap();
     let tree = krescue::demo::write_crashed(folder.path()).unwrap();
-    let mut dirs = tree
-        .log_dirs
-        .iter()
-        .map(|dir| dir.join("__cluster_metadata-0"));
+    let mut dirs = tree.log_dirs.iter().map(|dir| dir.join("__cluster_metadata-0"));
     let dir = dirs.find(|dir| dir.exists()).unwrap();
-    let image = krescue::engine::read_metadata_dir(&RealStorage, &dir, None)
-        .unwrap()
-        .unwrap()
-        .image;
+    let image = krescue::engine::read_metadata_dir(&RealStorage, &dir, None).unwrap().unwrap().image;
     let mut session = listed();
     session.event(Event::Tick(Timestamp(image.timestamp.0 + 3 * 3_600_000)));
     session.type_keys("5");
-    session.event(Event::StoredReplicas(Arc::new(StoredReplicas::new(
-        &image,
-        Some(1),
-    ))));
+    session.event(Event::StoredReplicas(Arc::new(StoredReplicas::new(&image, Some(1)))));
     keep("replicas-stored", &mut session);
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["from disk, 3 h", "Connecting to the brokers."],
-    );
+    assert_shows(&mut session, (80, 24), &["from disk, 3 h", "Connecting to the brokers."]);
     let screen = session.screen(120, 32);
     assert!(words_of_line(&screen, "1 this").contains("unknown"));
-    assert!(
-        !screen.contains("all in sync") && !screen.contains(" 0 B"),
-        "{screen}"
-    );
+    assert!(!screen.contains("all in sync") && !screen.contains(" 0 B"), "{screen}");
     session.type_keys("/payments-1\n");
     assert!(words_of_line(&session.screen(80, 24), "› payments-1").contains("payments-1 1 1 1"));
 
     session.press(KeyCode::Esc);
     let at = session.state.now;
     session.event(Event::Cluster(Box::new(ClusterFacts { at, ..healthy(2) })));
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["live, just now", "2 partitions, all in sync."],
-    );
+    assert_shows(&mut session, (80, 24), &["live, just now", "2 partitions, all in sync."]);
 }
 
 #[test]
@@ -461,9 +415,7 @@ fn the_cursor_follows_a_replica_that_the_user_selected() {
     session.press(KeyCode::Down);
     assert_eq!(selected(&mut session), (1, "clicks-3 on 2".to_owned()));
     let mut facts = facts();
-    facts
-        .rows
-        .retain(|row| !(row.partition.topic == "clicks" && row.broker == 3));
+    facts.rows.retain(|row| !(row.partition.topic == "clicks" && row.broker == 3));
     session.event(Event::Cluster(Box::new(facts)));
     assert_eq!(selected(&mut session), (0, "clicks-3 on 2".to_owned()));
     session.type_keys("/orders\n");
@@ -520,10 +472,7 @@ fn estimate_in(row: &str) -> Option<i64> {
     let words: Vec<_> = row.split(' ').collect();
     words.windows(2).find_map(|pair| {
         let number: i64 = pair[0].strip_prefix('~')?.parse().ok()?;
-        [("s", number), ("min", number * 60)]
-            .iter()
-            .find(|it| it.0 == pair[1])
-            .map(|it| it.1)
+        [("s", number), ("min", number * 60)].iter().find(|it| it.0 == pair[1]).map(|it| it.1)
     })
 }
 
@@ -537,11 +486,7 @@ fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
     });
     let catching_up: Vec<_> = samples.filter(|it| it.1).map(|it| it.0).collect();
     let (begin, end) = (catching_up[0], *catching_up.last().unwrap());
-    let setup = Setup {
-        subject: Subject::Recording,
-        now: recording.header.at,
-        ..setup()
-    };
+    let setup = Setup { subject: Subject::Recording, now: recording.header.at, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
     session.type_keys("5");
     let mut estimates = Vec::new();
@@ -552,16 +497,10 @@ fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
             continue;
         }
         let screen = session.screen(200, 50);
-        assert!(
-            !screen.contains("never") && !screen.contains("live,"),
-            "{screen}"
-        );
+        assert!(!screen.contains("never") && !screen.contains("live,"), "{screen}");
         let estimate = estimate_in(&words_of_line(&screen, "3 this"));
         if at.0 - begin.0 > 10_000 {
-            estimates.push((
-                estimate.unwrap_or_else(|| panic!("{screen}")),
-                (end.0 - at.0) / 1000,
-            ));
+            estimates.push((estimate.unwrap_or_else(|| panic!("{screen}")), (end.0 - at.0) / 1000));
         }
         if estimates.len() == 10 {
             keep("replicas-catching-up", &mut session);

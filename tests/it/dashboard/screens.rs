@@ -24,18 +24,12 @@ pub(super) fn keep_at(name: &str, session: &mut Session, (width, height): (u16, 
     settings.set_prepend_module_to_snapshot(false);
     settings.set_omit_expression(true);
     settings.bind(|| {
-        insta::assert_snapshot!(
-            format!("{name}-{width}x{height}"),
-            session.screen(width, height)
-        );
+        insta::assert_snapshot!(format!("{name}-{width}x{height}"), session.screen(width, height));
     });
 }
 
 fn job() -> WorkKind {
-    WorkKind::Apply {
-        job: "20261130T140231-7f3a91c2".to_owned(),
-        plan: HASH.to_owned(),
-    }
+    WorkKind::Apply { job: "20261130T140231-7f3a91c2".to_owned(), plan: HASH.to_owned() }
 }
 
 #[test]
@@ -51,10 +45,7 @@ fn the_facts_of_the_broker_include_the_quorum() {
         "quorum: leader 2 in epoch 14 · voters 1, 2, 3 (controller.quorum.voters)",
         "formatted with metadata.version 26, group.version 1 (bootstrap.checkpoint)",
     ];
-    session.event(Event::Opened(Box::new(BrokerFacts {
-        metadata: metadata.map(str::to_owned).to_vec(),
-        ..broker()
-    })));
+    session.event(Event::Opened(Box::new(BrokerFacts { metadata: metadata.map(str::to_owned).to_vec(), ..broker() })));
     session.event(Event::Listed(listing(StopState::Unclean)));
     session.type_keys("2b");
     keep("recovery-quorum", &mut session);
@@ -79,15 +70,9 @@ fn recovery_of_listed_dirs() {
 #[test]
 fn recovery_while_a_scan_runs() {
     let mut session = listed();
-    session.event(Event::WorkStarted {
-        kind: WorkKind::Scan,
-        at: NOW,
-    });
+    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.type_keys("2");
-    for (second, done) in [[0, 0], [60_000, 40_000], [122_880, 81_920]]
-        .into_iter()
-        .enumerate()
-    {
+    for (second, done) in [[0, 0], [60_000, 40_000], [122_880, 81_920]].into_iter().enumerate() {
         let at = Timestamp(NOW.0 + i64::try_from(second).unwrap() * 1000);
         let progress = progress(Phase::Scanning, done, (0, 0));
         session.event(Event::Progress { progress, at });
@@ -95,21 +80,11 @@ fn recovery_while_a_scan_runs() {
     }
     let [first, second] = dirs();
     let log = |log_dir: &std::path::PathBuf, name: &str, state, verdict| {
-        Event::Work(JobEvent::Log {
-            log_dir: log_dir.clone(),
-            dir_name: name.to_owned(),
-            state,
-            verdict,
-        })
+        Event::Work(JobEvent::Log { log_dir: log_dir.clone(), dir_name: name.to_owned(), state, verdict })
     };
     session.event(log(&first, "payments-1", LogState::Scanning, None));
     session.event(log(&second, "clicks-0", LogState::Scanning, None));
-    session.event(log(
-        &first,
-        "audit-0",
-        LogState::Planned,
-        Some(Verdict::Recover),
-    ));
+    session.event(log(&first, "audit-0", LogState::Planned, Some(Verdict::Recover)));
     for base in [100, 1_100] {
         session.event(Event::Work(JobEvent::Segment {
             log_dir: first.clone(),
@@ -129,10 +104,7 @@ fn recovery_while_a_scan_runs() {
 #[test]
 fn recovery_while_a_job_runs() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(Event::WorkStarted {
-        kind: job(),
-        at: NOW,
-    });
+    session.event(Event::WorkStarted { kind: job(), at: NOW });
     session.type_keys("2");
     let [first, second] = dirs();
     for (log_dir, name, state) in [
@@ -147,23 +119,15 @@ fn recovery_while_a_job_runs() {
             verdict: None,
         }));
     }
-    session.event(Event::Progress {
-        progress: progress(Phase::Applying, [503 * 1024, 206 * 1024], (6, 11)),
-        at: NOW,
-    });
+    session.event(Event::Progress { progress: progress(Phase::Applying, [503 * 1024, 206 * 1024], (6, 11)), at: NOW });
     keep("recovery-job", &mut session);
 }
 
 #[test]
 fn recovery_that_is_done() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(Event::WorkStarted {
-        kind: job(),
-        at: NOW,
-    });
-    session.event(Event::Work(JobEvent::Ended {
-        outcome: JobOutcome::Done,
-    }));
+    session.event(Event::WorkStarted { kind: job(), at: NOW });
+    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
     session.event(Event::Listed(listing(StopState::Clean)));
     session.event(Event::Planned {
         plan: std::sync::Arc::new(plan_of_nothing()),
@@ -180,13 +144,11 @@ fn recovery_that_is_done() {
 #[test]
 fn a_job_that_failed_is_told_of() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(Event::WorkStarted {
-        kind: job(),
-        at: NOW,
-    });
+    session.event(Event::WorkStarted { kind: job(), at: NOW });
     session.event(Event::Work(JobEvent::Ended {
         outcome: JobOutcome::Failed {
-            cause: "cannot write /var/lib/kafka/data1/audit-0/00000000000000003100.index: no space left on device".to_owned(),
+            cause: "cannot write /var/lib/kafka/data1/audit-0/00000000000000003100.index: no space left on device"
+                .to_owned(),
         },
     }));
     keep_at("overview-failed", &mut session, (120, 32));
@@ -219,17 +181,11 @@ fn the_plan_that_takes_one_back() {
 #[test]
 fn the_question_before_the_end() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(Event::WorkStarted {
-        kind: job(),
-        at: NOW,
-    });
+    session.event(Event::WorkStarted { kind: job(), at: NOW });
     session.type_keys("q");
     keep_at("quit-job", &mut session, (80, 24));
     let mut session = listed();
-    session.event(Event::WorkStarted {
-        kind: WorkKind::Scan,
-        at: NOW,
-    });
+    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.type_keys("q");
     keep_at("quit-scan", &mut session, (80, 24));
 }

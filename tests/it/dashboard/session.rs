@@ -29,11 +29,7 @@ impl Session {
     }
 
     pub(super) fn with(setup: Setup, look: Appearance) -> Self {
-        Self {
-            state: State::new(setup),
-            root: Root::new(look),
-            effects: Vec::new(),
-        }
+        Self { state: State::new(setup), root: Root::new(look), effects: Vec::new() }
     }
 
     pub(super) fn event(&mut self, event: Event) {
@@ -58,11 +54,7 @@ impl Session {
     /// Presses a key for each character; `\n` is Enter.
     pub(super) fn type_keys(&mut self, text: &str) {
         for c in text.chars() {
-            self.press(if c == '\n' {
-                KeyCode::Enter
-            } else {
-                KeyCode::Char(c)
-            });
+            self.press(if c == '\n' { KeyCode::Enter } else { KeyCode::Char(c) });
         }
     }
 
@@ -77,10 +69,7 @@ impl Session {
     pub(super) fn screen(&mut self, width: u16, height: u16) -> String {
         let screen = to_text(&self.buffer(width, height));
         let header = screen.lines().position(|it| it.starts_with(" 1 Overview"));
-        assert!(
-            (width, height) != (80, 24) || header <= Some(4),
-            "the header has more than four rows:\n{screen}"
-        );
+        assert!((width, height) != (80, 24) || header <= Some(4), "the header has more than four rows:\n{screen}");
         screen
     }
 
@@ -91,11 +80,7 @@ impl Session {
         for (width, height) in READABLE_SIZES {
             let before = self.state.clone();
             let first = self.screen(width, height);
-            let scrolls = if before.view.overlays.is_empty() {
-                0
-            } else {
-                60
-            };
+            let scrolls = if before.view.overlays.is_empty() { 0 } else { 60 };
             let is_readable = shows_whole(&first, text)
                 || (0..scrolls).any(|_| {
                     let action = self.root.on_key(&self.state, KeyCode::Down.into());
@@ -153,9 +138,5 @@ pub(super) fn setup() -> Setup {
 }
 
 pub(super) fn look(charset: Charset, colours: bool) -> Appearance {
-    Appearance {
-        theme: Theme::built_in(colours),
-        charset,
-        log_times: false,
-    }
+    Appearance { theme: Theme::built_in(colours), charset, log_times: false }
 }

@@ -4,8 +4,8 @@ use krescue::app::situation::Situation;
 use krescue::app::{Effect, Event};
 use krescue::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
 use krescue::observe::{
-    Attempt, BootProgress, BootReport, BootSource, CatchUp, DirReport, History, SourceReport,
-    Supervision, TimeEstimate, UnitLimits, WorkReport,
+    Attempt, BootProgress, BootReport, BootSource, CatchUp, DirReport, History, SourceReport, Supervision,
+    TimeEstimate, UnitLimits, WorkReport,
 };
 use krescue::plan::StopState;
 use krescue::present::facts::{BrokerFacts, Presence};
@@ -22,18 +22,11 @@ use super::session::Session;
 const KIB: u64 = 1024;
 
 fn running() -> BrokerFacts {
-    BrokerFacts {
-        presence: Presence::Running { pid: Some(812) },
-        ..broker()
-    }
+    BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() }
 }
 
 fn span(seconds: i64) -> TimeEstimate {
-    TimeEstimate {
-        least_ms: seconds * 800,
-        likely_ms: seconds * 1000,
-        most_ms: seconds * 1500,
-    }
+    TimeEstimate { least_ms: seconds * 800, likely_ms: seconds * 1000, most_ms: seconds * 1500 }
 }
 
 fn dir(index: usize, logs: (u64, u64), bytes: (u64, u64), seconds: i64) -> DirReport {
@@ -56,22 +49,12 @@ fn dir(index: usize, logs: (u64, u64), bytes: (u64, u64), seconds: i64) -> DirRe
 }
 
 fn source(source: BootSource, ago: i64) -> SourceReport {
-    SourceReport {
-        source,
-        at: Some(Timestamp(NOW.0 - ago)),
-        trouble: None,
-        turned: 0,
-    }
+    SourceReport { source, at: Some(Timestamp(NOW.0 - ago)), trouble: None, turned: 0 }
 }
 
 /// The middle of loading: three partitions are done and three are being recovered.
 fn middle() -> BootReport {
-    let work = |dir: usize,
-                thread: usize,
-                name: &str,
-                base: i64,
-                segments: (u64, u64),
-                kib: (u64, u64)| WorkReport {
+    let work = |dir: usize, thread: usize, name: &str, base: i64, segments: (u64, u64), kib: (u64, u64)| WorkReport {
         dir,
         thread,
         name: name.to_owned(),
@@ -84,20 +67,13 @@ fn middle() -> BootReport {
     BootReport {
         at: NOW,
         phase: BootPhase::Loading,
-        dirs: vec![
-            dir(0, (2, 4), (320, 503), 18),
-            dir(1, (1, 5), (70, 206), 36),
-        ],
+        dirs: vec![dir(0, (2, 4), (320, 503), 18), dir(1, (1, 5), (70, 206), 36)],
         works: vec![
             work(0, 0, "payments-1", 1020, (2, 4), (150, 251)),
             work(1, 0, "clicks-0", 3100, (0, 1), (20, 60)),
             work(1, 1, "orders-2", 4400, (0, 1), (10, 45)),
         ],
-        finished: vec![
-            (0, "__consumer_offsets-0".to_owned()),
-            (0, "audit-0".to_owned()),
-            (1, "sessions-0".to_owned()),
-        ],
+        finished: vec![(0, "__consumer_offsets-0".to_owned()), (0, "audit-0".to_owned()), (1, "sessions-0".to_owned())],
         segments_done: 6,
         progress: Some(BootProgress {
             bytes_done: 390 * KIB,
@@ -114,21 +90,13 @@ fn middle() -> BootReport {
         first_pass: None,
         bytes_by: Some(BootSource::Threads),
         kernel_kill: None,
-        sources: vec![
-            source(BootSource::Threads, 0),
-            source(BootSource::Log, 3_000),
-        ],
+        sources: vec![source(BootSource::Threads, 0), source(BootSource::Log, 3_000)],
         end: None,
     }
 }
 
 fn trouble(event: BootEvent) -> BootProblem {
-    BootProblem {
-        time: LineTime(NOW.0),
-        event,
-        cause: None,
-        cut_bytes: None,
-    }
+    BootProblem { time: LineTime(NOW.0), event, cause: None, cut_bytes: None }
 }
 
 fn cut(log: &str) -> BootProblem {
@@ -159,10 +127,7 @@ fn booting() -> Session {
 
 fn with(report: BootReport) -> Session {
     let mut session = booting();
-    session.event(Event::Boot(Box::new(BootReport {
-        finished: Vec::new(),
-        ..report
-    })));
+    session.event(Event::Boot(Box::new(BootReport { finished: Vec::new(), ..report })));
     session.later(9_000);
     session
 }
@@ -182,10 +147,7 @@ fn overview_of_a_starting_broker() {
 
 #[test]
 fn recovery_of_a_startup_that_loses_records() {
-    let mut session = with(BootReport {
-        troubles: vec![cut("payments-1"), emptied()],
-        ..middle()
-    });
+    let mut session = with(BootReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
     session.type_keys("2");
     keep("recovery-boot-loss", &mut session);
     let situation = Situation::of(&session.state);
@@ -198,15 +160,9 @@ fn recovery_of_a_startup_that_loses_records() {
 
 #[test]
 fn recovery_of_a_startup_that_died() {
-    let end = BootEnd::Died {
-        cause: "Shutdown broker because all log dirs in /var/lib/kafka/data1 have failed"
-            .to_owned(),
-    };
-    let mut session = with(BootReport {
-        phase: BootPhase::Ended,
-        end: Some(end),
-        ..middle()
-    });
+    let end =
+        BootEnd::Died { cause: "Shutdown broker because all log dirs in /var/lib/kafka/data1 have failed".to_owned() };
+    let mut session = with(BootReport { phase: BootPhase::Ended, end: Some(end), ..middle() });
     session.event(Event::Opened(Box::new(broker())));
     session.type_keys("2");
     keep("recovery-boot-died", &mut session);
@@ -241,28 +197,19 @@ fn killed_twice() -> History {
 
 #[test]
 fn a_crash_loop_comes_before_all_else() {
-    let mut session = with(BootReport {
-        history: Some(killed_twice()),
-        ..middle()
-    });
+    let mut session = with(BootReport { history: Some(killed_twice()), ..middle() });
     keep("overview-crash-loop", &mut session);
     let situation = Situation::of(&session.state);
     assert_eq!(situation.urgency, Urgency::Danger);
     assert!(session.screen(80, 24).contains("CRASH LOOP"));
-    assert!(
-        situation.text.contains("2 failed startups"),
-        "{situation:?}"
-    );
+    assert!(situation.text.contains("2 failed startups"), "{situation:?}");
 }
 
 #[test]
 fn a_startup_that_will_be_killed_shows_the_limit_to_raise() {
     let mut history = killed_twice();
     history.failed.clear();
-    let mut session = with(BootReport {
-        history: Some(history),
-        ..middle()
-    });
+    let mut session = with(BootReport { history: Some(history), ..middle() });
     let situation = Situation::of(&session.state);
     assert_eq!(situation.urgency, Urgency::Danger);
     session.assert_readable("will be killed at 14:02:51 by TimeoutStartSec=1 min of kafka.service");
@@ -273,24 +220,12 @@ fn a_startup_that_will_be_killed_shows_the_limit_to_raise() {
 
 #[test]
 fn a_recording_that_begins_in_the_middle_says_the_same() {
-    let lost = BootReport {
-        troubles: vec![emptied()],
-        history: Some(killed_twice()),
-        ..middle()
-    };
+    let lost = BootReport { troubles: vec![emptied()], history: Some(killed_twice()), ..middle() };
     let mut watched = with(lost);
     watched.take();
     watched.type_keys(":record /r/x.jsonl\n");
     let effects = watched.take_acts();
-    let [
-        Effect::Record {
-            file: Some(_),
-            known,
-        },
-    ] = effects.as_slice()
-    else {
-        panic!("{effects:?}")
-    };
+    let [Effect::Record { file: Some(_), known }] = effects.as_slice() else { panic!("{effects:?}") };
     let mut again = Session::new();
     for fact in known.clone() {
         let line = serde_json::to_string(&fact).unwrap();
@@ -308,11 +243,7 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
 
 #[test]
 fn the_end_of_a_startup_lists_the_log_dirs_again() {
-    let mut session = with(BootReport {
-        phase: BootPhase::Ended,
-        end: Some(BootEnd::Up),
-        ..middle()
-    });
+    let mut session = with(BootReport { phase: BootPhase::Ended, end: Some(BootEnd::Up), ..middle() });
     assert!(session.take_acts().contains(&Effect::List));
     assert_eq!(Situation::of(&session.state).urgency, Urgency::Fine);
 }
@@ -335,10 +266,7 @@ fn a_report_moves_no_row_under_the_cursor() {
 #[test]
 fn a_startup_fits_every_size() {
     for keys in ["", "2", "2:payments-1\n"] {
-        let mut session = with(BootReport {
-            troubles: vec![cut("payments-1"), emptied()],
-            ..middle()
-        });
+        let mut session = with(BootReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
         session.type_keys(keys);
         for width in [0, 1, 2, 39, 40, 59, 80, 104, 120, 200, 500] {
             for height in [0, 1, 9, 10, 16, 24, 32, 50, 120] {
@@ -359,27 +287,16 @@ fn offline_is_advised_where_the_broker_waits_for_processors_and_not_for_its_disk
             left: Some(span(3600)),
             on_processor,
         });
-        let mut report = BootReport {
-            progress,
-            ..middle()
-        };
+        let mut report = BootReport { progress, ..middle() };
         report.dirs[0].progress = progress;
-        forecast_report(&report, &History::default(), None)
-            .advice
-            .unwrap()
+        forecast_report(&report, &History::default(), None).advice.unwrap()
     };
     let text = advice(true);
-    assert!(
-        text.contains("is faster: about 11 min instead of 1 h"),
-        "{text}"
-    );
+    assert!(text.contains("is faster: about 11 min instead of 1 h"), "{text}");
     assert!(text.contains("(assumed: 400 MB/s per log dir"), "{text}");
     let text = advice(false);
     assert!(text.starts_with("wait:"), "{text}");
-    assert!(
-        text.contains("(assumed: the broker's own read rate"),
-        "{text}"
-    );
+    assert!(text.contains("(assumed: the broker's own read rate"), "{text}");
 }
 
 #[test]
@@ -413,10 +330,7 @@ fn a_truncated_metadata_log_shows_what_to_do_at_once() {
         dir: dirs()[0].display().to_string(),
         segments: Vec::new(),
     });
-    let mut session = with(BootReport {
-        troubles: vec![deleted],
-        ..middle()
-    });
+    let mut session = with(BootReport { troubles: vec![deleted], ..middle() });
     session.type_keys("2");
     let screen = session.screen(200, 50);
     assert!(screen.contains("METADATA LOG DAMAGED"), "{screen}");

@@ -39,10 +39,7 @@ fn a_burst_does_not_make_a_throttled_follower_stuck() {
 #[test]
 fn a_lag_that_keeps_growing_is_not_called_catching_up() {
     for (causes, start) in [
-        (
-            vec![THROTTLED],
-            "DEGRADED: Broker 3 does not catch up: a replication throttle",
-        ),
+        (vec![THROTTLED], "DEGRADED: Broker 3 does not catch up: a replication throttle"),
         (
             vec![Cause::StandsStill { seconds: 60 }],
             "DEGRADED: Broker 3 does not catch up: the follower has fetched nothing",

@@ -19,8 +19,8 @@ use krescue::terms::TopicPartition;
 use krescue::tui::Charset;
 
 use super::fixtures::{
-    HASH, NOW, broker, crc, dirs, listed, listing, plan, plan_like_kafka, plan_of_cuts,
-    plan_of_indexes, plan_of_nothing, progress,
+    HASH, NOW, broker, crc, dirs, listed, listing, plan, plan_like_kafka, plan_of_cuts, plan_of_indexes,
+    plan_of_nothing, progress,
 };
 use super::screens::keep;
 use super::session::{Session, look, setup};
@@ -39,10 +39,7 @@ fn assert_label(session: &Session, label: &str) {
 }
 
 fn rules(problems: Vec<Problem>) -> Event {
-    Event::Check(CheckEvent::Rules(Arc::new(RuleResults {
-        problems,
-        is_broker_user: false,
-    })))
+    Event::Check(CheckEvent::Rules(Arc::new(RuleResults { problems, is_broker_user: false })))
 }
 
 fn begin_check(session: &mut Session, problems: Vec<Problem>) {
@@ -69,18 +66,11 @@ fn checked(plan: RecoveryPlan) -> Session {
 
 fn find(session: &mut Session, partition: &str, finding: Finding) {
     let [log_dir, _] = dirs();
-    session.event(Event::Work(JobEvent::Finding {
-        log_dir,
-        dir_name: Some(partition.to_owned()),
-        finding,
-    }));
+    session.event(Event::Work(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
 }
 
 fn open(session: &mut Session, presence: Presence) {
-    session.event(Event::Opened(Box::new(BrokerFacts {
-        presence,
-        ..broker()
-    })));
+    session.event(Event::Opened(Box::new(BrokerFacts { presence, ..broker() })));
 }
 
 pub(super) fn running() -> Session {
@@ -119,10 +109,7 @@ fn sample(session: &mut Session, alive: &[i32], isr: &[i32]) {
 
 fn apply(session: &mut Session, plan: RecoveryPlan, outcome: JobOutcome) {
     session.event(super::fixtures::planned(plan));
-    let kind = WorkKind::Apply {
-        job: "job-1".to_owned(),
-        plan: HASH.to_owned(),
-    };
+    let kind = WorkKind::Apply { job: "job-1".to_owned(), plan: HASH.to_owned() };
     session.event(Event::WorkStarted { kind, at: NOW });
     assert_label(session, "DO NOT START");
     session.take();
@@ -130,13 +117,10 @@ fn apply(session: &mut Session, plan: RecoveryPlan, outcome: JobOutcome) {
 }
 
 fn log_lines(session: &mut Session) -> Vec<String> {
-    let lines = session
-        .take()
-        .into_iter()
-        .filter_map(|effect| match effect {
-            Effect::Log { text, .. } => Some(text),
-            _ => None,
-        });
+    let lines = session.take().into_iter().filter_map(|effect| match effect {
+        Effect::Log { text, .. } => Some(text),
+        _ => None,
+    });
     lines.collect()
 }
 
@@ -181,11 +165,7 @@ fn a_loss_without_a_report_names_the_partition_and_leads_to_the_details() {
 #[test]
 fn a_loss_without_a_corrupt_batch_forbids_the_start() {
     let mut session = scanning();
-    let gap = Finding::new(
-        FindingCode::EndBelowHighWatermark,
-        Severity::Loss,
-        "The log ends early.",
-    );
+    let gap = Finding::new(FindingCode::EndBelowHighWatermark, Severity::Loss, "The log ends early.");
     find(&mut session, "audit-0", gap);
     assert_label(&session, "DO NOT START");
 }
@@ -204,10 +184,7 @@ fn safe_to_start_needs_the_rules_and_the_whole_scan() {
 
     let mut failed = scanning();
     failed.event(Event::Check(CheckEvent::Failed("a worker died".to_owned())));
-    assert_eq!(
-        verdict(&failed),
-        "START WITH CARE: The check failed. A worker died."
-    );
+    assert_eq!(verdict(&failed), "START WITH CARE: The check failed. A worker died.");
 
     let mut complete = checked(plan_of_nothing());
     assert_label(&complete, "SAFE TO START");
@@ -232,10 +209,7 @@ fn a_fatal_rule_is_shown_whole_with_its_cause() {
 fn the_header_has_short_names_and_its_details_have_the_whole_ones() {
     let [dir, _] = dirs();
     let name = format!("{}v1-3", "payments.eu.".repeat(20));
-    let text = format!(
-        "Kafka cannot load {name}, because {}it is so.",
-        "of a reason and ".repeat(20)
-    );
+    let text = format!("Kafka cannot load {name}, because {}it is so.", "of a reason and ".repeat(20));
     let problem = Problem::new(FindingCode::LogDir, StartupEffect::Exits, &text).dir(&dir);
     for (pane, key) in [("1", "d"), ("4", "D")] {
         let mut session = listed();
@@ -256,11 +230,7 @@ fn the_header_has_short_names_and_its_details_have_the_whole_ones() {
 fn a_permission_error_of_another_user_is_unknown_and_not_fatal() {
     let mut session = checked(plan_of_nothing());
     let text = "cannot open /data/audit-0/0.log: Permission denied (os error 13)";
-    find(
-        &mut session,
-        "audit-0",
-        Finding::new(FindingCode::Unreadable, Severity::Fatal, text),
-    );
+    find(&mut session, "audit-0", Finding::new(FindingCode::Unreadable, Severity::Fatal, text));
     assert!(verdict(&session).starts_with("START WITH CARE: The outcome is unknown"));
 }
 
@@ -272,21 +242,17 @@ fn a_read_only_check_keeps_the_damage_that_a_verify_found() {
     open(&mut session, Presence::Down);
     session.event(Event::Listed(listing(StopState::Clean)));
     let mut corrupt = crc();
-    let damage =
-        r#"{"first_offset":10,"last_offset":19,"resume_offset":20,"survives_startup":true}"#;
+    let damage = r#"{"first_offset":10,"last_offset":19,"resume_offset":20,"survives_startup":true}"#;
     corrupt.damage = Some(serde_json::from_str(damage).unwrap());
     find(&mut session, "audit-0", corrupt);
     begin_check(&mut session, Vec::new());
     end_check(&mut session, plan_of_nothing());
-    assert!(
-        verdict(&session).starts_with("START WITH CARE: audit-0 is damaged at offsets 10 to 19")
-    );
+    assert!(verdict(&session).starts_with("START WITH CARE: audit-0 is damaged at offsets 10 to 19"));
 }
 
 #[test]
 fn a_problem_that_the_rules_and_the_scan_both_find_is_listed_once() {
-    let finding =
-        |text| Finding::new(FindingCode::LogDir, Severity::Fatal, text).file("lost+found");
+    let finding = |text| Finding::new(FindingCode::LogDir, Severity::Fatal, text).file("lost+found");
     let mut dirs = listing(StopState::Unclean);
     dirs[0].findings.push(finding("As the rules word it."));
     let mut session = scanning();
@@ -294,10 +260,7 @@ fn a_problem_that_the_rules_and_the_scan_both_find_is_listed_once() {
     let mut plan = plan_of_nothing();
     plan.log_dirs[0].findings = vec![finding("As the scan words it.")];
     end_check(&mut session, plan);
-    assert_eq!(
-        session.state.world.logs.dirs[0].findings,
-        [finding("As the rules word it.")]
-    );
+    assert_eq!(session.state.world.logs.dirs[0].findings, [finding("As the rules word it.")]);
 }
 
 #[test]
@@ -372,11 +335,7 @@ fn a_loss_that_a_plan_skipped_stays_during_the_next_check() {
 fn a_failed_job_is_never_followed_by_the_all_clear() {
     let mut session = checked(plan_of_cuts());
     let cause = "the disk is read-only".to_owned();
-    apply(
-        &mut session,
-        plan_like_kafka(),
-        JobOutcome::Failed { cause },
-    );
+    apply(&mut session, plan_like_kafka(), JobOutcome::Failed { cause });
     assert_label(&session, "DO NOT START");
     begin_check(&mut session, Vec::new());
     end_check(&mut session, plan_of_nothing());
@@ -396,11 +355,7 @@ fn a_killed_undo_outlasts_the_check() {
     }));
     assert_label(&session, "DO NOT START");
     end_check(&mut session, plan_of_indexes());
-    assert!(
-        verdict(&session).contains("An undo was killed"),
-        "{}",
-        verdict(&session)
-    );
+    assert!(verdict(&session).contains("An undo was killed"), "{}", verdict(&session));
     session.assert_readable("run krescue jobs for the command that finishes it.");
 }
 
@@ -417,10 +372,7 @@ fn an_unknown_presence_is_no_all_clear() {
     let mut session = checked(plan_of_nothing());
     let why = "cannot open .lock".to_owned();
     open(&mut session, Presence::Unknown { why });
-    assert!(
-        verdict(&session)
-            .starts_with("START WITH CARE: It is unknown whether the broker is running.")
-    );
+    assert!(verdict(&session).starts_with("START WITH CARE: It is unknown whether the broker is running."));
 }
 
 #[test]
@@ -428,10 +380,7 @@ fn healthy_needs_a_current_answer_from_the_cluster() {
     let mut session = running();
     assert_label(&session, "CHECKING");
     sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
-    assert_eq!(
-        verdict(&session),
-        "HEALTHY: All replicas of 2 partitions are in sync."
-    );
+    assert_eq!(verdict(&session), "HEALTHY: All replicas of 2 partitions are in sync.");
     let cause = "connection refused".to_owned();
     session.event(Event::ClusterLost { cause, at: NOW });
     assert_label(&session, "UNKNOWN");
@@ -443,34 +392,20 @@ fn a_lagging_replica_here_is_catching_up_and_elsewhere_is_degraded() {
     sample(&mut session, &[1, 2, 3], &[1, 2]);
     assert!(verdict(&session).starts_with("CATCHING UP: 2 replicas here"));
     sample(&mut session, &[1, 3], &[1, 3]);
-    assert_eq!(
-        verdict(&session),
-        "DEGRADED: 2 partitions are under-replicated."
-    );
+    assert_eq!(verdict(&session), "DEGRADED: 2 partitions are under-replicated.");
 }
 
 #[test]
 fn the_worst_problem_comes_first_and_a_second_one_is_mentioned() {
     for (full_in, start, second) in [
-        (
-            3 * 3600,
-            "DEGRADED: 2 partitions are under-replicated. Also: ",
-            "will be full in 3 h",
-        ),
-        (
-            600,
-            "DISK FILLING: ",
-            "Also: 2 partitions are under-replicated.",
-        ),
+        (3 * 3600, "DEGRADED: 2 partitions are under-replicated. Also: ", "will be full in 3 h"),
+        (600, "DISK FILLING: ", "Also: 2 partitions are under-replicated."),
     ] {
         let mut session = running();
         super::volumes::fill_in(&mut session, full_in);
         sample(&mut session, &[1, 3], &[1, 3]);
         let verdict = verdict(&session);
-        assert!(
-            verdict.starts_with(start) && verdict.contains(second),
-            "{verdict}"
-        );
+        assert!(verdict.starts_with(start) && verdict.contains(second), "{verdict}");
     }
 }
 
@@ -479,10 +414,9 @@ fn a_verdict_on_old_facts_gives_their_age() {
     let mut live = running();
     sample(&mut live, &[1, 2, 3], &[1, 2, 3]);
     let mut stopped = checked(plan_of_nothing());
-    for (session, age) in [
-        (&mut live, "The cluster last answered 20 min ago."),
-        (&mut stopped, "The partitions were read 20 min ago."),
-    ] {
+    for (session, age) in
+        [(&mut live, "The cluster last answered 20 min ago."), (&mut stopped, "The partitions were read 20 min ago.")]
+    {
         assert!(!verdict(session).contains("ago"));
         session.event(Event::Tick(krescue::terms::Timestamp(NOW.0 + 1_200_000)));
         assert!(verdict(session).ends_with(age), "{}", verdict(session));
@@ -520,10 +454,7 @@ fn a_finding_is_logged_once_in_one_short_line() {
     for finding in [corrupt.clone(), routine, consequence, corrupt] {
         find(&mut session, "payments-1", finding);
     }
-    assert_eq!(
-        log_lines(&mut session),
-        ["payments-1: Corrupt batch at offset 333."]
-    );
+    assert_eq!(log_lines(&mut session), ["payments-1: Corrupt batch at offset 333."]);
 }
 
 #[test]

@@ -43,10 +43,7 @@ fn past_retention(tree: &Tree) -> String {
 }
 
 fn oldest_segments(tree: &Tree) -> String {
-    format!(
-        "{} cleanup --free 1MiB --on demo/data1 --quarantine none",
-        demo(tree)
-    )
+    format!("{} cleanup --free 1MiB --on demo/data1 --quarantine none", demo(tree))
 }
 
 fn stale_files(tree: &Tree) -> String {
@@ -88,18 +85,13 @@ fn krescue(tree: &Tree, line: &str) -> RunOutput {
 #[track_caller]
 fn is_refused(ran: &RunOutput) -> bool {
     let is_refused = ran.exit == 4 && ran.err.contains("[version_unknown]");
-    assert!(
-        is_refused || matches!(ran.exit, 0 | 3) && ran.summary()["job"].is_string(),
-        "{ran:?}"
-    );
+    assert!(is_refused || matches!(ran.exit, 0 | 3) && ran.summary()["job"].is_string(), "{ran:?}");
     is_refused
 }
 
 /// Checks whether the dashboard declines to ask for the confirmation of a stored plan.
 fn is_refused_in_dashboard(tree: &Tree, hash: &str) -> bool {
-    let stored = PlanStore::new(&tree.path("state/krescue"))
-        .find(hash)
-        .unwrap();
+    let stored = PlanStore::new(&tree.path("state/krescue")).find(hash).unwrap();
     let mut session = listed();
     let broker = session.state.world.broker.as_mut().unwrap();
     broker.act_refused = Some("the version is unknown".to_owned());
@@ -118,10 +110,7 @@ fn only_a_plan_whose_result_depends_on_the_version_needs_it_on_every_route() {
     for (kind, setup, needs_version) in PLANS {
         let tree = Tree::t4();
         let line = setup(&tree);
-        let direct = is_refused(&krescue(
-            &tree,
-            &format!("{line} --json --apply --yes-to-all"),
-        ));
+        let direct = is_refused(&krescue(&tree, &format!("{line} --json --apply --yes-to-all")));
 
         let tree = Tree::t4();
         let line = setup(&tree);
@@ -130,20 +119,11 @@ fn only_a_plan_whose_result_depends_on_the_version_needs_it_on_every_route() {
         let hash = summary["plan"].as_str().unwrap();
         let suggestion = !shown.err.contains("--apply --yes");
         let dashboard = is_refused_in_dashboard(&tree, hash);
-        let by_hash = is_refused(&krescue(
-            &tree,
-            &format!("{line} --json --apply --yes {hash}"),
-        ));
+        let by_hash = is_refused(&krescue(&tree, &format!("{line} --json --apply --yes {hash}")));
 
-        let routes = [
-            ("direct", direct),
-            ("suggested command", suggestion),
-            ("dashboard", dashboard),
-            ("by hash", by_hash),
-        ];
-        let disagreeing = routes
-            .into_iter()
-            .filter(|(_, is_refused)| *is_refused != needs_version);
+        let routes =
+            [("direct", direct), ("suggested command", suggestion), ("dashboard", dashboard), ("by hash", by_hash)];
+        let disagreeing = routes.into_iter().filter(|(_, is_refused)| *is_refused != needs_version);
         wrong.extend(disagreeing.map(|(route, _)| format!("{kind}: {route}")));
     }
     assert_eq!(wrong, Vec::<String>::new());

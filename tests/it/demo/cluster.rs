@@ -50,11 +50,7 @@ fn wall_clock() -> SystemTime {
 fn the_other_brokers_answer_for_one_topic_and_take_writes_as_the_clock_runs() {
     let folder = Folder::unpack();
     let rows = |zero: i64, one: i64| {
-        let zero = [
-            json!([0, 2, zero]),
-            json!([0, 3, null]),
-            json!([0, 1, zero]),
-        ];
+        let zero = [json!([0, 2, zero]), json!([0, 3, null]), json!([0, 1, zero])];
         let one = [json!([1, 1, one]), json!([1, 2, one]), json!([1, 3, null])];
         [zero, one].concat()
     };
@@ -78,10 +74,7 @@ fn the_records_that_the_new_leader_lacks_are_forecast() {
 fn changes_and_unrecorded_requests_fail_and_say_that_this_is_a_demo() {
     let folder = Folder::unpack();
     for (command, api) in [
-        (
-            "retention clicks --set retention.ms=30d",
-            "IncrementalAlterConfigs",
-        ),
+        ("retention clicks --set retention.ms=30d", "IncrementalAlterConfigs"),
         ("retention clicks --set retention.ms=1d", "ListOffsets"),
     ] {
         let err = folder.run(command).exits(1).err;
@@ -112,10 +105,7 @@ fn a_refetched_replica_is_no_loss_while_the_leader_has_its_records() {
     // Without an answer of the cluster, nothing proves that the records exist elsewhere.
     std::fs::remove_file(folder.temp.path().join("answers.jsonl")).unwrap();
     let alone = folder.run("recover --json");
-    assert_eq!(
-        alone.finding("end_below_high_watermark")["severity"],
-        "loss"
-    );
+    assert_eq!(alone.finding("end_below_high_watermark")["severity"], "loss");
 }
 
 #[test]
@@ -124,19 +114,14 @@ fn commands_and_jobs_use_the_clock_of_the_demo() {
     // The data was recorded at 2026-12-26 10:03 UTC.
     folder.started_at(wall_clock() - Duration::from_hours(48));
     let apply = folder.run("recover --like-kafka --apply --yes-to-all --json");
-    let [run] = &apply.kind("run")[..] else {
-        panic!("{apply:?}")
-    };
+    let [run] = &apply.kind("run")[..] else { panic!("{apply:?}") };
     assert_eq!(run["host"], "kafka-03");
     let job = folder.run("jobs --json").kind("job").pop().unwrap();
     let audit = folder.run("audit --json").lines();
     let audited: Vec<_> = audit.iter().filter_map(|line| line.get("at")).collect();
     assert!(!audited.is_empty(), "{audit:?}");
     for time in [&run["now"], &job["started"]].into_iter().chain(audited) {
-        assert!(
-            time.as_str().unwrap().starts_with("2026-12-28T10:"),
-            "{time}"
-        );
+        assert!(time.as_str().unwrap().starts_with("2026-12-28T10:"), "{time}");
     }
 }
 
@@ -162,8 +147,7 @@ fn retention_verdicts_do_not_change_for_six_hours() {
         let time = |value: &Value| value.as_str()?.parse::<jiff::Timestamp>().ok();
         let now = time(&ran.kind("run")[0]["now"]).unwrap();
         let verdict = |it: Value| {
-            let days_left =
-                time(&it["changes_at"]).map(|at| at.duration_since(now).as_hours() / 24);
+            let days_left = time(&it["changes_at"]).map(|at| at.duration_since(now).as_hours() / 24);
             (it["verdict"].as_str().unwrap().to_owned(), days_left)
         };
         let segments = ran.kind("segment").into_iter();
@@ -185,16 +169,11 @@ fn the_default_demo_loses_records_without_a_salvage() {
     let before = folder.run("preflight --json").exits(3).summary();
     assert_eq!(before["verdict"], "do_not_start");
     let entries = before["loss_account"]["entries"].as_array().unwrap().iter();
-    let lost =
-        entries.filter(|it| it["cause"] == "startup_recovery" && it["other_copies"] == "none");
-    let lost: Vec<_> = lost
-        .map(|it| json!([it["partition"], it["records"]]))
-        .collect();
+    let lost = entries.filter(|it| it["cause"] == "startup_recovery" && it["other_copies"] == "none");
+    let lost: Vec<_> = lost.map(|it| json!([it["partition"], it["records"]])).collect();
     assert_eq!(lost, [json!(["payments-1", 2441 - 1660])]);
 
-    folder
-        .run("recover --decide payments-1=salvage --apply --yes-to-all")
-        .exits(0);
+    folder.run("recover --decide payments-1=salvage --apply --yes-to-all").exits(0);
     let after = folder.run("preflight --json").exits(0).summary();
     assert_eq!(after["verdict"], "safe_to_start");
 }

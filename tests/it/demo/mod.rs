@@ -5,9 +5,7 @@ mod cluster;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
-use krescue::demo::{
-    DemoTree, LargeSpec, write_crashed, write_full_disk, write_large, write_retention,
-};
+use krescue::demo::{DemoTree, LargeSpec, write_crashed, write_full_disk, write_large, write_retention};
 use krescue::engine::{PlanSpec, start_plan};
 use krescue::plan::{RecoveryPlan, Verdict};
 
@@ -54,10 +52,7 @@ fn the_crashed_demo_has_one_decision_and_two_trimmed_tails() {
 fn the_large_demo_is_valid_except_for_its_deliberate_damage() {
     let folder = tempfile::tempdir().unwrap();
     let cancel = AtomicBool::new(false);
-    let spec = LargeSpec {
-        size: 24 << 20,
-        cancel: &cancel,
-    };
+    let spec = LargeSpec { size: 24 << 20, cancel: &cancel };
     let mut last = (0, 0);
     let tree = write_large(folder.path(), spec, &mut |done, total| last = (done, total)).unwrap();
     assert!(last.0 > last.1 * 9 / 10 && last.0 <= last.1, "{last:?}");
@@ -70,25 +65,16 @@ fn the_large_demo_is_valid_except_for_its_deliberate_damage() {
         })
         .collect();
     assert_eq!(added.len(), 48);
-    let count = |is: &dyn Fn(&krescue::plan::PartitionPlan) -> bool| {
-        added.iter().filter(|log| is(log)).count()
-    };
+    let count = |is: &dyn Fn(&krescue::plan::PartitionPlan) -> bool| added.iter().filter(|log| is(log)).count();
     assert_eq!(count(&|log| matches!(log.verdict, Verdict::Ask(_))), 4);
     let cut = count(&|log| log.verdict == Verdict::Recover && krescue::app::state::shortens(log));
     assert_eq!(cut, 8);
     // Nothing was flushed, so everything is read.
     let read: u64 = added.iter().map(|log| log.scan_bytes).sum();
-    let there: u64 = added
-        .iter()
-        .flat_map(|log| &log.segments)
-        .map(|s| s.bytes)
-        .sum();
+    let there: u64 = added.iter().flat_map(|log| &log.segments).map(|s| s.bytes).sum();
     assert!(read > 20 << 20, "{read} of {there}");
     // Closed segments have the indexes that a broker wrote.
-    let good = added
-        .iter()
-        .find(|log| log.dir_name == "clicks-10")
-        .unwrap();
+    let good = added.iter().find(|log| log.dir_name == "clicks-10").unwrap();
     let rewritten: Vec<_> = good.steps.iter().map(|step| step.file.clone()).collect();
     let closed = &good.segments[..good.segments.len() - 1];
     for segment in closed {
@@ -108,17 +94,9 @@ fn the_retention_demo_has_both_expired_and_retained_segments() {
     let mut found: BTreeMap<String, usize> = BTreeMap::new();
     for line in ran.kind("segment") {
         let word = |key: &str| line[key].as_str().unwrap().to_owned();
-        *found
-            .entry(format!("{} {}", word("verdict"), word("reason")))
-            .or_default() += 1;
+        *found.entry(format!("{} {}", word("verdict"), word("reason"))).or_default() += 1;
     }
-    for wanted in [
-        "delete time",
-        "delete size",
-        "keep time",
-        "keep active",
-        "compact dirty_ratio",
-    ] {
+    for wanted in ["delete time", "delete size", "keep time", "keep active", "compact dirty_ratio"] {
         assert!(found.contains_key(wanted), "{wanted} in {found:?}");
     }
     let limits = &ran.kind("retention")[0];
@@ -186,10 +164,7 @@ fn the_recorded_startup_is_complete() {
             _ => None,
         })
         .collect();
-    let done: Vec<u64> = looks
-        .iter()
-        .filter_map(|look| Some(look.progress?.bytes_done))
-        .collect();
+    let done: Vec<u64> = looks.iter().filter_map(|look| Some(look.progress?.bytes_done)).collect();
     assert!(done.is_sorted() && looks.len() > 5, "{done:?}");
     let last = looks.last().unwrap();
     assert_eq!(last.end, Some(BootEnd::Up));
@@ -212,26 +187,15 @@ fn inside_without_mounts() -> bool {
     let is_root = nix::unistd::geteuid().is_root();
     let thread = std::thread::current();
     let again = |command: &mut std::process::Command| {
-        command
-            .args(["--exact", thread.name().unwrap(), "--nocapture"])
-            .env(INSIDE, "1")
-            .output()
-            .unwrap()
+        command.args(["--exact", thread.name().unwrap(), "--nocapture"]).env(INSIDE, "1").output().unwrap()
     };
     let this = std::env::current_exe().unwrap();
-    let mut output = again(
-        std::process::Command::new("unshare")
-            .arg("--user")
-            .arg(&this),
-    );
+    let mut output = again(std::process::Command::new("unshare").arg("--user").arg(&this));
     if !output.status.success() && !is_root {
         output = again(&mut std::process::Command::new(&this));
     }
     let said = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        output.status.success() && said.contains("1 passed"),
-        "{output:?}"
-    );
+    assert!(output.status.success() && said.contains("1 passed"), "{output:?}");
     false
 }
 
@@ -243,28 +207,13 @@ fn the_full_disk_demo_states_its_limits_if_it_cannot_mount() {
     let folder = tempfile::tempdir().unwrap();
     let demo = write_full_disk(folder.path()).unwrap();
     let limit = demo.volume.limit().unwrap();
-    assert!(
-        limit.contains("no volume of its own could be mounted"),
-        "{limit}"
-    );
+    assert!(limit.contains("no volume of its own could be mounted"), "{limit}");
     let config = demo.tree.config.display().to_string();
     let now = demo.tree.now.0.to_string();
-    let words = [
-        "--config",
-        &config,
-        "--now",
-        &now,
-        "cleanup",
-        "--leftovers",
-        "--json",
-    ];
+    let words = ["--config", &config, "--now", &now, "cleanup", "--leftovers", "--json"];
     let leftovers = run(folder.path(), &words);
     let steps = leftovers.kind("step");
-    assert!(
-        steps
-            .iter()
-            .any(|step| step.to_string().contains("old-clicks-2"))
-    );
+    assert!(steps.iter().any(|step| step.to_string().contains("old-clicks-2")));
     // Dropping the volume leaves the folder's contents to its owner.
     drop(demo.volume);
     assert!(folder.path().join("data1/meta.properties").exists());

@@ -16,13 +16,7 @@ use crate::support::namespace::inside;
 use crate::support::program::{RunOutput, program, run};
 
 fn krescue(home: &Path, line: &str) -> RunOutput {
-    run(
-        home,
-        &["--log-dirs", "data"]
-            .into_iter()
-            .chain(line.split(' '))
-            .collect::<Vec<_>>(),
-    )
+    run(home, &["--log-dirs", "data"].into_iter().chain(line.split(' ')).collect::<Vec<_>>())
 }
 
 fn saved_offsets(home: &Path, saved: &Value, topic: &str) -> Vec<i64> {
@@ -37,9 +31,7 @@ fn rename_as_deleted(path: &Path) {
 fn mount_small(home: &Path) {
     fs::create_dir(home.join("small")).unwrap();
     let mut mount = Command::new("mount");
-    mount
-        .args(["-t", "tmpfs", "-o", "size=1m", "tmpfs", "small"])
-        .current_dir(home);
+    mount.args(["-t", "tmpfs", "-o", "size=1m", "tmpfs", "small"]).current_dir(home);
     assert!(mount.status().unwrap().success());
 }
 
@@ -54,36 +46,20 @@ fn what_retention_deleted_is_exported_and_saved_but_not_what_compaction_replaced
     let by_default = export(home, &["t"]).exits(0);
     assert_eq!(offsets(&by_default), [2]);
     assert!(by_default.err.contains("--below-log-start"));
-    assert_eq!(
-        offsets(&export(home, &["t", "--below-log-start"]).exits(0)),
-        [0, 1, 2]
-    );
+    assert_eq!(offsets(&export(home, &["t", "--below-log-start"]).exits(0)), [0, 1, 2]);
 
     krescue(home, "quarantine save typo").exits(4);
     krescue(home, "--read-only quarantine save").exits(4);
     krescue(home, "quarantine save --quarantine none").exits(2);
-    assert!(
-        krescue(home, "quarantine save --quarantine data/q")
-            .err
-            .contains("inside_log_dir")
-    );
-    let saved = krescue(home, "quarantine save t --json")
-        .exits(0)
-        .lines()
-        .remove(0);
+    assert!(krescue(home, "quarantine save --quarantine data/q").err.contains("inside_log_dir"));
+    let saved = krescue(home, "quarantine save t --json").exits(0).lines().remove(0);
     assert_eq!(saved["files"], 1);
     fs::remove_dir_all(home.join("data/t-0")).unwrap();
     assert_eq!(saved_offsets(home, &saved, "t"), [0, 1]);
 
     let id = saved["plan"].as_str().unwrap();
-    assert_eq!(
-        offsets(&export(home, &["t", "--plan", id]).exits(0)),
-        [0, 1]
-    );
-    assert_eq!(
-        krescue(home, "quarantine ls --json").kind("kept")[0]["plan"],
-        id
-    );
+    assert_eq!(offsets(&export(home, &["t", "--plan", id]).exits(0)), [0, 1]);
+    assert_eq!(krescue(home, "quarantine ls --json").kind("kept")[0]["plan"], id);
     krescue(home, &format!("quarantine purge --plan {id} --yes-to-all")).exits(0);
     assert!(!Path::new(saved["dir"].as_str().unwrap()).exists());
     assert_eq!(krescue(home, "quarantine ls --json").out, "");
@@ -93,21 +69,12 @@ fn what_retention_deleted_is_exported_and_saved_but_not_what_compaction_replaced
 fn removed_segments_forbid_a_stop_until_their_newest_records_are_saved() {
     let temp = tempfile::tempdir().unwrap();
     let home = temp.path();
-    let open = |name, base| {
-        File::options()
-            .read(true)
-            .append(true)
-            .open(segment(home, name, base, &[plain(base)]))
-            .unwrap()
-    };
+    let open =
+        |name, base| File::options().read(true).append(true).open(segment(home, name, base, &[plain(base)])).unwrap();
     let (_closed, mut active, _oldest) = (open("t-0", 0), open("t-0", 1), open("t-1", 0));
     segment(home, "t-1", 1, &[plain(1)]);
     let _lock = hold_lock(&home.join("data"));
-    let forbids = || {
-        krescue(home, "preflight --stop --json")
-            .codes()
-            .contains(&"segment_missing".to_owned())
-    };
+    let forbids = || krescue(home, "preflight --stop --json").codes().contains(&"segment_missing".to_owned());
     assert!(!forbids());
     fs::remove_dir_all(home.join("data/t-0")).unwrap();
     fs::remove_file(home.join("data/t-1/00000000000000000000.log")).unwrap();
@@ -118,10 +85,7 @@ fn removed_segments_forbid_a_stop_until_their_newest_records_are_saved() {
     assert!(!forbids());
     active.write_all(&plain(2)).unwrap();
     assert!(forbids());
-    let saved = krescue(home, "quarantine save --json")
-        .exits(0)
-        .lines()
-        .remove(0);
+    let saved = krescue(home, "quarantine save --json").exits(0).lines().remove(0);
     assert!(!forbids());
     assert_eq!(saved_offsets(home, &saved, "t"), [0, 1, 2, 0]);
 }
@@ -146,16 +110,11 @@ fn a_save_outlasts_the_files_and_its_terminal_and_never_fills_its_volume() {
     let mut command = program(home);
     command.args("--log-dirs data quarantine save t --quarantine small --rate 1KiB/s".split(' '));
     let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-    BufReader::new(child.stdout.take().unwrap())
-        .read_line(&mut String::new())
-        .unwrap();
+    BufReader::new(child.stdout.take().unwrap()).read_line(&mut String::new()).unwrap();
     fs::remove_dir_all(home.join("data/t-0.a2-delete")).unwrap();
     kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGHUP).unwrap();
     assert!(child.wait().unwrap().success());
-    assert_eq!(
-        offsets(&export(home, &["t", "--from", "small"]).exits(0)),
-        (0..20).collect::<Vec<_>>()
-    );
+    assert_eq!(offsets(&export(home, &["t", "--from", "small"]).exits(0)), (0..20).collect::<Vec<_>>());
 }
 
 #[test]
@@ -163,46 +122,27 @@ fn a_deleted_topic_is_named_until_it_is_saved_and_a_moved_replica_is_not() {
     let temp = tempfile::tempdir().unwrap();
     let broker = write_crashed(temp.path()).unwrap();
     let krescue = |line: &str| {
-        let words = ["--config", broker.config.to_str().unwrap()]
-            .into_iter()
-            .chain(line.split(' '));
+        let words = ["--config", broker.config.to_str().unwrap()].into_iter().chain(line.split(' '));
         run(temp.path(), &words.collect::<Vec<_>>())
     };
     let verdict = || krescue("preflight --json").summary()["verdict_text"].clone();
     let names = || {
-        ["status", "preflight", "cleanup --stale-files"]
-            .map(|it| krescue(it).out.contains("quarantine save orders"))
+        ["status", "preflight", "cleanup --stale-files"].map(|it| krescue(it).out.contains("quarantine save orders"))
     };
     let before = verdict();
-    let current = broker
-        .log_dirs
-        .iter()
-        .map(|it| it.join("orders-1"))
-        .find(|it| it.exists())
-        .unwrap();
+    let current = broker.log_dirs.iter().map(|it| it.join("orders-1")).find(|it| it.exists()).unwrap();
     let old = current.with_extension("a1-delete");
     fs::create_dir(&old).unwrap();
     fs::write(old.join("00000000000000000000.log"), plain(0)).unwrap();
-    fs::copy(
-        current.join("partition.metadata"),
-        old.join("partition.metadata"),
-    )
-    .unwrap();
+    fs::copy(current.join("partition.metadata"), old.join("partition.metadata")).unwrap();
     assert_eq!(names(), [false; 3]);
 
     // With another id, the dir is that of a topic which was deleted and created again.
-    fs::write(
-        old.join("partition.metadata"),
-        "version: 0\ntopic_id: MkU3OEVBNTcwNTJENDM2Qg",
-    )
-    .unwrap();
+    fs::write(old.join("partition.metadata"), "version: 0\ntopic_id: MkU3OEVBNTcwNTJENDM2Qg").unwrap();
     assert_eq!((names(), verdict()), ([true; 3], before));
     let plan = || krescue("cleanup --stale-files").out.to_lowercase();
     assert!(!plan().contains("no data loss"), "{}", plan());
-    let saved = krescue("quarantine save orders --json")
-        .exits(0)
-        .lines()
-        .remove(0);
+    let saved = krescue("quarantine save orders --json").exits(0).lines().remove(0);
     assert_eq!(saved_offsets(temp.path(), &saved, "orders"), [0]);
     assert_eq!(names(), [false; 3]);
     assert!(plan().contains("no data loss"), "{}", plan());
@@ -212,26 +152,10 @@ fn a_deleted_topic_is_named_until_it_is_saved_and_a_moved_replica_is_not() {
 fn writes_after_a_save_do_not_forbid_a_stop_if_another_replica_is_in_sync() {
     let temp = tempfile::tempdir().unwrap();
     let broker = write_broker(temp.path()).unwrap();
-    let krescue = |words: &[&str]| {
-        run(
-            temp.path(),
-            &[&["--config", broker.config.to_str().unwrap()], words].concat(),
-        )
-    };
-    let forbids = || {
-        krescue(&["preflight", "--stop", "--json"])
-            .codes()
-            .contains(&"segment_missing".to_owned())
-    };
-    let log_dir = broker
-        .log_dirs
-        .iter()
-        .find(|it| it.join("orders-1").exists())
-        .unwrap();
-    let (_lock, path) = (
-        hold_lock(log_dir),
-        log_dir.join("orders-1/00000000000000008999.log"),
-    );
+    let krescue = |words: &[&str]| run(temp.path(), &[&["--config", broker.config.to_str().unwrap()], words].concat());
+    let forbids = || krescue(&["preflight", "--stop", "--json"]).codes().contains(&"segment_missing".to_owned());
+    let log_dir = broker.log_dirs.iter().find(|it| it.join("orders-1").exists()).unwrap();
+    let (_lock, path) = (hold_lock(log_dir), log_dir.join("orders-1/00000000000000008999.log"));
     fs::write(&path, plain(8999)).unwrap();
     let mut active = File::options().read(true).append(true).open(&path).unwrap();
     fs::remove_file(path).unwrap();

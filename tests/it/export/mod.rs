@@ -19,11 +19,7 @@ use crate::support::program::{RunOutput, run};
 fn batch(base: i64, attributes: Attributes, producer: i64, records: &[NewRecord<'_>]) -> Vec<u8> {
     let mut payload = Vec::new();
     for (offset_delta, record) in (0..).zip(records) {
-        NewRecord {
-            offset_delta,
-            ..*record
-        }
-        .encode_into(&mut payload);
+        NewRecord { offset_delta, ..*record }.encode_into(&mut payload);
     }
     let count = i32::try_from(records.len()).unwrap();
     let header = BatchHeader {
@@ -45,20 +41,12 @@ fn batch(base: i64, attributes: Attributes, producer: i64, records: &[NewRecord<
 }
 
 fn value(value: &[u8]) -> NewRecord<'_> {
-    NewRecord {
-        value: Some(value),
-        ..NewRecord::default()
-    }
+    NewRecord { value: Some(value), ..NewRecord::default() }
 }
 
 /// Returns a batch of one record outside any transaction.
 fn plain(offset: i64) -> Vec<u8> {
-    batch(
-        offset,
-        Attributes(0),
-        -1,
-        &[value(b"outside a transaction")],
-    )
+    batch(offset, Attributes(0), -1, &[value(b"outside a transaction")])
 }
 
 /// Writes a segment of the partition dir `home/data/NAME`, and returns its path.
@@ -71,25 +59,16 @@ fn segment(home: &Path, name: &str, base: i64, batches: &[Vec<u8>]) -> PathBuf {
 }
 
 fn export(home: &Path, arguments: &[&str]) -> RunOutput {
-    run(
-        home,
-        &[&["--log-dirs", "data", "export", "--json"], arguments].concat(),
-    )
+    run(home, &[&["--log-dirs", "data", "export", "--json"], arguments].concat())
 }
 
 fn offsets(ran: &RunOutput) -> Vec<i64> {
-    ran.lines()
-        .iter()
-        .map(|line| line["offset"].as_i64().unwrap())
-        .collect()
+    ran.lines().iter().map(|line| line["offset"].as_i64().unwrap()).collect()
 }
 
 /// Returns the lines of one kind from the report on standard error.
 fn report(ran: &RunOutput, kind: &str) -> Vec<Value> {
-    let lines = ran
-        .err
-        .lines()
-        .map(|line| serde_json::from_str::<Value>(line).unwrap());
+    let lines = ran.err.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     lines.filter(|line| line["kind"] == kind).collect()
 }
 

@@ -22,45 +22,26 @@ fn copied(tree: &Tree, base: i64) -> Vec<u8> {
 fn a_healthy_log_dir_is_copied_with_its_checkpoints_and_stays_untouched() {
     let tree = broker();
     let before = (tree.fingerprint("d1"), tree.fingerprint("d2"));
-    let shown = krescue(&tree, "d1,d2", "evacuate d1 --to d2")
-        .exits(3)
-        .summary();
+    let shown = krescue(&tree, "d1,d2", "evacuate d1 --to d2").exits(3).summary();
     assert_eq!(tree.fingerprint("d2"), before.1);
-    let words = format!(
-        "evacuate d1 --to d2 --apply --yes {}",
-        shown["plan"].as_str().unwrap()
-    );
+    let words = format!("evacuate d1 --to d2 --apply --yes {}", shown["plan"].as_str().unwrap());
     let done = krescue(&tree, "d1,d2", &words).exits(0).summary();
     assert_eq!(tree.fingerprint("d1"), before.0);
     for name in ["t-0", "u-0"] {
         assert!(contents(&tree.path("d1").join(name)) == contents(&tree.path("d2").join(name)));
     }
-    assert_eq!(
-        text(&tree, "d2/replication-offset-checkpoint"),
-        "0\n2\nv 0 1000\nt 0 4000\n"
-    );
-    assert_eq!(
-        text(&tree, "d2/log-start-offset-checkpoint"),
-        "0\n1\nt 0 10\n"
-    );
+    assert_eq!(text(&tree, "d2/replication-offset-checkpoint"), "0\n2\nv 0 1000\nt 0 4000\n");
+    assert_eq!(text(&tree, "d2/log-start-offset-checkpoint"), "0\n1\nt 0 10\n");
     assert!(!tree.path("d2/.kafka_cleanshutdown").exists());
 
     let setting = format!("log.dirs={} ", tree.path("d2").display());
     let checked = krescue(&tree, "d1,d2", "preflight").exits(3).summary();
     assert_eq!(checked["verdict"], "do_not_start");
-    let again = krescue(&tree, "d1,d2", &format!("evacuate d1 --to d2 {APPLY}"))
-        .exits(0)
-        .summary();
+    let again = krescue(&tree, "d1,d2", &format!("evacuate d1 --to d2 {APPLY}")).exits(0).summary();
     for summary in [done, checked, again] {
-        assert!(
-            summary["next_text"].as_str().unwrap().contains(&setting),
-            "{summary}"
-        );
+        assert!(summary["next_text"].as_str().unwrap().contains(&setting), "{summary}");
     }
-    assert_ne!(
-        krescue(&tree, "d2", "preflight").summary()["verdict"],
-        "do_not_start"
-    );
+    assert_ne!(krescue(&tree, "d2", "preflight").summary()["verdict"], "do_not_start");
 }
 
 #[test]
@@ -69,10 +50,7 @@ fn only_the_first_new_log_dir_takes_over_the_directory_id() {
     krescue(&tree, "d1,d2", &format!("evacuate d1 --to n1 n2 {APPLY}")).exits(0);
     let id = |dir: &str| {
         let meta = text(&tree, &format!("{dir}/meta.properties"));
-        meta.lines()
-            .find(|it| it.starts_with("directory.id="))
-            .unwrap()
-            .to_owned()
+        meta.lines().find(|it| it.starts_with("directory.id=")).unwrap().to_owned()
     };
     assert_eq!(id("n1"), id("d1"));
     assert!(id("n2") != id("d1") && id("n2") != id("d2"));
@@ -84,10 +62,7 @@ fn only_the_first_new_log_dir_takes_over_the_directory_id() {
 fn a_wrong_source_or_target_is_refused() {
     let tree = broker();
     tree.add_log_dir("other", 3);
-    tree.write(
-        "other/meta.properties",
-        "version=1\nnode.id=2\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n",
-    );
+    tree.write("other/meta.properties", "version=1\nnode.id=2\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n");
     fs::create_dir_all(tree.path("full/lost+found")).unwrap();
     let before = (tree.fingerprint("d1"), tree.fingerprint("d2"));
     for dirs in [
@@ -125,10 +100,7 @@ fn a_plan_is_refused_after_the_broker_has_run() {
     let tree = broker();
     let shown = krescue(&tree, "d1,d2", "evacuate d1 --to new").summary();
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 40000\n");
-    let words = format!(
-        "evacuate d1 --to new --apply --yes {}",
-        shown["plan"].as_str().unwrap()
-    );
+    let words = format!("evacuate d1 --to new --apply --yes {}", shown["plan"].as_str().unwrap());
     krescue(&tree, "d1,d2", &words).exits(4);
     assert!(!tree.path("new").exists());
 }
@@ -144,10 +116,7 @@ fn the_next_step_for_a_read_only_disk_is_its_evacuation() {
     remount_tmpfs(&tree.path("disk"), "ro");
     let moved = krescue(&tree, "disk/d1,d2", "preflight").summary();
     let next = moved["next_command"].as_array().unwrap().iter();
-    let next: Vec<_> = next
-        .map(|it| it.as_str().unwrap())
-        .skip_while(|it| *it != "evacuate")
-        .collect();
+    let next: Vec<_> = next.map(|it| it.as_str().unwrap()).skip_while(|it| *it != "evacuate").collect();
     krescue(&tree, "disk/d1,d2", &format!("{} {APPLY}", next.join(" "))).exits(0);
     assert!(contents(&tree.path("d1/t-0")) == contents(&tree.path("d2/t-0")));
     let checked = krescue(&tree, "disk/d1,d2", "preflight").summary();
@@ -160,27 +129,14 @@ fn a_bad_sector_costs_only_its_batches_and_is_retried_last() {
         return;
     };
     disk.break_sector(1000, 8192);
-    let ran = disk
-        .run(&format!("evacuate d1 --no-other-copy {APPLY}"))
-        .exits(3);
+    let ran = disk.run(&format!("evacuate d1 --no-other-copy {APPLY}")).exits(3);
     assert_eq!(ran.kind("summary").len(), 1);
     let entry = &ran.summary()["loss_account"]["entries"][0];
-    assert_eq!(
-        (&entry["first_offset"], &entry["last_offset"]),
-        (&json!(1070), &json!(1109))
-    );
+    assert_eq!((&entry["first_offset"], &entry["last_offset"]), (&json!(1070), &json!(1109)));
     let (old, new) = (segment(1000), copied(&disk.tree, 1000));
     assert!(new[..7 * BATCH] == old[..7 * BATCH] && new[7 * BATCH + 61..] == old[11 * BATCH..]);
-    assert!(
-        ran.summary()["next_text"]
-            .as_str()
-            .unwrap()
-            .contains("log.dirs=")
-    );
-    assert_ne!(
-        krescue(&disk.tree, "d2", "preflight").summary()["verdict"],
-        "do_not_start"
-    );
+    assert!(ran.summary()["next_text"].as_str().unwrap().contains("log.dirs="));
+    assert_ne!(krescue(&disk.tree, "d2", "preflight").summary()["verdict"], "do_not_start");
 
     let reads = text(&disk.tree, "reads");
     let after_sector = format!("{} 12288", segment_path(1000).trim_start_matches('/'));
@@ -195,8 +151,7 @@ fn a_bad_sector_is_filled_from_a_donor() {
     };
     copy_tree(&disk.tree.path("disk"), &disk.tree.path("donor"));
     disk.break_sector(1000, 8192);
-    disk.run(&format!("evacuate d1 --from donor {APPLY}"))
-        .exits(0);
+    disk.run(&format!("evacuate d1 --from donor {APPLY}")).exits(0);
     assert!(copied(&disk.tree, 1000) == segment(1000));
 }
 
@@ -211,10 +166,7 @@ fn a_copy_with_gaps_forbids_the_start_until_the_disk_reads_them() {
     disk.tree.write("d2/.kafka_cleanshutdown", "");
     let checked = krescue(&disk.tree, "d2", "preflight");
     assert_eq!(checked.summary()["verdict"], "do_not_start");
-    assert_eq!(
-        checked.finding("unreadable")["file"],
-        file_name(1000, "log")
-    );
+    assert_eq!(checked.finding("unreadable")["file"], file_name(1000, "log"));
     disk.set("");
     disk.run(&format!("evacuate d1 {APPLY}")).exits(0);
     assert!(contents(&disk.tree.path("disk/t-0")) == contents(&disk.tree.path("d2/t-0")));
@@ -225,17 +177,10 @@ fn a_bad_index_is_left_out_and_a_bad_dir_stops_no_other() {
     let Some(disk) = FailingDisk::mount() else {
         return;
     };
-    disk.set(&format!(
-        "bad /t-0/{} 0 4096\nfail list /u-0",
-        file_name(0, "index")
-    ));
+    disk.set(&format!("bad /t-0/{} 0 4096\nfail list /u-0", file_name(0, "index")));
     let ran = disk.run(&format!("evacuate d1 {APPLY}")).exits(3);
     let mut expected = contents(&disk.tree.path("disk/t-0"));
-    expected.retain(|name, _| {
-        ["index", "timeindex"]
-            .iter()
-            .all(|it| *name != file_name(0, it))
-    });
+    expected.retain(|name, _| ["index", "timeindex"].iter().all(|it| *name != file_name(0, it)));
     assert!(contents(&disk.tree.path("d2/t-0")) == expected);
     let partitions = ran.kind("partition");
     let left = partitions.iter().find(|it| it["dir_name"] == "u-0");
@@ -250,10 +195,5 @@ fn preflight_names_the_evacuation_of_a_disk_with_a_bad_sector() {
     };
     disk.break_sector(3000, 8192);
     let warning = disk.run("preflight").finding("failed_disk");
-    assert!(
-        warning["next"]
-            .as_str()
-            .unwrap()
-            .contains("krescue evacuate")
-    );
+    assert!(warning["next"].as_str().unwrap().contains("krescue evacuate"));
 }

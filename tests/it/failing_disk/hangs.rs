@@ -63,9 +63,7 @@ fn a_certain_step_is_printed_while_the_scan_still_runs() {
     let mut command = super::command(&disk.tree, "d1,unmounted", "preflight");
     command.stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
-    let mut lines = BufReader::new(child.stderr.take().unwrap())
-        .lines()
-        .map(Result::unwrap);
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
     let first = lines.find(|it| it.contains("START")).unwrap();
     disk.set("");
     assert!(first.contains("need not wait for the scan"), "{first}");

@@ -38,36 +38,16 @@ fn kill_at_every_change(disk: &FailingDisk, target: &str, plans_again: bool) {
     assert!(end[&std::path::Path::new("t-0").join(file_name(1000, "log"))] == expected);
     for changes in 0..counting.changes() {
         let first = reset();
-        let killed = apply(
-            &StoppingStorage::in_the_middle_after(changes),
-            &state,
-            &first,
-        );
+        let killed = apply(&StoppingStorage::in_the_middle_after(changes), &state, &first);
         assert_ne!(killed, done, "after {changes} changes");
         // Kafka sees a partition whole and with its checkpoint entries, or not at all.
-        for name in ["t-0", "u-0"]
-            .into_iter()
-            .filter(|it| tree.path(target).join(it).exists())
-        {
+        for name in ["t-0", "u-0"].into_iter().filter(|it| tree.path(target).join(it).exists()) {
             let now = contents(&tree.path(target));
-            let mut needed = end
-                .iter()
-                .filter(|(it, _)| it.starts_with(name) || it.parent() == Some("".as_ref()));
-            assert!(
-                needed.all(|(it, bytes)| now.get(it) == Some(bytes)),
-                "{name} after {changes} changes"
-            );
+            let mut needed = end.iter().filter(|(it, _)| it.starts_with(name) || it.parent() == Some("".as_ref()));
+            assert!(needed.all(|(it, bytes)| now.get(it) == Some(bytes)), "{name} after {changes} changes");
         }
-        let second = if plans_again {
-            plan(disk, target).unwrap()
-        } else {
-            first
-        };
-        assert_eq!(
-            apply(&StoppingStorage::never(), &state, &second),
-            done,
-            "after {changes} changes"
-        );
+        let second = if plans_again { plan(disk, target).unwrap() } else { first };
+        assert_eq!(apply(&StoppingStorage::never(), &state, &second), done, "after {changes} changes");
         let now = contents(&tree.path(target));
         assert!(now == end, "after {changes} changes: {:?}", now.keys());
     }
@@ -105,13 +85,7 @@ fn a_hang_stops_no_other_partition_and_a_rerun_reads_only_the_rest() {
     disk.run(&format!("evacuate d1 {APPLY}")).exits(0);
     assert!(contents(&disk.tree.path("disk/u-0")) == contents(&disk.tree.path("d2/u-0")));
     let reads = fs::read_to_string(disk.tree.path("reads")).unwrap();
-    assert!(
-        !reads.contains(segment_path(0).trim_start_matches('/')),
-        "{reads}"
-    );
+    assert!(!reads.contains(segment_path(0).trim_start_matches('/')), "{reads}");
     // The plan searches the index, but only a copy reads its start.
-    assert!(
-        !reads.contains(&format!("u-0/{} 0\n", file_name(0, "index"))),
-        "{reads}"
-    );
+    assert!(!reads.contains(&format!("u-0/{} 0\n", file_name(0, "index"))), "{reads}");
 }

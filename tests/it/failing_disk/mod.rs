@@ -35,14 +35,7 @@ fn broker() -> Tree {
 /// Returns the command `words` with `--json`, for a broker with these log dirs.
 fn command(tree: &Tree, log_dirs: &str, words: &str) -> Command {
     let mut command = program(&tree.path(""));
-    command.args([
-        "--log-dirs",
-        log_dirs,
-        "--state-dir",
-        "state",
-        "--kafka-version",
-        "4.4.0",
-    ]);
+    command.args(["--log-dirs", log_dirs, "--state-dir", "state", "--kafka-version", "4.4.0"]);
     command.args(["--now", "1700000100000"]);
     command.args(words.split(' ')).arg("--json");
     command
@@ -93,11 +86,7 @@ impl FailingDisk {
     }
 
     fn break_sector(&self, base: i64, position: u64) {
-        self.set(&format!(
-            "bad {} {position} {}",
-            segment_path(base),
-            position + 4096
-        ));
+        self.set(&format!("bad {} {position} {}", segment_path(base), position + 4096));
     }
 
     fn run(&self, words: &str) -> RunOutput {

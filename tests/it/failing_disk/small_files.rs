@@ -17,34 +17,18 @@ fn repair(tree: &Tree, file: &str, position: u64) -> String {
     let run = |words: &str| {
         let mut command = command(tree, "d1", words);
         command.env("LD_PRELOAD", &library).env("FAIL_BELOW", &path);
-        run_output(
-            command
-                .env("FAIL_POSITION", position.to_string())
-                .output()
-                .unwrap(),
-        )
-        .summary()
+        run_output(command.env("FAIL_POSITION", position.to_string()).output().unwrap()).summary()
     };
     let checked = run("preflight");
     assert_eq!(checked["verdict"], "do_not_start");
-    let next = checked["next_command"]
-        .as_array()
-        .unwrap_or_else(|| panic!("{checked}"));
+    let next = checked["next_command"].as_array().unwrap_or_else(|| panic!("{checked}"));
     let next = next.iter().map(|it| it.as_str().unwrap());
-    let next: Vec<_> = next
-        .skip_while(|it| !["verify", "preflight"].contains(it))
-        .collect();
+    let next: Vec<_> = next.skip_while(|it| !["verify", "preflight"].contains(it)).collect();
     let applied = run(&format!("{} {APPLY}", next.join(" ")));
-    assert!(
-        applied["job"].is_string() && applied["cause"].is_null(),
-        "{applied}"
-    );
+    assert!(applied["job"].is_string() && applied["cause"].is_null(), "{applied}");
     let mut kept = fs::read_dir(tree.path("d1")).unwrap().flatten();
     assert!(kept.any(|it| it.ino() == inode && it.path() != tree.path(file)));
-    assert_ne!(
-        krescue(tree, "d1", "preflight").summary()["verdict"],
-        "do_not_start"
-    );
+    assert_ne!(krescue(tree, "d1", "preflight").summary()["verdict"], "do_not_start");
     applied["plan"].as_str().unwrap().to_owned()
 }
 
@@ -66,38 +50,24 @@ fn a_snapshot_is_removed_and_the_undo_says_when_its_original_is_gone() {
     tree.write(&file, [0; 10]);
     let plan = repair(&tree, &file, 0);
     assert!(!tree.path(&file).exists());
-    let mut files = fs::read_dir(tree.path("d1"))
-        .unwrap()
-        .flatten()
-        .map(|it| it.path());
-    let original = files
-        .find(|it| it.extension().is_some_and(|it| it == "snapshot"))
-        .unwrap();
+    let mut files = fs::read_dir(tree.path("d1")).unwrap().flatten().map(|it| it.path());
+    let original = files.find(|it| it.extension().is_some_and(|it| it == "snapshot")).unwrap();
     fs::remove_file(&original).unwrap();
     let refused = krescue(&tree, "d1", &format!("undo {plan} {APPLY}")).exits(4);
-    assert!(
-        refused.err.contains(original.to_str().unwrap()),
-        "{}",
-        refused.err
-    );
+    assert!(refused.err.contains(original.to_str().unwrap()), "{}", refused.err);
 }
 
 #[test]
 fn the_leader_epochs_are_rebuilt_from_the_batches() {
     let tree = Tree::t4();
     repair(&tree, "d1/t-0/leader-epoch-checkpoint", 0);
-    assert_eq!(
-        fs::read(tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap(),
-        b"0\n1\n0 0\n"
-    );
+    assert_eq!(fs::read(tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap(), b"0\n1\n0 0\n");
 }
 
 #[test]
 fn an_offset_checkpoint_keeps_its_readable_lines() {
     let tree = Tree::t4();
-    let others = (0..999)
-        .map(|it| format!("gone {it} 5\n"))
-        .collect::<Vec<_>>();
+    let others = (0..999).map(|it| format!("gone {it} 5\n")).collect::<Vec<_>>();
     let file = "d1/log-start-offset-checkpoint";
     tree.write(file, format!("0\n1000\n{}t 0 10\n", others.concat()));
     repair(&tree, file, 0);
@@ -113,42 +83,25 @@ fn many_bad_indexes_have_one_name_that_selects_no_other_partition() {
     }
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let library = failing_libc(folder.path());
-    let bad = names[1..].iter().map(|it| {
-        tree.path(&format!("d1/{it}/{}", file_name(1000, "index")))
-            .canonicalize()
-            .unwrap()
-    });
+    let bad =
+        names[1..].iter().map(|it| tree.path(&format!("d1/{it}/{}", file_name(1000, "index"))).canonicalize().unwrap());
     let bad = std::env::join_paths(bad).unwrap();
     let bad = std::cell::RefCell::new(bad);
     let run = |words: &str| {
         let mut command = command(&tree, "d1", words);
-        command
-            .env("LD_PRELOAD", &library)
-            .env("FAIL_BELOW", &*bad.borrow())
-            .env("FAIL_POSITION", "0");
+        command.env("LD_PRELOAD", &library).env("FAIL_BELOW", &*bad.borrow()).env("FAIL_POSITION", "0");
         run_output(command.output().unwrap())
     };
-    let next: Vec<String> =
-        serde_json::from_value(run("preflight").summary()["next_command"].clone()).unwrap();
+    let next: Vec<String> = serde_json::from_value(run("preflight").summary()["next_command"].clone()).unwrap();
     let short = next[next.len() - 3..].join(" ");
     assert!(short.starts_with("verify --fix @"), "{next:?}");
     // This index goes bad after the step was printed.
-    let later = tree
-        .path("d1/u-0")
-        .canonicalize()
-        .unwrap()
-        .join(file_name(1000, "index"));
+    let later = tree.path("d1/u-0").canonicalize().unwrap().join(file_name(1000, "index"));
     bad.borrow_mut().push(format!(":{}", later.display()));
     let plan = |words: &str| run(words).summary()["plan"].as_str().unwrap().to_owned();
-    assert_eq!(
-        plan(&short),
-        plan(&format!("verify --fix {}", names[1..].join(",")))
-    );
+    assert_eq!(plan(&short), plan(&format!("verify --fix {}", names[1..].join(","))));
     assert_ne!(plan(&short), plan("verify --fix"));
-    let list = tree.path(&format!(
-        "state/partitions-{}.txt",
-        &next[next.len() - 1][1..3]
-    ));
+    let list = tree.path(&format!("state/partitions-{}.txt", &next[next.len() - 1][1..3]));
     for changed in [fs::read_to_string(&list).unwrap() + "u-0\n", String::new()] {
         fs::write(&list, changed).unwrap();
         run(&short).exits(2);

@@ -36,18 +36,10 @@ impl Host {
             skip("strace");
             return None;
         }
-        let (folder, shape) = (
-            fast_tempdir(),
-            Shape {
-                segments,
-                ..Shape::of("topics", 8)
-            },
-        );
+        let (folder, shape) = (fast_tempdir(), Shape { segments, ..Shape::of("topics", 8) });
         let node = Node::write(folder.path(), &shape);
         // A cleanup would take these stale files first.
-        let files = fs::read_dir(node.dir("compacted-0"))
-            .unwrap()
-            .map(|it| it.unwrap().path());
+        let files = fs::read_dir(node.dir("compacted-0")).unwrap().map(|it| it.unwrap().path());
         for path in files.filter(|path| path.extension().is_some_and(|it| it == "deleted")) {
             fs::remove_file(path).unwrap();
         }
@@ -59,40 +51,25 @@ impl Host {
     }
 
     fn set_time(&self, partition: &str, segment: i32, ms: i64) {
-        let path = self
-            .node
-            .dir(partition)
-            .join(format!("{segment:020}.timeindex"));
+        let path = self.node.dir(partition).join(format!("{segment:020}.timeindex"));
         fs::write(path, [&ms.to_be_bytes()[..], &[0; 4]].concat()).unwrap();
     }
 
     #[track_caller]
     fn assert_read_once(&self, what: &str, reads: &Reads) {
         for partition in ["/t0-0", "/t7-0", "/__consumer_offsets-0"] {
-            assert_eq!(
-                sum(&reads.listings, "", partition),
-                1,
-                "{what}: {partition}"
-            );
+            assert_eq!(sum(&reads.listings, "", partition), 1, "{what}: {partition}");
         }
         let log = "__cluster_metadata-0/00000000000000000000.log";
-        let len = fs::metadata(self.folder.path().join("primary/data1").join(log))
-            .unwrap()
-            .len();
+        let len = fs::metadata(self.folder.path().join("primary/data1").join(log)).unwrap().len();
         let read = sum(&reads.bytes, "", log);
-        assert!(
-            (len..2 * len).contains(&read),
-            "{what}: {read} of {len} bytes"
-        );
+        assert!((len..2 * len).contains(&read), "{what}: {read} of {len} bytes");
     }
 }
 
 /// Returns the objects at any depth of the JSON lines whose `key` has `value`.
 fn objects(output: &str, key: &str, value: &str) -> Vec<Value> {
-    let mut open: Vec<Value> = output
-        .lines()
-        .map(|it| serde_json::from_str(it).unwrap())
-        .collect();
+    let mut open: Vec<Value> = output.lines().map(|it| serde_json::from_str(it).unwrap()).collect();
     let mut found = Vec::new();
     while let Some(next) = open.pop() {
         match next {
@@ -108,15 +85,8 @@ fn objects(output: &str, key: &str, value: &str) -> Vec<Value> {
 /// Returns the last offset of each partition's loss by `cause`.
 fn losses(output: &str, cause: &str) -> Vec<String> {
     let entries = objects(output, "cause", cause).into_iter();
-    let mut all: Vec<_> = entries
-        .map(|it| {
-            format!(
-                "{} {}",
-                it["partition"].as_str().unwrap(),
-                it["last_offset"]
-            )
-        })
-        .collect();
+    let mut all: Vec<_> =
+        entries.map(|it| format!("{} {}", it["partition"].as_str().unwrap(), it["last_offset"])).collect();
     all.sort();
     all.dedup();
     all
@@ -127,22 +97,8 @@ fn a_command_lists_each_partition_and_reads_the_metadata_log_once() {
     let Some(host) = Host::new() else { return };
     host.node.add_records("t0-0", &[2 * MIB]);
     host.node.damage("t0-0");
-    let inspections = [
-        "preflight",
-        "status",
-        "status --json",
-        "scan",
-        "verify",
-        "segments",
-        "volumes",
-    ];
-    let plans = [
-        "recover",
-        "salvage t0-0",
-        "truncate t7-0 --to-offset 5",
-        FREE,
-        PAST_RETENTION,
-    ];
+    let inspections = ["preflight", "status", "status --json", "scan", "verify", "segments", "volumes"];
+    let plans = ["recover", "salvage t0-0", "truncate t7-0 --to-offset 5", FREE, PAST_RETENTION];
     for words in inspections.into_iter().chain(plans) {
         host.assert_read_once(words, &host.run(words).0);
     }
@@ -200,18 +156,10 @@ fn status_reads_no_batch_unless_a_segment_seems_to_be_missing() {
     assert!(sum(&host.run("preflight").0.bytes, "/t0-0/", ".log") > MIB);
     let assert_no_batch = || {
         let bytes = host.run("status").0.bytes;
-        assert_eq!(
-            sum(&bytes, "", ".log"),
-            sum(&bytes, "__cluster_metadata", ".log"),
-            "{bytes:?}"
-        );
+        assert_eq!(sum(&bytes, "", ".log"), sum(&bytes, "__cluster_metadata", ".log"), "{bytes:?}");
     };
     assert_no_batch();
-    fs::write(
-        host.node.dir("t1-0").join("leader-epoch-checkpoint"),
-        "0\n2\nx\n",
-    )
-    .unwrap();
+    fs::write(host.node.dir("t1-0").join("leader-epoch-checkpoint"), "0\n2\nx\n").unwrap();
     assert_no_batch();
     fs::remove_file(host.node.dir("t2-0").join(format!("{:020}.log", 5))).unwrap();
     assert_eq!(sum(&host.run("status").0.opens, "/t2-0/", "04.log"), 1);
@@ -227,21 +175,11 @@ fn time_indexes_are_opened_up_to_the_first_kept_segment() {
     }
     for words in ["preflight", "recover", TRUNCATE, PAST_RETENTION, FREE] {
         let (reads, output) = host.run(&format!("{words} --json"));
-        let opened = |partition| {
-            (0..11)
-                .filter(|it| sum(&reads.opens, partition, &format!("{it:020}.timeindex")) > 0)
-                .count()
-        };
+        let opened =
+            |partition| (0..11).filter(|it| sum(&reads.opens, partition, &format!("{it:020}.timeindex")) > 0).count();
         assert_eq!((opened("/t6-0/"), opened("/t7-0/")), (4, 1), "{words}");
-        let cause = if words == PAST_RETENTION {
-            "plan"
-        } else {
-            "startup_retention"
-        };
-        assert!(
-            losses(&output, cause).contains(&"t6-0 2".to_owned()),
-            "{words}: {output}"
-        );
+        let cause = if words == PAST_RETENTION { "plan" } else { "startup_retention" };
+        assert!(losses(&output, cause).contains(&"t6-0 2".to_owned()), "{words}: {output}");
     }
 }
 
@@ -269,16 +207,10 @@ fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
     let Some(host) = Host::new() else { return };
     host.node.add_commits(8 * MIB);
     let passes = |words| sum(&host.run(words).0.bytes, "/__consumer_offsets-", ".log") / (8 * MIB);
-    assert_eq!(
-        ["preflight", "recover", TRUNCATE, FREE].map(passes),
-        [0, 0, 1, 1]
-    );
+    assert_eq!(["preflight", "recover", TRUNCATE, FREE].map(passes), [0, 0, 1, 1]);
     host.node.add_records("t1-0", &[2 * MIB]);
     host.node.damage("t1-0");
-    assert_eq!(
-        ["preflight", "recover", "salvage t1-0"].map(passes),
-        [0, 0, 1]
-    );
+    assert_eq!(["preflight", "recover", "salvage t1-0"].map(passes), [0, 0, 1]);
     host.node.configure("log.retention.ms=700000000000");
     host.set_time("t6-0", 0, 1_000);
     assert_eq!(passes(PAST_RETENTION), 0);
@@ -292,10 +224,7 @@ fn a_truncation_reads_its_partition_and_the_newest_commits() {
     assert_eq!(sum(&reads.opens, "/t7-0/", ".log"), 0);
     assert!(sum(&reads.bytes, "", "") < 10 * MIB, "{:?}", reads.bytes);
     assert_eq!(objects(&output, "group", "busy")[0]["committed"], 1);
-    assert_eq!(
-        objects(&output, "cause", "plan")[0]["groups_complete"],
-        false
-    );
+    assert_eq!(objects(&output, "cause", "plan")[0]["groups_complete"], false);
 }
 
 #[test]

@@ -5,8 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 /// The options of every run.
-pub(crate) const GLOBAL: &str =
-    "--state-dir state --config primary/server.properties --kafka-version 4.3.1";
+pub(crate) const GLOBAL: &str = "--state-dir state --config primary/server.properties --kafka-version 4.3.1";
 /// The time of the demo. A cleanup cannot be applied with it.
 const NOW: &str = "--now=1796079275020";
 /// The sources of every `mirror` command.
@@ -61,24 +60,14 @@ pub(crate) const CHANGES: [&str; 8] = [
 ];
 
 /// Damage to partition `t0-0` that sends `recover` down another path. Each adds to the one before.
-pub(crate) const DAMAGE: [&str; 4] = [
-    "corrupt snapshots",
-    "no snapshots",
-    "first segment torn",
-    "no indexes",
-];
+pub(crate) const DAMAGE: [&str; 4] = ["corrupt snapshots", "no snapshots", "first segment torn", "no indexes"];
 
 /// Applies an entry of [`DAMAGE`].
 pub(crate) fn damage(folder: &Path, how: &str) {
-    let (log_dir, dir) = (
-        folder.join("primary/data1"),
-        folder.join("primary/data1/t0-0"),
-    );
+    let (log_dir, dir) = (folder.join("primary/data1"), folder.join("primary/data1/t0-0"));
     let with_suffix = |suffix: &str| -> Vec<_> {
         let paths = fs::read_dir(&dir).unwrap().map(|it| it.unwrap().path());
-        paths
-            .filter(|path| path.extension().is_some_and(|it| it == suffix))
-            .collect()
+        paths.filter(|path| path.extension().is_some_and(|it| it == suffix)).collect()
     };
     let remove_all = |suffix: &str| {
         for path in with_suffix(suffix) {

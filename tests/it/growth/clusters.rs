@@ -56,11 +56,7 @@ impl Shape {
         let config = folder.join("primary/server.properties");
         let text = fs::read_to_string(&config).unwrap();
         let text = text.replace("/var/lib/kafka", folder.join("primary").to_str().unwrap());
-        fs::write(
-            config,
-            text + "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n",
-        )
-        .unwrap();
+        fs::write(config, text + "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n").unwrap();
         self.write_topics(&folder.join("primary/data1"), "", self.segments);
         self.write_topics(&folder.join("secondary/data1"), "primary.", 1);
         self.write_mirror_records(folder);
@@ -68,8 +64,7 @@ impl Shape {
 
     fn each_partition(&self) -> impl Iterator<Item = (String, i32)> + use<> {
         let partitions = self.partitions;
-        (0..self.topics)
-            .flat_map(move |topic| (0..partitions).map(move |n| (format!("t{topic}"), n)))
+        (0..self.topics).flat_map(move |topic| (0..partitions).map(move |n| (format!("t{topic}"), n)))
     }
 
     fn write_topics(&self, log_dir: &Path, prefix: &str, segments: i32) {
@@ -102,31 +97,13 @@ impl Shape {
         let (upstream, downstream) = (Offset(0), Offset(0));
         for (topic, partition) in self.each_partition() {
             let topic = topic.as_str();
-            syncs.push(
-                OffsetSync {
-                    topic,
-                    partition,
-                    upstream,
-                    downstream,
-                }
-                .encode(),
-            );
+            syncs.push(OffsetSync { topic, partition, upstream, downstream }.encode());
             for group in &self.groups {
                 let place = partition_of_group(group, OFFSETS_PARTITIONS).unwrap();
                 commits[usize::try_from(place).unwrap()].push(commit(group, topic, partition));
                 let topic = &format!("primary.{topic}");
                 let metadata = "";
-                checkpoints.push(
-                    MirrorCheckpoint {
-                        group,
-                        topic,
-                        partition,
-                        upstream,
-                        downstream,
-                        metadata,
-                    }
-                    .encode(),
-                );
+                checkpoints.push(MirrorCheckpoint { group, topic, partition, upstream, downstream, metadata }.encode());
             }
         }
         let source = |name: &str| find(&folder.join("primary"), name);
@@ -134,10 +111,7 @@ impl Shape {
         for (number, commits) in commits.iter().enumerate() {
             append(&source(&format!("__consumer_offsets-{number}")), commits);
         }
-        append(
-            &find(&folder.join("secondary"), "primary.checkpoints.internal-0"),
-            &checkpoints,
-        );
+        append(&find(&folder.join("secondary"), "primary.checkpoints.internal-0"), &checkpoints);
     }
 }
 
@@ -184,8 +158,7 @@ pub(crate) fn append(dir: &Path, records: &[Pair]) {
     }
     let mut file = File::options().append(true).open(&path).unwrap();
     for records in records.chunks(100) {
-        file.write_all(&batch(next, epoch, Timestamp(COMMITTED), records))
-            .unwrap();
+        file.write_all(&batch(next, epoch, Timestamp(COMMITTED), records)).unwrap();
         next = next.plus(records.len().try_into().unwrap());
     }
 }
@@ -202,17 +175,9 @@ pub(super) fn batch(base: Offset, epoch: LeaderEpoch, time: Timestamp, pairs: &[
         record.encode_into(&mut records);
     }
     let mut header = BatchHeader::decode(&[0; HEADER_LEN]).unwrap();
-    (
-        header.base_offset,
-        header.partition_leader_epoch,
-        header.magic,
-    ) = (base, epoch, 2);
+    (header.base_offset, header.partition_leader_epoch, header.magic) = (base, epoch, 2);
     (header.base_timestamp, header.max_timestamp) = (time, time);
-    (
-        header.producer_id.0,
-        header.producer_epoch.0,
-        header.base_sequence,
-    ) = (-1, -1, -1);
+    (header.producer_id.0, header.producer_epoch.0, header.base_sequence) = (-1, -1, -1);
     header.records_count = pairs.len().try_into().unwrap();
     header.last_offset_delta = header.records_count - 1;
     encode_batch(&header, &records)
@@ -220,26 +185,9 @@ pub(super) fn batch(base: Offset, epoch: LeaderEpoch, time: Timestamp, pairs: &[
 
 /// Encodes a commit of offset 1: version 1 of the key and version 3 of the value.
 pub(super) fn commit(group: &str, topic: &str, partition: i32) -> Pair {
-    let string = |text: &str| {
-        [
-            &i16::try_from(text.len()).unwrap().to_be_bytes(),
-            text.as_bytes(),
-        ]
-        .concat()
-    };
-    let key = [
-        &[0, 1][..],
-        &string(group),
-        &string(topic),
-        &partition.to_be_bytes(),
-    ];
-    let value = [
-        &[0, 3][..],
-        &1_i64.to_be_bytes(),
-        &[0xff; 4],
-        &string(""),
-        &COMMITTED.to_be_bytes(),
-    ];
+    let string = |text: &str| [&i16::try_from(text.len()).unwrap().to_be_bytes(), text.as_bytes()].concat();
+    let key = [&[0, 1][..], &string(group), &string(topic), &partition.to_be_bytes()];
+    let value = [&[0, 3][..], &1_i64.to_be_bytes(), &[0xff; 4], &string(""), &COMMITTED.to_be_bytes()];
     (key.concat(), value.concat())
 }
 
@@ -252,15 +200,5 @@ fn topic_record(name: &str, id: [u8; 16]) -> Vec<u8> {
 /// Encodes version 0 of a `PartitionRecord` whose only replica is broker 1.
 fn partition_record(id: [u8; 16], partition: i32) -> Vec<u8> {
     let (leader, replicas) = ([0, 0, 0, 1], [2, 0, 0, 0, 1]);
-    [
-        &[1, 3, 0][..],
-        &partition.to_be_bytes(),
-        &id,
-        &replicas,
-        &replicas,
-        &[1, 1],
-        &leader,
-        &[0; 9],
-    ]
-    .concat()
+    [&[1, 3, 0][..], &partition.to_be_bytes(), &id, &replicas, &replicas, &[1, 1], &leader, &[0; 9]].concat()
 }

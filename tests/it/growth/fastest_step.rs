@@ -66,20 +66,12 @@ fn a_large_undamaged_broker_is_recovered_first_if_its_scan_is_stored() {
     assert_starts(&cluster, "--read-only ");
     let summary = cluster.run("preflight --json").summary();
     assert_eq!(summary["next_code"], "unclean_stop", "{summary}");
-    assert!(
-        summary["next_text"]
-            .as_str()
-            .unwrap()
-            .contains("saves about"),
-        "{summary}"
-    );
+    assert!(summary["next_text"].as_str().unwrap().contains("saves about"), "{summary}");
     let again = cluster.run("preflight --json").summary();
     assert_eq!(again["next_text"], summary["next_text"]);
 
     let words = summary["next_command"].as_array().unwrap().iter();
-    let words = words
-        .map(|it| it.as_str().unwrap())
-        .chain(["--apply", "--yes-to-all"]);
+    let words = words.map(|it| it.as_str().unwrap()).chain(["--apply", "--yes-to-all"]);
     run(&cluster.tree.path("."), &words.collect::<Vec<_>>()).exits(0);
     assert!(cluster.tree.path("d1/.kafka_cleanshutdown").exists());
     assert_starts(&cluster, "");
@@ -93,26 +85,18 @@ fn a_small_one_is_started() {
 /// Returns a command for krescue in which a thread's first read of the active segment takes over a second, as on a slow disk.
 fn on_slow_disk(cluster: &Scripted) -> Command {
     let mut command = Command::new("strace");
-    command.args(
-        "-f --seccomp-bpf -o calls -e trace=pread64 -e inject=pread64:delay_enter=1200ms:when=1 -P"
-            .split(' '),
-    );
+    command
+        .args("-f --seccomp-bpf -o calls -e trace=pread64 -e inject=pread64:delay_enter=1200ms:when=1 -P".split(' '));
     command.arg(cluster.tree.t0(3000, "log"));
     command.arg(env!("CARGO_BIN_EXE_krescue"));
-    command
-        .args(OPTIONS.split(' '))
-        .args(["--state-dir", "state", "--read-only"]);
+    command.args(OPTIONS.split(' ')).args(["--state-dir", "state", "--read-only"]);
     command.current_dir(cluster.tree.path("."));
     command
 }
 
 /// Checks the risk that both front ends show if the leader has this `isr`, and lacks the last `missing` records.
 fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
-    if !Command::new("strace")
-        .arg("true")
-        .output()
-        .is_ok_and(|it| it.status.success())
-    {
+    if !Command::new("strace").arg("true").output().is_ok_and(|it| it.status.success()) {
         skip("strace");
         return;
     }
@@ -128,9 +112,7 @@ fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
         command.cwd(cluster.tree.path("."));
         let mut terminal = crate::support::terminal::Terminal::open(command, (80, 24));
         assert!(terminal.see_wrapped(risk).contains("CHECKING"));
-        terminal.wait_for("verdict", |it| {
-            super::reads::shows_verdict(it) && !it.contains("Next: wait")
-        });
+        terminal.wait_for("verdict", |it| super::reads::shows_verdict(it) && !it.contains("Next: wait"));
         terminal.type_keys("q");
         assert!(terminal.end());
     }

@@ -22,32 +22,17 @@ use crate::support::volumes::fast_tempdir;
 
 /// What `support/counting_libc.rs` counts, and by how much each count may grow. Sorting and searching trees add a
 /// logarithm to the comparisons and copies.
-const COUNTS: [(&str, u64); 4] = [
-    ("comparisons", 16),
-    ("allocations", 13),
-    ("allocated bytes", 13),
-    ("copies", 15),
-];
+const COUNTS: [(&str, u64); 4] = [("comparisons", 16), ("allocations", 13), ("allocated bytes", 13), ("copies", 15)];
 
 /// Compiles `support/counting_libc.rs`, once.
 fn counting_libc() -> &'static Path {
     static LIBRARY: OnceLock<PathBuf> = OnceLock::new();
     LIBRARY.get_or_init(|| {
-        let source = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/tests/it/support/counting_libc.rs"
-        );
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/support/counting_libc.rs");
         let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         let built = folder.path().join("counting.so");
         let mut rustc = Command::new("rustc");
-        rustc.args([
-            "--edition=2024",
-            "--crate-type=cdylib",
-            "-O",
-            "-Cpanic=abort",
-            source,
-            "-o",
-        ]);
+        rustc.args(["--edition=2024", "--crate-type=cdylib", "-O", "-Cpanic=abort", source, "-o"]);
         run_output(rustc.arg(&built).output().unwrap()).exits(0);
         // Another test process may be using the library, so it is replaced in one step.
         let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join("counting.so");
@@ -61,15 +46,10 @@ fn count(folder: &Path, words: &str) -> [u64; 4] {
     let file = folder.join("counts");
     fs::write(&file, [0; 32]).unwrap();
     let mut command = cases::command(Path::new(env!("CARGO_BIN_EXE_krescue")), folder, words);
-    command
-        .env("LD_PRELOAD", counting_libc())
-        .env("COUNT_FILE", &file);
+    command.env("LD_PRELOAD", counting_libc()).env("COUNT_FILE", &file);
     cases::check_exit(folder, words, command.status().unwrap().code());
     let bytes = fs::read(file).unwrap();
-    #[expect(
-        clippy::host_endian_bytes,
-        reason = "the file is the memory of four counters"
-    )]
+    #[expect(clippy::host_endian_bytes, reason = "the file is the memory of four counters")]
     let counts = [0, 1, 2, 3].map(|index| u64::from_ne_bytes(bytes.as_chunks().0[index]));
     assert!(counts.iter().all(|count| *count > 0), "nothing was counted");
     counts
@@ -92,9 +72,7 @@ impl Sizes {
         let mut wrong = Vec::new();
         for words in commands {
             let [small, large] = self.0.each_ref().map(|it| count(it.path(), words));
-            for ((name, factor), (small, large)) in
-                COUNTS.into_iter().zip(small.into_iter().zip(large))
-            {
+            for ((name, factor), (small, large)) in COUNTS.into_iter().zip(small.into_iter().zip(large)) {
                 if large > small * factor {
                     wrong.push(format!("{words}: {name} grow from {small} to {large}"));
                 }
@@ -139,6 +117,5 @@ fn a_recovery_is_linear_whatever_the_damage() {
 /// A pass over all partitions for each of them is cheap too.
 #[test]
 fn cleanup_and_mirror_lag_are_linear_in_thousands_of_topics() {
-    Sizes::new("topics", 200)
-        .assert_linear(&["cleanup --past-retention --quarantine none", "mirror flows"]);
+    Sizes::new("topics", 200).assert_linear(&["cleanup --past-retention --quarantine none", "mirror flows"]);
 }

@@ -40,9 +40,7 @@ impl Node {
     }
 
     pub(crate) fn configure(&self, line: &str) {
-        let config = File::options()
-            .append(true)
-            .open(self.0.join("server.properties"));
+        let config = File::options().append(true).open(self.0.join("server.properties"));
         writeln!(config.unwrap(), "{line}").unwrap();
     }
 
@@ -57,42 +55,23 @@ impl Node {
         // Long names make few records of many bytes, which are quick to decode.
         let mut commits = vec![commit("busy", &"x".repeat(249), 0); 100];
         commits.push(commit("busy", "t0", 0));
-        self.add_segments(
-            &format!("__consumer_offsets-{number}"),
-            &[bytes, 1 << 20],
-            &commits,
-        );
+        self.add_segments(&format!("__consumer_offsets-{number}"), &[bytes, 1 << 20], &commits);
     }
 
     /// Overwrites a page near the end of a partition that has had [`Self::add_records`].
     pub(crate) fn damage(&self, partition: &str) {
-        let file = File::options()
-            .write(true)
-            .open(self.active(partition))
-            .unwrap();
-        file.write_all_at(&[0xff; 4096], file.metadata().unwrap().len() - 700_000)
-            .unwrap();
+        let file = File::options().write(true).open(self.active(partition)).unwrap();
+        file.write_all_at(&[0xff; 4096], file.metadata().unwrap().len() - 700_000).unwrap();
     }
 
     fn active(&self, partition: &str) -> PathBuf {
-        let files = fs::read_dir(self.dir(partition))
-            .unwrap()
-            .map(|it| it.unwrap().path());
-        files
-            .filter(|path| path.extension().is_some_and(|it| it == "log"))
-            .max()
-            .unwrap()
+        let files = fs::read_dir(self.dir(partition)).unwrap().map(|it| it.unwrap().path());
+        files.filter(|path| path.extension().is_some_and(|it| it == "log")).max().unwrap()
     }
 
     fn add_segments(&self, partition: &str, sizes: &[u64], records: &[(Vec<u8>, Vec<u8>)]) {
         let (dir, active) = (self.dir(partition), self.active(partition));
-        let mut next: i64 = active
-            .file_stem()
-            .unwrap()
-            .to_str()
-            .unwrap()
-            .parse()
-            .unwrap();
+        let mut next: i64 = active.file_stem().unwrap().to_str().unwrap().parse().unwrap();
         let old = fs::read(&active).unwrap();
         let (mut rest, mut epoch) = (old.as_slice(), LeaderEpoch(0));
         while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
@@ -109,11 +88,7 @@ impl Node {
             base = next;
             let path = |suffix: &str| dir.join(format!("{base:020}.{suffix}"));
             let (log, mut index) = (File::create(path("log")).unwrap(), Vec::new());
-            let written = if number == sizes.len() {
-                bytes.len()
-            } else {
-                before_zeros
-            };
+            let written = if number == sizes.len() { bytes.len() } else { before_zeros };
             log.set_len(size / len * len).unwrap();
             for position in (0..size / len).map(|it| it * len) {
                 bytes[..8].copy_from_slice(&next.to_be_bytes());
@@ -127,12 +102,7 @@ impl Node {
             fs::write(path("snapshot"), producer_snapshot::encode(&[])).unwrap();
         }
         for (checkpoint, offset) in [("recovery-point", base), ("replication", next)] {
-            set_offsets(
-                dir.parent().unwrap(),
-                checkpoint,
-                |it| it == partition,
-                offset,
-            );
+            set_offsets(dir.parent().unwrap(), checkpoint, |it| it == partition, offset);
         }
     }
 }

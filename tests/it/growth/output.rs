@@ -22,13 +22,7 @@ fn text(folder: &Path, words: &str) -> String {
 }
 
 fn summary(folder: &Path, words: &str) -> Value {
-    serde_json::from_str(
-        text(folder, &format!("{words} --json"))
-            .lines()
-            .last()
-            .unwrap(),
-    )
-    .unwrap()
+    serde_json::from_str(text(folder, &format!("{words} --json")).lines().last().unwrap()).unwrap()
 }
 
 fn broker() -> TempDir {
@@ -57,25 +51,11 @@ fn verdicts_and_plans_take_at_most_40_lines() {
     };
     PLANS.into_iter().for_each(check);
     damage(folder.path());
-    let verdicts = [
-        "status",
-        "preflight",
-        "preflight --fix",
-        "preflight --stop",
-        "scan",
-        "verify",
-    ];
-    let plans = [
-        "recover",
-        "recover --like-kafka",
-        "recover --decide rest=best",
-    ];
+    let verdicts = ["status", "preflight", "preflight --fix", "preflight --stop", "scan", "verify"];
+    let plans = ["recover", "recover --like-kafka", "recover --decide rest=best"];
     verdicts.into_iter().chain(plans).for_each(check);
     let all = text(folder.path(), "recover --verbose");
-    assert!(
-        (0..TOPICS).all(|it| all.contains(&format!("t{it}-0: needs a decision"))),
-        "{all}"
-    );
+    assert!((0..TOPICS).all(|it| all.contains(&format!("t{it}-0: needs a decision"))), "{all}");
 }
 
 #[test]
@@ -83,24 +63,10 @@ fn the_best_option_for_the_rest_is_the_plan_that_names_every_partition() {
     let folder = broker();
     damage(folder.path());
     let next = summary(folder.path(), "preflight")["next_command"].to_string();
-    assert!(
-        next.contains("rest=best") && !next.contains("t1-0"),
-        "{next}"
-    );
-    let plan = |rest: &str| {
-        summary(
-            folder.path(),
-            &format!("recover --decide t0-0=like-kafka {rest}"),
-        )["plan"]
-            .clone()
-    };
-    let named: Vec<_> = (1..TOPICS)
-        .map(|it| format!("--decide t{it}-0=salvage"))
-        .collect();
-    assert_eq!(
-        plan("--decide rest=best").as_str().unwrap(),
-        plan(&named.join(" "))
-    );
+    assert!(next.contains("rest=best") && !next.contains("t1-0"), "{next}");
+    let plan = |rest: &str| summary(folder.path(), &format!("recover --decide t0-0=like-kafka {rest}"))["plan"].clone();
+    let named: Vec<_> = (1..TOPICS).map(|it| format!("--decide t{it}-0=salvage")).collect();
+    assert_eq!(plan("--decide rest=best").as_str().unwrap(), plan(&named.join(" ")));
 }
 
 #[test]
@@ -112,8 +78,7 @@ fn the_best_option_for_the_rest_applies_no_stored_plan_with_another() {
     for other in ["recover", "recover --like-kafka", worse] {
         summary(folder, other);
         let words = "recover --decide rest=best --apply --yes PLAN";
-        let status =
-            cases::command(Path::new(env!("CARGO_BIN_EXE_krescue")), folder, words).status();
+        let status = cases::command(Path::new(env!("CARGO_BIN_EXE_krescue")), folder, words).status();
         let err = fs::read_to_string(folder.join("err")).unwrap();
         assert_eq!(status.unwrap().code(), Some(2), "{other}\n{err}");
         assert!(err.contains("rest=best contradicts plan"), "{err}");
@@ -126,12 +91,7 @@ fn the_best_option_for_the_rest_applies_no_stored_plan_with_another() {
 fn a_check_that_reads_no_batch_gives_no_all_clear() {
     let folder = broker();
     damage(folder.path());
-    for words in [
-        "status",
-        "preflight --structure",
-        "scan --structure",
-        "volumes",
-    ] {
+    for words in ["status", "preflight --structure", "scan --structure", "volumes"] {
         let text = text(folder.path(), words).to_lowercase();
         assert!(!text.contains("no problems found"), "{words}\n{text}");
     }

@@ -8,8 +8,7 @@ use std::process::{Command, Stdio};
 use super::cases::GLOBAL;
 
 /// Each thread has a file of its own, so that no line is split.
-const STRACE: &str =
-    "-ff --seccomp-bpf -y -s0 -e trace=open,openat,openat2,read,pread64,getdents64 -o calls/thread";
+const STRACE: &str = "-ff --seccomp-bpf -y -s0 -e trace=open,openat,openat2,read,pread64,getdents64 -o calls/thread";
 
 /// The counts for each path in the log dirs.
 #[derive(Debug, Default)]
@@ -21,9 +20,7 @@ pub(crate) struct Reads {
 
 /// Adds up the counts of the paths that contain `part` and end with `suffix`.
 pub(crate) fn sum(counts: &BTreeMap<String, u64>, part: &str, suffix: &str) -> u64 {
-    let matching = counts
-        .iter()
-        .filter(|(path, _)| path.contains(part) && path.ends_with(suffix));
+    let matching = counts.iter().filter(|(path, _)| path.contains(part) && path.ends_with(suffix));
     matching.map(|(_, count)| count).sum()
 }
 
@@ -31,9 +28,7 @@ pub(crate) fn sum(counts: &BTreeMap<String, u64>, part: &str, suffix: &str) -> u
 #[cfg(feature = "tui")]
 pub(crate) fn shows_verdict(screen: &str) -> bool {
     let verdicts = ["SAFE TO START", "START WITH CARE", "DO NOT START"];
-    verdicts.iter().any(|it| screen.contains(it))
-        && screen.contains("Next:")
-        && !screen.contains("Still checking")
+    verdicts.iter().any(|it| screen.contains(it)) && screen.contains("Next:") && !screen.contains("Still checking")
 }
 
 impl Reads {
@@ -41,28 +36,16 @@ impl Reads {
     pub(crate) fn tracer(binary: &Path, folder: &Path) -> Command {
         fs::create_dir(folder.join("calls")).unwrap();
         let mut command = Command::new("strace");
-        command
-            .args(STRACE.split(' '))
-            .arg(binary)
-            .args(GLOBAL.split(' '));
+        command.args(STRACE.split(' ')).arg(binary).args(GLOBAL.split(' '));
         command.current_dir(folder).stdin(Stdio::null());
         command
     }
 
     /// Runs a command, and returns its counts and its output.
     pub(crate) fn of(binary: &Path, folder: &Path, words: &str) -> (Self, String) {
-        let output = Self::tracer(binary, folder)
-            .args(words.split(' '))
-            .output()
-            .unwrap();
-        assert!(
-            matches!(output.status.code(), Some(0 | 3)),
-            "{words}: {output:?}"
-        );
-        (
-            Self::collect(folder),
-            String::from_utf8(output.stdout).unwrap(),
-        )
+        let output = Self::tracer(binary, folder).args(words.split(' ')).output().unwrap();
+        assert!(matches!(output.status.code(), Some(0 | 3)), "{words}: {output:?}");
+        (Self::collect(folder), String::from_utf8(output.stdout).unwrap())
     }
 
     pub(crate) fn collect(folder: &Path) -> Self {

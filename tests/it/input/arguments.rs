@@ -8,10 +8,7 @@ use crate::support::program::run;
 /// Returns the path of `orders-1`, relative to the broker's home.
 fn orders_1(broker: &Broker) -> &'static str {
     let paths = ["data1/orders-1", "data2/orders-1"].into_iter();
-    paths
-        .into_iter()
-        .find(|path| broker.home().join(path).is_dir())
-        .unwrap()
+    paths.into_iter().find(|path| broker.home().join(path).is_dir()).unwrap()
 }
 
 #[test]
@@ -21,12 +18,7 @@ fn a_partition_is_named_by_name_or_by_path() {
     let plain = segments("orders-1");
     assert!(!plain.is_empty());
     let absolute = broker.home().join(orders_1(&broker));
-    for name in [
-        "orders-1/",
-        "orders:1",
-        orders_1(&broker),
-        absolute.to_str().unwrap(),
-    ] {
+    for name in ["orders-1/", "orders:1", orders_1(&broker), absolute.to_str().unwrap()] {
         assert_eq!(segments(name), plain, "{name}");
     }
 }
@@ -48,13 +40,8 @@ fn the_path_of_a_copy_never_selects_the_brokers_partition() {
 #[test]
 fn log_dirs_before_and_after_the_command_add_up() {
     let broker = Broker::new();
-    let logs = |words: &[&str]| {
-        run(broker.home(), &[words, &["--json"]].concat()).lines()[0]["logs"].clone()
-    };
-    assert_eq!(
-        logs(&["--log-dirs", "data1", "status", "--log-dirs", "data2"]),
-        19
-    );
+    let logs = |words: &[&str]| run(broker.home(), &[words, &["--json"]].concat()).lines()[0]["logs"].clone();
+    assert_eq!(logs(&["--log-dirs", "data1", "status", "--log-dirs", "data2"]), 19);
     assert_eq!(logs(&["--log-dirs", "data1,", "data2", "status"]), 19);
 }
 
@@ -63,21 +50,8 @@ fn a_percentage_to_free_is_one_of_the_volumes_size() {
     let broker = Broker::new();
     let volume = rustix::fs::statvfs(broker.home()).unwrap();
     let tenth = (volume.f_blocks * volume.f_frsize).div_ceil(10);
-    let ran = broker.run(&[
-        "cleanup",
-        "--free",
-        "10%",
-        "--on",
-        "data1",
-        "--quarantine",
-        "none",
-        "--json",
-    ]);
-    assert!(
-        ran.err.contains(&format!("--free {tenth} ")),
-        "{tenth}: {}",
-        ran.err
-    );
+    let ran = broker.run(&["cleanup", "--free", "10%", "--on", "data1", "--quarantine", "none", "--json"]);
+    assert!(ran.err.contains(&format!("--free {tenth} ")), "{tenth}: {}", ran.err);
 }
 
 #[test]
@@ -91,12 +65,7 @@ fn a_date_without_dashes_is_refused_and_a_small_number_is_named_as_milliseconds(
 #[test]
 fn two_values_of_a_global_option_are_refused() {
     let home = tempfile::tempdir().unwrap();
-    let jobs = |after| {
-        run(
-            home.path(),
-            &["--state-dir", "a", "jobs", "--state-dir", after],
-        )
-    };
+    let jobs = |after| run(home.path(), &["--state-dir", "a", "jobs", "--state-dir", after]);
     jobs("a").exits(0);
     assert!(jobs("b").exits(2).err.contains("--state-dir"));
 }

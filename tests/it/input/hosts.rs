@@ -15,24 +15,19 @@ fn status(host: &str, exit: u8) -> Value {
 
 fn merge(input: &[u8], more: &[&str]) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
-    piped(
-        home.path(),
-        &[&["status", "--merge", "-"], more].concat(),
-        input,
-    )
+    piped(home.path(), &[&["status", "--merge", "-"], more].concat(), input)
 }
 
 #[test]
 fn every_form_gives_the_lines_of_the_clean_input() {
     let (a, b) = (status("a", 0), status("b", 0));
-    let clean = merge(format!("{a}\n{b}\n").as_bytes(), &["--json"])
-        .exits(0)
-        .out;
+    let clean = merge(format!("{a}\n{b}\n").as_bytes(), &["--json"]).exits(0).out;
     for input in [
         format!("{a:#}\n{b:#}\n").into_bytes(),
         format!("{:#}", json!([a, b])).into_bytes(),
         format!("Authorized use only\r\n{a}\r\nConnection to a closed.\r\n{b}").into_bytes(),
-        format!("\x1b[0;33ma | CHANGED | rc=0 >>\x1b[0m\n\x1b[0;33m{a}\x1b[0m\nb | CHANGED | rc=0 >>\n{b}\n").into_bytes(),
+        format!("\x1b[0;33ma | CHANGED | rc=0 >>\x1b[0m\n\x1b[0;33m{a}\x1b[0m\nb | CHANGED | rc=0 >>\n{b}\n")
+            .into_bytes(),
         (with_prefix(&format!("{a:#}"), "a: ") + &with_prefix(&format!("{b:#}"), "b: ")).into_bytes(),
         with_encoding(&format!("{a}\n{b}\n"), "utf-16le"),
         with_encoding(&format!("{a}\n{b}\n"), "gzip"),
@@ -57,11 +52,9 @@ fn a_failing_host_is_listed_and_a_silent_one_is_named() {
 #[test]
 fn an_error_of_an_unknown_host_is_never_an_all_clear() {
     let a = status("a", 0);
-    for other in [
-        "bash: krescue: command not found",
-        "{\"kind\":\"status\",\"host\":\"b",
-        "{\"kind\":\"status\",\"exit\":[]}",
-    ] {
+    for other in
+        ["bash: krescue: command not found", "{\"kind\":\"status\",\"host\":\"b", "{\"kind\":\"status\",\"exit\":[]}"]
+    {
         merge(format!("{other}\n{a}\n").as_bytes(), &[]).exits(3);
     }
 }
@@ -77,11 +70,7 @@ fn input_past_the_limit_is_refused() {
         (&["mirror", "lint", "--mm2", "all"], "16 MiB"),
     ] {
         let ran = run(home.path(), words).exits(2);
-        assert!(
-            ran.err.contains(&format!("limit of {limit}")),
-            "{}",
-            ran.err
-        );
+        assert!(ran.err.contains(&format!("limit of {limit}")), "{}", ran.err);
     }
 }
 
@@ -89,25 +78,11 @@ fn input_past_the_limit_is_refused() {
 fn the_facts_of_several_hosts_are_found_in_one_file() {
     let mirror = Mirror::unpack("4.3.1");
     let home = mirror.folder.path();
-    let facts = ["primary=primary", "secondary=secondary"].map(|place| {
-        run(home, &["mirror", "facts", "--cluster", place])
-            .exits(0)
-            .out
-    });
+    let facts = ["primary=primary", "secondary=secondary"]
+        .map(|place| run(home, &["mirror", "facts", "--cluster", place]).exits(0).out);
     let flows = |text: String| {
         fs::write(mirror.path("facts"), text).unwrap();
-        run(
-            home,
-            &[
-                "mirror",
-                "flows",
-                "--json",
-                "--facts",
-                "facts",
-                "--now",
-                "1796079275020",
-            ],
-        )
+        run(home, &["mirror", "flows", "--json", "--facts", "facts", "--now", "1796079275020"])
     };
     let clean = flows(facts.concat());
     assert_eq!(clean.kind("flow").len(), 2, "{}", clean.out);
@@ -117,9 +92,5 @@ fn the_facts_of_several_hosts_are_found_in_one_file() {
         facts[0]
     ));
     assert_eq!(ran.kind("flow"), clean.kind("flow"));
-    assert!(
-        ran.out.contains("this host gave no facts: No route"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("this host gave no facts: No route"), "{}", ran.out);
 }

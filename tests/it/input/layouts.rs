@@ -34,21 +34,12 @@ pub(crate) fn events_of(log: &str) -> Vec<Event> {
             // Some long lines of the samples were cut before their logger.
             is_open &= !line.starts_with("java.");
             let event = events.last_mut().unwrap();
-            let text = if is_open {
-                &mut event.message
-            } else {
-                &mut event.trace
-            };
+            let text = if is_open { &mut event.message } else { &mut event.trace };
             text.extend(if is_open { ["\n", line] } else { [line, "\n"] });
         }
         let event = events.last_mut().unwrap();
-        let split = event
-            .message
-            .strip_suffix(')')
-            .and_then(|it| it.rsplit_once(" ("));
-        if let Some((message, logger)) =
-            split.filter(|(_, it)| is_open && it.contains('.') && !it.contains(' '))
-        {
+        let split = event.message.strip_suffix(')').and_then(|it| it.rsplit_once(" ("));
+        if let Some((message, logger)) = split.filter(|(_, it)| is_open && it.contains('.') && !it.contains(' ')) {
             (event.message, event.logger) = (message.to_owned(), logger.to_owned());
             is_open = false;
         }
@@ -139,23 +130,15 @@ fn field(event: &Event, name: &str, number: usize) -> String {
     }
 }
 
-pub(crate) const JSON_LAYOUTS: [&str; 7] = [
-    "ecs",
-    "ecs-nested",
-    "logstash",
-    "logstash-v1",
-    "log4j2",
-    "log4j2-pretty",
-    "gelf",
-];
+pub(crate) const JSON_LAYOUTS: [&str; 7] =
+    ["ecs", "ecs-nested", "logstash", "logstash-v1", "log4j2", "log4j2-pretty", "gelf"];
 
 pub(crate) fn with_json(events: &[Event], layout: &str) -> String {
     let mut log = events[0].trace.clone();
     for event in &events[1..] {
         let time = format!("{}Z", event.time.replace(' ', "T").replace(',', "."));
         let ms = time.parse::<jiff::Timestamp>().unwrap().as_millisecond();
-        let (level, message, logger, trace) =
-            (&event.level, &event.message, &event.logger, &event.trace);
+        let (level, message, logger, trace) = (&event.level, &event.message, &event.logger, &event.trace);
         let object = match layout {
             "ecs" => json!({
                 "@timestamp": time, "log.level": level, "message": message, "log.logger": logger, "error.stack_trace": trace,
@@ -183,11 +166,7 @@ pub(crate) fn with_json(events: &[Event], layout: &str) -> String {
             }),
         };
         let is_pretty = layout.ends_with("pretty");
-        let text = if is_pretty {
-            format!("{object:#}")
-        } else {
-            object.to_string()
-        };
+        let text = if is_pretty { format!("{object:#}") } else { object.to_string() };
         log.extend([text.as_str(), "\n"]);
     }
     log
@@ -195,9 +174,7 @@ pub(crate) fn with_json(events: &[Event], layout: &str) -> String {
 
 /// Returns a stack trace as log4j2's `JsonLayout` nests it.
 fn thrown(trace: &str) -> Value {
-    let causes = trace
-        .lines()
-        .filter_map(|line| line.strip_prefix("Caused by: "));
+    let causes = trace.lines().filter_map(|line| line.strip_prefix("Caused by: "));
     // A line with `#` marks where a sample was shortened.
     let first = trace.lines().find(|line| !line.starts_with('#'));
     let exceptions: Vec<&str> = first.into_iter().chain(causes).collect();
@@ -225,35 +202,21 @@ pub(crate) fn with_prefix(log: &str, prefix: &str) -> String {
     log.lines().flat_map(|line| [prefix, line, "\n"]).collect()
 }
 
-pub(crate) const WRAPPERS: [&str; 7] = [
-    "docker",
-    "cri",
-    "journal",
-    "journal-bytes",
-    "journal-pretty",
-    "fluent-bit",
-    "rsyslog",
-];
+pub(crate) const WRAPPERS: [&str; 7] =
+    ["docker", "cri", "journal", "journal-bytes", "journal-pretty", "fluent-bit", "rsyslog"];
 
 /// Wraps each line. The runtimes split lines here after 150 bytes instead of 16 KiB.
 pub(crate) fn with_wrapper(log: &str, wrapper: &str) -> String {
     let mut lines = Vec::new();
     for (number, line) in log.lines().enumerate() {
-        let (front, back) = line.split_at(if line.len() > 150 && number > 0 {
-            150
-        } else {
-            0
-        });
-        let docker =
-            |text: &str| json!({"log": text, "stream": "stdout", "time": STAMP}).to_string();
-        let journal = |message: Value| json!({"MESSAGE": message, "PRIORITY": "6", "__REALTIME_TIMESTAMP": "1796025071146229"});
+        let (front, back) = line.split_at(if line.len() > 150 && number > 0 { 150 } else { 0 });
+        let docker = |text: &str| json!({"log": text, "stream": "stdout", "time": STAMP}).to_string();
+        let journal =
+            |message: Value| json!({"MESSAGE": message, "PRIORITY": "6", "__REALTIME_TIMESTAMP": "1796025071146229"});
         if !front.is_empty() {
             match wrapper {
                 "docker" => lines.push(docker(front)),
-                "cri" => lines.extend([
-                    format!("{STAMP} stdout P {front}"),
-                    format!("{STAMP} stderr F"),
-                ]),
+                "cri" => lines.extend([format!("{STAMP} stdout P {front}"), format!("{STAMP} stderr F")]),
                 _ => {}
             }
         }
@@ -267,36 +230,19 @@ pub(crate) fn with_wrapper(log: &str, wrapper: &str) -> String {
             "journal-bytes" => journal(json!([line])).to_string(),
             "journal-pretty" => format!("{:#}", journal(line.into())),
             "fluent-bit" => {
-                json!({"date": 1_796_025_071.5, "log": line, "kubernetes": {"pod_name": "kafka-0"}})
-                    .to_string()
+                json!({"date": 1_796_025_071.5, "log": line, "kubernetes": {"pod_name": "kafka-0"}}).to_string()
             }
-            "rsyslog" => format!(
-                "Nov 30 06:00:00 kafka-07 kafka: {}",
-                line.replace('\t', "#011")
-            ),
+            "rsyslog" => format!("Nov 30 06:00:00 kafka-07 kafka: {}", line.replace('\t', "#011")),
             other => panic!("{other}"),
         });
     }
     lines.join("\n") + "\n"
 }
 
-pub(crate) const ENCODINGS: [&str; 7] = [
-    "crlf",
-    "cr",
-    "bom",
-    "utf-16le",
-    "utf-16be",
-    "gzip",
-    "gzip-utf-16",
-];
+pub(crate) const ENCODINGS: [&str; 7] = ["crlf", "cr", "bom", "utf-16le", "utf-16be", "gzip", "gzip-utf-16"];
 
 pub(crate) fn with_encoding(text: &str, encoding: &str) -> Vec<u8> {
-    let utf_16 = || {
-        format!("\u{feff}{text}")
-            .encode_utf16()
-            .flat_map(u16::to_be_bytes)
-            .collect::<Vec<_>>()
-    };
+    let utf_16 = || format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<_>>();
     let gzip = |bytes: &[u8]| {
         let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
         packed.write_all(bytes).unwrap();
@@ -306,10 +252,7 @@ pub(crate) fn with_encoding(text: &str, encoding: &str) -> Vec<u8> {
         "crlf" => text.replace('\n', "\r\n").into_bytes(),
         "cr" => text.replace('\n', "\r").into_bytes(),
         "bom" => format!("\u{feff}{text}").into_bytes(),
-        "utf-16le" => utf_16()
-            .chunks(2)
-            .flat_map(|unit| [unit[1], unit[0]])
-            .collect(),
+        "utf-16le" => utf_16().chunks(2).flat_map(|unit| [unit[1], unit[0]]).collect(),
         "utf-16be" => utf_16(),
         "gzip" => gzip(text.as_bytes()),
         "gzip-utf-16" => gzip(&utf_16()),

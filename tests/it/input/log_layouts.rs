@@ -10,8 +10,8 @@ use krescue::observe::server_log::{BootEvent, LogLine, LogReader};
 use proptest::prelude::*;
 
 use super::layouts::{
-    ENCODINGS, Event, JSON_LAYOUTS, KAFKA, PATTERNS, PREFIXES, STRIMZI, WRAPPERS, events_of,
-    with_encoding, with_json, with_pattern, with_prefix, with_wrapper,
+    ENCODINGS, Event, JSON_LAYOUTS, KAFKA, PATTERNS, PREFIXES, STRIMZI, WRAPPERS, events_of, with_encoding, with_json,
+    with_pattern, with_prefix, with_wrapper,
 };
 use crate::server_log::logs;
 
@@ -29,30 +29,20 @@ fn read(bytes: &[u8]) -> Vec<(i64, BootEvent)> {
     }
     reader.finish(|event| events.push(event));
     let events = events.into_iter();
-    events
-        .map(|it| (it.time.0 / 1000 % 86_400, it.event))
-        .collect()
+    events.map(|it| (it.time.0 / 1000 % 86_400, it.event)).collect()
 }
 
 fn without_repeats(name: &str, log: &str, seen: &mut BTreeSet<String>) -> String {
     let (mut kept, mut keeps, mut frames) = (String::new(), true, 0);
     for line in log.lines() {
         if line.starts_with("[20") {
-            let mut kind: String = line[26..]
-                .chars()
-                .filter(|c| !c.is_ascii_digit())
-                .take(60)
-                .collect();
+            let mut kind: String = line[26..].chars().filter(|c| !c.is_ascii_digit()).take(60).collect();
             if kind.starts_with("ERROR") || line.contains("Log4jController") {
                 kind.push_str(name);
             }
             keeps = seen.insert(kind);
         }
-        frames = if line.starts_with('\t') {
-            frames + 1
-        } else {
-            0
-        };
+        frames = if line.starts_with('\t') { frames + 1 } else { 0 };
         if keeps && frames < 2 {
             kept.extend([line, "\n"]);
         }
@@ -68,11 +58,7 @@ static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
         if std::env::var_os("KRESCUE_ALL_LINES").is_none() {
             log = without_repeats(name, &log, &mut seen);
         }
-        Sample {
-            name,
-            events: events_of(&log),
-            expected: read(log.as_bytes()),
-        }
+        Sample { name, events: events_of(&log), expected: read(log.as_bytes()) }
     })
     .collect()
 });
@@ -86,10 +72,7 @@ fn check<B: AsRef<[u8]>>(layouts: &[&str], write: impl Fn(&[Event], &str) -> B) 
             let found = read(write(&sample.events, layout).as_ref());
             let at = (0..=found.len()).find(|at| found.get(*at) != sample.expected.get(*at))?;
             let (found, expected) = (found.get(at), sample.expected.get(at));
-            Some(format!(
-                "{layout:?} in {}:\n  {found:?}\n  {expected:?}",
-                sample.name
-            ))
+            Some(format!("{layout:?} in {}:\n  {found:?}\n  {expected:?}", sample.name))
         }));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
@@ -107,23 +90,17 @@ fn every_json_layout_gives_the_same_events() {
 
 #[test]
 fn every_prefix_gives_the_same_events() {
-    check(&PREFIXES, |events, prefix| {
-        with_prefix(&with_pattern(events, KAFKA), prefix)
-    });
+    check(&PREFIXES, |events, prefix| with_prefix(&with_pattern(events, KAFKA), prefix));
 }
 
 #[test]
 fn every_wrapper_gives_the_same_events() {
-    check(&WRAPPERS, |events, wrapper| {
-        with_wrapper(&with_pattern(events, KAFKA), wrapper)
-    });
+    check(&WRAPPERS, |events, wrapper| with_wrapper(&with_pattern(events, KAFKA), wrapper));
 }
 
 #[test]
 fn every_encoding_gives_the_same_events() {
-    check(&ENCODINGS, |events, encoding| {
-        with_encoding(&with_pattern(events, KAFKA), encoding)
-    });
+    check(&ENCODINGS, |events, encoding| with_encoding(&with_pattern(events, KAFKA), encoding));
 }
 
 #[test]
@@ -138,12 +115,8 @@ fn kubernetes_layouts_give_the_same_events() {
 #[test]
 fn the_level_of_a_collector_does_not_break_up_a_stack_trace() {
     let log = &logs()["3.9.1-fatal-lost-and-found.log"];
-    let wrap = |line| {
-        format!(
-            "{}\n",
-            serde_json::json!({"short_message": line, "timestamp": 1_796_041_076, "level": 6})
-        )
-    };
+    let wrap =
+        |line| format!("{}\n", serde_json::json!({"short_message": line, "timestamp": 1_796_041_076, "level": 6}));
     let wrapped: String = str::from_utf8(log).unwrap().lines().map(wrap).collect();
     assert_eq!(read(wrapped.as_bytes()), read(log));
 }
@@ -159,21 +132,10 @@ fn the_lines_of_other_services_are_skipped() {
 
 #[test]
 fn a_layout_without_a_time_takes_that_of_its_wrapper() {
-    let sample = SAMPLES
-        .iter()
-        .find(|it| it.name == "4.4.0-fatal-lost-and-found.log")
-        .unwrap();
+    let sample = SAMPLES.iter().find(|it| it.name == "4.4.0-fatal-lost-and-found.log").unwrap();
     let log = with_pattern(&sample.events, "%p [%t] %c - %m");
-    for wrapped in [
-        with_prefix(&log, PREFIXES[5]),
-        with_wrapper(&log, "docker"),
-        with_wrapper(&log, "cri"),
-    ] {
-        let expected: Vec<_> = sample
-            .expected
-            .iter()
-            .map(|(_, event)| (6 * 3600, event.clone()))
-            .collect();
+    for wrapped in [with_prefix(&log, PREFIXES[5]), with_wrapper(&log, "docker"), with_wrapper(&log, "cri")] {
+        let expected: Vec<_> = sample.expected.iter().map(|(_, event)| (6 * 3600, event.clone())).collect();
         assert_eq!(read(wrapped.as_bytes()), expected);
     }
 }
@@ -191,11 +153,7 @@ fn every_form_of_a_time_is_read() {
     ] {
         let mut reader = LogReader::new();
         reader.feed(format!("{time} INFO hello\n").as_bytes(), |_| {});
-        assert_eq!(
-            reader.last_time().map(|it| it.0),
-            Some(1_796_025_071_146),
-            "{time}"
-        );
+        assert_eq!(reader.last_time().map(|it| it.0), Some(1_796_025_071_146), "{time}");
     }
 }
 
@@ -219,11 +177,7 @@ fn a_level_in_other_text_does_not_start_an_event() {
         "an error occurred",
     ] {
         for prefix in PREFIXES {
-            assert_eq!(
-                LogLine::parse(&format!("{prefix}{text}")),
-                None,
-                "{prefix}{text}"
-            );
+            assert_eq!(LogLine::parse(&format!("{prefix}{text}")), None, "{prefix}{text}");
         }
     }
 }

@@ -94,15 +94,9 @@ fn every_form_gives_the_flows_of_the_same_properties() {
         lines
     };
     let expected = flows(PROPERTIES.as_bytes());
-    assert!(
-        expected.iter().any(|line| line["state"] == "active"),
-        "{expected:?}"
-    );
+    assert!(expected.iter().any(|line| line["state"] == "active"), "{expected:?}");
     let source = connector("Source", &[("topics", "plain|compacted")]);
-    let checkpoint = connector(
-        "Checkpoint",
-        &[("groups", "g.*"), ("sync.group.offsets.enabled", "true")],
-    );
+    let checkpoint = connector("Checkpoint", &[("groups", "g.*"), ("sync.group.offsets.enabled", "true")]);
     let listing = json!({"a": {"info": source}, "b": {"info": checkpoint}, "c": {"info": {"config": {"connector.class": "a.Sink"}}}});
     for bytes in [
         V1BETA2.as_bytes().to_vec(),
@@ -111,12 +105,7 @@ fn every_form_gives_the_flows_of_the_same_properties() {
         format!("{:#}", v1()).into_bytes(),
         format!("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n{listing}").into_bytes(),
     ] {
-        assert_eq!(
-            flows(&bytes),
-            expected,
-            "{}",
-            String::from_utf8_lossy(&bytes)
-        );
+        assert_eq!(flows(&bytes), expected, "{}", String::from_utf8_lossy(&bytes));
     }
 }
 
@@ -140,11 +129,7 @@ fn one_connector_does_not_show_that_the_others_are_off() {
         .iter()
         .flat_map(|(key, it)| [key, "=", it.as_str().unwrap(), "\n"])
         .collect();
-    for text in [
-        source.to_string(),
-        format!("{:#}", source["config"]),
-        properties,
-    ] {
+    for text in [source.to_string(), format!("{:#}", source["config"]), properties] {
         assert_eq!(lint(&text).codes(), expected.codes(), "{text}");
     }
 }
@@ -164,40 +149,15 @@ fn a_finding_has_the_line_of_its_value() {
 #[test]
 fn a_file_that_describes_no_mirror_is_refused_with_its_line() {
     let source = connector("Source", &[]);
-    let bomb = (0..12).map(|n| {
-        format!(
-            "a{}: &a{} [{}]\n",
-            n + 1,
-            n + 1,
-            vec![format!("*a{n}"); 9].join(",")
-        )
-    });
+    let bomb = (0..12).map(|n| format!("a{}: &a{} [{}]\n", n + 1, n + 1, vec![format!("*a{n}"); 9].join(",")));
     for (text, message) in [
-        (
-            V1BETA2.replace("sourceCluster: primary", "sourceCluster: prim"),
-            "line 15: spec.clusters has no cluster",
-        ),
+        (V1BETA2.replace("sourceCluster: primary", "sourceCluster: prim"), "line 15: spec.clusters has no cluster"),
         (V1BETA2.replace("name: mm2", "name: [mm2"), "not valid YAML"),
-        (
-            "apiVersion: v1\nkind: Pod\n".to_owned(),
-            "no MirrorSourceConnector",
-        ),
-        (
-            "{\"error_code\":404}".to_owned(),
-            "no MirrorSourceConnector",
-        ),
-        (
-            format!("{source}\n{source}"),
-            "line 2: primary->secondary has a second",
-        ),
-        (
-            source.to_string()[..60].to_owned(),
-            "line 1: the JSON object",
-        ),
-        (
-            format!("kind: &a0 x\n{}", bomb.collect::<Vec<_>>().concat()),
-            "limit of 32 MiB",
-        ),
+        ("apiVersion: v1\nkind: Pod\n".to_owned(), "no MirrorSourceConnector"),
+        ("{\"error_code\":404}".to_owned(), "no MirrorSourceConnector"),
+        (format!("{source}\n{source}"), "line 2: primary->secondary has a second"),
+        (source.to_string()[..60].to_owned(), "line 1: the JSON object"),
+        (format!("kind: &a0 x\n{}", bomb.collect::<Vec<_>>().concat()), "limit of 32 MiB"),
     ] {
         let ran = lint(&text).exits(2);
         assert!(ran.err.contains(message), "{message}: {}", ran.err);
@@ -224,10 +184,7 @@ fn a_connector_that_does_not_run_is_reported_with_its_line() {
     assert_eq!(halted(V1BETA2), []);
     let stopped = V1BETA2.replace("sourceConnector:", "sourceConnector:\n      state: stopped");
     assert_eq!(halted(&stopped), [(18, "stopped".to_owned())]);
-    let paused = V1BETA2.replace(
-        "checkpointConnector:",
-        "checkpointConnector:\n      pause: true",
-    );
+    let paused = V1BETA2.replace("checkpointConnector:", "checkpointConnector:\n      pause: true");
     assert_eq!(halted(&paused), [(21, "paused".to_owned())]);
     let listing = json!({"mm2": {"info": connector("Source", &[]), "status": {"connector": {"state": "FAILED"}}}});
     assert_eq!(halted(&listing.to_string()), [(1, "failed".to_owned())]);

@@ -21,27 +21,14 @@ use crate::support::program::{RunOutput, program, run, run_output};
 struct Broker(tempfile::TempDir);
 
 impl Broker {
-    const OPTIONS: [&str; 6] = [
-        "--config",
-        "server.properties",
-        "--kafka-version",
-        "4.4.0",
-        "--now",
-        "1796041076517",
-    ];
+    const OPTIONS: [&str; 6] = ["--config", "server.properties", "--kafka-version", "4.4.0", "--now", "1796041076517"];
 
     fn new() -> Self {
         let broker = Self(tempfile::tempdir().unwrap());
         krescue::demo::write_crashed(broker.home()).unwrap();
         fs::remove_dir_all(broker.home().join("data1/__cluster_metadata-0")).unwrap();
         // No command is to reach a broker that runs on this machine.
-        broker.write(
-            "server.properties",
-            broker
-                .config()
-                .replace(":9092", ":0")
-                .replace(":9093", ":0"),
-        );
+        broker.write("server.properties", broker.config().replace(":9092", ":0").replace(":9093", ":0"));
         broker
     }
 
@@ -65,11 +52,7 @@ impl Broker {
 /// Starts the program and writes `input` to it. Its standard input stays open.
 fn with_open_pipe(home: &Path, words: &[&str], input: &[u8]) -> Child {
     let mut command = program(home);
-    command
-        .args(words)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped());
+    command.args(words).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
     // The program may refuse the input before it has read all of it.
     let _ = child.stdin.as_mut().unwrap().write_all(input);
@@ -77,9 +60,5 @@ fn with_open_pipe(home: &Path, words: &[&str], input: &[u8]) -> Child {
 }
 
 fn piped(home: &Path, words: &[&str], input: &[u8]) -> RunOutput {
-    run_output(
-        with_open_pipe(home, words, input)
-            .wait_with_output()
-            .unwrap(),
-    )
+    run_output(with_open_pipe(home, words, input).wait_with_output().unwrap())
 }

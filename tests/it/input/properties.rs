@@ -8,10 +8,7 @@ const HIDDEN: &str = "ignore its first key, log.retention.hours";
 
 fn with_first_line(line: &str) -> Broker {
     let broker = Broker::new();
-    broker.write(
-        "server.properties",
-        format!("\u{feff}{line}\n{}", broker.config()),
-    );
+    broker.write("server.properties", format!("\u{feff}{line}\n{}", broker.config()));
     broker
 }
 
@@ -19,15 +16,8 @@ fn with_first_line(line: &str) -> Broker {
 fn the_hidden_key_in_a_pipe_is_named() {
     let broker = Broker::new();
     let text = format!("\u{feff}log.retention.hours=720\n{}", broker.config());
-    let ran = super::piped(
-        broker.home(),
-        &["--config", "/dev/stdin", "segments"],
-        text.as_bytes(),
-    );
-    assert!(
-        format!("{}{}", ran.out, ran.err).contains(HIDDEN),
-        "{ran:?}"
-    );
+    let ran = super::piped(broker.home(), &["--config", "/dev/stdin", "segments"], text.as_bytes());
+    assert!(format!("{}{}", ran.out, ran.err).contains(HIDDEN), "{ran:?}");
 }
 
 #[test]
@@ -36,27 +26,13 @@ fn the_hidden_key_of_a_broker_is_ignored_and_named_once() {
     let ran = broker.run(&["segments", "orders-0", "--json"]);
     assert_eq!(ran.kind("retention")[0]["retention_ms"], 604_800_000);
     assert_eq!(ran.finding("config_invalid")["severity"], "warning");
-    for command in [
-        "segments",
-        "scan",
-        "recover",
-        "status",
-        "volumes",
-        "preflight",
-    ] {
+    for command in ["segments", "scan", "recover", "status", "volumes", "preflight"] {
         let ran = broker.run(&[command, "--json"]);
         let said = ran.out + &ran.err;
         // preflight has its own check of every key, with the line number.
         let is_preflight = command == "preflight";
-        assert_eq!(
-            said.matches(HIDDEN).count(),
-            usize::from(!is_preflight),
-            "{command}: {said}"
-        );
-        assert!(
-            !is_preflight || said.contains("<U+FEFF>log.retention.hours"),
-            "{said}"
-        );
+        assert_eq!(said.matches(HIDDEN).count(), usize::from(!is_preflight), "{command}: {said}");
+        assert!(!is_preflight || said.contains("<U+FEFF>log.retention.hours"), "{said}");
     }
 }
 
@@ -69,10 +45,7 @@ fn a_mark_before_a_comment_hides_nothing() {
 #[test]
 fn a_command_that_fails_because_of_the_encoding_says_so() {
     let broker = Broker::new();
-    broker.write(
-        "server.properties",
-        with_encoding(&broker.config(), "utf-16le"),
-    );
+    broker.write("server.properties", with_encoding(&broker.config(), "utf-16le"));
     let ran = broker.run(&["segments"]);
     assert!((ran.out + &ran.err).contains("encoded as UTF-16"));
 }
@@ -81,15 +54,8 @@ fn a_command_that_fails_because_of_the_encoding_says_so() {
 fn the_hidden_key_of_a_client_or_mirror_maker_is_named() {
     let broker = Broker::new();
     broker.write("file", "\u{feff}clusters = a, b\n");
-    for words in [
-        &["mirror", "lint", "--mm2", "file"][..],
-        &["jobs", "--command-config", "file"],
-    ] {
+    for words in [&["mirror", "lint", "--mm2", "file"][..], &["jobs", "--command-config", "file"]] {
         let ran = run(broker.home(), words);
-        assert!(
-            ran.err.contains("ignore its first key, clusters"),
-            "{}",
-            ran.err
-        );
+        assert!(ran.err.contains("ignore its first key, clusters"), "{}", ran.err);
     }
 }

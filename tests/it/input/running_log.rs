@@ -10,18 +10,11 @@ const SHRINK: &str = include_str!("../../golden/server-logs/running/shrink.txt")
 
 fn watch(log: &str) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
-    piped(
-        home.path(),
-        &[NO_BROKER, "watch", "--log", "-", "--json"],
-        log.as_bytes(),
-    )
+    piped(home.path(), &[NO_BROKER, "watch", "--log", "-", "--json"], log.as_bytes())
 }
 
 fn codes(ran: &RunOutput) -> Vec<String> {
-    ran.kind("finding")
-        .iter()
-        .map(|it| it["code"].as_str().unwrap().to_owned())
-        .collect()
+    ran.kind("finding").iter().map(|it| it["code"].as_str().unwrap().to_owned()).collect()
 }
 
 #[test]
@@ -34,13 +27,7 @@ fn an_excerpt_is_diagnosed_and_is_no_startup() {
         (SHRINK.repeat(3).as_str(), "isr_flapping"),
     ] {
         std::fs::write(home.path().join("part.log"), log).unwrap();
-        for ran in [
-            watch(log),
-            run(
-                home.path(),
-                &[NO_BROKER, "watch", "--log", "part.log", "--json"],
-            ),
-        ] {
+        for ran in [watch(log), run(home.path(), &[NO_BROKER, "watch", "--log", "part.log", "--json"])] {
             assert_eq!(codes(&ran), [code]);
             assert!(ran.kind("progress").is_empty());
             assert_eq!(ran.exits(1).summary()["outcome"], "running");
@@ -59,11 +46,7 @@ fn only_the_newest_process_is_diagnosed() {
     let whole = String::from_utf8(logs()["4.4.0-clean-boot.log"].clone()).unwrap();
     let started = "Kafka Server started (kafka.server.KafkaRaftServer)\n";
     let startup = whole.split_inclusive(started).next().unwrap();
-    let refuses = |log: [&str; 2]| {
-        codes(&watch(&log.concat()).exits(0))
-            .iter()
-            .any(|it| it == "writes_refused")
-    };
+    let refuses = |log: [&str; 2]| codes(&watch(&log.concat()).exits(0)).iter().any(|it| it == "writes_refused");
     assert!(refuses([startup, MIN_ISR]));
     assert!(!refuses([MIN_ISR, startup]));
 }

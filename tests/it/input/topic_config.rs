@@ -58,11 +58,7 @@ fn created(name: &str) -> BTreeMap<String, Overrides> {
 #[test]
 fn the_output_of_every_release_is_read() {
     for name in FILES {
-        assert_eq!(
-            parse_topic_config(file(name).as_bytes()),
-            Ok(created(name)),
-            "{name}"
-        );
+        assert_eq!(parse_topic_config(file(name).as_bytes()), Ok(created(name)), "{name}");
     }
 }
 
@@ -82,16 +78,9 @@ fn the_output_of_a_failed_command_is_refused() {
 fn skipped_lines_are_noted_and_raise_no_alarm() {
     let broker = Broker::new();
     broker.write("topics", format!("{}\n{}", NOISE[0], file("4.4.0-configs")));
-    let ran = broker
-        .run(&["--topic-config", "topics", "segments", "orders-0", "--json"])
-        .exits(0);
+    let ran = broker.run(&["--topic-config", "topics", "segments", "orders-0", "--json"]).exits(0);
     assert_eq!(ran.kind("retention")[0]["retention_ms"], 2_592_000_000_i64);
-    assert!(
-        ran.out
-            .contains("skipped 1 line without topic settings (the first is line 1)"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("skipped 1 line without topic settings (the first is line 1)"), "{}", ran.out);
 }
 
 #[test]
@@ -110,9 +99,7 @@ fn a_file_past_the_limit_is_refused() {
     let broker = Broker::new();
     let file = fs::File::create(broker.home().join("topics")).unwrap();
     file.set_len((256 << 20) + 1).unwrap();
-    let ran = broker
-        .run(&["--topic-config", "topics", "segments"])
-        .exits(2);
+    let ran = broker.run(&["--topic-config", "topics", "segments"]).exits(2);
     assert!(ran.err.contains("limit of 256 MiB"), "{}", ran.err);
 }
 

@@ -9,25 +9,16 @@ const UNIT: &str = "/etc/systemd/system/kafka.service";
 #[test]
 fn the_last_broker_is_found_after_its_configuration_and_jars_are_gone() {
     let Some(host) = Host::enter() else { return };
-    host.tarball("/app/k")
-        .log_dirs("/d")
-        .config("/app/k.properties", "/d");
+    host.tarball("/app/k").log_dirs("/d").config("/app/k.properties", "/d");
     let broker = host.start(["/app/k/libs", "/app/k.properties", "/d"], None);
     host.krescue(ROOT, &["--read-only", "status"]).exits(0);
     assert!(!fs::exists("/var/lib/krescue").unwrap());
     host.krescue(ROOT, &["status"]).exits(0);
     drop(broker);
     fs::remove_dir_all("/app").unwrap();
-    let status = host
-        .krescue(ROOT, &["status", "--json"])
-        .exits(0)
-        .lines()
-        .remove(0);
+    let status = host.krescue(ROOT, &["status", "--json"]).exits(0).lines().remove(0);
     assert_eq!(status["log_dirs"], serde_json::json!(log_dirs_in("/d")));
-    assert_eq!(
-        status["version_source"],
-        "the broker last ran with kafka_2.13-4.4.0.jar, not detected"
-    );
+    assert_eq!(status["version_source"], "the broker last ran with kafka_2.13-4.4.0.jar, not detected");
     host.write("/var/lib/krescue/last-broker.json", "{\"config\":");
     host.krescue(ROOT, &["status"]).exits(2);
 }
@@ -37,62 +28,34 @@ fn the_log_that_the_broker_had_open_explains_its_stop() {
     let Some(host) = Host::enter() else { return };
     let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S");
     let line = |text: &str| format!("[{now},000] {text}\n");
-    let begin = line(
-        "INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)",
-    );
-    host.tarball("/app/k")
-        .log_dirs("/d")
-        .config("/c/k.properties", "/d");
+    let begin =
+        line("INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)");
+    host.tarball("/app/k").log_dirs("/d").config("/c/k.properties", "/d");
     let broker = host.start(["/app/k/libs", "/c/k.properties", "/d"], None);
     host.write(BROKER_LOG, &begin);
     host.krescue(ROOT, &["status"]);
     drop(broker);
     let failure = line("ERROR Exiting Kafka due to fatal exception during startup. (kafka.Kafka$)");
-    host.write(
-        BROKER_LOG,
-        &format!("{begin}{failure}java.io.IOException: keystore password was incorrect\n"),
-    );
+    host.write(BROKER_LOG, &format!("{begin}{failure}java.io.IOException: keystore password was incorrect\n"));
     let ran = host.krescue(ROOT, &["preflight"]).exits(3);
     assert!(ran.out.contains("password was incorrect"), "{}", ran.out);
-    host.unit(
-        UNIT,
-        "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties",
-    );
+    host.unit(UNIT, "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties");
     host.link("/run/systemd/system/kafka.service", "/dev/null");
-    let summary = host
-        .krescue(ROOT, &["preflight", "--json"])
-        .exits(3)
-        .summary();
+    let summary = host.krescue(ROOT, &["preflight", "--json"]).exits(3).summary();
     let start = "systemctl unmask --runtime kafka.service && systemctl start kafka.service";
-    assert!(
-        summary["next_text"].as_str().unwrap().ends_with(start),
-        "{summary}"
-    );
+    assert!(summary["next_text"].as_str().unwrap().ends_with(start), "{summary}");
 }
 
 #[test]
 fn two_installations_with_the_same_log_dirs_need_a_choice_or_a_newer_log() {
     let Some(host) = Host::enter() else { return };
-    let configs = [
-        "/opt/kafka-a/config/server.properties",
-        "/opt/kafka-b/config/server.properties",
-    ];
-    host.tarball("/opt/kafka-a")
-        .tarball("/opt/kafka-b")
-        .log_dirs("/d");
+    let configs = ["/opt/kafka-a/config/server.properties", "/opt/kafka-b/config/server.properties"];
+    host.tarball("/opt/kafka-a").tarball("/opt/kafka-b").log_dirs("/d");
     host.config(configs[0], "/d").config(configs[1], "/d");
     let error = host.krescue(ROOT, &["status"]).exits(2).err;
-    assert!(
-        configs
-            .iter()
-            .all(|it| error.contains(&format!("--config {it}"))),
-        "{error}"
-    );
+    assert!(configs.iter().all(|it| error.contains(&format!("--config {it}"))), "{error}");
     host.write("/opt/kafka-b/logs/server.log", "\n");
-    assert_eq!(
-        host.krescue(ROOT, &["status", "--json"]).lines()[0]["config"],
-        configs[1]
-    );
+    assert_eq!(host.krescue(ROOT, &["status", "--json"]).lines()[0]["config"], configs[1]);
 }
 
 #[test]
@@ -100,10 +63,7 @@ fn a_copy_of_a_log_dir_is_not_another_log_dir() {
     let Some(host) = Host::enter() else { return };
     host.log_dirs("/data/live").log_dirs("/data/backup");
     let error = host.krescue(ROOT, &["status"]).exits(2).err;
-    assert!(
-        error.contains("/data/live/data1") && error.contains("/data/backup/data1"),
-        "{error}"
-    );
+    assert!(error.contains("/data/live/data1") && error.contains("/data/backup/data1"), "{error}");
 }
 
 #[test]
@@ -113,15 +73,9 @@ fn a_broker_whose_disk_is_missing_is_not_taken_for_a_sample() {
     host.tarball("/opt/kafka").config(config, "/d");
     let error = host.krescue(ROOT, &["preflight"]).exits(2).err;
     assert!(error.contains(&format!("--config {config}")), "{error}");
-    host.unit(
-        UNIT,
-        &format!("ExecStart=/opt/kafka/bin/kafka-server-start.sh {config}"),
-    );
+    host.unit(UNIT, &format!("ExecStart=/opt/kafka/bin/kafka-server-start.sh {config}"));
     host.log_dirs("/data/other");
-    let summary = host
-        .krescue(ROOT, &["preflight", "--json"])
-        .exits(3)
-        .summary();
+    let summary = host.krescue(ROOT, &["preflight", "--json"]).exits(3).summary();
     assert_eq!(summary["verdict"], "do_not_start");
 }
 
@@ -129,22 +83,11 @@ fn a_broker_whose_disk_is_missing_is_not_taken_for_a_sample() {
 fn an_unreadable_drop_in_is_named_even_if_the_broker_is_found() {
     let Some(host) = Host::enter() else { return };
     let drop_in = "/etc/systemd/system/kafka.service.d/override.conf";
-    host.tarball("/app/k")
-        .log_dirs("/d")
-        .config("/c/k.properties", "/d");
-    host.unit(
-        UNIT,
-        "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties",
-    );
-    host.unit(drop_in, "LimitNOFILE=100000")
-        .mode(drop_in, 0o600);
+    host.tarball("/app/k").log_dirs("/d").config("/c/k.properties", "/d");
+    host.unit(UNIT, "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties");
+    host.unit(drop_in, "LimitNOFILE=100000").mode(drop_in, 0o600);
     for command in ["preflight", "status"] {
-        assert!(
-            host.krescue(KAFKA, &[command])
-                .exits(0)
-                .err
-                .contains(drop_in)
-        );
+        assert!(host.krescue(KAFKA, &[command]).exits(0).err.contains(drop_in));
         assert_eq!(host.krescue(ROOT, &[command]).exits(0).err, "");
     }
 }
@@ -154,16 +97,12 @@ fn a_plug_in_is_looked_for_among_the_jars_of_the_layout() {
     let Some(host) = Host::enter() else { return };
     let dirs = log_dirs_in("/d").join(",");
     let settings = format!("{SETTINGS}log.dirs={dirs}\nmetric.reporters=com.example.Reporter\n");
-    host.tarball("/app/k")
-        .log_dirs("/d")
-        .write("/etc/kafka/server.properties", &settings);
-    host.unit(UNIT, "Environment=CLASSPATH=/plugins/*\nExecStart=/app/k/bin/kafka-server-start.sh /etc/kafka/server.properties");
-    assert!(
-        host.krescue(ROOT, &["preflight"])
-            .exits(3)
-            .out
-            .contains("metric.reporters")
+    host.tarball("/app/k").log_dirs("/d").write("/etc/kafka/server.properties", &settings);
+    host.unit(
+        UNIT,
+        "Environment=CLASSPATH=/plugins/*\nExecStart=/app/k/bin/kafka-server-start.sh /etc/kafka/server.properties",
     );
+    assert!(host.krescue(ROOT, &["preflight"]).exits(3).out.contains("metric.reporters"));
     host.write("/plugins/reporter.jar", "com/example/Reporter.class");
     host.krescue(ROOT, &["preflight"]).exits(0);
 }
@@ -172,51 +111,23 @@ fn a_plug_in_is_looked_for_among_the_jars_of_the_layout() {
 fn client_properties_beside_the_configuration_are_offered() {
     let Some(host) = Host::enter() else { return };
     let dirs = log_dirs_in("/d").join(",");
-    let settings = format!(
-        "{}log.dirs={dirs}\n",
-        SETTINGS.replace("PLAINTEXT", "SASL_SSL")
-    );
-    host.log_dirs("/d")
-        .write("/etc/kafka/server.properties", &settings);
-    host.write(
-        "/etc/kafka/client.properties",
-        "security.protocol=SASL_SSL\n",
-    );
+    let settings = format!("{}log.dirs={dirs}\n", SETTINGS.replace("PLAINTEXT", "SASL_SSL"));
+    host.log_dirs("/d").write("/etc/kafka/server.properties", &settings);
+    host.write("/etc/kafka/client.properties", "security.protocol=SASL_SSL\n");
     let error = host.krescue(ROOT, &["replicas"]).exits(2).err;
-    assert!(
-        error.contains("--command-config /etc/kafka/client.properties"),
-        "{error}"
-    );
+    assert!(error.contains("--command-config /etc/kafka/client.properties"), "{error}");
 }
 
 #[test]
 fn a_container_with_a_volume_of_its_own_is_read_through_its_process() {
     let Some(host) = Host::enter() else { return };
-    host.mount(None, "/pod")
-        .tarball("/pod/opt/kafka")
-        .log_dirs("/pod/d");
+    host.mount(None, "/pod").tarball("/pod/opt/kafka").log_dirs("/pod/d");
     host.config("/pod/tmp/strimzi.properties", "/d");
-    let _broker = host.start(
-        ["/opt/kafka/libs", "/tmp/strimzi.properties", "/pod/d"],
-        Some("/pod"),
-    );
+    let _broker = host.start(["/opt/kafka/libs", "/tmp/strimzi.properties", "/pod/d"], Some("/pod"));
     nix::mount::umount2("/pod", nix::mount::MntFlags::MNT_DETACH).unwrap();
-    let status = host
-        .krescue(ROOT, &["status", "--json"])
-        .exits(0)
-        .lines()
-        .remove(0);
-    assert!(
-        status["log_dirs"][0]
-            .as_str()
-            .unwrap()
-            .ends_with("/root/d/data1"),
-        "{status}"
-    );
-    assert_eq!(
-        (&status["broker"], &status["logs"]),
-        (&"running".into(), &22.into())
-    );
+    let status = host.krescue(ROOT, &["status", "--json"]).exits(0).lines().remove(0);
+    assert!(status["log_dirs"][0].as_str().unwrap().ends_with("/root/d/data1"), "{status}");
+    assert_eq!((&status["broker"], &status["logs"]), (&"running".into(), &22.into()));
 }
 
 #[test]
@@ -233,22 +144,12 @@ fn a_controller_knows_its_own_address_in_every_spelling() {
         (":9093", "localhost:9094", false),
     ] {
         let settings = SETTINGS
-            .replace(
-                "voters=1@localhost:9093",
-                &format!("bootstrap.servers={server}"),
-            )
+            .replace("voters=1@localhost:9093", &format!("bootstrap.servers={server}"))
             .replace("CONTROLLER://:9093", &format!("CONTROLLER://{listener}"));
         let dirs = log_dirs_in("/d").join(",");
-        host.write(
-            "/etc/kafka/server.properties",
-            &format!("{settings}log.dirs={dirs}\n"),
-        );
+        host.write("/etc/kafka/server.properties", &format!("{settings}log.dirs={dirs}\n"));
         let codes = host.krescue(ROOT, &["preflight", "--json"]).codes();
-        assert_eq!(
-            codes.contains(&"controller_away".into()),
-            !is_own,
-            "{listener} {server}"
-        );
+        assert_eq!(codes.contains(&"controller_away".into()), !is_own, "{listener} {server}");
     }
 }
 
@@ -256,43 +157,24 @@ fn a_controller_knows_its_own_address_in_every_spelling() {
 fn what_a_trial_left_in_tmp_is_never_chosen_over_another_sign_of_a_broker() {
     type Sign = fn(&Host) -> &Host;
     let signs: [(u32, Sign); 5] = [
-        (ROOT, |host| {
-            host.config("/etc/kafka/server.properties", "/unmounted")
-        }),
+        (ROOT, |host| host.config("/etc/kafka/server.properties", "/unmounted")),
         (ROOT, |host| host.log_dirs("/data/kafka")),
-        (ROOT, |host| {
-            host.unit(
-                UNIT,
-                "ExecStart=/opt/kafka/bin/kafka-server-start.sh /run/generated.properties",
-            )
-        }),
+        (ROOT, |host| host.unit(UNIT, "ExecStart=/opt/kafka/bin/kafka-server-start.sh /run/generated.properties")),
         (KAFKA, |host| host.unit(UNIT, "").mode(UNIT, 0o600)),
         (ROOT, |host| {
-            host.log_dirs("/d")
-                .config("/c/k.properties", "/d")
-                .unit(UNIT, "ExecStart=/c/run");
+            host.log_dirs("/d").config("/c/k.properties", "/d").unit(UNIT, "ExecStart=/c/run");
             host.write("/c/run", "#!/bin/sh\nC=/c/k.properties\n[ -f $C ] || C=/opt/kafka/config/server.properties\n/opt/kafka/bin/kafka-server-start.sh $C\n")
         }),
     ];
     let Some(host) = Host::enter() else { return };
     let sample = "/opt/kafka/config/server.properties";
-    host.tarball("/opt/kafka")
-        .log_dirs("/tmp/trial")
-        .config(sample, "/tmp/trial");
+    host.tarball("/opt/kafka").log_dirs("/tmp/trial").config(sample, "/tmp/trial");
     for (user, sign) in signs {
-        assert!(
-            host.krescue(user, &["preflight"])
-                .exits(0)
-                .out
-                .contains(sample)
-        );
+        assert!(host.krescue(user, &["preflight"]).exits(0).out.contains(sample));
         sign(&host);
         let error = host.krescue(user, &["preflight"]).exits(2).err;
         assert!(error.contains(&format!("--config {sample}")), "{error}");
-        for dir in ["/etc/kafka", "/etc/systemd", "/data"]
-            .iter()
-            .filter(|it| fs::exists(it).unwrap())
-        {
+        for dir in ["/etc/kafka", "/etc/systemd", "/data"].iter().filter(|it| fs::exists(it).unwrap()) {
             fs::remove_dir_all(dir).unwrap();
         }
     }
@@ -301,9 +183,7 @@ fn what_a_trial_left_in_tmp_is_never_chosen_over_another_sign_of_a_broker() {
 #[test]
 fn a_broker_is_running_after_its_log_dirs_were_changed_in_the_configuration() {
     let Some(host) = Host::enter() else { return };
-    host.tarball("/app/k")
-        .log_dirs("/d")
-        .config("/c/k.properties", "/d");
+    host.tarball("/app/k").log_dirs("/d").config("/c/k.properties", "/d");
     let _broker = host.start(["/app/k/libs", "/c/k.properties", "/d"], None);
     host.config("/c/k.properties", "/new");
     let ran = host.krescue(ROOT, &["status", "--json"]).exits(3);
@@ -315,9 +195,7 @@ fn a_broker_is_running_after_its_log_dirs_were_changed_in_the_configuration() {
 #[test]
 fn a_failure_in_the_output_of_the_unit_counts_and_is_not_gone_without_a_change() {
     let Some(host) = Host::enter() else { return };
-    host.tarball("/app/k")
-        .log_dirs("/d")
-        .config("/c/k.properties", "/d");
+    host.tarball("/app/k").log_dirs("/d").config("/c/k.properties", "/d");
     host.unit(UNIT, "Environment=JMX_PORT=9093\nStandardError=append:/c/err\nExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties");
     host.krescue(ROOT, &["preflight"]).exits(0);
     for error in [
@@ -326,10 +204,7 @@ fn a_failure_in_the_output_of_the_unit_counts_and_is_not_gone_without_a_change()
         "org.apache.kafka.common.KafkaException: Socket server failed to bind to 0.0.0.0:9093: Address already in use.",
     ] {
         host.write("/c/err", &format!("{error}\n"));
-        let summary = host
-            .krescue(ROOT, &["preflight", "--json"])
-            .exits(3)
-            .summary();
+        let summary = host.krescue(ROOT, &["preflight", "--json"]).exits(3).summary();
         assert_eq!(summary["verdict"], "start_with_care", "{summary}");
     }
 }
@@ -337,19 +212,13 @@ fn a_failure_in_the_output_of_the_unit_counts_and_is_not_gone_without_a_change()
 #[test]
 fn a_missing_first_segment_is_a_loss_if_its_index_is_left() {
     let Some(host) = Host::enter() else { return };
-    host.tarball("/opt/kafka")
-        .log_dirs("/d")
-        .config("/etc/kafka/server.properties", "/d");
+    host.tarball("/opt/kafka").log_dirs("/d").config("/etc/kafka/server.properties", "/d");
     let segment = "/d/data3/plain-0/00000000000000000000.log";
     let lost = || {
         let summary = host.krescue(ROOT, &["preflight", "--json"]).summary();
-        let entries = summary["loss_account"]["entries"]
-            .as_array()
-            .unwrap()
-            .iter();
+        let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
         let lost = entries.filter(|it| it["cause"] == "already_lost");
-        lost.map(|it| (it["partition"].clone(), it["first_offset"].clone()))
-            .collect::<Vec<_>>()
+        lost.map(|it| (it["partition"].clone(), it["first_offset"].clone())).collect::<Vec<_>>()
     };
     fs::rename(segment, format!("{segment}.deleted")).unwrap();
     assert_eq!(lost(), []);

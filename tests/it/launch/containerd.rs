@@ -21,9 +21,7 @@ fn install(host: &Host, home: &str) -> String {
         .log_dirs(DATA);
     let packed = include_bytes!("../../golden/containerd/metadata.db.gz");
     let mut database = Vec::new();
-    flate2::read::GzDecoder::new(&packed[..])
-        .read_to_end(&mut database)
-        .unwrap();
+    flate2::read::GzDecoder::new(&packed[..]).read_to_end(&mut database).unwrap();
     fs::write(format!("{store}/metadata.db"), database).unwrap();
     describe(host, 0, &[]);
     store
@@ -34,10 +32,7 @@ fn describe(host: &Host, pid: u32, variables: &[&str]) {
         "Name": "/broker", "Driver": "overlayfs", "State": {"Running": pid > 0, "Pid": pid},
         "Config": {"Image": "apache/kafka", "Env": variables}, "MountPoints": {"/data": {"Name": "v"}},
     });
-    host.write(
-        &format!("/var/lib/docker/containers/{ID}/config.v2.json"),
-        &container.to_string(),
-    );
+    host.write(&format!("/var/lib/docker/containers/{ID}/config.v2.json"), &container.to_string());
 }
 
 #[track_caller]
@@ -52,20 +47,11 @@ fn a_stopped_container_is_found_in_each_home_of_containerd() {
     for home in [HOME, "/var/lib/docker/containerd/daemon", "/moved"] {
         let store = install(&host, home);
         let ran = host.krescue(ROOT, &["preflight", "--json"]).exits(0);
-        assert_eq!(
-            ran.kind("run")[0]["config"],
-            format!("{store}/snapshots/132/fs{CONFIG}")
-        );
+        assert_eq!(ran.kind("run")[0]["config"], format!("{store}/snapshots/132/fs{CONFIG}"));
         assert_eq!(ran.summary()["verdict"], "safe_to_start");
-        assert_eq!(
-            ran.summary()["next_text"],
-            "Start the broker: docker start broker"
-        );
+        assert_eq!(ran.summary()["next_text"], "Start the broker: docker start broker");
         fs::remove_dir_all(home).unwrap();
-        host.write(
-            "/etc/containerd/config.toml",
-            "version = 2\nroot = '/moved'\n",
-        );
+        host.write("/etc/containerd/config.toml", "version = 2\nroot = '/moved'\n");
     }
 }
 
@@ -93,18 +79,9 @@ fn a_running_container_has_its_name_and_the_configuration_that_outlasts_it() {
         .mount(Some(DATA), &format!("{merged}/data"));
     let broker = host.start(["/opt/kafka/libs", CONFIG, DATA], Some(&merged));
     describe(&host, broker.id(), &[]);
-    assert_says(
-        &host,
-        &["status"],
-        &format!("{store}/snapshots/132/fs{CONFIG}"),
-    );
+    assert_says(&host, &["status"], &format!("{store}/snapshots/132/fs{CONFIG}"));
     let ran = host.krescue(ROOT, &["preflight", "--stop"]);
-    assert!(
-        ran.out
-            .lines()
-            .any(|it| it.contains("docker stop") && it.ends_with(" broker")),
-        "{ran:#?}"
-    );
+    assert!(ran.out.lines().any(|it| it.contains("docker stop") && it.ends_with(" broker")), "{ran:#?}");
 }
 
 #[test]
@@ -113,24 +90,12 @@ fn settings_and_tools_get_the_paths_of_the_container() {
     install(&host, HOME);
     let third = format!("{DATA}/data3");
     for dir in ["/data/data3", third.as_str()] {
-        assert_says(
-            &host,
-            &["preflight", "--failed", dir],
-            " log.dirs=/data/data1,/data/data2 ",
-        );
+        assert_says(&host, &["preflight", "--failed", dir], " log.dirs=/data/data1,/data/data2 ");
     }
-    describe(
-        &host,
-        0,
-        &["KAFKA_LOG_DIRS=/data/data1,/data/data2,/data/data3"],
-    );
+    describe(&host, 0, &["KAFKA_LOG_DIRS=/data/data1,/data/data2,/data/data3"]);
     host.mount(None, "/new");
     let evacuate = ["evacuate", third.as_str(), "--to", "/new"];
-    assert_says(
-        &host,
-        &evacuate,
-        " KAFKA_LOG_DIRS=/data/data1,/data/data2,/new ",
-    );
+    assert_says(&host, &evacuate, " KAFKA_LOG_DIRS=/data/data1,/data/data2,/new ");
     assert_says(&host, &evacuate, "Mount /new in the container");
     fs::remove_dir_all(&third).unwrap();
     assert_says(&host, &["preflight"], " is /data/data3.");
@@ -141,12 +106,7 @@ fn settings_and_tools_get_the_paths_of_the_container() {
 fn log_dirs_outside_a_volume_are_copied_before_the_container_is_recreated() {
     let Some(host) = Host::enter() else { return };
     let layer = install(&host, HOME) + "/snapshots/132/fs";
-    host.log_dirs(&format!("{layer}/own"))
-        .config(&format!("{layer}{CONFIG}"), "/own");
+    host.log_dirs(&format!("{layer}/own")).config(&format!("{layer}{CONFIG}"), "/own");
     describe(&host, 0, &["KAFKA_PROCESS_ROLES=broker,controller"]);
-    assert_says(
-        &host,
-        &["preflight", "--failed", "/own/data3"],
-        "First copy the log dirs",
-    );
+    assert_says(&host, &["preflight", "--failed", "/own/data3"], "First copy the log dirs");
 }

@@ -29,7 +29,8 @@ pub(super) const SETTINGS: &str = "process.roles=broker,controller\nnode.id=1\n\
     advertised.listeners=PLAINTEXT://localhost:9092\ncontroller.listener.names=CONTROLLER\n";
 
 /// Like Kafka's start script, it names `--override` in its usage and passes its arguments on.
-const START_SCRIPT: &str = "#!/bin/sh\necho \"usage: $0 FILE [--override K=V]\"\nexec kafka-run-class.sh $MORE kafka.Kafka \"$@\"\n";
+const START_SCRIPT: &str =
+    "#!/bin/sh\necho \"usage: $0 FILE [--override K=V]\"\nexec kafka-run-class.sh $MORE kafka.Kafka \"$@\"\n";
 
 /// This process has the host's root directory as its own.
 pub(super) struct Host(());
@@ -40,25 +41,18 @@ impl Host {
         if !needs_root() || !inside_with(&["--net", "--pid", "--fork", "--mount-proc"]) {
             return None;
         }
-        let up = Command::new("ip")
-            .args(["link", "set", "lo", "up"])
-            .status();
+        let up = Command::new("ip").args(["link", "set", "lo", "up"]).status();
         assert!(up.unwrap().success());
         let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join("empty-host");
         fs::create_dir_all(&root).unwrap();
         mount(&["-t", "tmpfs", "-o", "mode=755,size=4g", "tmpfs"], &root);
-        for (from, to) in [
-            (env!("CARGO_BIN_EXE_krescue"), "krescue"),
-            ("/bin/sh", "java"),
-            ("/usr/bin/unshare", "unshare"),
-        ] {
+        for (from, to) in
+            [(env!("CARGO_BIN_EXE_krescue"), "krescue"), ("/bin/sh", "java"), ("/usr/bin/unshare", "unshare")]
+        {
             bind_file(from, &root.join(to));
             let libraries = Command::new("ldd").arg(from).output().unwrap().stdout;
             let libraries = String::from_utf8(libraries).unwrap();
-            for library in libraries
-                .split_whitespace()
-                .filter_map(|it| it.strip_prefix('/'))
-            {
+            for library in libraries.split_whitespace().filter_map(|it| it.strip_prefix('/')) {
                 bind_file(&format!("/{library}"), &root.join(library));
             }
         }
@@ -69,10 +63,7 @@ impl Host {
         std::env::set_current_dir("/").unwrap();
         let host = Self(());
         host.write("/etc/hosts", "127.0.0.1 localhost this-host\n");
-        host.write(
-            "/etc/passwd",
-            "root:x:0:0::/root:\nkafka:x:4242:4242::/home/kafka:\n",
-        );
+        host.write("/etc/passwd", "root:x:0:0::/root:\nkafka:x:4242:4242::/home/kafka:\n");
         fs::create_dir_all("/var/lib").unwrap();
         host.write("/root/.profile", "").mode("/root", 0o700);
         host.write("/home/kafka/.profile", "");
@@ -102,14 +93,7 @@ impl Host {
     pub(super) fn mount(&self, from: Option<&str>, to: &str) -> &Self {
         fs::create_dir_all(to).unwrap();
         let flags = from.map_or(MsFlags::empty(), |_| MsFlags::MS_BIND);
-        nix::mount::mount(
-            from.or(Some("volume")),
-            to,
-            Some("tmpfs"),
-            flags,
-            None::<&str>,
-        )
-        .unwrap();
+        nix::mount::mount(from.or(Some("volume")), to, Some("tmpfs"), flags, None::<&str>).unwrap();
         self
     }
 
@@ -122,14 +106,8 @@ impl Host {
     pub(super) fn tarball(&self, home: &str) -> &Self {
         self.write(&format!("{home}/libs/{JAR}"), "")
             .write(&format!("{home}/bin/kafka-server-start.sh"), START_SCRIPT)
-            .write(
-                &format!("{home}/config/producer.properties"),
-                "bootstrap.servers=localhost:9092\n",
-            )
-            .sample(
-                &format!("{home}/config/server.properties"),
-                "/tmp/kraft-combined-logs",
-            )
+            .write(&format!("{home}/config/producer.properties"), "bootstrap.servers=localhost:9092\n")
+            .sample(&format!("{home}/config/server.properties"), "/tmp/kraft-combined-logs")
     }
 
     /// Writes a configuration that was never used.
@@ -144,9 +122,7 @@ impl Host {
 
     /// Puts the log dirs of a node that real Kafka stopped cleanly into `data`.
     pub(super) fn log_dirs(&self, data: &str) -> &Self {
-        let files = unpack(include_bytes!(
-            "../../golden/retention/node-4.4.0-clean.tar.zst"
-        ));
+        let files = unpack(include_bytes!("../../golden/retention/node-4.4.0-clean.tar.zst"));
         for (name, bytes) in files.iter().filter(|(name, _)| name.starts_with("data")) {
             let path = Path::new(data).join(name);
             if name.ends_with('/') {
@@ -161,11 +137,7 @@ impl Host {
 
     /// Starts a process of the broker's user with the command line, locks and ports of a broker. With a `container`, that
     /// is its root directory.
-    pub(super) fn start(
-        &self,
-        [jars, config, data]: [&str; 3],
-        container: Option<&str>,
-    ) -> Running {
+    pub(super) fn start(&self, [jars, config, data]: [&str; 3], container: Option<&str>) -> Running {
         let locks = log_dirs_in(data).iter().map(|dir| lock(dir)).collect();
         let script = match container {
             Some(_) => "echo; read line".to_owned(),
@@ -173,10 +145,7 @@ impl Host {
         };
         let mut command = Command::new("/unshare");
         if let Some(root) = container {
-            for file in ["java", "lib", "lib64"]
-                .iter()
-                .filter(|it| Path::new(it).exists())
-            {
+            for file in ["java", "lib", "lib64"].iter().filter(|it| Path::new(it).exists()) {
                 let (from, to) = (format!("/{file}"), format!("{root}/{file}"));
                 if *file == "java" {
                     self.write(&to, "");
@@ -188,23 +157,13 @@ impl Host {
             }
             command.args(["--mount", "--root", root]);
         }
-        command.args([
-            "--setuid", "4242", "--setgid", "4242", "/java", "-c", &script,
-        ]);
+        command.args(["--setuid", "4242", "--setgid", "4242", "/java", "-c", &script]);
         command.args(["-Xmx1G", "-cp", &format!("{jars}/*"), "kafka.Kafka", config]);
         self.write(BROKER_LOG, "");
         command.stderr(File::options().append(true).open(BROKER_LOG).unwrap());
-        let mut child = command
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         std::io::Read::read_exact(child.stdout.as_mut().unwrap(), &mut [0]).unwrap();
-        Running {
-            child,
-            _locks: locks,
-            _ports: [9092, 9093].map(Port::open),
-        }
+        Running { child, _locks: locks, _ports: [9092, 9093].map(Port::open) }
     }
 
     /// Runs krescue in the home directory of `user`, who has just logged in.
@@ -212,11 +171,7 @@ impl Host {
     pub(super) fn krescue(&self, user: u32, arguments: &[&str]) -> RunOutput {
         let home = if user == ROOT { "/root" } else { "/home/kafka" };
         let mut command = Command::new("/krescue");
-        command
-            .args(arguments)
-            .env_clear()
-            .env("HOME", home)
-            .current_dir(home);
+        command.args(arguments).env_clear().env("HOME", home).current_dir(home);
         run_output(command.uid(user).gid(user).output().unwrap())
     }
 }
@@ -269,13 +224,8 @@ fn lock(log_dir: &str) -> File {
     let path = PathBuf::from(log_dir).join(".lock");
     let file = File::create(&path).unwrap();
     chown(path, Some(KAFKA), Some(KAFKA)).unwrap();
-    let lock = libc::flock {
-        l_type: i16::try_from(libc::F_WRLCK).unwrap(),
-        l_whence: 0,
-        l_start: 0,
-        l_len: 0,
-        l_pid: 0,
-    };
+    let lock =
+        libc::flock { l_type: i16::try_from(libc::F_WRLCK).unwrap(), l_whence: 0, l_start: 0, l_len: 0, l_pid: 0 };
     fcntl(&file, FcntlArg::F_OFD_SETLK(&lock)).unwrap();
     file
 }

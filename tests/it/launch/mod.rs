@@ -77,10 +77,7 @@ impl Layout {
     }
 
     fn logs_to(self, log: &'static str) -> Self {
-        Self {
-            log: Some(log),
-            ..self
-        }
+        Self { log: Some(log), ..self }
     }
 
     /// Checks that each user who finds the configuration sees a failure in `log`.
@@ -133,10 +130,7 @@ impl Layout {
                 Finds::LogDirs => (Value::Null, false),
                 Finds::Asks(text) => {
                     for ran in [&preflight, &status] {
-                        assert!(
-                            ran.exit == 2 && ran.err.contains(text) && ran.err.contains("--config"),
-                            "{case}"
-                        );
+                        assert!(ran.exit == 2 && ran.err.contains(text) && ran.err.contains("--config"), "{case}");
                     }
                     continue;
                 }
@@ -145,11 +139,7 @@ impl Layout {
             for line in [&preflight.kind("run")[0], &status.lines()[0]] {
                 assert_eq!(line["config"], config, "{case}");
                 assert_eq!(line["log_dirs"], json!(log_dirs_in(&data)), "{case}");
-                assert_eq!(
-                    line["broker"],
-                    if is_running { "running" } else { "down" },
-                    "{case}"
-                );
+                assert_eq!(line["broker"], if is_running { "running" } else { "down" }, "{case}");
                 let source = line["version_source"].as_str().unwrap();
                 assert_eq!(source.contains(".jar"), has_version, "{case}");
                 assert_eq!(line["kafka_version"], "4.4.0", "{case}");
@@ -163,16 +153,8 @@ impl Layout {
                 assert!(text.starts_with("The broker is running"), "{text}");
                 assert!(!text.contains("Warning"), "{text}");
             } else {
-                let verdict = if has_version && !self.is_unclear {
-                    "safe_to_start"
-                } else {
-                    "start_with_care"
-                };
-                assert_eq!(
-                    (preflight.exit, &preflight.summary()["verdict"]),
-                    (0, &json!(verdict)),
-                    "{case}"
-                );
+                let verdict = if has_version && !self.is_unclear { "safe_to_start" } else { "start_with_care" };
+                assert_eq!((preflight.exit, &preflight.summary()["verdict"]), (0, &json!(verdict)), "{case}");
             }
         }
     }

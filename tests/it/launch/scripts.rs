@@ -9,7 +9,8 @@ use super::host::{Host, ROOT, log_dirs_in};
 const UNIT: &str = "/etc/systemd/system/kafka.service";
 
 /// Stands in for Kafka's start script, and prints the last log dir of its configuration and arguments.
-const BROKER: &str = "#!/bin/bash\n[ $1 = -daemon ] && shift\nall=\"$(<$1) $*\"; last=${all##*log.dirs=}; echo ${last%% *}\n";
+const BROKER: &str =
+    "#!/bin/bash\n[ $1 = -daemon ] && shift\nall=\"$(<$1) $*\"; last=${all##*log.dirs=}; echo ${last%% *}\n";
 
 fn in_dir(dir: &str, text: &str) -> String {
     text.replace("START", "DIR/bin/kafka-server-start.sh")
@@ -54,16 +55,8 @@ fn bash_starts_every_script_on_the_real_log_dir() {
         let dir = folder.path().to_str().unwrap();
         install(dir, script);
         let mut bash = Command::new("/bin/bash");
-        let ran = bash
-            .arg(format!("{dir}/run.sh"))
-            .env_clear()
-            .output()
-            .unwrap();
-        assert_eq!(
-            ran.stdout,
-            format!("{dir}/real\n").as_bytes(),
-            "{script}\n{ran:?}"
-        );
+        let ran = bash.arg(format!("{dir}/run.sh")).env_clear().output().unwrap();
+        assert_eq!(ran.stdout, format!("{dir}/real\n").as_bytes(), "{script}\n{ran:?}");
     }
 }
 
@@ -73,18 +66,14 @@ fn assert_real_or_asks(host: &Host, is_known: bool, case: &str) {
     if ran.exit == 2 && !is_known {
         assert!(ran.err.contains("--config"), "{case}\n{ran:?}");
     } else {
-        assert!(
-            ran.exit != 2 && ran.out.contains("/app/real") && !ran.out.contains("/app/stale"),
-            "{case}\n{ran:?}"
-        );
+        assert!(ran.exit != 2 && ran.out.contains("/app/real") && !ran.out.contains("/app/stale"), "{case}\n{ran:?}");
     }
 }
 
 #[test]
 fn no_script_leads_to_the_stale_log_dir() {
     let Some(host) = Host::enter() else { return };
-    host.link("/etc/kafka/server.properties", "/app/old.properties")
-        .unit(UNIT, "ExecStart=/app/run.sh");
+    host.link("/etc/kafka/server.properties", "/app/old.properties").unit(UNIT, "ExecStart=/app/run.sh");
     for (is_known, script) in scripts() {
         install("/app", script);
         assert_real_or_asks(&host, is_known, script);
@@ -98,67 +87,20 @@ fn no_service_file_leads_to_the_stale_log_dir() {
     host.link("/etc/kafka/server.properties", "/app/old.properties")
         .link("/etc/conf.d/kafka", "/app/env.d/a.env")
         .write("/app/real/meta.properties", "version=0\nbroker.id=1\n")
-        .write(
-            "/app/my-kafka-server-start.sh",
-            &in_dir("/app", "START \"$@\" MOVE"),
-        );
+        .write("/app/my-kafka-server-start.sh", &in_dir("/app", "START \"$@\" MOVE"));
     for (is_known, file, text) in [
-        (
-            true,
-            UNIT,
-            "[Service]\nExecStart=START OLD --override=log.dirs=DIR/real",
-        ),
-        (
-            true,
-            UNIT,
-            "[Service]\nEnvironment=C=OLD\nExecStart=/bin/sh -c '. DIR/env.d/a.env; START $C'",
-        ),
-        (
-            false,
-            UNIT,
-            "[Service]\nExecStart=START OLD --over log.dirs=DIR/real",
-        ),
+        (true, UNIT, "[Service]\nExecStart=START OLD --override=log.dirs=DIR/real"),
+        (true, UNIT, "[Service]\nEnvironment=C=OLD\nExecStart=/bin/sh -c '. DIR/env.d/a.env; START $C'"),
+        (false, UNIT, "[Service]\nExecStart=START OLD --over log.dirs=DIR/real"),
         (false, UNIT, "[Service]\nExecStart=DIR/run.sh START OLD"),
-        (
-            false,
-            UNIT,
-            "[Service]\nExecStartPre=/bin/cp NEW OLD\nExecStart=START OLD",
-        ),
-        (
-            false,
-            UNIT,
-            "[Service]\nExecStartPre=/bin/mount --bind DIR/real DIR/stale\nExecStart=START OLD",
-        ),
-        (
-            true,
-            UNIT,
-            "[Service]\nExecStartPre=DIR/bin/kafka-storage.sh format -g -c NEW\nExecStart=START NEW",
-        ),
-        (
-            false,
-            UNIT,
-            "[Service]\nExecStart=DIR/my-kafka-server-start.sh OLD",
-        ),
-        (
-            true,
-            "/etc/init.d/kafka",
-            "#!/sbin/openrc-run\ncommand=START\ncommand_args=${C:-OLD}",
-        ),
-        (
-            true,
-            "/etc/init/kafka.conf",
-            "start on runlevel [2345]\nexec START ${C:-OLD}\nenv C=NEW",
-        ),
-        (
-            true,
-            "/etc/cron.d/jobs",
-            "C=NEW\n* * * * * kafka pgrep -f kafka.Kafka || DIR/inner.sh",
-        ),
-        (
-            false,
-            "/etc/supervisord.d/kafka.ini",
-            "[program:kafka]\ncommand=DIR/inner.sh\nenvironment=C=NEW",
-        ),
+        (false, UNIT, "[Service]\nExecStartPre=/bin/cp NEW OLD\nExecStart=START OLD"),
+        (false, UNIT, "[Service]\nExecStartPre=/bin/mount --bind DIR/real DIR/stale\nExecStart=START OLD"),
+        (true, UNIT, "[Service]\nExecStartPre=DIR/bin/kafka-storage.sh format -g -c NEW\nExecStart=START NEW"),
+        (false, UNIT, "[Service]\nExecStart=DIR/my-kafka-server-start.sh OLD"),
+        (true, "/etc/init.d/kafka", "#!/sbin/openrc-run\ncommand=START\ncommand_args=${C:-OLD}"),
+        (true, "/etc/init/kafka.conf", "start on runlevel [2345]\nexec START ${C:-OLD}\nenv C=NEW"),
+        (true, "/etc/cron.d/jobs", "C=NEW\n* * * * * kafka pgrep -f kafka.Kafka || DIR/inner.sh"),
+        (false, "/etc/supervisord.d/kafka.ini", "[program:kafka]\ncommand=DIR/inner.sh\nenvironment=C=NEW"),
     ] {
         host.write(file, &in_dir("/app", text));
         assert_real_or_asks(&host, is_known, text);
@@ -170,26 +112,14 @@ fn no_service_file_leads_to_the_stale_log_dir() {
 fn a_named_configuration_is_safe_only_with_its_log_dirs_if_the_script_may_override_them() {
     let Some(host) = Host::enter() else { return };
     let config = "/opt/kafka/config/server.properties";
-    host.tarball("/opt/kafka")
-        .log_dirs("/d")
-        .config(config, "/d")
-        .unit(UNIT, "ExecStart=/app/run.sh");
+    host.tarball("/opt/kafka").log_dirs("/d").config(config, "/d").unit(UNIT, "ExecStart=/app/run.sh");
     let verdict = |more: &[&str]| {
         let arguments = [&["preflight", "--json", "--config", config], more].concat();
         host.krescue(ROOT, &arguments).summary()["verdict"].clone()
     };
-    for setup in [
-        "A=$(cat /app/arguments)",
-        "A='--override log.dirs=/new'; is-old && A=",
-    ] {
-        host.write(
-            "/app/run.sh",
-            &format!("#!/bin/sh\n{setup}\n/opt/kafka/bin/kafka-server-start.sh {config} $A\n"),
-        );
+    for setup in ["A=$(cat /app/arguments)", "A='--override log.dirs=/new'; is-old && A="] {
+        host.write("/app/run.sh", &format!("#!/bin/sh\n{setup}\n/opt/kafka/bin/kafka-server-start.sh {config} $A\n"));
         assert_eq!(verdict(&[]), "start_with_care");
-        assert_eq!(
-            verdict(&["--log-dirs", &log_dirs_in("/d").join(",")]),
-            "safe_to_start"
-        );
+        assert_eq!(verdict(&["--log-dirs", &log_dirs_in("/d").join(",")]), "safe_to_start");
     }
 }

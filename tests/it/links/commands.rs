@@ -8,12 +8,7 @@ fn link_sets() -> Vec<Vec<String>> {
     let of = |names: &[&str]| names.iter().map(|it| format!("kafka/{it}")).collect();
     let checkpoint = |kind| format!("kafka/data1/{kind}-offset-checkpoint");
     let checkpoints = ["recovery-point", "replication", "log-start", "cleaner"].map(checkpoint);
-    let written = [
-        LOG,
-        INDEX,
-        "kafka/data1/.krescue-accepted-losses",
-        "kafka/data1/orders-0/leader-epoch-checkpoint",
-    ];
+    let written = [LOG, INDEX, "kafka/data1/.krescue-accepted-losses", "kafka/data1/orders-0/leader-epoch-checkpoint"];
     let written = checkpoints.iter().map(String::as_str).chain(written);
     vec![
         of(&["data1"]),
@@ -22,10 +17,7 @@ fn link_sets() -> Vec<Vec<String>> {
         vec![METADATA.into(), DELETED.into()],
         vec![LOG.into()],
         vec![INDEX.into(), format!("{METADATA}/quorum-state")],
-        of(&[
-            "data1/orders-0/00000000000000000099.log",
-            "data1/orders-2/note.deleted",
-        ]),
+        of(&["data1/orders-0/00000000000000000099.log", "data1/orders-2/note.deleted"]),
         of(&["data1/.lock", "data2/.lock"]),
         of(&["data1/.kafka_cleanshutdown", "data1/bootstrap.checkpoint"]),
         checkpoints.to_vec(),
@@ -46,14 +38,10 @@ fn check(command: &str, damage: &str) {
         for name in on_disk2 {
             host.link(&format!("kafka/{name}"), &format!("disk2/{name}"));
         }
-        host.sh(&format!(
-            "LOG={LOG} INDEX={INDEX} METADATA={METADATA}; {damage}"
-        ));
+        host.sh(&format!("LOG={LOG} INDEX={INDEX} METADATA={METADATA}; {damage}"));
         let mut command = command.to_owned();
         if command.contains("PLAN") {
-            let summary = host
-                .apply("recover --quarantine kafka/quarantine")
-                .summary();
+            let summary = host.apply("recover --quarantine kafka/quarantine").summary();
             command = command.replace("PLAN", summary["plan"].as_str().unwrap());
         }
         (host, command)
@@ -64,22 +52,14 @@ fn check(command: &str, damage: &str) {
     let (host, line) = prepared(&["data1", "data2", "quarantine", "out"]);
     let before = host.fingerprint("disk2");
     let ran = host.run(&apply(&line));
-    assert!(
-        matches!(ran.exit, 0 | 3) && host.fingerprint("disk2") != before,
-        "{}{}",
-        ran.out,
-        ran.err
-    );
+    assert!(matches!(ran.exit, 0 | 3) && host.fingerprint("disk2") != before, "{}{}", ran.out, ran.err);
 
     for names in link_sets() {
         let (host, line) = prepared(&[]);
         // A moved file keeps its inode and time, so this plan still matches after the swap.
         let stored = line.contains("APPLY").then(|| {
             let summary = host.run(&line.replace("APPLY", "--json")).summary();
-            line.replace(
-                "APPLY",
-                &format!("--apply --yes {}", summary["plan"].as_str().unwrap()),
-            )
+            line.replace("APPLY", &format!("--apply --yes {}", summary["plan"].as_str().unwrap()))
         });
         for (number, name) in names.iter().enumerate() {
             let path = host.path(name);
@@ -95,9 +75,7 @@ fn check(command: &str, damage: &str) {
             assert!((0..=5).contains(&ran.exit), "{names:?}: {}", ran.err);
             assert_eq!(host.fingerprint("vault"), before, "{line}: {names:?}");
         }
-        let copies = host.sh(&format!(
-            "find kafka -type f -size -99k -exec grep -l '{SECRET}' {{}} + || true"
-        ));
+        let copies = host.sh(&format!("find kafka -type f -size -99k -exec grep -l '{SECRET}' {{}} + || true"));
         assert_eq!(copies, "", "{names:?}");
     }
 }

@@ -21,10 +21,7 @@ pub(super) struct Host(Tree);
 impl Host {
     pub(super) fn new() -> Self {
         let host = Self(Tree::empty_in(fast_tempdir()));
-        let archive = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/tests/golden/damaged-metadata/combined-4.4.0.tar.zst"
-        );
+        let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/damaged-metadata/combined-4.4.0.tar.zst");
         fs::create_dir(host.path("kafka")).unwrap();
         krescue::disk::unpack(&fs::read(archive).unwrap(), &host.path("kafka")).unwrap();
         let config = format!(
@@ -48,11 +45,7 @@ impl Host {
     }
 
     pub(super) fn sh(&self, script: &str) -> String {
-        let output = Command::new("sh")
-            .args(["-ec", script])
-            .current_dir(self.path(""))
-            .output()
-            .unwrap();
+        let output = Command::new("sh").args(["-ec", script]).current_dir(self.path("")).output().unwrap();
         assert!(output.status.success(), "{script}: {output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
@@ -68,9 +61,7 @@ impl Host {
     }
 
     pub(super) fn run(&self, command: &str) -> RunOutput {
-        let line = format!(
-            "--config server.properties --state-dir kafka/state --kafka-version 4.4.0 {command}"
-        );
+        let line = format!("--config server.properties --state-dir kafka/state --kafka-version 4.4.0 {command}");
         run(&self.path(""), &line.split_whitespace().collect::<Vec<_>>())
     }
 

@@ -30,8 +30,7 @@ fn a_partition_on_another_disk_is_recovered_and_restored() {
         assert_eq!(fs::metadata(host.path(LOG)).unwrap().len(), 2906);
         assert!(!host.path(TIMES).is_symlink());
         assert_eq!(host.sh(&format!("find disk2 ! -uid {USER}")), "");
-        host.apply(&format!("undo {}", summary["plan"].as_str().unwrap()))
-            .exits(0);
+        host.apply(&format!("undo {}", summary["plan"].as_str().unwrap())).exits(0);
         assert_eq!(fs::metadata(host.path(LOG)).unwrap().len(), 2910);
         let link = fs::symlink_metadata(host.path(TIMES)).unwrap();
         assert!(link.is_symlink() && link.uid() == USER);
@@ -94,9 +93,7 @@ fn a_hard_link_to_a_file_of_root_is_neither_changed_nor_given_away() {
 #[test]
 fn a_directory_that_only_the_configuration_calls_a_log_dir_is_left_alone() {
     as_root(|host| {
-        host.sh(&format!(
-            "sed -i \"/^log.dirs/s|$|,$PWD/vault|\" server.properties; chown 0 {LOG}"
-        ));
+        host.sh(&format!("sed -i \"/^log.dirs/s|$|,$PWD/vault|\" server.properties; chown 0 {LOG}"));
         let before = host.fingerprint("vault");
         host.apply("preflight --fix");
         assert_eq!(fs::metadata(host.path(LOG)).unwrap().uid(), USER);
@@ -134,25 +131,17 @@ fn a_link_that_is_swapped_in_during_a_change_gains_nothing() {
 #[test]
 fn copies_keep_their_modes_and_the_acls_of_their_directories() {
     // The kernel's form of u::rwx,u:7:r-x,g::r-x,m::r-x,o::---.
-    let acl =
-        b"\x02\0\0\0\x01\0\x07\0\xff\xff\xff\xff\x02\0\x05\0\x07\0\0\0\x04\0\x05\0\xff\xff\xff\xff\
+    let acl = b"\x02\0\0\0\x01\0\x07\0\xff\xff\xff\xff\x02\0\x05\0\x07\0\0\0\x04\0\x05\0\xff\xff\xff\xff\
         \x10\0\x05\0\xff\xff\xff\xff\x20\0\0\0\xff\xff\xff\xff";
     let names = ["system.posix_acl_access", "system.posix_acl_default"];
-    for (command, to) in [
-        ("move orders-0 --to kafka/data2", "kafka/data2"),
-        ("evacuate kafka/data1 --to disk2/new", "disk2/new"),
-    ] {
+    for (command, to) in
+        [("move orders-0 --to kafka/data2", "kafka/data2"), ("evacuate kafka/data1 --to disk2/new", "disk2/new")]
+    {
         as_root(|host| {
             host.sh("cp -a kafka/data1/__cluster*/*0-0000000000.checkpoint kafka/data1/bootstrap.checkpoint
                      find kafka -type f -exec chmod 600 {} +");
             for name in names {
-                setxattr(
-                    host.path("kafka/data1/orders-0"),
-                    name,
-                    acl,
-                    XattrFlags::empty(),
-                )
-                .unwrap();
+                setxattr(host.path("kafka/data1/orders-0"), name, acl, XattrFlags::empty()).unwrap();
             }
             host.apply(command).exits(0);
             let copy = host.path(to).join("orders-0");
@@ -162,13 +151,9 @@ fn copies_keep_their_modes_and_the_acls_of_their_directories() {
                 assert_eq!(&found[..len], acl, "{command}");
             }
             let segment = copy.join("00000000000000000000.log");
-            assert_eq!(
-                getxattr(segment, names[0], &mut [0; 100]),
-                Err(rustix::io::Errno::NODATA)
-            );
+            assert_eq!(getxattr(segment, names[0], &mut [0; 100]), Err(rustix::io::Errno::NODATA));
             assert_eq!(mode_of(&copy), 0o750);
-            let wrong =
-                format!("find {to} disk2 ! -uid {USER} -o -type f ! -name .lock ! -perm 600");
+            let wrong = format!("find {to} disk2 ! -uid {USER} -o -type f ! -name .lock ! -perm 600");
             assert_eq!(host.sh(&wrong), "", "{command}");
         });
     }
@@ -184,22 +169,12 @@ fn a_copy_keeps_holes_but_overwrites_old_bytes_with_their_zeros() {
         file.write_all_at(b"entry", position).unwrap();
     }
     let bytes = fs::read(&from).unwrap();
-    RealStorage
-        .copy_range(&from, 8, (10 << 20) - 8, &to)
-        .unwrap();
+    RealStorage.copy_range(&from, 8, (10 << 20) - 8, &to).unwrap();
     assert!(fs::read(&to).unwrap() == bytes[8..]);
     assert!(fs::metadata(&to).unwrap().blocks() <= 2 * file.metadata().unwrap().blocks());
     fs::write(&to, "old bytes").unwrap();
-    let hole = Piece {
-        from: 1 << 20,
-        len: 4,
-        to: 0,
-    };
+    let hole = Piece { from: 1 << 20, len: 4, to: 0 };
     RealStorage.copy_into(&from, hole, &to).unwrap();
     assert_eq!(fs::read(&to).unwrap(), b"\0\0\0\0bytes");
-    assert!(
-        RealStorage
-            .copy_range(&from, 9 << 20, 2 << 20, &to)
-            .is_err()
-    );
+    assert!(RealStorage.copy_range(&from, 9 << 20, 2 << 20, &to).is_err());
 }

@@ -78,9 +78,7 @@ fn no_apply_command_is_offered_that_would_be_refused() {
 
     std::fs::remove_file(cluster.tree.path("d1/meta.properties")).unwrap();
     let address = cluster.address();
-    let plan = cluster.run(&format!(
-        "--bootstrap {address} delete-records t-0 --delete-before 100"
-    ));
+    let plan = cluster.run(&format!("--bootstrap {address} delete-records t-0 --delete-before 100"));
     assert_eq!(offered_apply(&plan.exits(3).out), None);
 }
 
@@ -102,9 +100,7 @@ fn the_old_value_and_the_audit_are_on_disk_before_the_change_is_sent() {
 #[test]
 fn no_change_is_sent_if_the_old_value_cannot_be_saved() {
     let cluster = Scripted::start();
-    cluster
-        .run("--state-dir kept retention t --set retention.ms=1h")
-        .exits(3);
+    cluster.run("--state-dir kept retention t --set retention.ms=1h").exits(3);
     cluster.tree.write("kept/live/in-force", "no dir");
     cluster.run(&format!("--state-dir kept {SHORTEN}")).exits(1);
     assert!(cluster.script().changes.is_empty());
@@ -141,9 +137,7 @@ fn a_retention_plan_prints_a_command_that_previews_it() {
 fn an_empty_topic_or_a_broker_config_is_a_usage_error() {
     let cluster = Scripted::start();
     for (topic, key) in [("", "retention.ms"), ("t", "log.retention.ms")] {
-        cluster
-            .run(&format!("retention {topic} --set {key}=1h"))
-            .exits(2);
+        cluster.run(&format!("retention {topic} --set {key}=1h")).exits(2);
     }
 }
 
@@ -172,24 +166,16 @@ fn a_move_reports_its_progress() {
     let progress = ran.exits(0).kind("progress");
     assert_eq!(progress[0]["text"], "4,000 records left");
     assert_eq!(progress[1]["moving_left"], 3000);
-    assert!(
-        progress[1]["moved_in_s"].as_u64() >= Some(3),
-        "{progress:?}"
-    );
+    assert!(progress[1]["moved_in_s"].as_u64() >= Some(3), "{progress:?}");
 }
 
 /// Returns a cluster with a shortened retention whose saved values are damaged, and the name of that file.
 fn with_damaged_saved_values() -> (Scripted, String) {
     let cluster = Scripted::start();
     cluster.run(&format!("--state-dir kept {SHORTEN}")).exits(0);
-    let hash = LiveStore::new(&cluster.tree.path("kept"))
-        .active_changes()
-        .remove(0)
-        .hash;
+    let hash = LiveStore::new(&cluster.tree.path("kept")).active_changes().remove(0).hash;
     let file = format!("{hash}.json");
-    cluster
-        .tree
-        .write(&format!("kept/live/in-force/{file}"), "{");
+    cluster.tree.write(&format!("kept/live/in-force/{file}"), "{");
     (cluster, file)
 }
 
@@ -197,18 +183,12 @@ fn with_damaged_saved_values() -> (Scripted, String) {
 fn retention_reports_saved_values_that_cannot_be_read() {
     let (cluster, file) = with_damaged_saved_values();
     let ran = cluster.run("--state-dir kept retention t --json").exits(3);
-    assert!(
-        ran.finding("state_unreadable")["text"]
-            .to_string()
-            .contains(&file)
-    );
+    assert!(ran.finding("state_unreadable")["text"].to_string().contains(&file));
 }
 
 #[test]
 fn a_restore_names_saved_values_that_cannot_be_read() {
     let (cluster, file) = with_damaged_saved_values();
-    let ran = cluster
-        .run("--state-dir kept retention t --restore")
-        .exits(4);
+    let ran = cluster.run("--state-dir kept retention t --restore").exits(4);
     assert!(ran.err.contains(&file), "{}", ran.err);
 }

@@ -24,8 +24,7 @@ const DOUBTS: [fn(&Scripted); 7] = [
     |it| fs::remove_file(it.tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap(),
     // This replica led in an epoch that the leader never saw.
     |it| {
-        it.tree
-            .write("d1/t-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 3500\n");
+        it.tree.write("d1/t-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 3500\n");
     },
 ];
 
@@ -48,13 +47,9 @@ fn damaged() -> Scripted {
 /// Returns the first offset and the other copies of each range that a plan deletes.
 fn deleted(cluster: &Scripted, line: &str) -> Vec<Value> {
     let summary = cluster.run(&format!("{line} --json")).summary();
-    let entries = summary["loss_account"]["entries"]
-        .as_array()
-        .into_iter()
-        .flatten();
+    let entries = summary["loss_account"]["entries"].as_array().into_iter().flatten();
     let own = entries.filter(|it| it["cause"] == "plan" && it["state"] != "expired");
-    own.map(|it| json!([it["first_offset"], it["other_copies"]]))
-        .collect()
+    own.map(|it| json!([it["first_offset"], it["other_copies"]])).collect()
 }
 
 fn is_proved(cluster: &Scripted, line: &str) -> bool {
@@ -104,10 +99,7 @@ fn a_lost_tail_is_refetched_only_from_a_leader_that_continues_the_log() {
         cluster.tree.write(HIGH_WATERMARKS, "0\n1\nt 0 4500\n");
         cluster.script().epoch_end = Some(epoch_end);
         let ran = cluster.run("preflight --json");
-        assert_eq!(
-            ran.finding("end_below_high_watermark")["severity"],
-            severity
-        );
+        assert_eq!(ran.finding("end_below_high_watermark")["severity"], severity);
     }
 }
 
@@ -151,14 +143,9 @@ fn a_replica_that_ends_in_a_gap_is_truncated_so_that_it_fetches_the_gap() {
         let step = ["truncate", "t-0", "--delete-from", end];
         let command = summary["next_command"].as_array().unwrap();
         assert!(command.ends_with(&step.map(Value::from)), "{summary}");
-        cluster
-            .run(&format!("{} --apply --yes-to-all", step.join(" ")))
-            .exits(0);
+        cluster.run(&format!("{} --apply --yes-to-all", step.join(" "))).exits(0);
         assert!(!tree.t0(4000, "log").exists());
-        assert_ne!(
-            cluster.run("preflight --json").summary()["verdict"],
-            "do_not_start"
-        );
+        assert_ne!(cluster.run("preflight --json").summary()["verdict"], "do_not_start");
     }
 }
 

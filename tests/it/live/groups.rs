@@ -29,9 +29,7 @@ fn with_old_epoch(end: i64, last_start: i64) -> Scripted {
 
 fn cuts(cluster: &Scripted) -> Value {
     let commits = remote(cluster, "groups --json").kind("commit").into_iter();
-    commits
-        .map(|it| json!([it["state"], it["cut_offset"], it["cut_source"]]))
-        .collect()
+    commits.map(|it| json!([it["state"], it["cut_offset"], it["cut_source"]])).collect()
 }
 
 #[test]
@@ -60,10 +58,7 @@ fn an_epoch_locates_a_proved_cut_unless_another_place_fits_too() {
     let unknown = json!(["unknown", null, null]);
     assert_eq!(cuts(&with_old_epoch(200, 150))[0], unknown);
     let cluster = with_old_epoch(200, 100);
-    assert_eq!(
-        cuts(&cluster)[0],
-        json!(["beyond_cut", 100, "leader_epoch"])
-    );
+    assert_eq!(cuts(&cluster)[0], json!(["beyond_cut", 100, "leader_epoch"]));
     remote(&cluster, RESET).exits(0);
     assert_eq!(cluster.script().commits[0], ("billing", 100));
     assert_eq!(cluster.script().commit_epoch, 0);
@@ -90,10 +85,7 @@ fn groups_are_unknown_if_acls_may_hide_a_topic() {
     remote(&cluster, "groups").exits(0);
     cluster.script().may_describe_topics = false;
     for line in ["groups --json", "groups --group billing --json"] {
-        assert_eq!(
-            remote(&cluster, line).exits(3).codes(),
-            ["cluster_not_asked"]
-        );
+        assert_eq!(remote(&cluster, line).exits(3).codes(), ["cluster_not_asked"]);
     }
     remote(&cluster, RESET).exits(3);
 }
@@ -135,10 +127,7 @@ fn a_group_with_members_or_with_a_newer_commit_is_not_reset() {
     remote(&cluster, RESET).exits(4);
     cluster.script().group_kind = ("consumer", "Empty");
     cluster.script().commits[0].1 = 260;
-    let by_hash = format!(
-        "groups --reset --apply --yes {}",
-        plan["plan"].as_str().unwrap()
-    );
+    let by_hash = format!("groups --reset --apply --yes {}", plan["plan"].as_str().unwrap());
     remote(&cluster, &by_hash).exits(4);
     assert!(cluster.script().changes.is_empty());
 }

@@ -22,10 +22,7 @@ pub(crate) fn leaderless(ends: [i64; 2]) -> Scripted {
     let cluster = Scripted::start();
     let mut script = cluster.script();
     (script.leader, script.isr, script.ends) = (-1, vec![1], ends);
-    script.controller = Some(Controller {
-        epochs: [vec![(0, 0)], vec![(0, 0)]],
-        ..Controller::default()
-    });
+    script.controller = Some(Controller { epochs: [vec![(0, 0)], vec![(0, 0)]], ..Controller::default() });
     drop(script);
     cluster
 }
@@ -45,15 +42,9 @@ pub(super) fn control(cluster: &Scripted, change: impl FnOnce(&mut Controller)) 
 pub(super) fn remote(cluster: &Scripted, line: &str) -> RunOutput {
     let line = format!("--bootstrap {} --log-dirs other {line}", cluster.address());
     fs::create_dir_all(cluster.tree.path("other")).unwrap();
-    let identity = format!(
-        "version=1\nnode.id=9\ncluster.id={}\n",
-        cluster.script().cluster_id
-    );
+    let identity = format!("version=1\nnode.id=9\ncluster.id={}\n", cluster.script().cluster_id);
     cluster.tree.write("other/meta.properties", identity);
-    run(
-        &cluster.tree.path("."),
-        &line.split(' ').collect::<Vec<_>>(),
-    )
+    run(&cluster.tree.path("."), &line.split(' ').collect::<Vec<_>>())
 }
 
 /// Adds `t-0` to the stopped broker's metadata log, with the ISR that the broker last knew.
@@ -63,16 +54,7 @@ pub(crate) fn assign(cluster: &Scripted, isr: &[i32]) {
     let (replicas, epochs) = (ids(&cluster.script().replicas), [0; 8]);
     let version = fields![[1, 12, 0], text("metadata.version"), [0, 21]];
     let topic = fields![[1, 2, 0], text("t"), id];
-    let partition = fields![
-        [1, 3, 0],
-        int(0),
-        id,
-        replicas,
-        ids(isr),
-        [1, 1],
-        int(1),
-        epochs
-    ];
+    let partition = fields![[1, 3, 0], int(0), id, replicas, ids(isr), [1, 1], int(1), epochs];
     let file = "d1/__cluster_metadata-0/00000000000000000000.log";
     cluster.tree.edit(&cluster.tree.path(file), |log| {
         for (offset, value) in (2..).zip([version, topic, partition]) {
@@ -82,10 +64,7 @@ pub(crate) fn assign(cluster: &Scripted, isr: &[i32]) {
 }
 
 fn losses(summary: &Value) -> Value {
-    let entries = summary["loss_account"]["entries"]
-        .as_array()
-        .unwrap()
-        .iter();
+    let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
     entries
         .filter(|it| it["state"] != "expired")
         .map(|it| json!([it["cause"], it["first_offset"], it["last_offset"]]))
@@ -139,11 +118,7 @@ fn a_newer_epoch_counts_only_if_it_has_records() {
 fn on_the_stopped_brokers_host_the_plan_knows_what_waiting_keeps() {
     let cluster = leaderless([100, 300]);
     let unnamed = cluster.run(APPLY).exits(4);
-    assert!(
-        unnamed.err.contains("waiting loses less"),
-        "{}",
-        unnamed.err
-    );
+    assert!(unnamed.err.contains("waiting loses less"), "{}", unnamed.err);
     let ran = cluster.run("elect t-0 --json").exits(3);
     assert_eq!(losses(&ran.summary()), json!([["plan", 300, 3999]]));
     let note = ran.kind("live_plan")[0]["notes"][0].to_string();
@@ -164,10 +139,7 @@ fn the_next_run_restores_the_order_after_a_kill() {
         0
     });
     let mut command = program(&cluster.tree.path("."));
-    command
-        .args(["--config", "server.properties"])
-        .args(APPLY.split(' '))
-        .arg("t-0");
+    command.args(["--config", "server.properties"]).args(APPLY.split(' ')).arg("t-0");
     let mut child = command.stdout(Stdio::null()).spawn().unwrap();
     at_election.recv().unwrap();
     child.kill().unwrap();
@@ -192,11 +164,8 @@ fn a_refused_election_restores_the_order_and_is_not_finished() {
 
 #[test]
 fn an_election_is_refused_without_a_sound_ranking_or_in_zookeeper_mode() {
-    let obstacles: [fn(&mut Controller); 3] = [
-        |it| it.fetch_error = 29,
-        |it| it.adding = vec![3],
-        |it| it.uses_zookeeper = true,
-    ];
+    let obstacles: [fn(&mut Controller); 3] =
+        [|it| it.fetch_error = 29, |it| it.adding = vec![3], |it| it.uses_zookeeper = true];
     for obstacle in obstacles {
         let cluster = leaderless([100, 300]);
         control(&cluster, obstacle);
@@ -244,10 +213,7 @@ fn a_plan_is_stale_once_a_replica_differs_and_a_read_only_session_applies_none()
     let plan = remote(&cluster, "elect --json").summary();
     remote(&cluster, &format!("--read-only {APPLY}")).exits(4);
     cluster.script().ends[0] = 400;
-    let by_hash = format!(
-        "elect --json --apply --yes {}",
-        plan["plan"].as_str().unwrap()
-    );
+    let by_hash = format!("elect --json --apply --yes {}", plan["plan"].as_str().unwrap());
     let refused = remote(&cluster, &by_hash).exits(4).summary();
     assert_eq!(refused["error_code"], "plan_stale");
     assert!(cluster.script().changes.is_empty());
@@ -255,10 +221,9 @@ fn a_plan_is_stale_once_a_replica_differs_and_a_read_only_session_applies_none()
 
 #[test]
 fn preflight_forbids_the_start_of_a_worse_leader_until_the_election() {
-    for (is_missing, loss) in [
-        (false, json!(["startup_truncation", 4000, 4999])),
-        (true, json!(["already_lost", 0, null])),
-    ] {
+    for (is_missing, loss) in
+        [(false, json!(["startup_truncation", 4000, 4999])), (true, json!(["already_lost", 0, null]))]
+    {
         let cluster = leaderless([100, 5000]);
         assign(&cluster, &[1]);
         if is_missing {
@@ -283,12 +248,8 @@ fn a_replica_that_is_not_in_sync_is_compared_only_if_the_topic_allows_an_unclean
         assign(&cluster, &[4]);
         let key = text("unclean.leader.election.enable");
         let config = fields![[1, 4, 0], [2], text("t"), key, text(value)];
-        let log = cluster
-            .tree
-            .path("d1/__cluster_metadata-0/00000000000000000000.log");
-        cluster
-            .tree
-            .edit(&log, |it| it.extend(metadata_batch(5, &config)));
+        let log = cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log");
+        cluster.tree.edit(&log, |it| it.extend(metadata_batch(5, &config)));
         let findings = cluster.run("preflight --json").kind("finding");
         let mut rules = findings.iter().map(|it| &it["rule"]);
         assert_eq!(rules.any(|it| it == "better_replica"), is_outranked);
@@ -314,13 +275,7 @@ fn preflight_says_what_is_unknown_if_no_broker_answers() {
     assign(&cluster, &[1]);
     cluster.script().cluster_id = "AAAAAAAAAAAAAAAAAAA77A";
     let ran = cluster.run("preflight --json");
-    assert!(
-        ran.kind("finding")
-            .iter()
-            .any(|it| it["rule"] == "leader_unknown"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.kind("finding").iter().any(|it| it["rule"] == "leader_unknown"), "{}", ran.out);
     assert_eq!(ran.summary()["verdict"], "start_with_care");
 }
 
@@ -329,9 +284,7 @@ fn a_clean_hand_over_does_not_vouch_for_the_last_in_sync_replica() {
     let cluster = leaderless([100, 5000]);
     assign(&cluster, &[1]);
     cluster.script().cluster_id = "AAAAAAAAAAAAAAAAAAA77A";
-    cluster
-        .run("recover --hand-over clean --apply --yes-to-all")
-        .exits(0);
+    cluster.run("recover --hand-over clean --apply --yes-to-all").exits(0);
     let findings = cluster.run("preflight --json").kind("finding");
     assert!(findings.iter().any(|it| it["rule"] == "leader_unknown"));
 }
@@ -383,11 +336,7 @@ fn replicas_shows_the_ends_and_prefers_waiting_to_an_election() {
 fn a_reassignment_to_a_dead_broker_is_canceled_unless_only_its_new_replica_is_in_sync() {
     let cluster = leaderless([300, 300]);
     control(&cluster, |it| it.adding = vec![1]);
-    remote(
-        &cluster,
-        "replicas --cancel-reassignment t-0 --apply --yes-to-all",
-    )
-    .exits(4);
+    remote(&cluster, "replicas --cancel-reassignment t-0 --apply --yes-to-all").exits(4);
     cluster.script().leader = 2;
     cluster.script().isr = vec![2, 3];
     let ran = remote(&cluster, "replicas --json").exits(3);
@@ -435,11 +384,7 @@ fn a_transaction_hangs_only_if_every_coordinator_has_loaded_its_state() {
 
 #[test]
 fn a_named_broker_wins_a_tie_but_does_not_beat_a_better_replica() {
-    for (ends, broker, exit, leader) in [
-        ([300, 300], 3, 0, 3),
-        ([100, 300], 2, 4, -1),
-        ([100, 300], 1, 4, -1),
-    ] {
+    for (ends, broker, exit, leader) in [([300, 300], 3, 0, 3), ([100, 300], 2, 4, -1), ([100, 300], 1, 4, -1)] {
         let cluster = leaderless(ends);
         remote(&cluster, &format!("{APPLY} --broker {broker}")).exits(exit);
         assert_eq!(state(&cluster), (leader, vec![1, 2, 3]));
@@ -477,10 +422,9 @@ fn a_cut_transaction_that_seems_committed_is_exported_before_its_abort() {
 
 #[test]
 fn transactions_are_unchecked_if_the_new_leader_does_not_report_them() {
-    for (code, unchecked, next) in [
-        (0, json!([]), Value::Null),
-        (29, json!(["transactions"]), json!("hanging_transaction")),
-    ] {
+    for (code, unchecked, next) in
+        [(0, json!([]), Value::Null), (29, json!(["transactions"]), json!("hanging_transaction"))]
+    {
         let cluster = leaderless([100, 300]);
         control(&cluster, |it| it.producers_error = code);
         let summary = remote(&cluster, APPLY).exits(0).summary();

@@ -15,10 +15,7 @@ fn summary(cluster: &Scripted, line: &str, exit: i32) -> Value {
 /// Returns the only entry of a summary's account.
 #[track_caller]
 pub(super) fn only_entry(summary: &Value) -> &Value {
-    match summary["loss_account"]["entries"]
-        .as_array()
-        .map(Vec::as_slice)
-    {
+    match summary["loss_account"]["entries"].as_array().map(Vec::as_slice) {
         Some([entry]) => entry,
         _ => panic!("{summary}"),
     }
@@ -45,10 +42,7 @@ fn the_plan_the_result_and_the_audit_of_a_deletion_have_one_account() {
     });
     let account = json!({"entries": [entry], "unchecked": []});
     assert_eq!(planned["loss_account"], account);
-    let apply = format!(
-        "{DELETE} --apply --yes {}",
-        planned["plan"].as_str().unwrap()
-    );
+    let apply = format!("{DELETE} --apply --yes {}", planned["plan"].as_str().unwrap());
     assert_eq!(summary(&cluster, &apply, 0)["loss_account"], account);
     assert_eq!(cluster.script().log_start, 100);
     assert_eq!(audited_accounts(&cluster), [Value::Null, account]);
@@ -65,25 +59,18 @@ fn a_change_that_the_brokers_reject_is_audited_without_a_loss() {
 
 #[test]
 fn a_stored_retention_plan_keeps_its_offsets_and_without_them_its_total() {
-    for (has_account, partition, last) in [(true, "t-0", json!(4999)), (false, "t-*", json!(null))]
-    {
+    for (has_account, partition, last) in [(true, "t-0", json!(4999)), (false, "t-*", json!(null))] {
         let cluster = Scripted::start();
         let planned = summary(&cluster, SHORTEN, 3);
         if !has_account {
             std::fs::remove_dir_all(cluster.tree.path("kept/live/losses")).unwrap();
         }
-        let apply = format!(
-            "{SHORTEN} --apply --yes {}",
-            planned["plan"].as_str().unwrap()
-        );
+        let apply = format!("{SHORTEN} --apply --yes {}", planned["plan"].as_str().unwrap());
         let applied = summary(&cluster, &apply, 0);
         let entry = only_entry(&applied);
         assert_eq!(entry["partition"], partition);
         assert_eq!(entry["last_offset"], last);
-        assert_eq!(
-            (&entry["records"], &entry["bytes"]),
-            (&json!(5000), &json!(500_000))
-        );
+        assert_eq!((&entry["records"], &entry["bytes"]), (&json!(5000), &json!(500_000)));
     }
 }
 
@@ -126,9 +113,7 @@ fn the_oldest_unapplied_plans_are_pruned_and_saved_values_stay() {
     let cluster = Scripted::start();
     summary(&cluster, &format!("{SHORTEN} --apply --yes-to-all"), 0);
     for number in 0..2100 {
-        cluster
-            .tree
-            .write(&format!("kept/live/plans/{number:064}.json"), "");
+        cluster.tree.write(&format!("kept/live/plans/{number:064}.json"), "");
     }
     summary(&cluster, DELETE, 3);
     let plans = std::fs::read_dir(cluster.tree.path("kept/live/plans"));
@@ -141,10 +126,7 @@ fn offsets_that_come_from_a_size_are_marked_as_estimated() {
     let line = "retention t --set retention.bytes=400000";
     let planned = summary(&Scripted::start(), line, 3);
     assert_eq!(only_entry(&planned)["last_offset"], 999);
-    assert_eq!(
-        planned["loss_account"]["unchecked"],
-        json!(["record_sizes"])
-    );
+    assert_eq!(planned["loss_account"]["unchecked"], json!(["record_sizes"]));
 }
 
 #[test]

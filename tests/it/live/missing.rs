@@ -43,42 +43,24 @@ fn sole_replica() -> Scripted {
     cluster.script().isr = vec![1];
     cluster.script().leader = -1;
     assign(&cluster, &[1]);
-    cluster
-        .tree
-        .write(MARKER, r#"{"version":0,"brokerEpoch":3}"#);
+    cluster.tree.write(MARKER, r#"{"version":0,"brokerEpoch":3}"#);
     cluster
 }
 
 fn append(cluster: &Scripted, file: &str, more: &[u8]) {
-    cluster
-        .tree
-        .edit(&cluster.tree.path(file), |it| it.extend(more));
+    cluster.tree.edit(&cluster.tree.path(file), |it| it.extend(more));
 }
 
 /// Adds a run of broker 1 to its metadata log.
 fn register(cluster: &Scripted, epoch: i64, is_fenced: bool) {
-    let record = fields![
-        [1, 0, 0],
-        int(1),
-        [7; 16],
-        long(epoch),
-        list([]),
-        list([]),
-        [0, u8::from(is_fenced)]
-    ];
-    append(
-        cluster,
-        "d1/__cluster_metadata-0/00000000000000000000.log",
-        &metadata_batch(5, &record),
-    );
+    let record = fields![[1, 0, 0], int(1), [7; 16], long(epoch), list([]), list([]), [0, u8::from(is_fenced)]];
+    append(cluster, "d1/__cluster_metadata-0/00000000000000000000.log", &metadata_batch(5, &record));
 }
 
 /// Returns the severity of a finding, or null.
 fn severity(cluster: &Scripted, line: &str, code: &str) -> Value {
     let out = cluster.run(&format!("{line} --json")).out;
-    let mut lines = out
-        .lines()
-        .map(|it| serde_json::from_str::<Value>(it).unwrap());
+    let mut lines = out.lines().map(|it| serde_json::from_str::<Value>(it).unwrap());
     lines.find(|it| it["code"] == code).unwrap_or_default()["severity"].clone()
 }
 
@@ -92,9 +74,7 @@ fn follow(cluster: &Scripted, command: &str) {
     assert_eq!(summary["verdict"], "do_not_start", "{summary}");
     let words: Vec<String> = serde_json::from_value(summary["next_command"].clone()).unwrap();
     let at = words.iter().position(|it| it == command).unwrap();
-    cluster
-        .run(&format!("{} --apply --yes-to-all", words[at..].join(" ")))
-        .exits(0);
+    cluster.run(&format!("{} --apply --yes-to-all", words[at..].join(" "))).exits(0);
     assert_ne!(preflight(cluster)["verdict"], "do_not_start");
 }
 
@@ -145,8 +125,7 @@ fn records_that_are_meant_to_be_deleted_are_not_missing() {
         |it| it.script().first_since = Some(-1),
         |it| append(it, "server.properties", b"log.retention.bytes=300000\n"),
         |it| {
-            it.tree
-                .write("d1/log-start-offset-checkpoint", "0\n1\nt 0 1000\n");
+            it.tree.write("d1/log-start-offset-checkpoint", "0\n1\nt 0 1000\n");
         },
         |it| it.script().topic_id = "AAAAAAAAAAAAAAAAAAA77A",
         |it| {
@@ -157,11 +136,7 @@ fn records_that_are_meant_to_be_deleted_are_not_missing() {
     for (number, cause) in causes.iter().enumerate() {
         let cluster = without_head();
         cause(&cluster);
-        assert_eq!(
-            severity(&cluster, "preflight", "segment_missing"),
-            Value::Null,
-            "{number}"
-        );
+        assert_eq!(severity(&cluster, "preflight", "segment_missing"), Value::Null, "{number}");
     }
 }
 
@@ -169,28 +144,15 @@ fn records_that_are_meant_to_be_deleted_are_not_missing() {
 fn a_later_start_that_retention_does_not_explain_is_a_warning() {
     let cluster = without_head();
     cluster.tree.write(EPOCHS, "0\n1\n0 1000\n");
-    assert_eq!(
-        severity(&cluster, "preflight", "segment_missing"),
-        "warning"
-    );
+    assert_eq!(severity(&cluster, "preflight", "segment_missing"), "warning");
 }
 
 #[test]
 fn the_client_properties_lead_to_the_cluster_without_a_metadata_log() {
     let cluster = without_head();
     fs::remove_dir_all(cluster.tree.path("d1/__cluster_metadata-0")).unwrap();
-    cluster.tree.write(
-        "client",
-        format!("bootstrap.servers={}\n", cluster.address()),
-    );
-    assert_eq!(
-        severity(
-            &cluster,
-            "--command-config client preflight",
-            "segment_missing"
-        ),
-        "loss"
-    );
+    cluster.tree.write("client", format!("bootstrap.servers={}\n", cluster.address()));
+    assert_eq!(severity(&cluster, "--command-config client preflight", "segment_missing"), "loss");
 }
 
 #[test]
@@ -215,16 +177,11 @@ fn an_undamaged_replica_is_set_aside_only_with_a_proof() {
 
 #[test]
 fn a_commit_beyond_the_end_counts_only_where_no_other_replica_continues_the_log() {
-    for (cluster, committed, expected) in [
-        (sole_replica(), 4000, Value::Null),
-        (sole_replica(), 4001, json!("warning")),
-        (follower(), 4001, Value::Null),
-    ] {
+    for (cluster, committed, expected) in
+        [(sole_replica(), 4000, Value::Null), (sole_replica(), 4001, json!("warning")), (follower(), 4001, Value::Null)]
+    {
         cluster.script().commits = vec![("billing", committed)];
-        assert_eq!(
-            severity(&cluster, "preflight", "end_below_high_watermark"),
-            expected
-        );
+        assert_eq!(severity(&cluster, "preflight", "end_below_high_watermark"), expected);
     }
 }
 
@@ -246,10 +203,7 @@ fn a_commit_beyond_the_end_of_an_old_disk_needs_an_acceptance() {
     let entry = &preflight(&cluster)["loss_account"]["entries"][0];
     let lost = ["first_offset", "records", "count"].map(|it| &entry[it]);
     assert_eq!(json!(lost), json!([4000, 700, "at_least"]));
-    assert_eq!(
-        cluster.run("recover --json").summary()["loss_account"]["entries"][0]["records"],
-        700
-    );
+    assert_eq!(cluster.run("recover --json").summary()["loss_account"]["entries"][0]["records"], 700);
     follow(&cluster, "accept-loss");
 }
 
@@ -261,16 +215,8 @@ fn a_server_log_that_continues_after_the_last_write_shows_an_old_disk() {
         if may_be_offline {
             tree.add_log_dir("d2", 2);
             let [first, second] = ["d2", "d1"].map(|it| tree.path(it).display().to_string());
-            fs::rename(
-                tree.path("d1/__cluster_metadata-0"),
-                tree.path("d2/__cluster_metadata-0"),
-            )
-            .unwrap();
-            append(
-                &cluster,
-                "server.properties",
-                format!("log.dirs={first},{second}\n").as_bytes(),
-            );
+            fs::rename(tree.path("d1/__cluster_metadata-0"), tree.path("d2/__cluster_metadata-0")).unwrap();
+            append(&cluster, "server.properties", format!("log.dirs={first},{second}\n").as_bytes());
         }
         for file in [MARKER, "d1/replication-offset-checkpoint"] {
             File::open(tree.path(file))
@@ -278,41 +224,29 @@ fn a_server_log_that_continues_after_the_last_write_shows_an_old_disk() {
                 .set_modified(SystemTime::from(jiff::Timestamp::now()) - day * days)
                 .unwrap();
         }
-        let at = (jiff::Timestamp::now() - day)
-            .strftime("[%F %T,000] INFO")
-            .to_string();
+        let at = (jiff::Timestamp::now() - day).strftime("[%F %T,000] INFO").to_string();
         for dir in ["config", "logs"] {
             fs::create_dir(tree.path(dir)).unwrap();
         }
-        fs::rename(
-            tree.path("server.properties"),
-            tree.path("config/server.properties"),
-        )
-        .unwrap();
+        fs::rename(tree.path("server.properties"), tree.path("config/server.properties")).unwrap();
         let dir = tree.path("d1").display().to_string();
-        tree.write("logs/server.log", format!(
-            "{at} Loading logs from log dirs [{dir}] (kafka.log.LogManager)\n\
+        tree.write(
+            "logs/server.log",
+            format!(
+                "{at} Loading logs from log dirs [{dir}] (kafka.log.LogManager)\n\
              {at} Recovering 1 logs from {dir} since no clean shutdown file was found (kafka.log.LogManager)\n\
              {at} [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)\n\
              {at} Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.LoggingSignalHandler)\n"
-        ));
+            ),
+        );
         let ask = |command: &str| {
-            let line =
-                format!("--config config/server.properties --kafka-version 4.4.0 {command} --json");
+            let line = format!("--config config/server.properties --kafka-version 4.4.0 {command} --json");
             run(&tree.path("."), &line.split(' ').collect::<Vec<_>>())
         };
-        for earlier in [
-            "status",
-            "recover --apply --yes-to-all",
-            "recover --hand-over clean --apply --yes-to-all",
-        ] {
+        for earlier in ["status", "recover --apply --yes-to-all", "recover --hand-over clean --apply --yes-to-all"] {
             ask(earlier);
             let summary = ask("preflight").summary();
-            assert_eq!(
-                summary["next_code"] == "old_disk",
-                is_old,
-                "{earlier}: {summary}"
-            );
+            assert_eq!(summary["next_code"] == "old_disk", is_old, "{earlier}: {summary}");
         }
     }
 }
@@ -325,10 +259,7 @@ fn commits_are_asked_once_and_after_a_verdict_that_they_cannot_change() {
     let traced = std::process::Command::new("strace")
         .args("-f -s300 -e trace=write,writev,sendto -o calls".split(' '))
         .arg(env!("CARGO_BIN_EXE_krescue"))
-        .args(
-            "--state-dir state --config server.properties --kafka-version 4.4.0 preflight"
-                .split(' '),
-        )
+        .args("--state-dir state --config server.properties --kafka-version 4.4.0 preflight".split(' '))
         .current_dir(cluster.tree.path("."))
         .output();
     if traced.is_err() {
@@ -337,36 +268,23 @@ fn commits_are_asked_once_and_after_a_verdict_that_they_cannot_change() {
     }
     let calls = fs::read_to_string(cluster.tree.path("calls")).unwrap();
     let (before, after) = calls.split_once("START WITH CARE").expect(&calls);
-    let requests = |part: &str| {
-        part.lines()
-            .filter(|it| it.contains("billing") && !it.contains("(1,"))
-            .count()
-    };
+    let requests = |part: &str| part.lines().filter(|it| it.contains("billing") && !it.contains("(1,")).count();
     assert_eq!([before, after].map(requests), [0, 1], "{calls}");
     assert!(after.contains("[end_below_high_watermark]"), "{calls}");
 }
 
 #[test]
 fn status_asks_the_leader_only_before_it_would_forbid_the_start() {
-    for (epoch_end, verdict) in [
-        (Some(4000), "start_with_care"),
-        (Some(3000), "do_not_start"),
-        (None, "do_not_start"),
-    ] {
+    for (epoch_end, verdict) in [(Some(4000), "start_with_care"), (Some(3000), "do_not_start"), (None, "do_not_start")]
+    {
         let cluster = follower();
         cluster.script().epoch_end = epoch_end;
         cluster.run("status");
         assert_eq!(cluster.script().reads, 0);
-        cluster
-            .tree
-            .edit(&cluster.tree.t0(3000, "log"), |log| log[5000] ^= 1);
+        cluster.tree.edit(&cluster.tree.t0(3000, "log"), |log| log[5000] ^= 1);
         for earlier in ["preflight", "recover", "recover --like-kafka"] {
             cluster.run(earlier);
-            for line in [
-                "status --json",
-                "preflight --structure --json",
-                "preflight --json",
-            ] {
+            for line in ["status --json", "preflight --structure --json", "preflight --json"] {
                 let last = cluster.run(line).lines().pop().unwrap();
                 assert_eq!(last["verdict"], verdict, "{earlier}, {line}: {last}");
             }
@@ -376,20 +294,12 @@ fn status_asks_the_leader_only_before_it_would_forbid_the_start() {
 
 #[test]
 fn a_gap_forbids_the_start_only_if_the_leader_has_records_in_it() {
-    for (next_on_leader, is_cleaned, is_lost) in [
-        (1000, false, true),
-        (2000, false, false),
-        (1000, true, false),
-    ] {
+    for (next_on_leader, is_cleaned, is_lost) in [(1000, false, true), (2000, false, false), (1000, true, false)] {
         let cluster = without(follower(), 1000);
-        cluster.script().controller = Some(Controller {
-            batch: Some(metadata_batch(next_on_leader, b"v")),
-            ..Controller::default()
-        });
+        cluster.script().controller =
+            Some(Controller { batch: Some(metadata_batch(next_on_leader, b"v")), ..Controller::default() });
         if is_cleaned {
-            cluster
-                .tree
-                .write("d1/cleaner-offset-checkpoint", "0\n1\nt 0 3000\n");
+            cluster.tree.write("d1/cleaner-offset-checkpoint", "0\n1\nt 0 3000\n");
         }
         let out = cluster.run("preflight").out;
         assert_eq!(out.contains("DO NOT START"), is_lost, "{out}");
@@ -414,21 +324,12 @@ fn a_removed_segment_whose_indexes_remain_is_counted_once() {
 #[test]
 fn a_sole_replica_and_a_running_follower_warn_unless_kafka_deleted_the_segment() {
     let (sole, running) = (without(sole_replica(), 0), without_head());
-    let id = krescue::terms::Uuid::parse(running.script().topic_id)
-        .unwrap()
-        .0;
+    let id = krescue::terms::Uuid::parse(running.script().topic_id).unwrap().0;
     let led_by_3 = [vec![1, 5, 0], int(0), id.to_vec(), vec![1, 1, 4], int(3)].concat();
-    append(
-        &running,
-        "d1/__cluster_metadata-0/00000000000000000000.log",
-        &metadata_batch(5, &led_by_3),
-    );
+    append(&running, "d1/__cluster_metadata-0/00000000000000000000.log", &metadata_batch(5, &led_by_3));
     let _lock = hold_lock_as_broker(&running.tree.path("d1"));
     let out = running.run("status").out;
-    assert!(
-        out.contains("DEGRADED") && out.contains("Stop the"),
-        "{out}"
-    );
+    assert!(out.contains("DEGRADED") && out.contains("Stop the"), "{out}");
     let new_epochs = format!("{EPOCHS}.tmp");
     running.tree.write(&new_epochs, "");
     assert!(severity(&running, "preflight", "segment_missing").is_null());
@@ -443,8 +344,7 @@ fn a_sole_replica_and_a_running_follower_warn_unless_kafka_deleted_the_segment()
 #[test]
 fn a_follower_with_more_of_this_leaders_records_shows_lost_writes() {
     // A leader that has deleted the whole epoch answers with its log start offset.
-    for (log_start, epoch_end, is_short) in [(0, 4000, false), (0, 4500, true), (4500, 4500, false)]
-    {
+    for (log_start, epoch_end, is_short) in [(0, 4000, false), (0, 4500, true), (4500, 4500, false)] {
         let cluster = follower();
         cluster.script().log_start = log_start;
         cluster.script().epoch_end = Some(epoch_end);
@@ -466,35 +366,20 @@ fn the_metadata_log_shows_that_a_high_watermark_is_from_a_deleted_topic() {
     let logged_ms = u64::from_be_bytes(metadata_batch(4, &[0])[35..43].try_into().unwrap());
     set_modified(&tree.path("d1/meta.properties"), SystemTime::UNIX_EPOCH);
     let is_reported = |checkpointed: u64, created: u64| {
-        for (file, seconds) in [
-            (WATERMARKS, checkpointed),
-            ("d1/t-0/partition.metadata", created),
-        ] {
+        for (file, seconds) in [(WATERMARKS, checkpointed), ("d1/t-0/partition.metadata", created)] {
             let time = SystemTime::UNIX_EPOCH + Duration::from_millis(logged_ms + 1000 * seconds);
             set_modified(&tree.path(file), time);
         }
-        ["preflight", "scan", "recover"]
-            .map(|it| severity(&cluster, it, "end_below_high_watermark") == "loss")
+        ["preflight", "scan", "recover"].map(|it| severity(&cluster, it, "end_below_high_watermark") == "loss")
     };
     assert_eq!(is_reported(1, 2), [true; 3]);
-    let id = krescue::terms::Uuid::parse(cluster.script().topic_id)
-        .unwrap()
-        .0;
+    let id = krescue::terms::Uuid::parse(cluster.script().topic_id).unwrap().0;
     let replicas = list([int(1)]);
     let records = [
         fields![[1, 2, 0], text("t"), old_id],
         fields![[1, 9, 0], old_id],
         fields![[1, 2, 0], text("t"), id],
-        fields![
-            [1, 3, 0],
-            int(0),
-            id,
-            replicas,
-            replicas,
-            [1, 1],
-            int(1),
-            [0; 8]
-        ],
+        fields![[1, 3, 0], int(0), id, replicas, replicas, [1, 1], int(1), [0; 8]],
     ];
     for (offset, record) in (5..).zip(records) {
         let log = "d1/__cluster_metadata-0/00000000000000000000.log";

@@ -15,11 +15,7 @@ fn replicas_and_groups_are_narrowed() {
         ("groups t-0", "commit", 2),
         ("groups slow", "commit", 1),
     ] {
-        assert_eq!(
-            remote(&cluster, &format!("{line} --json")).kind(kind).len(),
-            rows,
-            "{line}"
-        );
+        assert_eq!(remote(&cluster, &format!("{line} --json")).kind(kind).len(), rows, "{line}");
     }
     remote(&cluster, "groups t-1").exits(1);
 }
@@ -39,11 +35,7 @@ fn a_topic_is_elected_unless_the_stopped_broker_is_better() {
 fn a_narrowed_list_leads_to_the_reset_of_its_own_groups() {
     let cluster = with_groups(100);
     cluster.script().commits[1].1 = 150;
-    remote(
-        &cluster,
-        "groups t-1 --group slow --reset --apply --yes-to-all",
-    )
-    .exits(1);
+    remote(&cluster, "groups t-1 --group slow --reset --apply --yes-to-all").exits(1);
     assert!(cluster.script().changes.is_empty());
     let summary = remote(&cluster, "groups billing --json").exits(3).summary();
     follow(&cluster, &summary).exits(0);
@@ -55,10 +47,7 @@ fn the_reset_after_the_list_of_a_topic_keeps_to_that_topic() {
     let cluster = with_groups(100);
     let summary = remote(&cluster, "groups t slow --json").exits(3).summary();
     let text = remote(&cluster, "groups t slow").out;
-    assert!(
-        text.contains(" groups t --group billing --reset\n"),
-        "{text}"
-    );
+    assert!(text.contains(" groups t --group billing --reset\n"), "{text}");
     follow(&cluster, &summary).exits(0);
     assert_eq!(cluster.script().commits, [("billing", 100), ("slow", 50)]);
 }

@@ -41,11 +41,9 @@ fn healthy(usable: i64) -> Scripted {
 
 #[test]
 fn the_next_command_of_a_plan_applies_it_and_is_not_offered_again() {
-    for line in [
-        "delete-records t-0 --delete-before 100",
-        "retention t --set retention.ms=1h",
-        "quota --producer-rate 1MiB/s",
-    ] {
+    for line in
+        ["delete-records t-0 --delete-before 100", "retention t --set retention.ms=1h", "quota --producer-rate 1MiB/s"]
+    {
         let cluster = Scripted::start();
         let plan = || cluster.run(&format!("{line} --json")).exits(3).summary();
         let applied = follow(&cluster, &plan()).exits(0).summary();
@@ -95,8 +93,7 @@ fn replicas_offers_to_restore_a_temporary_change_once_the_emergency_is_over() {
     cluster.run(LIMIT).exits(0);
     let summary = replicas(&cluster, 0);
     assert_eq!(summary["next_code"], "temporary_change");
-    let command =
-        "--config server.properties --state-dir kept --kafka-version 4.4.0 quota --restore";
+    let command = "--config server.properties --state-dir kept --kafka-version 4.4.0 quota --restore";
     let words: Vec<_> = command.split(' ').collect();
     assert_eq!(summary["next_command"], json!(words));
     let text = cluster.run(REPLICAS).out;
@@ -137,22 +134,14 @@ fn a_quota_is_not_lifted_while_producers_write() {
 fn a_kept_change_stays_in_effect_and_is_no_unfinished_work() {
     let cluster = healthy(500_000);
     let run = |line: &str| cluster.run(&format!("--state-dir kept {line}"));
-    let unfinished = || {
-        run("status --json").lines()[0]["in_force"]
-            .as_array()
-            .unwrap()
-            .len()
-    };
+    let unfinished = || run("status --json").lines()[0]["in_force"].as_array().unwrap().len();
     cluster.run(LIMIT).exits(0);
     run("retention t --set retention.ms=1h --apply --yes-to-all").exits(0);
     run("retention other --keep --apply --yes-to-all").exits(0);
     run("quota --client-id other --keep --apply --yes-to-all").exits(0);
     for (command, before) in [("quota", 2), ("retention t", 1)] {
         run(&format!("{command} --keep --restore")).exits(2);
-        run(&format!(
-            "--read-only {command} --keep --apply --yes-to-all"
-        ))
-        .exits(4);
+        run(&format!("--read-only {command} --keep --apply --yes-to-all")).exits(4);
         let plan = run(&format!("{command} --keep --json")).exits(3).summary();
         assert_eq!(unfinished(), before);
         follow(&cluster, &plan).exits(0);
@@ -173,10 +162,7 @@ fn a_sole_replica_is_not_sent_to_another_broker() {
     let summary = replicas(&cluster, 3);
     assert_outside(&summary, "broker_gone");
     let text = cluster.run(REPLICAS).out;
-    assert!(
-        text.contains(summary["next_text"].as_str().unwrap()),
-        "{text}"
-    );
+    assert!(text.contains(summary["next_text"].as_str().unwrap()), "{text}");
     assert!(!text.contains("last ISR"), "{text}");
 
     cluster.script().replicas = vec![1, 2];

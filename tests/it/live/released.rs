@@ -42,20 +42,12 @@ fn with_reassignment() -> Scripted {
 }
 
 fn fixture(commit: &str, name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join(format!("tests/golden/released/{commit}/mock/{name}"))
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/released/{commit}/mock/{name}"))
 }
 
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
-    assert!(
-        Command::new("cp")
-            .arg("-rT")
-            .args([from, to])
-            .status()
-            .unwrap()
-            .success()
-    );
+    assert!(Command::new("cp").arg("-rT").args([from, to]).status().unwrap().success());
 }
 
 /// Returns a cluster for each release, whose host has that release's state dir `name`.
@@ -72,9 +64,7 @@ fn apply(cluster: &Scripted, plans: &str, command: &str) -> Value {
     let dir = cluster.tree.path(&format!("{STATE_DIR}/live/{plans}"));
     let file = fs::read_dir(dir).unwrap().next().unwrap().unwrap().path();
     let hash = file.file_stem().unwrap().display();
-    remote(cluster, &format!("{command} --apply --yes {hash} --json"))
-        .exits(0)
-        .summary()
+    remote(cluster, &format!("{command} --apply --yes {hash} --json")).exits(0).summary()
 }
 
 #[test]
@@ -108,10 +98,7 @@ fn a_deletion_is_applied_with_its_stored_loss_account() {
     for cluster in restored("delete", || with_groups(100)) {
         let summary = apply(&cluster, "plans", DELETE);
         // The plan alone names no group.
-        assert_eq!(
-            summary["loss_account"]["entries"][0]["groups"][0]["group"],
-            "slow"
-        );
+        assert_eq!(summary["loss_account"]["entries"][0]["groups"][0]["group"], "slow");
         assert_eq!(cluster.script().changes, [2]);
     }
 }
@@ -129,10 +116,7 @@ fn the_order_that_a_killed_election_left_is_restored() {
 fn the_audit_shows_a_cut_until_a_reset_has_settled_it() {
     for (name, state) in [("elected", "beyond_cut"), ("settled", "ok")] {
         for cluster in restored(name, after_election) {
-            assert_eq!(
-                remote(&cluster, "groups --json").kind("commit")[0]["state"],
-                state
-            );
+            assert_eq!(remote(&cluster, "groups --json").kind("commit")[0]["state"], state);
         }
     }
 }
@@ -144,15 +128,8 @@ fn writes_the_state_dirs_of_a_release() {
     let start = |cluster: &Scripted, name: &str, line: &str| {
         let mut command = Command::new(&program);
         let state_dir = fixture(&commit, name);
-        command
-            .env_clear()
-            .env("KRESCUE_STATE_DIR", state_dir)
-            .args(["--bootstrap", &cluster.address()]);
-        command
-            .args(line.split(' '))
-            .stdout(Stdio::null())
-            .spawn()
-            .unwrap()
+        command.env_clear().env("KRESCUE_STATE_DIR", state_dir).args(["--bootstrap", &cluster.address()]);
+        command.args(line.split(' ')).stdout(Stdio::null()).spawn().unwrap()
     };
     let [elect, reset] = ["elect", RESET].map(|it| format!("{it} --apply --yes-to-all"));
     for (cluster, name, line, exit) in [
@@ -164,11 +141,7 @@ fn writes_the_state_dirs_of_a_release() {
         (without_leader(), "settled", &elect, 0),
         (after_election(), "settled", &reset, 0),
     ] {
-        assert_eq!(
-            start(&cluster, name, line).wait().unwrap().code(),
-            Some(exit),
-            "{line}"
-        );
+        assert_eq!(start(&cluster, name, line).wait().unwrap().code(), Some(exit), "{line}");
     }
     let cluster = without_leader();
     let (change, changes) = mpsc::sync_channel(0);

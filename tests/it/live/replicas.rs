@@ -9,13 +9,7 @@ const ANOTHER_ID: &str = "AAAAAAAAAAAAAAAAAAA77A";
 #[test]
 fn a_truncation_is_predicted_unless_the_topic_was_recreated() {
     let cluster = Scripted::start();
-    let own = || {
-        cluster
-            .run("replicas --json")
-            .exits(3)
-            .kind("replica")
-            .remove(0)
-    };
+    let own = || cluster.run("replicas --json").exits(3).kind("replica").remove(0);
     assert_eq!(own()["will_cut_records"], 100);
     cluster.script().topic_id = ANOTHER_ID;
     assert_eq!(own()["will_cut_records"], json!(null));
@@ -25,11 +19,7 @@ fn a_truncation_is_predicted_unless_the_topic_was_recreated() {
 fn another_cluster_at_an_old_address_is_neither_shown_nor_changed() {
     let cluster = Scripted::start();
     cluster.script().cluster_id = ANOTHER_ID;
-    for line in [
-        "replicas",
-        "retention t",
-        "delete-records t-0 --to-offset 9 --apply --yes-to-all",
-    ] {
+    for line in ["replicas", "retention t", "delete-records t-0 --to-offset 9 --apply --yes-to-all"] {
         let err = cluster.run(line).exits(1).err;
         assert!(err.contains("belongs to cluster"), "{err}");
     }
@@ -97,8 +87,5 @@ fn volumes_names_a_broker_that_does_not_answer() {
     cluster.script().frozen = Some(3);
     let line = format!("--bootstrap {} volumes --json", cluster.address());
     let finding = cluster.run(&line).exits(3).finding("cluster_not_asked");
-    assert!(
-        finding["text"].as_str().unwrap().contains("broker 3"),
-        "{finding}"
-    );
+    assert!(finding["text"].as_str().unwrap().contains("broker 3"), "{finding}");
 }

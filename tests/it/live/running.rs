@@ -25,10 +25,7 @@ fn cluster() -> (Scripted, TcpListener) {
     let (address, dir) = (port.local_addr().unwrap(), cluster.tree.path("d1"));
     cluster.tree.write(
         "server.properties",
-        format!(
-            "node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}\n",
-            dir.display()
-        ),
+        format!("node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}\n", dir.display()),
     );
     (cluster, port)
 }
@@ -63,9 +60,7 @@ fn log_partition(cluster: &Scripted, replicas: &[i32], leader: i32, isrs: &[&[i3
         records.push([vec![1, 5, 0], int(0), TOPIC.to_vec(), tag, isr].concat());
     }
     let last = i64::try_from(records.len()).unwrap() + 1;
-    let file = cluster
-        .tree
-        .path("d1/__cluster_metadata-0/00000000000000000000.log");
+    let file = cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log");
     for (offset, record) in (2..).zip(records) {
         let at = jiff::Timestamp::now().as_millisecond() - (age_s + (last - offset) * 10) * 1000;
         let mut batch = metadata_batch(offset, &record);
@@ -89,22 +84,11 @@ fn while_frozen<T>(broker: &FakeBroker, command: impl FnOnce() -> T) -> T {
 fn a_frozen_broker_is_not_called_running() {
     let (cluster, port) = cluster();
     let broker = FakeBroker::writing(&cluster.tree.path("server.properties"), OwnedFd::from(port));
-    let out = while_frozen(&broker, || ask(&cluster, "status"))
-        .exits(3)
-        .out;
-    assert!(
-        out.contains("The broker is frozen") && !out.contains("The broker is running"),
-        "{out}"
-    );
-    assert!(
-        out.contains(&format!("kill -CONT {}", broker.id())),
-        "{out}"
-    );
+    let out = while_frozen(&broker, || ask(&cluster, "status")).exits(3).out;
+    assert!(out.contains("The broker is frozen") && !out.contains("The broker is running"), "{out}");
+    assert!(out.contains(&format!("kill -CONT {}", broker.id())), "{out}");
     let out = ask(&cluster, "status").out;
-    assert!(
-        out.contains("The broker is running") && !out.contains("frozen"),
-        "{out}"
-    );
+    assert!(out.contains("The broker is running") && !out.contains("frozen"), "{out}");
 }
 
 #[test]
@@ -114,11 +98,7 @@ fn only_current_metadata_shows_a_partition_without_a_leader() {
         let _lock = hold_lock_as_broker(&cluster.tree.path("d1"));
         log_partition(&cluster, &[4], leader, &[], age_s);
         let out = ask(&cluster, "status").out;
-        assert_eq!(
-            out.contains("without a leader: u-0. The cluster waits for broker 4."),
-            is_named,
-            "{out}"
-        );
+        assert_eq!(out.contains("without a leader: u-0. The cluster waits for broker 4."), is_named, "{out}");
     }
 }
 
@@ -127,16 +107,8 @@ fn replicas_and_status_agree_on_flapping() {
     for (stalls, age_s, flaps) in [(3, 0, true), (2, 0, false), (3, 3600, false)] {
         let (cluster, _port) = cluster();
         let _lock = hold_lock_as_broker(&cluster.tree.path("d1"));
-        log_partition(
-            &cluster,
-            &[1, 2],
-            1,
-            &[&[1][..], &[1, 2]].repeat(stalls),
-            age_s,
-        );
-        let replicas = ask(&cluster, "replicas")
-            .exits(if flaps { 3 } else { 0 })
-            .out;
+        log_partition(&cluster, &[1, 2], 1, &[&[1][..], &[1, 2]].repeat(stalls), age_s);
+        let replicas = ask(&cluster, "replicas").exits(if flaps { 3 } else { 0 }).out;
         assert_eq!(replicas.contains("HEALTHY"), !flaps, "{replicas}");
         for out in [replicas, ask(&cluster, "status").out] {
             assert_eq!(out.contains("Find what stalls broker 2"), flaps, "{out}");
@@ -153,39 +125,17 @@ fn only_a_new_process_of_the_follower_ends_the_flapping_in_the_leaders_log() {
         let (cluster, _port) = cluster();
         let log = File::create(cluster.tree.path("server.log")).unwrap();
         let _broker = FakeBroker::writing(&cluster.tree.path("server.properties"), log);
-        let now = jiff::Zoned::now()
-            .strftime("[%Y-%m-%d %H:%M:%S,%3f]")
-            .to_string();
+        let now = jiff::Zoned::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
         let stalls = format!("{now}{}", SHRINK.split_once(']').unwrap().1).repeat(3);
-        let started =
-            "INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
-        std::fs::write(
-            cluster.tree.path("server.log"),
-            format!("{now} {started}\n{stalls}"),
-        )
-        .unwrap();
+        let started = "INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
+        std::fs::write(cluster.tree.path("server.log"), format!("{now} {started}\n{stalls}")).unwrap();
         log_partition(&cluster, &[1, 2], 1, &[], 0);
-        let registration = fields![
-            [1, 0, 0],
-            int(2),
-            [incarnation; 16],
-            4_i64.to_be_bytes(),
-            ids(&[]),
-            ids(&[]),
-            [0, 0]
-        ];
-        let file = cluster
-            .tree
-            .path("d1/__cluster_metadata-0/00000000000000000000.log");
-        cluster
-            .tree
-            .edit(&file, |log| log.extend(metadata_batch(4, &registration)));
+        let registration =
+            fields![[1, 0, 0], int(2), [incarnation; 16], 4_i64.to_be_bytes(), ids(&[]), ids(&[]), [0, 0]];
+        let file = cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log");
+        cluster.tree.edit(&file, |log| log.extend(metadata_batch(4, &registration)));
         let out = ask(&cluster, "replicas").out;
-        assert_eq!(
-            out.contains("Broker 2 keeps leaving the ISR"),
-            flaps,
-            "{out}"
-        );
+        assert_eq!(out.contains("Broker 2 keeps leaving the ISR"), flaps, "{out}");
     }
 }
 
@@ -194,56 +144,28 @@ fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
     const STEP: &str = "the controller listener's port";
     let home = tempfile::tempdir().unwrap();
     crate::cli::preflight_stop::broker(home.path(), "");
-    let (config, path) = (
-        home.path().join("server.properties"),
-        home.path().join("server.log"),
-    );
+    let (config, path) = (home.path().join("server.properties"), home.path().join("server.log"));
     let broker = FakeBroker::writing(&config, File::create(&path).unwrap());
-    let now = jiff::Zoned::now()
-        .strftime("[%Y-%m-%d %H:%M:%S,%3f]")
-        .to_string();
-    let lines = VOTER_IS_BROKER
-        .split_inclusive('\n')
-        .map(|line| match line.split_once(']') {
-            Some((_, rest)) => format!("{now}{rest}"),
-            None => line.to_owned(),
-        });
+    let now = jiff::Zoned::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
+    let lines = VOTER_IS_BROKER.split_inclusive('\n').map(|line| match line.split_once(']') {
+        Some((_, rest)) => format!("{now}{rest}"),
+        None => line.to_owned(),
+    });
     let log: String = lines.collect();
     let status = |log: &str| {
         std::fs::write(&path, log).unwrap();
-        run(
-            home.path(),
-            &[
-                "--config",
-                config.to_str().unwrap(),
-                "--kafka-version",
-                "4.4.0",
-                "status",
-            ],
-        )
-        .out
+        run(home.path(), &["--config", config.to_str().unwrap(), "--kafka-version", "4.4.0", "status"]).out
     };
     let out = while_frozen(&broker, || status(&log));
     assert!(out.contains("STARTING") && !out.contains("-CONT"), "{out}");
     let out = status(&log);
-    assert!(
-        out.contains("cannot register") && out.contains(STEP),
-        "{out}"
-    );
-    let out = status(&format!(
-        "{log}{now} INFO Loading logs from log dirs [/data] (kafka.log.LogManager)\n"
-    ));
+    assert!(out.contains("cannot register") && out.contains(STEP), "{out}");
+    let out = status(&format!("{log}{now} INFO Loading logs from log dirs [/data] (kafka.log.LogManager)\n"));
     assert!(out.contains("STARTING") && !out.contains(STEP), "{out}");
     drop(broker);
     let fatal = "ERROR [BrokerLifecycleManager id=2] Shutting down because we were unable to register with the controller quorum.";
-    std::fs::write(
-        &path,
-        format!("{log}{now} {fatal} (kafka.server.BrokerLifecycleManager)\n"),
-    )
-    .unwrap();
-    let out = run(home.path(), &[NO_BROKER, "watch", "--log", "server.log"])
-        .exits(1)
-        .out;
+    std::fs::write(&path, format!("{log}{now} {fatal} (kafka.server.BrokerLifecycleManager)\n")).unwrap();
+    let out = run(home.path(), &[NO_BROKER, "watch", "--log", "server.log"]).exits(1).out;
     assert!(out.contains(STEP), "{out}");
 }
 
@@ -254,10 +176,7 @@ fn a_frozen_process_without_a_log_or_a_port_is_not_resumed() {
     let log = File::create(cluster.tree.path("server.log")).unwrap();
     let broker = FakeBroker::writing(&cluster.tree.path("server.properties"), log);
     let out = while_frozen(&broker, || ask(&cluster, "status")).out;
-    assert!(
-        out.contains(&format!("pid {}", broker.id())) && !out.contains("-CONT"),
-        "{out}"
-    );
+    assert!(out.contains(&format!("pid {}", broker.id())) && !out.contains("-CONT"), "{out}");
 }
 
 #[test]
@@ -269,13 +188,6 @@ fn verify_accounts_for_every_partition_that_status_counts() {
     let ask = |words: &[&str]| run(&tree.path("."), &[&["--log-dirs", "d1"], words].concat());
     assert_eq!(ask(&["status", "--json"]).lines().pop().unwrap()["logs"], 3);
     let out = ask(&["verify"]).out;
-    assert!(
-        out.contains("in 1 partition") && out.contains("Skipped 2 deleted or stray"),
-        "{out}"
-    );
-    assert!(
-        !ask(&["verify", "--partition", "t-0"])
-            .out
-            .contains("Skipped")
-    );
+    assert!(out.contains("in 1 partition") && out.contains("Skipped 2 deleted or stray"), "{out}");
+    assert!(!ask(&["verify", "--partition", "t-0"]).out.contains("Skipped"));
 }

@@ -55,10 +55,7 @@ pub(crate) const NOT_LEADER: i16 = 6;
 pub(crate) const TIMED_OUT: i16 = 7;
 
 /// The state and the behavior of the mock brokers.
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "independent switches of a mock"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "independent switches of a mock")]
 pub(crate) struct Script {
     /// An empty id is sent as null.
     pub(crate) cluster_id: &'static str,
@@ -179,10 +176,7 @@ impl Scripted {
                 }
             });
         }
-        Self {
-            tree: host(ports),
-            script,
-        }
+        Self { tree: host(ports), script }
     }
 
     pub(crate) fn script(&self) -> MutexGuard<'_, Script> {
@@ -217,44 +211,21 @@ fn host(ports: [u16; 2]) -> Tree {
     let dir = tree.path("d1");
     tree.write(
         "server.properties",
-        format!(
-            "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:1\nlog.dirs={}\n",
-            dir.display()
-        ),
+        format!("node.id=1\nlisteners=PLAINTEXT://127.0.0.1:1\nlog.dirs={}\n", dir.display()),
     );
     let batches = (0..).zip(ports).flat_map(|(at, port)| {
-        let endpoint = fields![
-            text("PLAINTEXT"),
-            text("127.0.0.1"),
-            port.to_be_bytes(),
-            short(0)
-        ];
-        let value = fields![
-            [1, 0, 0],
-            int(at + 2),
-            [7; 16],
-            long(1),
-            list([endpoint]),
-            list([]),
-            [0, 0]
-        ];
+        let endpoint = fields![text("PLAINTEXT"), text("127.0.0.1"), port.to_be_bytes(), short(0)];
+        let value = fields![[1, 0, 0], int(at + 2), [7; 16], long(1), list([endpoint]), list([]), [0, 0]];
         metadata_batch(at.into(), &value)
     });
     std::fs::create_dir(dir.join("__cluster_metadata-0")).unwrap();
-    tree.write(
-        "d1/__cluster_metadata-0/00000000000000000000.log",
-        batches.collect::<Vec<_>>(),
-    );
+    tree.write("d1/__cluster_metadata-0/00000000000000000000.log", batches.collect::<Vec<_>>());
     tree
 }
 
 /// Returns a batch with one record.
 pub(super) fn metadata_batch(offset: i64, value: &[u8]) -> Vec<u8> {
-    let spec = BatchSpec {
-        records: 1,
-        value_len: value.len(),
-        ..BatchSpec::new(offset)
-    };
+    let spec = BatchSpec { records: 1, value_len: value.len(), ..BatchSpec::new(offset) };
     let mut batch = spec.encode();
     // Only the header count follows a record's value.
     let end = batch.len() - 1;
@@ -278,9 +249,7 @@ fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<(
         let correlation = &request[4..8];
         let frame = match i16::from_be_bytes([request[0], request[1]]) {
             API_VERSIONS => {
-                let spoken = SPOKEN
-                    .iter()
-                    .filter(|(key, _)| *key != PARTITIONS || script.describes_partitions);
+                let spoken = SPOKEN.iter().filter(|(key, _)| *key != PARTITIONS || script.describes_partitions);
                 let more = controller::SPOKEN.iter().filter(|(key, _)| {
                     let offers = |it: &Controller| *key != controller::QUORUM || !it.uses_zookeeper;
                     script.controller.as_ref().is_some_and(offers)
@@ -293,11 +262,7 @@ fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<(
                 fields![correlation, short(0), list(apis), int(0)]
             }
             // Every other response begins with its throttle time.
-            key => fields![
-                fields![correlation],
-                int(0),
-                script.answer(id, key, &request)
-            ],
+            key => fields![fields![correlation], int(0), script.answer(id, key, &request)],
         };
         let length = int(frame.len().try_into().unwrap());
         stream.write_all(&[length, frame].concat())?;
@@ -310,9 +275,7 @@ impl Script {
         let tail = |len: usize| &request[request.len() - len..];
         let topic_settings = |code| [short(code), vec![0, 2], text("t")].concat();
         let broker_settings = [short(0), vec![0, 4], text(&id.to_string())].concat();
-        let is_cordon = request
-            .windows(CORDONED.len())
-            .any(|it| it == CORDONED.as_bytes());
+        let is_cordon = request.windows(CORDONED.len()).any(|it| it == CORDONED.as_bytes());
         let named = (key == METADATA).then(|| named_topics(request)).flatten();
         self.reads += u32::from(named.as_ref().is_none_or(|names| !names.is_empty()));
         match key {
@@ -337,9 +300,7 @@ impl Script {
                 let matches = [1, 3, 4].iter().all(|at| body(request)[*at] == 0);
                 [short(0), vec![0], list(matches.then_some(literal))].concat()
             }
-            ACLS if self.may_describe_cluster => {
-                [short(SECURITY_DISABLED), vec![0], list([])].concat()
-            }
+            ACLS if self.may_describe_cluster => [short(SECURITY_DISABLED), vec![0], list([])].concat(),
             ACLS => [short(CLUSTER_DENIED), vec![0], list([])].concat(),
             LOG_DIRS if !self.may_describe_cluster => list([]),
             PARTITIONS if !self.may_describe_topics => [list([]), vec![0xff]].concat(),
@@ -382,8 +343,7 @@ impl Script {
             }
             ALTER_CONFIGS if is_cordon => list([fields![broker_settings]]),
             CONFIGS => {
-                let entry =
-                    |(key, value)| fields![text(key), text(value), [0, 1, 0], list([]), [0, 0]];
+                let entry = |(key, value)| fields![text(key), text(value), [0, 1, 0], list([]), [0, 0]];
                 let retention = self.retention.map(|ms| ("retention.ms", ms));
                 let settings = self.settings.iter().copied().chain(retention);
                 list([fields![topic_settings(0), list(settings.map(entry))]])
@@ -423,12 +383,7 @@ impl Script {
                 error(TOPIC_DENIED)
             } else if name == "t" {
                 self.topic(fields![self.partition(), self.down()])
-            } else if name == "__transaction_state"
-                && self
-                    .controller
-                    .iter()
-                    .any(|it| it.coordinator_error.is_some())
-            {
+            } else if name == "__transaction_state" && self.controller.iter().any(|it| it.coordinator_error.is_some()) {
                 let partition = fields![self.partition(), self.down()];
                 fields![short(0), text(&name), [1; 17], list([partition]), int(0)]
             } else {
@@ -471,19 +426,10 @@ impl Script {
         } else {
             (replica(0, 0), replica(self.moving.remove(0), 1))
         };
-        let (code, first) = if self.dir_offline == Some(id) {
-            (STORAGE_ERROR, list([]))
-        } else {
-            (0, first)
-        };
-        let (no_error, space) = self
-            .space
-            .map(|it| (short(0), it.map(long).concat()))
-            .unwrap_or_default();
-        let dirs = list([
-            fields![short(code), text("/d1"), first, space],
-            fields![short(0), text("/d2"), second, space],
-        ]);
+        let (code, first) = if self.dir_offline == Some(id) { (STORAGE_ERROR, list([])) } else { (0, first) };
+        let (no_error, space) = self.space.map(|it| (short(0), it.map(long).concat())).unwrap_or_default();
+        let dirs =
+            list([fields![short(code), text("/d1"), first, space], fields![short(0), text("/d2"), second, space]]);
         [no_error, dirs].concat()
     }
 }

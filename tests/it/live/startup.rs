@@ -17,8 +17,7 @@ fn truncations(cluster: &Scripted, line: &str) -> (Vec<Value>, bool) {
 
 fn offsets(entries: &[Value]) -> Value {
     let each = entries.iter();
-    each.map(|it| json!([it["first_offset"], it["last_offset"]]))
-        .collect()
+    each.map(|it| json!([it["first_offset"], it["last_offset"]])).collect()
 }
 
 #[test]
@@ -44,26 +43,16 @@ fn preflight_names_what_a_follower_truncates_and_the_groups_of_other_brokers() {
 #[test]
 fn preflight_names_the_export_of_acknowledged_records_that_the_leader_lacks() {
     // Producers may have sent the unacknowledged records to the leader again.
-    for (high_watermark, code, copies) in [
-        (3963, Value::Null, "unknown"),
-        (3964, json!("last_copy"), "none"),
-    ] {
+    for (high_watermark, code, copies) in [(3963, Value::Null, "unknown"), (3964, json!("last_copy"), "none")] {
         let cluster = Scripted::start();
         super::leaders::assign(&cluster, &[2, 3]);
         cluster.script().epoch_end = Some(3963);
         let checkpoint = format!("0\n1\nt 0 {high_watermark}\n");
-        cluster
-            .tree
-            .write("d1/replication-offset-checkpoint", checkpoint);
+        cluster.tree.write("d1/replication-offset-checkpoint", checkpoint);
         let summary = cluster.run("preflight --json").summary();
         assert_eq!(summary["next_code"], code, "{summary}");
-        assert_eq!(
-            truncations(&cluster, "preflight").0[0]["other_copies"],
-            copies
-        );
-        let has_export = summary["next_text"]
-            .to_string()
-            .contains("export t-0 --from-offset 3963");
+        assert_eq!(truncations(&cluster, "preflight").0[0]["other_copies"], copies);
+        let has_export = summary["next_text"].to_string().contains("export t-0 --from-offset 3963");
         assert_eq!(has_export, !code.is_null());
     }
 }
@@ -97,17 +86,11 @@ fn records_that_the_leader_has_expired_are_no_data_loss() {
 
 #[test]
 fn a_truncation_stays_unchecked_without_the_answer_of_the_leader() {
-    let scripts: [fn(&Scripted); 3] = [
-        |it| it.script().epoch_end = None,
-        |it| it.script().leader = -1,
-        |it| it.script().frozen = Some(3),
-    ];
+    let scripts: [fn(&Scripted); 3] =
+        [|it| it.script().epoch_end = None, |it| it.script().leader = -1, |it| it.script().frozen = Some(3)];
     for script in scripts {
         let cluster = Scripted::start();
-        cluster.tree.write(
-            "client",
-            "request.timeout.ms=1000\nsocket.connection.setup.timeout.ms=1000\n",
-        );
+        cluster.tree.write("client", "request.timeout.ms=1000\nsocket.connection.setup.timeout.ms=1000\n");
         script(&cluster);
         let line = "--command-config client preflight";
         assert_eq!(truncations(&cluster, line), (vec![], false));

@@ -19,11 +19,7 @@ fn assert_session(name: &str, cluster: &Scripted, commands: &[(&str, i32)]) {
 
 #[test]
 fn replicas() {
-    let commands = [
-        ("replicas", 3),
-        ("replicas --broker 2", 0),
-        ("replicas --broker 99", 1),
-    ];
+    let commands = [("replicas", 3), ("replicas --broker 2", 0), ("replicas --broker 99", 1)];
     assert_session("cli-replicas", &Scripted::start(), &commands);
 }
 
@@ -47,10 +43,7 @@ fn delete_records() {
     let commands = [
         ("delete-records t-0 --delete-before 9000", 4),
         ("delete-records t-0 --delete-before 100 --apply", 2),
-        (
-            "delete-records t-0 --delete-before 100 --apply --yes-to-all --wait-freed 1s",
-            0,
-        ),
+        ("delete-records t-0 --delete-before 100 --apply --yes-to-all --wait-freed 1s", 0),
     ];
     assert_session("cli-delete-records", &Scripted::start(), &commands);
 }
@@ -63,18 +56,12 @@ fn quota() {
 
 #[test]
 fn cordon() {
-    let commands = [
-        ("cordon /d2 --broker 2", 3),
-        ("cordon /d2 --broker 2 --lift", 4),
-    ];
+    let commands = [("cordon /d2 --broker 2", 3), ("cordon /d2 --broker 2 --lift", 4)];
     assert_session("cli-cordon", &Scripted::start(), &commands);
 }
 
 #[test]
 fn move_on_a_running_broker() {
-    let commands = [
-        ("move t-0 --to /d3 --broker 2", 4),
-        ("move t-0 --to /d2 --broker 2 --apply --yes-to-all", 0),
-    ];
+    let commands = [("move t-0 --to /d3 --broker 2", 4), ("move t-0 --to /d2 --broker 2 --apply --yes-to-all", 0)];
     assert_session("cli-move-running", &Scripted::start(), &commands);
 }

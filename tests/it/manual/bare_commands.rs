@@ -56,30 +56,23 @@ fn truncate_lists_the_offsets_and_their_losses() {
     let listed = list(&host, "truncate orders-1");
     let summary = follow(&host, &listed, "--to-high-watermark");
     let loss = format!("2,106, which deletes {} records", summary["lost_records"]);
-    assert!(
-        listed.contains(&loss) && listed.contains("2,157"),
-        "{listed}"
-    );
+    assert!(listed.contains(&loss) && listed.contains("2,157"), "{listed}");
 }
 
 #[test]
 fn truncate_offers_no_point_after_the_damage() {
     let listed = list(&Host::crashed(), "truncate payments-1");
     assert!(listed.contains("--delete-from N"), "{listed}");
-    assert!(
-        !listed.contains("payments-1 --to-high-watermark"),
-        "{listed}"
-    );
+    assert!(!listed.contains("payments-1 --to-high-watermark"), "{listed}");
 }
 
 #[test]
 fn a_running_broker_gets_the_commands_for_a_running_cluster() {
     let host = Host::crashed();
     let _lock = hold_lock(&host.broker.log_dirs[0]);
-    for (line, command) in [
-        ("cleanup", "delete-records orders-0 --delete-before"),
-        ("truncate orders-1", "krescue delete-records"),
-    ] {
+    for (line, command) in
+        [("cleanup", "delete-records orders-0 --delete-before"), ("truncate orders-1", "krescue delete-records")]
+    {
         let ran = host.run(line).exits(2);
         assert!(ran.err.contains(command), "{}", ran.err);
     }

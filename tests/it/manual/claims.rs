@@ -50,8 +50,7 @@ fn preflight_has_the_verdicts_and_exit_codes_of_its_table() {
         let ran = host.run(line).exits(row[2].parse().unwrap());
         let verdict = row[0].to_lowercase().replace(' ', "_");
         assert_eq!(ran.summary()["verdict"], verdict, "{row:?}");
-        host.run(&format!("{line} --fail-on loss"))
-            .exits(row[3].parse().unwrap());
+        host.run(&format!("{line} --fail-on loss")).exits(row[3].parse().unwrap());
         drop(lock);
     }
 }
@@ -77,10 +76,7 @@ fn each_check_reads_the_batches_that_its_row_names() {
 
 /// Runs `line --apply` on a terminal and answers with `phrase`. Returns the question and the exit code.
 fn confirm(host: &Host, line: &str, phrase: &str) -> (String, u32) {
-    let size = PtySize {
-        cols: 200,
-        ..PtySize::default()
-    };
+    let size = PtySize { cols: 200, ..PtySize::default() };
     let pair = native_pty_system().openpty(size).unwrap();
     let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
     command.env_clear();
@@ -186,8 +182,7 @@ fn a_copy_refills_the_lost_end_of_a_partition() {
     let segment = host.partition("orders-1").join("00000000000000001991.log");
     let original = fs::read(&segment).unwrap();
     fs::write(&segment, "").unwrap();
-    host.run("salvage orders-1 --from copy --apply --yes-to-all")
-        .exits(0);
+    host.run("salvage orders-1 --from copy --apply --yes-to-all").exits(0);
     assert!(fs::read(segment).unwrap() == original);
 }
 
@@ -195,10 +190,7 @@ fn a_copy_refills_the_lost_end_of_a_partition() {
 fn help_leads_with_the_names_of_the_manual_and_the_older_names_work() {
     let host = Host::crashed();
     let help = host.run("cleanup --help").exits(0).out;
-    for (name, older) in [
-        ("--stale-files", "--leftovers"),
-        ("--while-running", "--beside-broker"),
-    ] {
+    for (name, older) in [("--stale-files", "--leftovers"), ("--while-running", "--beside-broker")] {
         let leads = |option: &str| help.contains(&format!("\n      {option} "));
         assert!(leads(name) && !leads(older), "{help}");
     }

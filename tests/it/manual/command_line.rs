@@ -14,10 +14,7 @@ fn run_line(tree: &Tree, line: &str) -> RunOutput {
 #[test]
 fn the_short_help_fits_one_screen() {
     let help = run_line(&Tree::t4(), "-h").exits(0).out;
-    assert!(
-        help.lines().count() <= 22 && help.lines().all(|it| it.len() <= 80),
-        "{help}"
-    );
+    assert!(help.lines().count() <= 22 && help.lines().all(|it| it.len() <= 80), "{help}");
     assert_eq!(help.lines().filter(|it| it.starts_with("  ")).count(), 12);
 }
 
@@ -52,25 +49,15 @@ fn a_plain_name_selects_a_topic_or_a_partition() {
     }
     for command in ["scan", "verify", "recover", "segments"] {
         let run = |names: &str| run_line(&tree, &format!("--log-dirs d1 {command} {names} --json"));
-        for (names, expected) in [
-            ("a", "a-0 a-1"),
-            ("a-1", "a-1"),
-            ("a-1:", "a-1-0"),
-            ("b-2 a:0", "a-0 b-2-0"),
-        ] {
+        for (names, expected) in [("a", "a-0 a-1"), ("a-1", "a-1"), ("a-1:", "a-1-0"), ("b-2 a:0", "a-0 b-2-0")] {
             let lines = run(names).lines();
-            let of_logs = lines
-                .iter()
-                .filter(|it| it["kind"] != "finding" && it["verdict"] != "skipped");
+            let of_logs = lines.iter().filter(|it| it["kind"] != "finding" && it["verdict"] != "skipped");
             let mut shown: Vec<_> = of_logs.filter_map(|it| it["dir_name"].as_str()).collect();
             shown.sort_unstable();
             shown.dedup();
             assert_eq!(shown.join(" "), expected, "{command} {names}");
         }
-        assert_eq!(
-            run("nobody").exits(2).summary()["error_code"],
-            "partition_not_found"
-        );
+        assert_eq!(run("nobody").exits(2).summary()["error_code"], "partition_not_found");
     }
 }
 
@@ -78,11 +65,8 @@ fn a_plain_name_selects_a_topic_or_a_partition() {
 fn a_next_command_repeats_the_topic_and_not_its_partitions() {
     let host = Host::crashed();
     let plan = host.run("recover clicks").out;
-    let (_, command) = plan
-        .lines()
-        .filter_map(|it| it.split_once("krescue "))
-        .find(|(_, it)| it.contains("--yes"))
-        .unwrap();
+    let (_, command) =
+        plan.lines().filter_map(|it| it.split_once("krescue ")).find(|(_, it)| it.contains("--yes")).unwrap();
     assert!(command.contains("recover clicks --"), "{plan}");
     run(host.home(), &command.split(' ').collect::<Vec<_>>()).exits(0);
 }
@@ -91,10 +75,7 @@ fn a_next_command_repeats_the_topic_and_not_its_partitions() {
 fn a_topic_shows_its_segments_only_with_verbose() {
     let host = Host::crashed();
     let has_details = |line| host.run(line).out.contains("clicks-1 in ");
-    assert_eq!(
-        ["segments clicks", "segments clicks -v"].map(has_details),
-        [false, true]
-    );
+    assert_eq!(["segments clicks", "segments clicks -v"].map(has_details), [false, true]);
 }
 
 #[test]
@@ -104,37 +85,21 @@ fn each_spelling_makes_the_same_plan() {
     // In this directory, no short name is a path.
     let elsewhere = tempfile::tempdir().unwrap();
     let plan = |line: &str| -> Value {
-        let line = format!(
-            "--log-dirs {first},{second} --kafka-version 4.4.0 --now 2100-01-01T00:00:00Z {line} --json"
-        );
+        let line =
+            format!("--log-dirs {first},{second} --kafka-version 4.4.0 --now 2100-01-01T00:00:00Z {line} --json");
         let ran = run(elsewhere.path(), &line.split(' ').collect::<Vec<_>>()).exits(3);
-        ["plan", "freed_bytes", "lost_records"]
-            .map(|it| ran.summary()[it].clone())
-            .to_vec()
-            .into()
+        ["plan", "freed_bytes", "lost_records"].map(|it| ran.summary()[it].clone()).to_vec().into()
     };
-    let (to, path) = if host.partition("orders-1").starts_with(&first) {
-        ("data2", &second)
-    } else {
-        ("data1", &first)
-    };
+    let (to, path) =
+        if host.partition("orders-1").starts_with(&first) { ("data2", &second) } else { ("data1", &first) };
     for (typed, plain) in [
-        (
-            "truncate orders-1 --delete-from 2,106 --dry-run",
-            "truncate orders-1 --to-offset 2106",
-        ),
-        (
-            "cleanup clicks --past-retention --quarantine none",
-            "cleanup --past-retention clicks --quarantine none",
-        ),
+        ("truncate orders-1 --delete-from 2,106 --dry-run", "truncate orders-1 --to-offset 2106"),
+        ("cleanup clicks --past-retention --quarantine none", "cleanup --past-retention clicks --quarantine none"),
         (
             "cleanup --free 1.5 KiB --on data1 --quarantine none",
             &format!("cleanup --free 1536 --on {first} --quarantine none"),
         ),
-        (
-            &format!("move orders-1 --to {to}"),
-            &format!("move orders-1 --to {path}"),
-        ),
+        (&format!("move orders-1 --to {to}"), &format!("move orders-1 --to {path}")),
     ] {
         assert_eq!(plan(typed), plan(plain), "{typed}");
     }
@@ -149,10 +114,7 @@ fn an_unclear_or_contradictory_line_is_refused() {
         ("recover --dry-run --apply", "--dry-run"),
         ("balance --remove-throttle --dry-run", "--dry-run"),
         ("cleanup t --stale-files", "--past-retention"),
-        (
-            "--log-dirs a/kafka,b/kafka cleanup --stale-files --on kafka",
-            "several log dirs",
-        ),
+        ("--log-dirs a/kafka,b/kafka cleanup --stale-files --on kafka", "several log dirs"),
     ] {
         let error = run_line(&tree, line).exits(2).err;
         assert!(error.contains(cause), "{line}: {error}");
@@ -162,15 +124,12 @@ fn an_unclear_or_contradictory_line_is_refused() {
 #[test]
 fn a_purge_takes_dry_run_and_apply() {
     let host = Host::crashed();
-    host.run("truncate orders-1 --delete-from 2106 --apply --yes-to-all")
-        .exits(0);
+    host.run("truncate orders-1 --delete-from 2106 --apply --yes-to-all").exits(0);
     let purge = |options| {
-        host.run(&format!(
-            "quarantine purge --older-than 1d --now 2100-01-01T00:00:00Z --json {options}"
-        ))
-        .exits(0)
-        .lines()
-        .len()
+        host.run(&format!("quarantine purge --older-than 1d --now 2100-01-01T00:00:00Z --json {options}"))
+            .exits(0)
+            .lines()
+            .len()
     };
     let before = contents(host.home());
     assert_eq!(purge("--dry-run"), 1);
@@ -180,12 +139,6 @@ fn a_purge_takes_dry_run_and_apply() {
 
 #[test]
 fn a_bare_cleanup_lists_for_a_given_time() {
-    let listed = Host::crashed()
-        .run("cleanup --now 2100-01-01T00:00:00Z")
-        .exits(2)
-        .err;
-    assert!(
-        listed.contains("cleanup --past-retention") && !listed.contains("--apply"),
-        "{listed}"
-    );
+    let listed = Host::crashed().run("cleanup --now 2100-01-01T00:00:00Z").exits(2).err;
+    assert!(listed.contains("cleanup --past-retention") && !listed.contains("--apply"), "{listed}");
 }

@@ -23,12 +23,7 @@ fn tiered_storage() {
     book.text("--past-retention clicks --apply").exits(0);
     let freed = book.json("--lossless --apply").exits(0);
     assert_eq!(freed.summary()["lost_bytes"], 0);
-    assert!(
-        !home
-            .path()
-            .join("data/clicks-0/00000000000000000600.log")
-            .exists()
-    );
+    assert!(!home.path().join("data/clicks-0/00000000000000000600.log").exists());
     book.finish();
 }
 
@@ -72,14 +67,7 @@ fn a_running_broker_fills_its_disk() {
     mount_tmpfs(&volume, "size=64m");
     let dirs = ["data1", "data2"].map(|it| volume.join(it));
     let mut copy = std::process::Command::new("cp");
-    assert!(
-        copy.arg("-a")
-            .args(&broker.log_dirs)
-            .arg(&volume)
-            .status()
-            .unwrap()
-            .success()
-    );
+    assert!(copy.arg("-a").args(&broker.log_dirs).arg(&volume).status().unwrap().success());
     let config = fs::read_to_string(&broker.config).unwrap();
     let [old, new] = [home.path(), &volume].map(|it| it.to_str().unwrap());
     fs::write(&broker.config, config.replace(old, new)).unwrap();

@@ -29,8 +29,7 @@ impl Host {
     /// Returns the broker after a recovery that has lost nothing.
     pub(super) fn recovered() -> Self {
         let host = Self::crashed();
-        host.run("recover --decide payments-1=salvage --apply --yes-to-all")
-            .exits(0);
+        host.run("recover --decide payments-1=salvage --apply --yes-to-all").exits(0);
         host
     }
 

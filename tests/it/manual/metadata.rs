@@ -14,10 +14,7 @@ fn the_controller_will_not_start_or_all_topics_are_gone() {
     book.export("KRESCUE_KAFKA_VERSION", "4.4.0");
 
     book.replace("/var/backups/krescue", "backups");
-    let saved = book
-        .json("metadata backup --to")
-        .exits(0)
-        .kind("metadata_backup");
+    let saved = book.json("metadata backup --to").exits(0).kind("metadata_backup");
     book.replace("/tmp/metadata.backup", saved[0]["file"].as_str().unwrap());
 
     fs::write(log.join("quorum-state"), "").unwrap();
@@ -43,25 +40,12 @@ fn the_controller_will_not_start_or_all_topics_are_gone() {
     assert!(node.path("data1/orders-0").exists());
     let ready = book.json("preflight").exits(3);
     assert_eq!(ready.summary()["verdict"], "start_with_care");
-    let warnings = ready
-        .kind("finding")
-        .into_iter()
-        .filter(|it| it["severity"] != "routine");
-    assert_eq!(
-        warnings.map(|it| it["code"].clone()).collect::<Vec<_>>(),
-        ["retention_suspended"]
-    );
-    assert_eq!(
-        book.json("metadata show").kind("metadata_partition").len(),
-        33
-    );
+    let warnings = ready.kind("finding").into_iter().filter(|it| it["severity"] != "routine");
+    assert_eq!(warnings.map(|it| it["code"].clone()).collect::<Vec<_>>(), ["retention_suspended"]);
+    assert_eq!(book.json("metadata show").kind("metadata_partition").len(), 33);
 
     book.text("metadata export").exits(0);
-    assert!(
-        fs::read_to_string(node.path("node-2.json"))
-            .unwrap()
-            .contains("metadata_facts")
-    );
+    assert!(fs::read_to_string(node.path("node-2.json")).unwrap().contains("metadata_facts"));
     for needs_three_nodes in ["rebuild --facts", "quorum --facts"] {
         book.leave_to_broker_tests(needs_three_nodes);
     }

@@ -8,24 +8,12 @@ use super::{repository, shell_lines};
 use crate::support::program::run;
 
 /// Text in backticks that starts like this is a path in the repository.
-const TOP_FOLDERS: [&str; 9] = [
-    ".ci/",
-    ".github/",
-    "assets/",
-    "benches/",
-    "demo-data/",
-    "docs/",
-    "packaging/",
-    "src/",
-    "tests/",
-];
+const TOP_FOLDERS: [&str; 9] =
+    [".ci/", ".github/", "assets/", "benches/", "demo-data/", "docs/", "packaging/", "src/", "tests/"];
 
 /// Returns the path and the text of every page.
 fn pages() -> Vec<(PathBuf, String)> {
-    let mut paths = vec![
-        repository().join("README.md"),
-        repository().join("CHANGELOG.md"),
-    ];
+    let mut paths = vec![repository().join("README.md"), repository().join("CHANGELOG.md")];
     for folder in ["docs", "docs/runbooks"] {
         let entries = fs::read_dir(repository().join(folder)).unwrap();
         paths.extend(entries.map(|entry| entry.unwrap().path()));
@@ -48,9 +36,7 @@ pub(super) fn inline_code(page: &str) -> impl Iterator<Item = &str> {
 }
 
 fn links(page: &str) -> impl Iterator<Item = &str> {
-    prose(page)
-        .flat_map(|text| text.split("](").skip(1))
-        .map(|rest| rest.split_once(')').unwrap().0)
+    prose(page).flat_map(|text| text.split("](").skip(1)).map(|rest| rest.split_once(')').unwrap().0)
 }
 
 /// Returns whether a heading of the page has this anchor, by GitHub's rules.
@@ -73,8 +59,8 @@ fn every_relative_link_leads_to_a_file_and_a_heading() {
                 "" => path.clone(),
                 _ => path.parent().unwrap().join(file),
             };
-            let exists = target.exists()
-                && (anchor.is_empty() || has_anchor(&fs::read_to_string(target).unwrap(), anchor));
+            let exists =
+                target.exists() && (anchor.is_empty() || has_anchor(&fs::read_to_string(target).unwrap(), anchor));
             if !exists {
                 broken.push(format!("{}: {link}", path.display()));
             }
@@ -121,10 +107,7 @@ fn every_command_has_only_options_that_exist() {
             let Some(arguments) = command.strip_prefix("krescue ") else {
                 continue;
             };
-            let arguments = arguments
-                .replace("HASH", "7f3a91c2")
-                .replace("COMMAND", "scan")
-                .replace('\'', "");
+            let arguments = arguments.replace("HASH", "7f3a91c2").replace("COMMAND", "scan").replace('\'', "");
             let words = arguments.split_whitespace();
             let mut words: Vec<&str> = words.take_while(|word| *word != ">").collect();
             if words[0] != "help" {

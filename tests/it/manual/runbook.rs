@@ -74,10 +74,7 @@ impl Runbook {
     pub(super) fn json(&mut self, part: &str) -> RunOutput {
         let command = self.take(part);
         if self.shows_output[self.index()] {
-            assert!(
-                !command.contains("--apply"),
-                "an apply runs only once: use `text` for {command}"
-            );
+            assert!(!command.contains("--apply"), "an apply runs only once: use `text` for {command}");
             self.run_and_compare(&command);
         }
         let ran = self.shell(&format!("{command} --json"));
@@ -107,9 +104,7 @@ impl Runbook {
             printed = printed.replace(path, example);
         }
         let home = self.home.to_str().unwrap();
-        let printed = printed
-            .replace(&format!("{home}/state/"), "/var/lib/")
-            .replace(home, "");
+        let printed = printed.replace(&format!("{home}/state/"), "/var/lib/").replace(home, "");
         check_output(self.name, self.index(), &printed);
         ran
     }
@@ -146,11 +141,7 @@ impl Runbook {
             let command = self.remaining.pop_front().unwrap();
             if !command.starts_with("export ") {
                 assert!(command.contains(part), "expected {part}, found {command}");
-                let yes = if command.ends_with("--apply") {
-                    " --yes-to-all"
-                } else {
-                    ""
-                };
+                let yes = if command.ends_with("--apply") { " --yes-to-all" } else { "" };
                 return command.replace("HASH", &self.plan) + yes;
             }
             writeln!(self.prelude, "{command}").unwrap();

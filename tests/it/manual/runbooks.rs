@@ -73,10 +73,8 @@ fn the_broker_will_not_start() {
 #[test]
 fn watching_a_startup() {
     let home = tempfile::tempdir().unwrap();
-    for (file, log) in [
-        ("previous.log", "3.9.1-sigterm-during-recovery.log"),
-        ("server.log", "4.4.0-corrupt-boot.log"),
-    ] {
+    for (file, log) in [("previous.log", "3.9.1-sigterm-during-recovery.log"), ("server.log", "4.4.0-corrupt-boot.log")]
+    {
         fs::write(home.path().join(file), &logs()[log]).unwrap();
     }
     let mut book = Runbook::open("watching-a-startup", home.path());
@@ -118,14 +116,8 @@ fn the_disk_is_full() {
     book.json("volumes").exits(3);
     let lossless = book.json("--also moves --lossless").exits(3).summary();
     assert!(lossless["freed_bytes"].as_u64().unwrap() >= 256 << 10);
-    let mut losses = lossless["loss_account"]["entries"]
-        .as_array()
-        .unwrap()
-        .iter();
-    assert!(
-        !losses.any(|it| it["cause"] == "plan" && it["state"] == "valid"),
-        "{lossless}"
-    );
+    let mut losses = lossless["loss_account"]["entries"].as_array().unwrap().iter();
+    assert!(!losses.any(|it| it["cause"] == "plan" && it["state"] == "valid"), "{lossless}");
     book.text("--lossless --apply").exits(0);
     let after_lossless = free();
     assert!(after_lossless >= 256 << 10, "{after_lossless}");
@@ -150,9 +142,7 @@ fn changing_retention() {
     let mut book = Runbook::open("changing-retention", home.path()).on_host_of(&broker);
     let expired = |ran: RunOutput| {
         let segments = ran.kind("segment").into_iter();
-        segments
-            .filter(|line| line["dir_name"] == "clicks-0" && line["verdict"] == "delete")
-            .count()
+        segments.filter(|line| line["dir_name"] == "clicks-0" && line["verdict"] == "delete").count()
     };
 
     let now = expired(book.json("segments"));
@@ -208,18 +198,11 @@ fn containers() {
 
     book.text("rescue-pod").exits(0);
     let manifest = fs::read_to_string(home.path().join("rescue-pod.yaml")).unwrap();
-    let manifest = yaml_rust2::YamlLoader::load_from_str(&manifest)
-        .unwrap()
-        .remove(0);
+    let manifest = yaml_rust2::YamlLoader::load_from_str(&manifest).unwrap().remove(0);
     for variable in manifest["spec"]["containers"][0]["env"].as_vec().unwrap() {
-        book.export(
-            variable["name"].as_str().unwrap(),
-            variable["value"].as_str().unwrap(),
-        );
+        book.export(variable["name"].as_str().unwrap(), variable["value"].as_str().unwrap());
     }
-    let bin = std::path::Path::new(env!("CARGO_BIN_EXE_krescue"))
-        .parent()
-        .unwrap();
+    let bin = std::path::Path::new(env!("CARGO_BIN_EXE_krescue")).parent().unwrap();
     book.export("PATH", bin.to_str().unwrap());
 
     book.json("preflight").exits(3);
@@ -249,10 +232,7 @@ fn fleet_monitoring() {
     book.text("--prometheus").exits(0);
     let metrics = fs::read_to_string(home.path().join("krescue.prom")).unwrap();
     let page = include_str!("../../../docs/runbooks/fleet-monitoring.md");
-    let names: Vec<&str> = metrics
-        .lines()
-        .filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next())
-        .collect();
+    let names: Vec<&str> = metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()).collect();
     assert!(names.contains(&"krescue_broker_running"), "{metrics}");
     for name in names {
         assert!(page.contains(name), "{name} is not in the runbook");
@@ -288,12 +268,7 @@ fn mirror_failover() {
 fn a_partition_is_corrupt() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();
-    let clicks = broker
-        .log_dirs
-        .iter()
-        .map(|it| it.join("clicks-0"))
-        .find(|it| it.exists())
-        .unwrap();
+    let clicks = broker.log_dirs.iter().map(|it| it.join("clicks-0")).find(|it| it.exists()).unwrap();
     let copy = home.path().join("copy");
     copy_tree(&clicks, &copy);
     let segment = clicks.join("00000000000000000000.log");
@@ -309,12 +284,7 @@ fn a_partition_is_corrupt() {
     assert!(next.contains("payments-1=salvage"), "{next}");
     let findings = found.kind("finding");
     for name in ["payments-1", "clicks-0"] {
-        assert!(
-            findings
-                .iter()
-                .any(|it| it["partition"] == name && it["severity"] == "loss"),
-            "{name}"
-        );
+        assert!(findings.iter().any(|it| it["partition"] == name && it["severity"] == "loss"), "{name}");
     }
     book.json("salvage payments-1").exits(3);
     assert_eq!(book.json("--apply").exits(0).summary()["lost_records"], 0);
@@ -322,10 +292,7 @@ fn a_partition_is_corrupt() {
     book.text("--from").exits(0);
     assert!(fs::read(&segment).unwrap() == original);
     book.text("recover").exits(0);
-    assert_eq!(
-        book.json("preflight").exits(0).summary()["verdict"],
-        "safe_to_start"
-    );
+    assert_eq!(book.json("preflight").exits(0).summary()["verdict"], "safe_to_start");
     book.finish();
 }
 
@@ -340,17 +307,10 @@ fn a_partition_has_no_leader() {
     let archive = include_bytes!("../../../demo-data/no-leader.tar.zst");
     krescue::disk::unpack(archive, home.path()).unwrap();
     let config = fs::read_to_string(&broker.config).unwrap();
-    fs::write(
-        &broker.config,
-        config.replace("/var/lib/kafka", home.path().to_str().unwrap()),
-    )
-    .unwrap();
+    fs::write(&broker.config, config.replace("/var/lib/kafka", home.path().to_str().unwrap())).unwrap();
     let mut book = Runbook::open("no-leader", home.path()).on_host_of(&broker);
 
-    assert_eq!(
-        book.json("replicas").exits(3).summary()["without_leader"],
-        1
-    );
+    assert_eq!(book.json("replicas").exits(3).summary()["without_leader"], 1);
     let plans = book.json("elect").exits(3).kind("live_plan");
     assert_eq!(plans[0]["elections"][0]["leader"], 2);
     book.text("elect --apply").exits(0);
@@ -386,9 +346,7 @@ fn unattended_recovery() {
     book.text("recover").exits(3);
     book.finish();
 
-    let (_, command) = commands_under("unattended-recovery", "## systemd")
-        .pop()
-        .unwrap();
+    let (_, command) = commands_under("unattended-recovery", "## systemd").pop().unwrap();
     assert!(include_str!("../../../packaging/krescue-recover.service").contains(&command));
 }
 
@@ -397,11 +355,7 @@ fn every_runbook_shows_output() {
     for entry in fs::read_dir(super::repository().join("docs/runbooks")).unwrap() {
         let path = entry.unwrap().path();
         let page = fs::read_to_string(&path).unwrap();
-        assert!(
-            examples(&page).iter().any(|it| !it.output.is_empty()),
-            "{}",
-            path.display()
-        );
+        assert!(examples(&page).iter().any(|it| !it.output.is_empty()), "{}", path.display());
     }
 }
 

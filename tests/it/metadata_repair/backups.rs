@@ -34,26 +34,12 @@ fn a_backup_is_private_and_changes_no_log_dir() {
     let saved = save(&node, &[]);
     let file = saved["file"].as_str().unwrap();
     assert!(node.files() == before);
-    assert_eq!(
-        fs::metadata(node.path(file)).unwrap().permissions().mode() & 0o777,
-        0o600
-    );
+    assert_eq!(fs::metadata(node.path(file)).unwrap().permissions().mode() & 0o777, 0o600);
     assert_eq!(names(&node.path("backups")).len(), 1);
 
-    let verified = node
-        .metadata(&["backup", "--verify", file])
-        .exits(0)
-        .kind("metadata_backup")
-        .remove(0);
+    let verified = node.metadata(&["backup", "--verify", file]).exits(0).kind("metadata_backup").remove(0);
     let image = node.metadata(&["show"]).kind("metadata_image").remove(0);
-    for field in [
-        "end_offset",
-        "epoch",
-        "features",
-        "acls",
-        "scram_credentials",
-        "quotas",
-    ] {
+    for field in ["end_offset", "epoch", "features", "acls", "scram_credentials", "quotas"] {
         assert_eq!(verified[field], image[field], "{field}");
     }
     assert_eq!(verified["source"], "stopped_node");
@@ -61,9 +47,7 @@ fn a_backup_is_private_and_changes_no_log_dir() {
     for field in saved.as_object().unwrap().keys() {
         assert!(reference.contains(&format!("`{field}`")), "{field}");
     }
-    let inside = node
-        .metadata(&["backup", "--to", "data2/new/backups"])
-        .exits(2);
+    let inside = node.metadata(&["backup", "--to", "data2/new/backups"]).exits(2);
     assert_eq!(inside.summary()["error_code"], "inside_log_dir");
 }
 
@@ -74,22 +58,11 @@ fn a_running_node_without_a_controller_gives_its_files() {
     let last = node.log.segments().pop().unwrap();
     let end = node.check()["end_offset"].clone();
     change(&node, "5000");
-    node.log
-        .edit(&last, |bytes| bytes.truncate(bytes.len() - 9));
-    let ran = node
-        .metadata(&["backup", "--to", "backups", "--now", "4000000000000"])
-        .exits(3);
+    node.log.edit(&last, |bytes| bytes.truncate(bytes.len() - 9));
+    let ran = node.metadata(&["backup", "--to", "backups", "--now", "4000000000000"]).exits(3);
     let saved = ran.kind("metadata_backup").remove(0);
-    assert_eq!(
-        [&saved["source"], &saved["end_offset"]],
-        [&"running_node".into(), &end]
-    );
-    assert!(
-        saved["warnings"][0]
-            .as_str()
-            .unwrap()
-            .contains("may not follow")
-    );
+    assert_eq!([&saved["source"], &saved["end_offset"]], [&"running_node".into(), &end]);
+    assert!(saved["warnings"][0].as_str().unwrap().contains("may not follow"));
 }
 
 #[test]
@@ -106,13 +79,9 @@ fn only_the_newest_backups_of_this_cluster_are_kept() {
         files.push(node.path(save(&node, &["--keep", "2"])["file"].as_str().unwrap()));
     }
     assert_eq!(save(&node, &["--keep", "2"])["written"], false);
-    assert_eq!(
-        files.iter().map(|it| it.exists()).collect::<Vec<_>>(),
-        [false, true, true]
-    );
+    assert_eq!(files.iter().map(|it| it.exists()).collect::<Vec<_>>(), [false, true, true]);
     assert_eq!(names(&node.path("backups")).len(), 2 + foreign.len());
-    node.text(&["metadata", "backup", "--to", "backups", "--keep", "0"])
-        .exits(2);
+    node.text(&["metadata", "backup", "--to", "backups", "--keep", "0"]).exits(2);
 }
 
 #[test]
@@ -121,9 +90,7 @@ fn a_timer_does_not_replace_good_backups_after_a_loss() {
     save(&node, &[]);
     let before = names(&node.path("backups"));
     let refused = |code: &str| {
-        let ran = node
-            .metadata(&["backup", "--to", "backups", "--keep", "1"])
-            .exits(4);
+        let ran = node.metadata(&["backup", "--to", "backups", "--keep", "1"]).exits(4);
         assert_eq!(ran.summary()["error_code"], code);
         assert_eq!(names(&node.path("backups")), before);
     };
@@ -135,11 +102,7 @@ fn a_timer_does_not_replace_good_backups_after_a_loss() {
     refused("metadata_incomplete");
     // A new log is far ahead of the backup, but has none of its topics.
     for dir in ["data1/orders-0", "data2/orders-1", "data1/orders-2"] {
-        fs::write(
-            node.path(dir).join("partition.metadata"),
-            "version: 0\ntopic_id: J8aAPcfLQt2bqs1JT_rMgQ",
-        )
-        .unwrap();
+        fs::write(node.path(dir).join("partition.metadata"), "version: 0\ntopic_id: J8aAPcfLQt2bqs1JT_rMgQ").unwrap();
     }
     node.apply(&["rebuild"]);
     refused("metadata_conflict");
@@ -166,16 +129,9 @@ fn a_damaged_backup_is_refused() {
 #[test]
 fn a_backup_of_another_cluster_is_refused() {
     let (node, other) = (Node::small(), Node::small());
-    other.replace(
-        "data1/meta.properties",
-        "MkU3OEVBNTcwNTJENDM2Qg",
-        "J8aAPcfLQt2bqs1JT_rMgQ",
-    );
+    other.replace("data1/meta.properties", "MkU3OEVBNTcwNTJENDM2Qg", "J8aAPcfLQt2bqs1JT_rMgQ");
     node.log.lose();
-    node.refuses(
-        &["rebuild", "--backup", &backup_of(&other)],
-        "cluster_mismatch",
-    );
+    node.refuses(&["rebuild", "--backup", &backup_of(&other)], "cluster_mismatch");
 }
 
 #[test]
@@ -186,11 +142,8 @@ fn a_restore_follows_the_disks_and_lists_the_changes() {
     node.log.lose();
     let dirs_of = |topic: &str| {
         let dirs = ["data1", "data2"].map(|it| node.path(it));
-        let all = dirs
-            .iter()
-            .flat_map(|dir| names(dir).into_iter().map(move |name| dir.join(name)));
-        all.filter(|it| it.file_name().unwrap().to_str().unwrap().starts_with(topic))
-            .collect::<Vec<_>>()
+        let all = dirs.iter().flat_map(|dir| names(dir).into_iter().map(move |name| dir.join(name)));
+        all.filter(|it| it.file_name().unwrap().to_str().unwrap().starts_with(topic)).collect::<Vec<_>>()
     };
     for dir in dirs_of("payments-") {
         fs::remove_dir_all(dir).unwrap();
@@ -198,19 +151,13 @@ fn a_restore_follows_the_disks_and_lists_the_changes() {
     copy_tree(&node.path("data1/orders-0"), &node.path("data1/orders-3"));
     let moved = Node::small().into_second_broker();
     moved.log.lose();
-    for (host, dir) in [
-        (&node, "data2/orders-1"),
-        (&moved, "data1/orders-0"),
-        (&moved, "data1/orders-2"),
-    ] {
+    for (host, dir) in [(&node, "data2/orders-1"), (&moved, "data1/orders-0"), (&moved, "data1/orders-2")] {
         fs::remove_dir_all(host.path(dir)).unwrap();
     }
     // A startup on the empty log has made the moved partition a stray.
     moved.make_stray("data2/orders-1");
 
-    let out = node
-        .apply(&["rebuild", "--backup", &backup, "--facts", &moved.export()])
-        .out;
+    let out = node.apply(&["rebuild", "--backup", &backup, "--facts", &moved.export()]).out;
     for change in [
         "without settings: last, late.",
         "no broker has a directory: payments.",
@@ -224,10 +171,7 @@ fn a_restore_follows_the_disks_and_lists_the_changes() {
     let mut partitions = shown.kind("metadata_partition");
     assert!(partitions.iter().all(|it| it["topic"] != "payments"));
     partitions.retain(|it| it["topic"] == "orders");
-    let replicas: Vec<String> = partitions
-        .iter()
-        .map(|it| it["replicas"].to_string())
-        .collect();
+    let replicas: Vec<String> = partitions.iter().map(|it| it["replicas"].to_string()).collect();
     assert_eq!(replicas, ["[1]", "[2]", "[1]", "[1]"]);
     assert_eq!(node.configs("orders")["retention.ms"], "-1");
 }
@@ -239,22 +183,14 @@ fn trusted_settings_stay_and_no_counter_goes_back() {
     let (backup, before) = (backup_of(&node), node.metadata(&["show"]));
     node.log.lose();
     let segment = fs::File::open(node.path("data1/orders-0/00000000000000000000.log")).unwrap();
-    segment
-        .set_modified(UNIX_EPOCH + Duration::from_secs(2_000_000_000))
-        .unwrap();
+    segment.set_modified(UNIX_EPOCH + Duration::from_secs(2_000_000_000)).unwrap();
     node.refuses(&["rebuild", "--trust-settings"], "precondition");
     node.apply(&["rebuild", "--backup", &backup, "--trust-settings"]);
 
     let after = node.metadata(&["show"]);
     assert_eq!(after.kind("metadata_topic"), before.kind("metadata_topic"));
     let [old, new] = [&before, &after].map(|it| it.kind("metadata_image").remove(0));
-    for field in [
-        "features",
-        "acls",
-        "scram_credentials",
-        "quotas",
-        "broker_configs",
-    ] {
+    for field in ["features", "acls", "scram_credentials", "quotas", "broker_configs"] {
         assert_eq!(new[field], old[field], "{field}");
     }
     for field in ["epoch", "next_producer_id"] {
@@ -262,11 +198,7 @@ fn trusted_settings_stay_and_no_counter_goes_back() {
     }
     // An idle controller writes two records a second, and the partitions were written for six more years.
     assert!(new["end_offset"].as_i64() > Some(2 * 6 * 365 * 86_400));
-    for (old, new) in before
-        .kind("metadata_partition")
-        .iter()
-        .zip(after.kind("metadata_partition"))
-    {
+    for (old, new) in before.kind("metadata_partition").iter().zip(after.kind("metadata_partition")) {
         assert!(new["leader_epoch"].as_i64() > old["leader_epoch"].as_i64());
     }
     assert!(!node.run(&["preflight"]).out.contains("retention_suspended"));
@@ -277,10 +209,7 @@ fn a_backup_of_format_1_is_restored() {
     let node = Node::new();
     let topics = node.metadata(&["show"]).kind("metadata_topic");
     node.log.lose();
-    let backup = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/golden/metadata-backup/format-1.backup"
-    );
+    let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/metadata-backup/format-1.backup");
     node.apply(&["rebuild", "--backup", backup, "--trust-settings"]);
     assert_eq!(node.metadata(&["show"]).kind("metadata_topic"), topics);
 }
@@ -303,10 +232,7 @@ fn the_next_step_restores_the_newest_intact_backup() {
         let next = next_command(&node, words);
         assert!(next.contains("rebuild") && next.contains(&intact), "{next}");
     }
-    assert_eq!(
-        node.check()["command"],
-        format!("krescue metadata rebuild --backup {intact}")
-    );
+    assert_eq!(node.check()["command"], format!("krescue metadata rebuild --backup {intact}"));
     assert!(node.metadata(&["rebuild"]).out.contains(&intact));
 }
 
@@ -316,11 +242,7 @@ fn the_backup_of_the_timer_is_found_without_its_state_dir() {
         return;
     }
     let unit = include_str!("../../../packaging/krescue-metadata-backup.service");
-    let dir = unit
-        .split(' ')
-        .skip_while(|it| *it != "--to")
-        .nth(1)
-        .unwrap();
+    let dir = unit.split(' ').skip_while(|it| *it != "--to").nth(1).unwrap();
     assert!(dir.starts_with("/var/"));
     mount(&["-t", "tmpfs", "tmpfs"], "/var".as_ref());
     let node = Node::new();
@@ -340,10 +262,7 @@ fn a_backup_replaces_a_merge_only_if_it_drops_no_change() {
         }
         damage("flipped bit above")(&node.log);
         assert_eq!(node.check()["repair"], repair);
-        assert_eq!(
-            next_command(&node, &["preflight"]).contains(&backup),
-            !is_outdated
-        );
+        assert_eq!(next_command(&node, &["preflight"]).contains(&backup), !is_outdated);
     }
 }
 
@@ -359,11 +278,7 @@ fn the_last_backup_before_each_rebuild_outlives_the_rotation() {
     node.apply(&["rebuild"]);
     files.extend([rotate(0), rotate(1)]);
     // The broker has led the partition in its new epoch. The second rebuild gives the log the same epoch as the first.
-    fs::write(
-        node.path("data1/orders-0/leader-epoch-checkpoint"),
-        "0\n1\n1005 0\n",
-    )
-    .unwrap();
+    fs::write(node.path("data1/orders-0/leader-epoch-checkpoint"), "0\n1\n1005 0\n").unwrap();
     node.log.lose();
     node.apply(&["rebuild"]);
     files.extend([rotate(2), rotate(1), rotate(1)]);
@@ -381,13 +296,7 @@ fn the_backup_is_proposed_after_kafka_has_started_without_its_metadata() {
     }
     let summary = node.run(&["preflight"]).summary();
     assert_eq!(summary["verdict"], "do_not_start");
-    assert!(
-        summary["next_command"].to_string().contains(&backup),
-        "{summary}"
-    );
+    assert!(summary["next_command"].to_string().contains(&backup), "{summary}");
     fs::remove_file(backup).unwrap();
-    assert_eq!(
-        node.run(&["preflight"]).finding("metadata_log")["severity"],
-        "warning"
-    );
+    assert_eq!(node.run(&["preflight"]).finding("metadata_log")["severity"], "warning");
 }

@@ -31,19 +31,10 @@ fn a_copy_must_know_the_partitions_of_the_brokers() {
     let (controller, copy) = (Node::new().into_controller(), outdated());
     let (_broker, facts) = facts_of_broker_without_log();
     controller.log.lose();
-    let refusal = controller.refuses(
-        &["repair", "--from", &log_dir(&copy), "--facts", &facts],
-        "metadata_incomplete",
-    );
+    let refusal = controller.refuses(&["repair", "--from", &log_dir(&copy), "--facts", &facts], "metadata_incomplete");
     assert!(refusal.contains("late-0"), "{refusal}");
-    let alone = controller
-        .metadata(&["repair", "--from", &log_dir(&copy)])
-        .exits(3);
-    assert!(
-        alone.out.contains("not compared with any partition"),
-        "{}",
-        alone.out
-    );
+    let alone = controller.metadata(&["repair", "--from", &log_dir(&copy)]).exits(3);
+    assert!(alone.out.contains("not compared with any partition"), "{}", alone.out);
 }
 
 #[test]
@@ -59,13 +50,8 @@ fn an_old_backup_is_used_only_with_retention_turned_off() {
     let (node, backup) = (Node::new(), Node::new());
     node.log.lose();
     let segment = fs::File::open(node.path("data1/orders-0/00000000000000000000.log")).unwrap();
-    segment
-        .set_modified(UNIX_EPOCH + Duration::from_secs(4_000_000_000))
-        .unwrap();
-    let refusal = node.refuses(
-        &["repair", "--from", &log_dir(&backup)],
-        "metadata_incomplete",
-    );
+    segment.set_modified(UNIX_EPOCH + Duration::from_secs(4_000_000_000)).unwrap();
+    let refusal = node.refuses(&["repair", "--from", &log_dir(&backup)], "metadata_incomplete");
     assert!(refusal.contains("may be outdated"), "{refusal}");
     let applied = node.apply(&["rebuild", "--from", &log_dir(&backup)]);
     assert!(applied.codes().iter().any(|it| it == "retention_suspended"));
@@ -79,9 +65,8 @@ fn an_older_copy_does_not_replace_an_intact_log() {
 
 #[test]
 fn one_of_several_voters_skips_every_epoch_in_which_it_may_have_voted() {
-    let state = |node: &Node| -> Value {
-        serde_json::from_slice(&fs::read(node.log.0.join("quorum-state")).unwrap()).unwrap()
-    };
+    let state =
+        |node: &Node| -> Value { serde_json::from_slice(&fs::read(node.log.0.join("quorum-state")).unwrap()).unwrap() };
     let copy = Node::small();
     let epoch = state(&copy)["leaderEpoch"].as_i64().unwrap();
     let (_sockets, voters) = down_voters();
@@ -101,18 +86,9 @@ fn settings_for_the_topics_of_other_nodes_are_used() {
     let controller = Node::new().into_controller();
     let (_broker, facts) = facts_of_broker_without_log();
     controller.log.lose();
-    fs::write(
-        controller.path("topics"),
-        "orders retention.ms=5\nordres retention.ms=5\n",
-    )
-    .unwrap();
-    let ran = controller
-        .metadata(&["rebuild", "--facts", &facts, "--topic-config", "topics"])
-        .exits(3);
+    fs::write(controller.path("topics"), "orders retention.ms=5\nordres retention.ms=5\n").unwrap();
+    let ran = controller.metadata(&["rebuild", "--facts", &facts, "--topic-config", "topics"]).exits(3);
     let unused = ran.finding("topic_config_unused");
-    assert!(
-        unused["text"].as_str().unwrap().ends_with(": ordres."),
-        "{unused}"
-    );
+    assert!(unused["text"].as_str().unwrap().ends_with(": ordres."), "{unused}");
     assert!(!format!("{}{}", ran.out, ran.err).contains("is not used"));
 }

@@ -15,117 +15,33 @@ pub(crate) type Damage = (&'static str, fn(&Log), &'static str);
 pub(crate) const DAMAGE: [Damage; 26] = [
     ("torn tail", Log::tear_no_op, "none"),
     ("torn tail that held a topic", Log::tear_topic, "merge"),
-    (
-        "flipped bit below",
-        |log| log.flip(&log.segments()[0], PAYLOAD),
-        "remove_files",
-    ),
-    (
-        "flipped bit below, in the snapshot's segment",
-        |log| log.flip(&log.snapshot_segment(), PAYLOAD),
-        "remove_files",
-    ),
+    ("flipped bit below", |log| log.flip(&log.segments()[0], PAYLOAD), "remove_files"),
+    ("flipped bit below, in the snapshot's segment", |log| log.flip(&log.snapshot_segment(), PAYLOAD), "remove_files"),
     ("flipped bit above", Log::flip_topic, "merge"),
-    (
-        "flipped bit, no snapshot",
-        |log| log.without_snapshots(0).flip_topic(),
-        "merge",
-    ),
-    (
-        "segment missing below",
-        |log| log.remove_segment(&log.segments()[1]),
-        "none",
-    ),
-    (
-        "segment missing above",
-        |log| log.remove_segment(&log.creation_of("late").0),
-        "merge",
-    ),
-    (
-        "newest snapshot: flipped bit",
-        Log::flip_snapshot,
-        "remove_files",
-    ),
-    (
-        "newest snapshot: truncated",
-        Log::halve_snapshot,
-        "remove_files",
-    ),
-    (
-        "newest snapshot: empty",
-        Log::empty_snapshot,
-        "remove_files",
-    ),
-    (
-        "only snapshot: flipped bit",
-        |log| log.trimmed().flip_snapshot(),
-        "rebuild",
-    ),
-    (
-        "only snapshot: truncated",
-        |log| log.trimmed().halve_snapshot(),
-        "rebuild",
-    ),
-    (
-        "only snapshot: empty",
-        |log| log.trimmed().empty_snapshot(),
-        "rebuild",
-    ),
-    (
-        "only snapshot truncated, no record after it",
-        |log| log.only_snapshot().halve_snapshot(),
-        "rebuild",
-    ),
-    (
-        "only snapshot ends at a batch boundary, no segment",
-        |log| log.only_snapshot().drop_footer(),
-        "rebuild",
-    ),
-    (
-        "no snapshot, log start above 0",
-        |log| log.trimmed().remove(&log.newest_snapshot()),
-        "rebuild",
-    ),
-    (
-        "older snapshot corrupt",
-        |log| log.flip(log.snapshots().iter().rev().nth(1).unwrap(), 200),
-        "none",
-    ),
-    (
-        "stale .checkpoint.part",
-        |log| log.write("00000000000000009999-0000000001.checkpoint.part", b"x"),
-        "none",
-    ),
-    (
-        "quorum-state empty",
-        |log| log.write("quorum-state", b""),
-        "remove_files",
-    ),
-    (
-        "quorum-state truncated",
-        |log| log.edit("quorum-state", |bytes| bytes.truncate(30)),
-        "remove_files",
-    ),
-    (
-        "quorum-state missing",
-        |log| log.remove("quorum-state"),
-        "none",
-    ),
-    (
-        "leader-epoch-checkpoint empty",
-        |log| log.write("leader-epoch-checkpoint", b""),
-        "none",
-    ),
+    ("flipped bit, no snapshot", |log| log.without_snapshots(0).flip_topic(), "merge"),
+    ("segment missing below", |log| log.remove_segment(&log.segments()[1]), "none"),
+    ("segment missing above", |log| log.remove_segment(&log.creation_of("late").0), "merge"),
+    ("newest snapshot: flipped bit", Log::flip_snapshot, "remove_files"),
+    ("newest snapshot: truncated", Log::halve_snapshot, "remove_files"),
+    ("newest snapshot: empty", Log::empty_snapshot, "remove_files"),
+    ("only snapshot: flipped bit", |log| log.trimmed().flip_snapshot(), "rebuild"),
+    ("only snapshot: truncated", |log| log.trimmed().halve_snapshot(), "rebuild"),
+    ("only snapshot: empty", |log| log.trimmed().empty_snapshot(), "rebuild"),
+    ("only snapshot truncated, no record after it", |log| log.only_snapshot().halve_snapshot(), "rebuild"),
+    ("only snapshot ends at a batch boundary, no segment", |log| log.only_snapshot().drop_footer(), "rebuild"),
+    ("no snapshot, log start above 0", |log| log.trimmed().remove(&log.newest_snapshot()), "rebuild"),
+    ("older snapshot corrupt", |log| log.flip(log.snapshots().iter().rev().nth(1).unwrap(), 200), "none"),
+    ("stale .checkpoint.part", |log| log.write("00000000000000009999-0000000001.checkpoint.part", b"x"), "none"),
+    ("quorum-state empty", |log| log.write("quorum-state", b""), "remove_files"),
+    ("quorum-state truncated", |log| log.edit("quorum-state", |bytes| bytes.truncate(30)), "remove_files"),
+    ("quorum-state missing", |log| log.remove("quorum-state"), "none"),
+    ("leader-epoch-checkpoint empty", |log| log.write("leader-epoch-checkpoint", b""), "none"),
     (
         "leader-epoch-checkpoint zeroed",
         |log| log.edit("leader-epoch-checkpoint", |bytes| bytes.fill(0)),
         "remove_files",
     ),
-    (
-        "leader-epoch-checkpoint a line short",
-        Log::drop_epoch_line,
-        "remove_files",
-    ),
+    ("leader-epoch-checkpoint a line short", Log::drop_epoch_line, "remove_files"),
     ("directory lost", Log::lose, "rebuild"),
 ];
 
@@ -137,18 +53,14 @@ pub(crate) fn damage(name: &str) -> fn(&Log) {
 /// Returns the names in a directory, sorted.
 pub(crate) fn names(dir: &Path) -> Vec<String> {
     let entries = fs::read_dir(dir).into_iter().flatten();
-    let mut names: Vec<String> = entries
-        .map(|it| it.unwrap().file_name().into_string().unwrap())
-        .collect();
+    let mut names: Vec<String> = entries.map(|it| it.unwrap().file_name().into_string().unwrap()).collect();
     names.sort();
     names
 }
 
 /// Returns the offset that a file's name starts with.
 pub(crate) fn offset_of(name: &str) -> i64 {
-    name.get(..20)
-        .and_then(|digits| digits.parse().ok())
-        .unwrap_or(-1)
+    name.get(..20).and_then(|digits| digits.parse().ok()).unwrap_or(-1)
 }
 
 /// A directory `__cluster_metadata-0`.
@@ -161,10 +73,7 @@ impl Log {
     }
 
     fn ending_in(&self, suffix: &str) -> Vec<String> {
-        names(&self.0)
-            .into_iter()
-            .filter(|name| name.ends_with(suffix))
-            .collect()
+        names(&self.0).into_iter().filter(|name| name.ends_with(suffix)).collect()
     }
 
     pub(crate) fn segments(&self) -> Vec<String> {
@@ -182,35 +91,19 @@ impl Log {
     /// Returns the segment that holds the end offset of the newest snapshot.
     fn snapshot_segment(&self) -> String {
         let end = offset_of(&self.newest_snapshot());
-        self.segments()
-            .into_iter()
-            .rfind(|name| offset_of(name) <= end)
-            .unwrap()
+        self.segments().into_iter().rfind(|name| offset_of(name) <= end).unwrap()
     }
 
     /// Returns the segment, the position and the base offset of the batch that creates `topic`.
     pub(crate) fn creation_of(&self, topic: &str) -> (String, usize, i64) {
-        let record = [
-            &[1, 2, 0, u8::try_from(topic.len() + 1).unwrap()],
-            topic.as_bytes(),
-        ]
-        .concat();
+        let record = [&[1, 2, 0, u8::try_from(topic.len() + 1).unwrap()], topic.as_bytes()].concat();
         for segment in self.segments() {
             let bytes = fs::read(self.0.join(&segment)).unwrap();
             let mut at = 0;
             while at < bytes.len() {
-                let end = at
-                    + 12
-                    + u32::from_be_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize;
-                if bytes[at..end]
-                    .windows(record.len())
-                    .any(|window| window == record)
-                {
-                    return (
-                        segment,
-                        at,
-                        i64::from_be_bytes(bytes[at..at + 8].try_into().unwrap()),
-                    );
+                let end = at + 12 + u32::from_be_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize;
+                if bytes[at..end].windows(record.len()).any(|window| window == record) {
+                    return (segment, at, i64::from_be_bytes(bytes[at..at + 8].try_into().unwrap()));
                 }
                 at = end;
             }
@@ -257,8 +150,7 @@ impl Log {
     /// Removes the segments whose base offset matches, with their indexes and producer snapshots.
     fn remove_segments(&self, matches: impl Fn(i64) -> bool) {
         for name in names(&self.0) {
-            if offset_of(&name) >= 0 && matches(offset_of(&name)) && !name.ends_with(".checkpoint")
-            {
+            if offset_of(&name) >= 0 && matches(offset_of(&name)) && !name.ends_with(".checkpoint") {
                 self.remove(&name);
             }
         }
@@ -328,9 +220,7 @@ impl Log {
 
     fn drop_epoch_line(&self) {
         self.edit("leader-epoch-checkpoint", |bytes| {
-            let end = bytes[..bytes.len() - 1]
-                .iter()
-                .rposition(|byte| *byte == b'\n');
+            let end = bytes[..bytes.len() - 1].iter().rposition(|byte| *byte == b'\n');
             bytes.truncate(end.unwrap() + 1);
         });
     }

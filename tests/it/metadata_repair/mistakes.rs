@@ -50,11 +50,7 @@ fn serve(node: &Node) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let meta = fs::read_to_string(node.path("data1/meta.properties")).unwrap();
-    let id = compact(
-        meta.lines()
-            .find_map(|it| it.strip_prefix("cluster.id="))
-            .unwrap(),
-    );
+    let id = compact(meta.lines().find_map(|it| it.strip_prefix("cluster.id=")).unwrap());
     let answer = move |stream: &mut TcpStream| {
         let mut size = [0; 4];
         stream.read_exact(&mut size).ok()?;
@@ -62,9 +58,7 @@ fn serve(node: &Node) -> String {
         stream.read_exact(&mut request).ok()?;
         // ApiVersions offers Metadata 12 and DescribeConfigs 4.
         let body = match request[1] {
-            18 => vec![
-                0, 0, 3, 0, 3, 0, 12, 0, 12, 0, 0, 32, 0, 4, 0, 4, 0, 0, 0, 0, 0, 0,
-            ],
+            18 => vec![0, 0, 3, 0, 3, 0, 12, 0, 12, 0, 0, 32, 0, 4, 0, 4, 0, 0, 0, 0, 0, 0],
             3 => [
                 &[0, 0, 0, 0, 0, 2, 0, 0, 0, 1][..],
                 &compact("127.0.0.1"),
@@ -84,9 +78,7 @@ fn serve(node: &Node) -> String {
             _ => return None,
         };
         let size = u32::try_from(body.len() + 4).unwrap().to_be_bytes();
-        stream
-            .write_all(&[&size[..], &request[4..8], &body].concat())
-            .ok()
+        stream.write_all(&[&size[..], &request[4..8], &body].concat()).ok()
     };
     std::thread::spawn(move || {
         for mut stream in listener.incoming().flatten() {
@@ -116,11 +108,7 @@ fn a_save_and_preflight_lead_to_copying_removed_segments_back() {
         }
         node.add_setting("log.retention.ms=-1");
         fs::create_dir(node.path("data1/zoo-0.a1-delete")).unwrap();
-        fs::write(
-            node.path("data1/zoo-0.a1-delete/00000000000000000000.log"),
-            &records,
-        )
-        .unwrap();
+        fs::write(node.path("data1/zoo-0.a1-delete/00000000000000000000.log"), &records).unwrap();
         let saved = node.text(&["quarantine", "save"]).exits(0).out;
         assert_has(&saved, "copy the segments of orders back");
         assert!(saved.ends_with(" zoo\n"), "{saved}");
@@ -128,15 +116,9 @@ fn a_save_and_preflight_lead_to_copying_removed_segments_back() {
 
         let ran = node.run(&["preflight"]);
         let summary = ran.summary();
-        let step = summary["next_text"]
-            .as_str()
-            .unwrap()
-            .split_once("check again: cp");
+        let step = summary["next_text"].as_str().unwrap().split_once("check again: cp");
         let (_, words) = step.unwrap_or_else(|| panic!("{removal}: {}", ran.out));
-        let copied = Command::new("sh")
-            .args(["-c", &format!("cp{words}")])
-            .current_dir(node.root())
-            .status();
+        let copied = Command::new("sh").args(["-c", &format!("cp{words}")]).current_dir(node.root()).status();
         assert!(copied.unwrap().success());
         assert_eq!(fs::read(node.path(SEGMENT)).unwrap(), records);
         assert!(!node.run(&["preflight"]).out.contains("saved segments"));
@@ -151,9 +133,7 @@ fn a_typo_in_log_dirs_hides_no_removed_segment() {
         fs::remove_file(node.path(SEGMENT)).unwrap();
         node.replace("server.properties", old, new);
         for command in [&["status"][..], &["preflight", "--stop"]] {
-            let out = node
-                .text(&[command, &["--bootstrap", &address]].concat())
-                .out;
+            let out = node.text(&[command, &["--bootstrap", &address]].concat()).out;
             assert_has(&out, "someone removed 1 segment");
             assert_has(&out, "revert the edit");
         }
@@ -166,18 +146,12 @@ fn only_a_lowered_retention_that_has_deleted_segments_is_named() {
     let node = Node::new();
     let address = serve(&node);
     // The node's new records are dated 05:45.
-    let names_at = |time| {
-        node.run(&["status", "--bootstrap", &address, "--now", time])
-            .out
-            .contains("orders (retention.ms=")
-    };
+    let names_at =
+        |time| node.run(&["status", "--bootstrap", &address, "--now", time]).out.contains("orders (retention.ms=");
     let names = || names_at("2026-12-26T05:46:00Z");
     let set = |value| node.append(&[config(2, "orders", "retention.ms", Some(value))]);
     let (live, deleted) = (node.path(OTHER), node.path(&format!("{OTHER}.deleted")));
-    File::open(&live)
-        .unwrap()
-        .set_modified(UNIX_EPOCH + Duration::from_secs(1_798_263_001))
-        .unwrap();
+    File::open(&live).unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(1_798_263_001)).unwrap();
     fs::rename(&live, &deleted).unwrap();
     set("9999999999");
     assert!(!names());
@@ -200,19 +174,13 @@ fn a_stop_is_warned_of_an_edit_that_deletes_records() {
     let (_broker, address) = (Running::on(&node), serve(&node));
     let after = |line| {
         node.configure(line);
-        node.text(&["preflight", "--stop", "--bootstrap", &address])
-            .out
+        node.text(&["preflight", "--stop", "--bootstrap", &address]).out
     };
     // An edit counts only once the process is two seconds old.
     let began = Instant::now();
     loop {
         let out = after("log.retention.ms=168");
-        if out
-            .lines()
-            .next()
-            .unwrap()
-            .contains("edited configuration deletes")
-        {
+        if out.lines().next().unwrap().contains("edited configuration deletes") {
             assert_has(&out, "Edited: log.retention.ms.");
             break;
         }

@@ -51,33 +51,21 @@ impl Node {
     /// Returns the node with the partitions of `orders` only, and without indexes and producer snapshots.
     pub(super) fn small() -> Self {
         Self::with(|path| {
-            let is_needed = path.matches('/').count() < 2
-                || path.contains("/orders-")
-                || path.contains("/__cluster_");
+            let is_needed = path.matches('/').count() < 2 || path.contains("/orders-") || path.contains("/__cluster_");
             is_needed && !["index", ".snapshot"].iter().any(|end| path.ends_with(end))
         })
     }
 
     fn with(keeps: impl Fn(&str) -> bool) -> Self {
         let folder = fast_tempdir();
-        for (path, bytes) in FILES
-            .iter()
-            .filter(|(path, _)| keeps(path.to_str().unwrap()))
-        {
+        for (path, bytes) in FILES.iter().filter(|(path, _)| keeps(path.to_str().unwrap())) {
             let path = folder.path().join(path);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(&path, bytes).unwrap();
             // A partition that was written after the metadata log would make each copy of that log look old.
-            fs::File::open(path)
-                .unwrap()
-                .set_modified(UNIX_EPOCH)
-                .unwrap();
+            fs::File::open(path).unwrap().set_modified(UNIX_EPOCH).unwrap();
         }
-        let node = Self {
-            log: Log::of(folder.path()),
-            folder,
-            release: "4.4.0",
-        };
+        let node = Self { log: Log::of(folder.path()), folder, release: "4.4.0" };
         node.configure("");
         node
     }
@@ -113,18 +101,10 @@ impl Node {
         }
         for (value, offset_delta) in values.iter().zip(0..) {
             let value = Some(value.as_slice());
-            NewRecord {
-                offset_delta,
-                value,
-                ..NewRecord::default()
-            }
-            .encode_into(&mut records);
+            NewRecord { offset_delta, value, ..NewRecord::default() }.encode_into(&mut records);
         }
         let end = self.check();
-        let (offset, time) = (
-            end["end_offset"].as_i64().unwrap(),
-            Timestamp(1_798_263_900_000),
-        );
+        let (offset, time) = (end["end_offset"].as_i64().unwrap(), Timestamp(1_798_263_900_000));
         let header = BatchHeader {
             base_offset: Offset(offset),
             batch_length: 0,
@@ -208,16 +188,13 @@ impl Node {
 
     #[track_caller]
     pub(super) fn apply(&self, words: &[&str]) -> RunOutput {
-        self.metadata(&[words, &["--apply", "--yes-to-all"]].concat())
-            .exits(0)
+        self.metadata(&[words, &["--apply", "--yes-to-all"]].concat()).exits(0)
     }
 
     /// Returns the name and the id of each topic in the metadata log.
     pub(super) fn topics(&self) -> Vec<(Value, Value)> {
         let topics = self.metadata(&["show"]).kind("metadata_topic").into_iter();
-        topics
-            .map(|it| (it["topic"].clone(), it["topic_id"].clone()))
-            .collect()
+        topics.map(|it| (it["topic"].clone(), it["topic_id"].clone())).collect()
     }
 
     /// Checks that `metadata WORDS --apply` fails with the error `code` and changes no file. Returns the output.
@@ -267,14 +244,7 @@ pub(super) fn compact(text: &str) -> Vec<u8> {
 /// Returns a `ConfigRecord`. The resource is 2 for a topic, and 4 for a broker.
 pub(super) fn config(resource: u8, name: &str, key: &str, value: Option<&str>) -> Vec<u8> {
     let value = value.map_or(vec![0], compact);
-    [
-        vec![1, 4, 0, resource],
-        compact(name),
-        compact(key),
-        value,
-        vec![0],
-    ]
-    .concat()
+    [vec![1, 4, 0, resource], compact(name), compact(key), value, vec![0]].concat()
 }
 
 /// Returns the hash of the plan that a run showed or applied.

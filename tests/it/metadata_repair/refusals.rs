@@ -32,10 +32,7 @@ fn mixed_cluster_ids_are_refused() {
         other.replace(file, CLUSTER, OTHER_ID);
     }
     let copy = other.path("data1");
-    node.refuses(
-        &["repair", "--from", copy.to_str().unwrap()],
-        "cluster_mismatch",
-    );
+    node.refuses(&["repair", "--from", copy.to_str().unwrap()], "cluster_mismatch");
     node.refuses(&["rebuild", "--facts", &other.export()], "cluster_mismatch");
     node.replace("data2/meta.properties", CLUSTER, OTHER_ID);
     node.refuses(&["rebuild"], "cluster_mismatch");
@@ -57,9 +54,7 @@ fn an_unknown_record_version_is_refused() {
     node.log.edit(&segment, |bytes| {
         let length = u32::from_be_bytes(bytes[start + 8..start + 12].try_into().unwrap());
         let batch = &mut bytes[start..start + 12 + length as usize];
-        let record = batch
-            .windows(8)
-            .position(|it| it == b"\x01\x02\x00\x05last");
+        let record = batch.windows(8).position(|it| it == b"\x01\x02\x00\x05last");
         batch[record.unwrap() + 2] = 99;
         let crc = crc32c::crc32c(&batch[21..]);
         batch[17..21].copy_from_slice(&crc.to_be_bytes());
@@ -117,10 +112,7 @@ fn a_damaged_copy_is_not_taken() {
     let (node, other) = (lost(), Node::small().into_second_broker());
     damage("only snapshot: truncated")(&other.log);
     let copy = other.path("data1");
-    node.refuses(
-        &["repair", "--from", copy.to_str().unwrap()],
-        "metadata_incomplete",
-    );
+    node.refuses(&["repair", "--from", copy.to_str().unwrap()], "metadata_incomplete");
 }
 
 #[test]
@@ -167,10 +159,7 @@ fn a_host_that_gave_no_facts_is_named() {
     let all = format!("{answered}kafka-3 | FAILED | rc=127 >>\nkrescue: not found\n");
     fs::write(node.path("all.txt"), all).unwrap();
     let refusal = node.refuses(&["rebuild", "--facts", "all.txt"], "file_invalid");
-    assert!(
-        refusal.contains("kafka-3 gave no facts: krescue: not found"),
-        "{refusal}"
-    );
+    assert!(refusal.contains("kafka-3 gave no facts: krescue: not found"), "{refusal}");
     fs::write(node.path("all.txt"), answered).unwrap();
     node.apply(&["rebuild", "--facts", "all.txt"]);
 }

@@ -15,11 +15,7 @@ fn repairs_and_undoes(repair: &str) {
         damage(&node.log);
         let before = node.files();
         assert_eq!(node.check()["repair"], repair, "{name}");
-        let command = if repair == "rebuild" {
-            repair
-        } else {
-            "repair"
-        };
+        let command = if repair == "rebuild" { repair } else { "repair" };
         let old_log = node.log.0.exists().then(|| contents(&node.log.0));
         let applied = node.apply(&[command]);
         if repair == "none" {
@@ -27,24 +23,16 @@ fn repairs_and_undoes(repair: &str) {
             continue;
         }
         let after = node.check();
-        assert_eq!(
-            [&after["repair"], &after["startup"]],
-            ["none", "starts"],
-            "{name}"
-        );
+        assert_eq!([&after["repair"], &after["startup"]], ["none", "starts"], "{name}");
         assert_eq!(node.topics(), topics, "{name}");
 
         let plan = plan_of(&applied);
         let quarantine = node.state().join("quarantine");
         if let Some(old_log) = old_log {
             let kept = quarantine.join(&names(&quarantine)[0]);
-            assert!(
-                contents(&kept.join("__cluster_metadata-0")) == old_log,
-                "{name}"
-            );
+            assert!(contents(&kept.join("__cluster_metadata-0")) == old_log, "{name}");
         }
-        node.run(&["undo", &plan, "--apply", "--yes-to-all"])
-            .exits(0);
+        node.run(&["undo", &plan, "--apply", "--yes-to-all"]).exits(0);
         assert!(node.files() == before, "{name}");
     }
 }
@@ -81,8 +69,7 @@ fn a_rebuild_says_what_is_lost_and_suspends_retention() {
     }
     shown.finding("retention_suspended");
 
-    node.metadata(&["rebuild", "--apply", "--yes", &plan_of(&shown)])
-        .exits(0);
+    node.metadata(&["rebuild", "--apply", "--yes", &plan_of(&shown)]).exits(0);
     let image = node.metadata(&["show"]);
     let topics = image.kind("metadata_topic");
     let orders = topics.iter().find(|it| it["topic"] == "orders").unwrap();
@@ -90,11 +77,7 @@ fn a_rebuild_says_what_is_lost_and_suspends_retention() {
     assert_eq!(orders["configs"]["retention.bytes"], "-1");
     let partitions = image.kind("metadata_partition");
     assert_eq!(partitions.len(), 33);
-    assert!(
-        partitions
-            .iter()
-            .all(|it| it["leader_epoch"].as_i64() >= Some(1000))
-    );
+    assert!(partitions.iter().all(|it| it["leader_epoch"].as_i64() >= Some(1000)));
     let next_producer_id = &image.kind("metadata_image")[0]["next_producer_id"];
     assert!(next_producer_id.as_i64() >= Some(1_000_000_000));
 }
@@ -122,18 +105,13 @@ fn a_stray_replaces_the_empty_partition_that_kafka_created() {
     let records = contents(&dir);
     let stray = node.path(&node.make_stray("data1/orders-0"));
     fs::create_dir(&dir).unwrap();
-    fs::copy(
-        stray.join("partition.metadata"),
-        dir.join("partition.metadata"),
-    )
-    .unwrap();
+    fs::copy(stray.join("partition.metadata"), dir.join("partition.metadata")).unwrap();
     fs::write(dir.join("00000000000000000000.log"), "").unwrap();
     let before = node.files();
 
     let plan = plan_of(&node.apply(&["repair"]));
     assert!(contents(&dir) == records);
-    node.run(&["undo", &plan, "--apply", "--yes-to-all"])
-        .exits(0);
+    node.run(&["undo", &plan, "--apply", "--yes-to-all"]).exits(0);
     assert!(node.files() == before);
 }
 
@@ -160,10 +138,7 @@ fn the_replica_with_the_newest_log_leads() {
     for (partition, leader) in [(0, 2), (2, 1)] {
         let line = &partitions[partition];
         // Kafka elects the only replica in the ISR when its broker starts.
-        assert_eq!(
-            [&line["leader"], &line["isr"]],
-            [&json!(null), &json!([leader])]
-        );
+        assert_eq!([&line["leader"], &line["isr"]], [&json!(null), &json!([leader])]);
         assert_eq!(line["replicas"].as_array().unwrap().len(), 2);
     }
 }
@@ -174,16 +149,8 @@ fn a_log_in_its_own_log_dir_is_rebuilt_there() {
     node.log.lose();
     let dir = node.path("metadata");
     fs::create_dir(&dir).unwrap();
-    fs::copy(
-        node.path("data1/meta.properties"),
-        dir.join("meta.properties"),
-    )
-    .unwrap();
-    node.replace(
-        "metadata/meta.properties",
-        "OkcsOx5scsnh4fD_o7MdGQ",
-        "J8aAPcfLQt2bqs1JT_rMgQ",
-    );
+    fs::copy(node.path("data1/meta.properties"), dir.join("meta.properties")).unwrap();
+    node.replace("metadata/meta.properties", "OkcsOx5scsnh4fD_o7MdGQ", "J8aAPcfLQt2bqs1JT_rMgQ");
     node.configure(&format!("metadata.log.dir={}", dir.display()));
 
     node.apply(&["rebuild"]);
@@ -197,15 +164,8 @@ fn show_hides_secrets() {
     let secret = "hunter2";
     node.append(&[config(4, "1", "ssl.key.password", Some(secret))]);
 
-    for shown in [
-        node.metadata(&["show"]),
-        node.text(&["metadata", "show", "--verbose"]),
-    ] {
-        assert!(
-            shown.out.contains("ssl.key.password") && !shown.out.contains(secret),
-            "{}",
-            shown.out
-        );
+    for shown in [node.metadata(&["show"]), node.text(&["metadata", "show", "--verbose"])] {
+        assert!(shown.out.contains("ssl.key.password") && !shown.out.contains(secret), "{}", shown.out);
     }
     assert!(!node.text(&["metadata", "export"]).out.contains(secret));
 }

@@ -50,15 +50,9 @@ fn a_new_snapshot_has_no_setting_of_a_deleted_topic() {
     assert!(snapshot_has(&node, "reborn"));
     assert!(!snapshot_has(&node, "61234") && !snapshot_has(&node, "75678"));
     let [ours, theirs] = [&node, &copy].map(|it| it.metadata(&["show"]));
-    assert_eq!(
-        ours.kind("metadata_partition"),
-        theirs.kind("metadata_partition")
-    );
+    assert_eq!(ours.kind("metadata_partition"), theirs.kind("metadata_partition"));
     for field in ["brokers", "features", "acls", "scram_credentials", "quotas"] {
-        assert_eq!(
-            ours.kind("metadata_image")[0][field],
-            theirs.kind("metadata_image")[0][field]
-        );
+        assert_eq!(ours.kind("metadata_image")[0][field], theirs.kind("metadata_image")[0][field]);
     }
 }
 
@@ -76,22 +70,14 @@ fn a_topic_inherits_nothing_from_one_whose_record_is_lost() {
 #[test]
 fn a_topic_from_after_the_loss_is_protected_from_a_lost_default() {
     let (node, out) = repaired_with(&[]);
-    assert_eq!(
-        node.configs("last"),
-        json!({"retention.ms": "-1", "retention.bytes": "-1"})
-    );
+    assert_eq!(node.configs("last"), json!({"retention.ms": "-1", "retention.bytes": "-1"}));
     assert!(out.contains("Topic last gets the overrides"), "{out}");
 }
 
 #[test]
 fn settings_from_after_the_loss_stay() {
-    let set = [
-        ("cleanup.policy", "delete"),
-        ("retention.ms", "5000"),
-        ("retention.bytes", "9000"),
-    ];
-    let (node, out) =
-        repaired_with(&set.map(|(key, value)| config(TOPIC, "orders", key, Some(value))));
+    let set = [("cleanup.policy", "delete"), ("retention.ms", "5000"), ("retention.bytes", "9000")];
+    let (node, out) = repaired_with(&set.map(|(key, value)| config(TOPIC, "orders", key, Some(value))));
     for (key, value) in set {
         assert_eq!(node.configs("orders")[key], value);
     }
@@ -104,7 +90,8 @@ fn a_compacted_topic_keeps_its_policy_and_is_not_cleaned() {
         config(TOPIC, "last", "cleanup.policy", Some("compact")),
         config(TOPIC, "last", "max.compaction.lag.ms", Some("5000")),
     ]);
-    let expected = json!({"cleanup.policy": "compact", "min.compaction.lag.ms": FOREVER, "max.compaction.lag.ms": FOREVER});
+    let expected =
+        json!({"cleanup.policy": "compact", "min.compaction.lag.ms": FOREVER, "max.compaction.lag.ms": FOREVER});
     assert_eq!(node.configs("last"), expected);
     assert!(out.contains("max.compaction.lag.ms=5000"), "{out}");
 }
@@ -115,10 +102,7 @@ fn a_default_policy_of_compact_is_not_overridden() {
     node.log.lose();
     node.configure("log.cleanup.policy=compact");
     node.apply(&["rebuild"]);
-    assert_eq!(
-        node.configs("orders"),
-        json!({"min.compaction.lag.ms": FOREVER})
-    );
+    assert_eq!(node.configs("orders"), json!({"min.compaction.lag.ms": FOREVER}));
 }
 
 #[test]
@@ -127,10 +111,7 @@ fn a_topic_that_may_be_tiered_needs_its_setting() {
     node.log.lose();
     fs::create_dir(node.path("data2/remote-log-index-cache")).unwrap();
     let refusal = node.refuses(&["rebuild", "--allow-missing"], "metadata_incomplete");
-    assert!(
-        refusal.contains("unknown for these topics: orders"),
-        "{refusal}"
-    );
+    assert!(refusal.contains("unknown for these topics: orders"), "{refusal}");
     fs::write(node.path("topics"), "orders remote.storage.enable=true\n").unwrap();
     node.apply(&["rebuild", "--topic-config", "topics"]);
     assert_eq!(node.configs("orders")["remote.storage.enable"], "true");
@@ -139,21 +120,12 @@ fn a_topic_that_may_be_tiered_needs_its_setting() {
 
 #[test]
 fn the_tiering_of_a_broker_counts_on_the_controller() {
-    let (controller, broker) = (
-        Node::small().into_controller(),
-        Node::small().into_second_broker(),
-    );
+    let (controller, broker) = (Node::small().into_controller(), Node::small().into_second_broker());
     broker.add_setting("remote.log.storage.system.enable=true");
     controller.log.lose();
     broker.log.lose();
-    let refusal = controller.refuses(
-        &["rebuild", "--facts", &broker.export()],
-        "metadata_incomplete",
-    );
-    assert!(
-        refusal.contains("node 2 sets remote.log.storage"),
-        "{refusal}"
-    );
+    let refusal = controller.refuses(&["rebuild", "--facts", &broker.export()], "metadata_incomplete");
+    assert!(refusal.contains("node 2 sets remote.log.storage"), "{refusal}");
 }
 
 #[test]
@@ -163,16 +135,8 @@ fn a_topic_that_the_log_creates_twice_is_named() {
     let check = node.metadata(&["check"]).exits(3);
     assert!(check.out.contains("already exists: last"), "{}", check.out);
     let shown = node.metadata(&["repair", "--allow-missing"]).exits(3);
-    assert!(
-        shown.out.contains("creates topic last twice"),
-        "{}",
-        shown.out
-    );
-    assert!(
-        shown.out.contains("renames them to -stray"),
-        "{}",
-        shown.out
-    );
+    assert!(shown.out.contains("creates topic last twice"), "{}", shown.out);
+    assert!(shown.out.contains("renames them to -stray"), "{}", shown.out);
 }
 
 fn reminds(node: &Node, command: &str) -> bool {
@@ -192,12 +156,7 @@ fn the_reminder_lasts_until_the_overrides_are_changed() {
     let next = stopped.finding("retention_suspended")["next"].to_string();
     assert!(next.contains("cleanup.policy=delete"), "{next}");
     assert_eq!(stopped.summary()["verdict"], "start_with_care");
-    assert!(
-        stopped.finding("retention_suspended")["text"]
-            .as_str()
-            .unwrap()
-            .contains("orders")
-    );
+    assert!(stopped.finding("retention_suspended")["text"].as_str().unwrap().contains("orders"));
     assert!(reminds(&node, "status"));
     let lock = hold_lock(&node.path("data1"));
     assert!(reminds(&node, "status"));

@@ -25,10 +25,7 @@ fn failback_keeps_the_active_filter_and_adds_the_written_topics() {
         "secondary->primary.topics = local.*, sensor-.*, app-internal, compacted, delt, empty-topic, ledger, orders, other, race, recre"
     );
     // Offsets up to 285 were copied, and the group has committed 50.
-    for words in [
-        "progress on remote topics is not synced back",
-        "g-251 replays 236 offsets on primary",
-    ] {
+    for words in ["progress on remote topics is not synced back", "g-251 replays 236 offsets on primary"] {
         assert!(step.to_string().contains(words), "{step}");
     }
 }
@@ -47,10 +44,7 @@ fn losses_and_headroom_have_times() {
     assert_eq!(lag["overtaken_assumed"], true);
     let later = (time("newest_copied") + 50_000).to_string();
     let output = mirror.run(&["failover", FLOW, "--now", &later]).out;
-    let row = output
-        .lines()
-        .find(|it| it.trim_start().starts_with("sensor-suhu-0"))
-        .unwrap();
+    let row = output.lines().find(|it| it.trim_start().starts_with("sensor-suhu-0")).unwrap();
     let words: Vec<&str> = row.split_whitespace().collect();
     assert_eq!(words[1..5], ["64", "50", "s", "ago"]);
     let output = mirror.run(&["failover", FLOW, "--now", NOW]).out;
@@ -59,19 +53,14 @@ fn losses_and_headroom_have_times() {
         let mut lines = output.lines().map(str::trim);
         lines.find_map(|it| it.strip_prefix(label)).unwrap().trim()
     };
-    assert!(
-        value("Newest copied record").starts_with("2 min "),
-        "{output}"
-    );
+    assert!(value("Newest copied record").starts_with("2 min "), "{output}");
     assert_eq!(value("Last heartbeat"), "1 min 39 s ago");
 }
 
 #[test]
 fn each_translation_has_a_reason() {
     let mirror = Mirror::unpack("4.3.1");
-    let lines = mirror
-        .run(&["translate", "--all", "--json"])
-        .kind("translation");
+    let lines = mirror.run(&["translate", "--all", "--json"]).kind("translation");
     let output = mirror.run(&["translate", "--all", "--verbose"]).out;
     for (group, why, words) in [
         ("g-0", "exact", "exactly"),
@@ -89,16 +78,12 @@ fn each_translation_has_a_reason() {
 #[test]
 fn a_failover_never_omits_a_group_silently() {
     let mirror = Mirror::unpack("4.3.1");
-    let ran = mirror
-        .run(&["failover", FLOW, "--group", "g-101", "--group", "typo"])
-        .exits(2);
+    let ran = mirror.run(&["failover", FLOW, "--group", "g-101", "--group", "typo"]).exits(2);
     assert!(ran.err.contains("group typo"), "{}", ran.err);
     let text = fs::read_to_string(mirror.path("mm2.properties")).unwrap();
     for key in ["groups", "topics"] {
         fs::write(mirror.path("bad"), format!("{text}\n{FLOW}.{key} = *\n")).unwrap();
-        let ran = mirror
-            .run(&["failover", FLOW, "--json", "--mm2", "bad"])
-            .exits(3);
+        let ran = mirror.run(&["failover", FLOW, "--json", "--mm2", "bad"]).exits(3);
         ran.finding("filter_not_understood");
         let unsure = line_with(ran.kind("position"), "group", "c-5");
         assert_eq!(unsure["notes"], json!(["filter_unknown"]));
@@ -129,15 +114,9 @@ fn an_unread_partition_is_reported_with_its_host_and_dir() {
         logs.as_object_mut().unwrap().remove("1");
     });
     let meta = fs::read_to_string(mirror.path("primary/meta.properties")).unwrap();
-    let id = meta
-        .lines()
-        .find(|it| it.starts_with("directory.id="))
-        .unwrap();
+    let id = meta.lines().find(|it| it.starts_with("directory.id=")).unwrap();
     let text = ran.finding("partition_missing")["text"].to_string();
-    assert!(
-        text.contains("broker 1 (127.0.0.1, ") && text.contains(id),
-        "{text}"
-    );
+    assert!(text.contains("broker 1 (127.0.0.1, ") && text.contains(id), "{text}");
 }
 
 #[test]
@@ -145,9 +124,7 @@ fn connectors_in_connect_have_their_states_too() {
     let ran = lint(&Mirror::unpack("4.3.1"), "", |clusters| {
         let logs = clusters["secondary"]["logs"].as_object_mut().unwrap();
         let mut topic = logs.remove("mm2-status.primary.internal").unwrap();
-        let statuses = topic["1"]["content"]["folded"]["statuses"]
-            .as_array_mut()
-            .unwrap();
+        let statuses = topic["1"]["content"]["folded"]["statuses"].as_array_mut().unwrap();
         statuses[0]["state"] = json!("FAILED");
         let mut other = statuses[0].clone();
         other["connector"] = json!("jdbc-sink");
@@ -155,8 +132,5 @@ fn connectors_in_connect_have_their_states_too() {
         logs.insert("connect-status".to_owned(), topic);
     });
     let failed = places(&ran, "E-TASK-FAILED");
-    assert!(
-        matches!(&failed[..], [one] if one.starts_with("MirrorSourceConnector")),
-        "{failed:?}"
-    );
+    assert!(matches!(&failed[..], [one] if one.starts_with("MirrorSourceConnector")), "{failed:?}");
 }

@@ -20,17 +20,13 @@ fn with_file(mirror: &Mirror, words: &[&str], change: impl FnOnce(String) -> Str
 fn a_java_only_pattern_is_reported_and_its_topics_are_unknown() {
     let mirror = Mirror::unpack("4.3.1");
     let java = |text: String| {
-        text.replace(
-            "primary->secondary.topics = .*",
-            "primary->secondary.topics = \\\\p{javaLowerCase}+",
-        )
+        text.replace("primary->secondary.topics = .*", "primary->secondary.topics = \\\\p{javaLowerCase}+")
     };
     let ran = with_file(&mirror, &["lint"], java).exits(3);
     let finding = ran.finding("E-RE-SYNTAX");
     let reported = finding["text"].as_str().unwrap();
     assert!(
-        reported.contains("\\p{javaLowerCase}+")
-            && reported.contains("cannot determine what it matches"),
+        reported.contains("\\p{javaLowerCase}+") && reported.contains("cannot determine what it matches"),
         "{reported}"
     );
     let ran = with_file(&mirror, &["flows"], java);
@@ -39,12 +35,8 @@ fn a_java_only_pattern_is_reported_and_its_topics_are_unknown() {
     let orders = topics.iter().find(orders).unwrap();
     assert_eq!(orders["copied"], Value::Null);
     // Syntax that both regex engines support works: lookahead and possessive quantifiers.
-    let both = |text: String| {
-        text.replace(
-            "primary->secondary.topics = .*",
-            "primary->secondary.topics = ^(?!sensor).*+",
-        )
-    };
+    let both =
+        |text: String| text.replace("primary->secondary.topics = .*", "primary->secondary.topics = ^(?!sensor).*+");
     let ran = with_file(&mirror, &["flows"], both);
     let copied = |topic: &str| {
         let topics = ran.kind("mirrored_topic");
@@ -67,14 +59,8 @@ fn a_checkpoint_of_an_unknown_version_is_skipped_and_reported() {
     let ran = mirror.run(&["translate", "--all", "--json"]).exits(3);
     let finding = ran.finding("unreadable");
     let reported = finding["text"].as_str().unwrap();
-    assert!(
-        reported.starts_with("1 of ") && reported.contains("records could not be decoded"),
-        "{reported}"
-    );
-    assert_eq!(
-        ran.kind("translation").len(),
-        before.kind("translation").len()
-    );
+    assert!(reported.starts_with("1 of ") && reported.contains("records could not be decoded"), "{reported}");
+    assert_eq!(ran.kind("translation").len(), before.kind("translation").len());
 }
 
 /// Sets the version in the value of the first record of a log of plain batches.
@@ -106,23 +92,11 @@ fn truncated_offset_syncs_are_used_up_to_the_damage() {
     fs::write(&log, &bytes[..bytes.len() / 2]).unwrap();
     let ran = mirror.run(&["flows", "--json"]).exits(3);
     let finding = ran.finding("unreadable");
-    assert!(
-        finding["text"]
-            .as_str()
-            .unwrap()
-            .contains("incomplete batch"),
-        "{finding}"
-    );
+    assert!(finding["text"].as_str().unwrap().contains("incomplete batch"), "{finding}");
     // The target's log end offset still shows what was copied. The remaining syncs show less.
     let lines = ran.kind("mirrored_partition");
-    let orders = lines
-        .iter()
-        .find(|it| it["topic"] == "sensor-suhu" && it["flow"] == "primary->secondary")
-        .unwrap();
-    assert!(
-        orders["last_sync_upstream"].as_i64().unwrap() < 285,
-        "{orders}"
-    );
+    let orders = lines.iter().find(|it| it["topic"] == "sensor-suhu" && it["flow"] == "primary->secondary").unwrap();
+    assert!(orders["last_sync_upstream"].as_i64().unwrap() < 285, "{orders}");
     assert_eq!(orders["position"], 285);
 }
 
@@ -134,11 +108,7 @@ fn an_unreachable_cluster_is_reported_and_the_rest_is_used() {
     let dead = "primary=127.0.0.1:1";
     let flow = "primary->secondary";
     let half = ["--cluster", dead, "--cluster", "secondary=secondary"];
-    let ran = run(
-        home,
-        &[&["mirror", "failover", flow, "--json"][..], &half].concat(),
-    )
-    .exits(3);
+    let ran = run(home, &[&["mirror", "failover", flow, "--json"][..], &half].concat()).exits(3);
     let finding = &ran.kind("finding")[0];
     let reported = finding.to_string();
     assert!(reported.contains("127.0.0.1:1"), "{reported}");
@@ -157,39 +127,21 @@ fn two_flows_to_one_topic_are_an_error() {
     let text = "clusters = primary, other, secondary\nprimary.bootstrap.servers = a:1\nother.bootstrap.servers = b:1\n\
                 secondary.bootstrap.servers = c:1\nprimary->secondary.enabled = true\nother->secondary.enabled = true\n\
                 emit.heartbeats.enabled = false\n";
-    let identity =
-        "replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy\n";
+    let identity = "replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy\n";
     let lint = |text: &str| {
         fs::write(mirror.path("fan-in.properties"), text).unwrap();
-        mirror
-            .run(&[
-                "lint",
-                "--json",
-                "--mm2",
-                "fan-in.properties",
-                "--cluster",
-                "other=primary",
-            ])
-            .exits(3)
+        mirror.run(&["lint", "--json", "--mm2", "fan-in.properties", "--cluster", "other=primary"]).exits(3)
     };
     let ran = lint(&format!("{text}{identity}"));
     let finding = ran.finding("E-REMOTE-SHARED");
     let reported = finding["text"].as_str().unwrap();
-    assert!(
-        reported.starts_with("other->secondary and primary->secondary write to "),
-        "{reported}"
-    );
+    assert!(reported.starts_with("other->secondary and primary->secondary write to "), "{reported}");
     assert!(!lint(text).codes().contains(&"E-REMOTE-SHARED".to_owned()));
     // Without the topics, the check is skipped.
     fs::write(mirror.path("alone.properties"), format!("{text}{identity}")).unwrap();
-    let ran = run(
-        mirror.folder.path(),
-        &["mirror", "lint", "--json", "--mm2", "alone.properties"],
-    );
+    let ran = run(mirror.folder.path(), &["mirror", "lint", "--json", "--mm2", "alone.properties"]);
     let silent = ran.kind("silent");
-    let is_it = |it: &Value| {
-        it["code"] == "E-REMOTE-SHARED"
-            && it["missing"] == "the topics of other (pass its log dirs)"
-    };
+    let is_it =
+        |it: &Value| it["code"] == "E-REMOTE-SHARED" && it["missing"] == "the topics of other (pass its log dirs)";
     assert!(silent.iter().any(is_it), "{silent:?}");
 }

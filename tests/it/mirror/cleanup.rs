@@ -18,10 +18,7 @@ fn mirror() -> Mirror {
     let dir = mirror.path("primary").join(format!("{TOPIC}-0"));
     for entry in fs::read_dir(&dir).unwrap() {
         let path = entry.unwrap().path();
-        if path
-            .file_name()
-            .is_some_and(|name| name.as_encoded_bytes().starts_with(b"0000"))
-        {
+        if path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"0000")) {
             fs::remove_file(path).unwrap();
         }
     }
@@ -34,11 +31,7 @@ fn mirror() -> Mirror {
     }
     let path = mirror.path("primary/replication-offset-checkpoint");
     let text = fs::read_to_string(&path).unwrap();
-    fs::write(
-        path,
-        text.replace(&format!("{TOPIC} 0 350"), &format!("{TOPIC} 0 3000")),
-    )
-    .unwrap();
+    fs::write(path, text.replace(&format!("{TOPIC} 0 350"), &format!("{TOPIC} 0 3000"))).unwrap();
     // The broker and the topic use Kafka's default retention.
     fs::write(mirror.path("server.properties"), "log.dirs=primary\n").unwrap();
     let topics = format!("Dynamic configs for topic {TOPIC} are:\n");
@@ -47,24 +40,14 @@ fn mirror() -> Mirror {
 }
 
 fn cleanup(mirror: &Mirror, words: &[&str]) -> RunOutput {
-    let common = [
-        "--config",
-        "server.properties",
-        "--topic-config",
-        "topics",
-        "--kafka-version",
-        "4.3.1",
-        "cleanup",
-    ];
+    let common = ["--config", "server.properties", "--topic-config", "topics", "--kafka-version", "4.3.1", "cleanup"];
     let more = ["--on", "primary", "--quarantine", "none"];
     run(mirror.folder.path(), &[&common, words, &more].concat())
 }
 
 fn of_topic(ran: &RunOutput) -> Value {
     let partitions = ran.kind("partition");
-    let found = partitions
-        .into_iter()
-        .find(|it| it["topic"] == TOPIC && it["verdict"] == "delete");
+    let found = partitions.into_iter().find(|it| it["topic"] == TOPIC && it["verdict"] == "delete");
     found.unwrap_or_else(|| panic!("{}", ran.out))
 }
 
@@ -85,10 +68,7 @@ fn expired_records_that_the_mirror_may_lack_are_data_loss() {
         "{text}"
     );
     let text = cleanup(&mirror, &["--past-retention", TOPIC]).out;
-    assert!(
-        text.contains("secondary may not have copied all deletable records of 1 partition"),
-        "{text}"
-    );
+    assert!(text.contains("secondary may not have copied all deletable records of 1 partition"), "{text}");
     let freed = cleanup(&mirror, &["--free", "1KiB", "--json"]).exits(3);
     assert_eq!(freed.summary()["class"], "C");
     freed.finding("not_mirrored");
@@ -101,10 +81,7 @@ fn without_the_mirrors_syncs_the_missing_fact_is_named() {
     let ran = cleanup(&mirror, &["--past-retention", TOPIC, "--json"]).exits(3);
     assert_eq!(ran.summary()["class"], "C", "it is not known to have it");
     let text = cleanup(&mirror, &["--past-retention", TOPIC]).out;
-    assert!(
-        text.contains("mm2-offset-syncs.secondary.internal-0 is on broker 1"),
-        "{text}"
-    );
+    assert!(text.contains("mm2-offset-syncs.secondary.internal-0 is on broker 1"), "{text}");
 }
 
 /// While the broker is running, no batches are read, not even those of the offset syncs.
@@ -116,8 +93,7 @@ fn the_syncs_are_not_read_while_the_broker_runs() {
     let doubts = ran.kind("doubt");
     let named = doubts.iter().any(|doubt| {
         let text = doubt["text"].as_str().unwrap();
-        text.contains("mm2-offset-syncs.")
-            && text.contains("batches are not read while the broker is running")
+        text.contains("mm2-offset-syncs.") && text.contains("batches are not read while the broker is running")
     });
     assert!(named, "{doubts:?}");
     let text = ran.finding("not_mirrored")["text"].to_string();
@@ -163,19 +139,13 @@ fn with_the_syncs_on_the_target_it_is_not_known_what_the_mirror_has() {
         "{text}"
     );
     let text = cleanup(&mirror, &["--past-retention", TOPIC]).out;
-    assert!(
-        text.contains("counts as data loss: the flow from secondary"),
-        "{text}"
-    );
+    assert!(text.contains("counts as data loss: the flow from secondary"), "{text}");
 }
 
 #[test]
 fn unreadable_mirror_settings_leave_its_progress_unknown() {
     let mirror = mirror();
-    for name in [
-        "__cluster_metadata-0",
-        "mm2-offset-syncs.secondary.internal-0",
-    ] {
+    for name in ["__cluster_metadata-0", "mm2-offset-syncs.secondary.internal-0"] {
         fs::remove_dir_all(mirror.path("primary").join(name)).unwrap();
     }
     // The flow from the other cluster has default settings, so a flow to that cluster would keep its syncs here.

@@ -10,12 +10,10 @@ const TRACE: &str = "org.apache.kafka.connect.errors.ConnectException: Unrecover
     Caused by: org.apache.kafka.common.errors.RecordTooLargeException: The message is 1500088 bytes when serialized which is \
     larger than 1048576, which is the value of the max.request.size configuration.\n";
 const OVERRIDE: &str = "producer.override.max.request.size";
-const DEDICATED: &str =
-    "clusters = a, b\na.bootstrap.servers = a:1\nb.bootstrap.servers = b:1\na->b.enabled = true\n";
+const DEDICATED: &str = "clusters = a, b\na.bootstrap.servers = a:1\nb.bootstrap.servers = b:1\na->b.enabled = true\n";
 
 fn status(name: &str, trace: &str) -> Value {
-    let tasks =
-        json!([{"id": 0, "state": "RUNNING"}, {"id": 1, "state": "FAILED", "trace": trace}]);
+    let tasks = json!([{"id": 0, "state": "RUNNING"}, {"id": 1, "state": "FAILED", "trace": trace}]);
     json!({"name": name, "connector": {"state": "RUNNING"}, "tasks": tasks})
 }
 
@@ -42,12 +40,7 @@ fn strimzi() -> Value {
 fn mirror(words: &[&str], configuration: &str) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
     krescue::demo::write_mirror(home.path()).unwrap();
-    let source = [
-        "mirror",
-        "facts",
-        "--cluster",
-        "a=primary/data1,primary/data2",
-    ];
+    let source = ["mirror", "facts", "--cluster", "a=primary/data1,primary/data2"];
     let mut facts = run(home.path(), &source).lines().remove(0);
     let topics = &mut facts["facts"]["clusters"]["a"]["metadata"]["topics"];
     topics["big"] = topics["payments"].clone();
@@ -77,11 +70,7 @@ fn only_the_keys_that_reach_the_producer_of_the_copies_end_the_warning() {
         (in_file("a->b.target.producer.max.request.size"), true),
     ] {
         let codes = mirror(&["lint"], &configuration).codes();
-        assert_eq!(
-            codes.contains(&"W-MAXREQ".to_owned()),
-            warns,
-            "{configuration}"
-        );
+        assert_eq!(codes.contains(&"W-MAXREQ".to_owned()), warns, "{configuration}");
     }
 }
 
@@ -90,26 +79,10 @@ fn a_step_names_the_place_of_its_setting() {
     let (connect, strimzi) = (connector(&[]).to_string(), strimzi().to_string());
     for (configuration, code, words) in [
         (DEDICATED, "W-MAXREQ", format!("a->b.{OVERRIDE} = 5000000")),
-        (
-            &connect,
-            "W-MAXREQ",
-            format!("Set {OVERRIDE} = 5000000 in the config of the MirrorSourceConnector"),
-        ),
-        (
-            &strimzi,
-            "W-MAXREQ",
-            format!("Set {OVERRIDE}: 5000000 in sourceConnector.config"),
-        ),
-        (
-            &connect,
-            "W-LOC",
-            "MirrorSourceConnector and the MirrorCheckpointConnector".to_owned(),
-        ),
-        (
-            &strimzi,
-            "I-NOSYNC",
-            "true in checkpointConnector.config".to_owned(),
-        ),
+        (&connect, "W-MAXREQ", format!("Set {OVERRIDE} = 5000000 in the config of the MirrorSourceConnector")),
+        (&strimzi, "W-MAXREQ", format!("Set {OVERRIDE}: 5000000 in sourceConnector.config")),
+        (&connect, "W-LOC", "MirrorSourceConnector and the MirrorCheckpointConnector".to_owned()),
+        (&strimzi, "I-NOSYNC", "true in checkpointConnector.config".to_owned()),
     ] {
         let next = next(configuration, code);
         assert!(next.contains(&words), "{next}");
@@ -125,11 +98,7 @@ fn the_checklist_stops_the_flow_in_the_way_that_it_runs() {
     ] {
         let ran = mirror(&["promote", "a->b"], &configuration);
         let first = ran.lines().into_iter().find(|line| line["number"] == 1);
-        assert!(
-            first.unwrap()["lines"].to_string().contains(words),
-            "{}",
-            ran.out
-        );
+        assert!(first.unwrap()["lines"].to_string().contains(words), "{}", ran.out);
         assert_eq!(ran.out.contains("a->b.enabled"), configuration == DEDICATED);
     }
 }
@@ -139,41 +108,20 @@ fn a_failed_task_in_the_given_status_is_an_error() {
     let listing = json!({"copy": {"info": connector(&[]), "status": status("copy", TRACE)}});
     for (configuration, place) in [
         (listing.to_string(), "copy task 1"),
-        (
-            format!("{}\n{}", connector(&[]), status("copy", TRACE)),
-            "copy task 1",
-        ),
+        (format!("{}\n{}", connector(&[]), status("copy", TRACE)), "copy task 1"),
         (strimzi().to_string(), "a->b.MirrorSourceConnector task 1"),
     ] {
-        let finding = mirror(&["lint"], &configuration)
-            .exits(3)
-            .finding("E-TASK-FAILED");
+        let finding = mirror(&["lint"], &configuration).exits(3).finding("E-TASK-FAILED");
         assert_eq!(finding["place"], place);
-        assert!(
-            finding["text"]
-                .as_str()
-                .unwrap()
-                .contains("RecordTooLargeException"),
-            "{finding}"
-        );
+        assert!(finding["text"].as_str().unwrap().contains("RecordTooLargeException"), "{finding}");
         let next = finding["next"].as_str().unwrap();
-        assert!(
-            next.contains(OVERRIDE) && next.contains("5000000"),
-            "{next}"
-        );
+        assert!(next.contains(OVERRIDE) && next.contains("5000000"), "{next}");
     }
 }
 
 #[test]
 fn the_failure_of_another_connector_is_not_the_mirrors() {
-    let configuration = format!(
-        "{}\n{}",
-        connector(&[]),
-        status("sink", "java.io.IOException")
-    );
+    let configuration = format!("{}\n{}", connector(&[]), status("sink", "java.io.IOException"));
     let codes = mirror(&["lint"], &configuration).codes();
-    assert!(
-        codes.contains(&"W-LOC".to_owned()) && !codes.contains(&"E-TASK-FAILED".to_owned()),
-        "{codes:?}"
-    );
+    assert!(codes.contains(&"W-LOC".to_owned()) && !codes.contains(&"E-TASK-FAILED".to_owned()), "{codes:?}");
 }

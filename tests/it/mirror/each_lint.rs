@@ -19,19 +19,13 @@ fn topics<'a>(clusters: &'a mut Value, cluster: &str) -> &'a mut Value {
 
 /// Returns a group of the target, from whichever partition of `__consumer_offsets` has it.
 fn group<'a>(clusters: &'a mut Value, name: &str) -> &'a mut Value {
-    let partitions = clusters["secondary"]["logs"]["__consumer_offsets"]
-        .as_object_mut()
-        .unwrap();
-    let mut groups = partitions
-        .values_mut()
-        .map(|log| &mut log["content"]["folded"]["groups"]);
+    let partitions = clusters["secondary"]["logs"]["__consumer_offsets"].as_object_mut().unwrap();
+    let mut groups = partitions.values_mut().map(|log| &mut log["content"]["folded"]["groups"]);
     &mut groups.find(|it| it.get(name).is_some()).unwrap()[name]
 }
 
 fn topic(partitions: i32) -> Value {
-    let replicas: serde_json::Map<String, Value> = (0..partitions)
-        .map(|it| (it.to_string(), json!([1])))
-        .collect();
+    let replicas: serde_json::Map<String, Value> = (0..partitions).map(|it| (it.to_string(), json!([1]))).collect();
     json!({ "replicas": replicas, "configs": {} })
 }
 
@@ -105,21 +99,14 @@ fn each_thing_that_is_wrong_has_its_rule() {
 fn excess_replicas_and_configuration_drift_are_reported() {
     let mirror = Mirror::unpack("4.3.1");
     for (line, code) in [
-        (
-            "primary->secondary.sync.group.offsets.enabled = false\n",
-            "I-NOSYNC",
-        ),
+        ("primary->secondary.sync.group.offsets.enabled = false\n", "I-NOSYNC"),
         ("primary->secondary.topics = sensor\n", "W-RE-PARTIAL"),
         ("replication.factor = 2\n", "E-RF"),
         ("checkpoints.topic.replication.factor = 3\n", "E-RF"),
         ("secondary.offset.storage.replication.factor = 3\n", "E-RF"),
         ("primary->secondary.offset.lag.max = 7\n", "W-CONF-DRIFT"),
     ] {
-        assert_eq!(
-            places(&lint(&mirror, line, |_| {}), code).len(),
-            1,
-            "{line}"
-        );
+        assert_eq!(places(&lint(&mirror, line, |_| {}), code).len(), 1, "{line}");
         assert_eq!(places(&lint(&mirror, "", |_| {}), code).len(), 0, "{code}");
     }
     let two = |clusters: &mut Value| {
@@ -145,36 +132,19 @@ fn many_partitions_of_a_group_are_one_line_with_their_count() {
         let three = json!({ "0": wrong, "1": wrong, "2": wrong });
         group(clusters, "g-101")["commits"]["primary.empty-topic"] = three.clone();
         // The group also commits there on the source, but nothing of that topic was ever copied.
-        let partitions = clusters["primary"]["logs"]["__consumer_offsets"]
-            .as_object_mut()
-            .unwrap();
-        let mut groups = partitions
-            .values_mut()
-            .map(|log| &mut log["content"]["folded"]["groups"]);
+        let partitions = clusters["primary"]["logs"]["__consumer_offsets"].as_object_mut().unwrap();
+        let mut groups = partitions.values_mut().map(|log| &mut log["content"]["folded"]["groups"]);
         let there = groups.find(|it| it.get("g-101").is_some()).unwrap();
         there["g-101"]["commits"]["empty-topic"] = three;
     });
     for (code, place, words) in [
         ("W-NO-CP", "g-101 empty-topic", "plus 2 partitions like it"),
-        (
-            "W-GRP-NEG",
-            "g-101 primary.empty-topic",
-            "plus 1 partition like it",
-        ),
+        ("W-GRP-NEG", "g-101 primary.empty-topic", "plus 1 partition like it"),
     ] {
         let here = |it: &String| it.starts_with(place);
-        assert_eq!(
-            places(&ran, code)
-                .into_iter()
-                .filter(here)
-                .collect::<Vec<_>>(),
-            [place]
-        );
+        assert_eq!(places(&ran, code).into_iter().filter(here).collect::<Vec<_>>(), [place]);
         let findings = ran.kind("finding");
-        let line = findings
-            .iter()
-            .find(|it| it["code"] == code && it["place"] == place)
-            .unwrap();
+        let line = findings.iter().find(|it| it["code"] == code && it["place"] == place).unwrap();
         assert!(line["text"].as_str().unwrap().contains(words), "{line}");
     }
 }

@@ -7,23 +7,12 @@ use serde_json::Value;
 use super::recorded_clusters::{Mirror, VERSIONS};
 
 /// Groups that no flow includes: two by the default exclusion, one by its only topic, and one of Connect's workers.
-const LEFT_OUT: [&str; 4] = [
-    "connect-sink",
-    "console-consumer-1",
-    "only-excl",
-    "secondary-mm2",
-];
+const LEFT_OUT: [&str; 4] = ["connect-sink", "console-consumer-1", "only-excl", "secondary-mm2"];
 /// Commits made after MirrorMaker 2 had stopped. An independent program translated them, not `RemoteClusterUtils`.
-const LATER: [(&str, &str, i64); 2] = [
-    ("grup-analitik", "sensor-suhu-0", 316),
-    ("late2", "sensor-suhu-0", 316),
-];
+const LATER: [(&str, &str, i64); 2] = [("grup-analitik", "sensor-suhu-0", 316), ("late2", "sensor-suhu-0", 316)];
 
 fn text(line: &Value, key: &str) -> String {
-    line[key]
-        .as_str()
-        .unwrap_or_else(|| panic!("{key} in {line}"))
-        .to_owned()
+    line[key].as_str().unwrap_or_else(|| panic!("{key} in {line}")).to_owned()
 }
 
 #[test]
@@ -35,10 +24,7 @@ fn every_commit_is_translated_as_remote_cluster_utils_does() {
         let mut lines: BTreeMap<(String, String, String), (i64, Option<i64>)> = BTreeMap::new();
         for line in ran.kind("translation") {
             let place = format!("{}-{}", text(&line, "topic"), line["partition"]);
-            let offsets = (
-                line["upstream"].as_i64().unwrap(),
-                line["downstream"].as_i64(),
-            );
+            let offsets = (line["upstream"].as_i64().unwrap(), line["downstream"].as_i64());
             let key = (text(&line, "flow"), text(&line, "group"), place);
             assert!(lines.insert(key, offsets).is_none(), "twice: {line}");
         }
@@ -52,27 +38,18 @@ fn every_commit_is_translated_as_remote_cluster_utils_does() {
                         continue;
                     }
                     let remote = format!("{source}.{place}");
-                    let later = LATER
-                        .iter()
-                        .find(|(name, at, _)| !back && *name == group && *at == place);
+                    let later = LATER.iter().find(|(name, at, _)| !back && *name == group && *at == place);
                     let told = match later {
                         Some((_, _, offset)) => Some(*offset),
                         None => answers.get(&group).and_then(|it| it.get(&remote)).copied(),
                     };
                     let key = (format!("{source}->{target}"), group.clone(), place.clone());
-                    assert_eq!(
-                        lines.remove(&key),
-                        Some((commit, told)),
-                        "{version} {key:?}"
-                    );
+                    assert_eq!(lines.remove(&key), Some((commit, told)), "{version} {key:?}");
                     compared += 1;
                 }
             }
         }
-        assert!(
-            lines.is_empty(),
-            "{version}: not in Kafka's groups: {lines:?}"
-        );
+        assert!(lines.is_empty(), "{version}: not in Kafka's groups: {lines:?}");
     }
     assert_eq!(compared, 61);
 }
@@ -82,27 +59,17 @@ fn every_log_ends_where_the_broker_said() {
     for version in VERSIONS {
         let mirror = Mirror::unpack(version);
         let told = BTreeMap::from(["primary", "secondary"].map(|it| (it, mirror.ends(it))));
-        let lines = mirror
-            .run(&["flows", "--json"])
-            .exits(0)
-            .kind("mirrored_partition");
+        let lines = mirror.run(&["flows", "--json"]).exits(0).kind("mirrored_partition");
         let mut seen = 0;
         for line in lines {
             let flow = text(&line, "flow");
             let (source, target) = flow.split_once("->").unwrap();
-            for (cluster, topic, side) in [
-                (source, "topic", "source"),
-                (target, "remote_topic", "target"),
-            ] {
+            for (cluster, topic, side) in [(source, "topic", "source"), (target, "remote_topic", "target")] {
                 let place = format!("{}-{}", text(&line, topic), line["partition"]);
                 let ends = told[cluster].get(&place).copied().unwrap_or((0, 0));
                 let here = [format!("{side}_start_offset"), format!("{side}_end_offset")]
                     .map(|key| line[key.as_str()].as_i64());
-                assert_eq!(
-                    here,
-                    [Some(ends.0), Some(ends.1)],
-                    "{version} {cluster} {place}"
-                );
+                assert_eq!(here, [Some(ends.0), Some(ends.1)], "{version} {cluster} {place}");
                 seen += 1;
             }
         }
@@ -114,10 +81,7 @@ fn every_log_ends_where_the_broker_said() {
 fn each_partition_is_as_far_behind_as_it_was() {
     for version in VERSIONS {
         let mirror = Mirror::unpack(version);
-        let lines = mirror
-            .run(&["flows", "--json"])
-            .exits(0)
-            .kind("mirrored_partition");
+        let lines = mirror.run(&["flows", "--json"]).exits(0).kind("mirrored_partition");
         // The source offsets, position, newest sync and lag, as Kafka's clients reported them.
         for (topic, partition, position, sync, behind) in [
             ("sensor-suhu", 0, Some(285), Some((285, 315)), 64),
@@ -134,23 +98,15 @@ fn each_partition_is_as_far_behind_as_it_was() {
             let line = lines
                 .iter()
                 .find(|line| {
-                    line["flow"] == "primary->secondary"
-                        && line["topic"] == topic
-                        && line["partition"] == partition
+                    line["flow"] == "primary->secondary" && line["topic"] == topic && line["partition"] == partition
                 })
                 .unwrap_or_else(|| panic!("{version}: no {topic}-{partition}"));
             let told = (
                 line["position"].as_i64(),
-                line["last_sync_upstream"]
-                    .as_i64()
-                    .zip(line["last_sync_downstream"].as_i64()),
+                line["last_sync_upstream"].as_i64().zip(line["last_sync_downstream"].as_i64()),
                 line["behind"].as_i64(),
             );
-            assert_eq!(
-                told,
-                (position, sync, Some(behind)),
-                "{version} {topic}-{partition}"
-            );
+            assert_eq!(told, (position, sync, Some(behind)), "{version} {topic}-{partition}");
         }
     }
 }
@@ -168,10 +124,8 @@ fn flows_and_topics_are_found_without_a_configuration_file() {
             assert_eq!(flow["mm2_version"], version);
             let target = flow["target"].as_str().unwrap();
             let upstream = format!("mc {target} upstreamClusters=[");
-            let clusters: Vec<&str> = mirror
-                .reported(&upstream)
-                .flat_map(|list| list.trim_end_matches(']').split(", "))
-                .collect();
+            let clusters: Vec<&str> =
+                mirror.reported(&upstream).flat_map(|list| list.trim_end_matches(']').split(", ")).collect();
             let hops = flow["hops"].as_object().unwrap();
             assert_eq!(hops.keys().collect::<Vec<_>>(), clusters, "{version}");
             let counted = format!("mc {target} replicationHops(");
@@ -194,14 +148,9 @@ fn flows_and_topics_are_found_without_a_configuration_file() {
         copied.sort();
         assert_eq!(copied, told, "{version}");
         // The configuration file agrees with the connectors.
-        let by_file = mirror
-            .run(&["flows", "--json", "--mm2", "mm2.properties"])
-            .exits(0);
+        let by_file = mirror.run(&["flows", "--json", "--mm2", "mm2.properties"]).exits(0);
         assert_eq!(by_file.kind("mirrored_topic"), ran.kind("mirrored_topic"));
-        assert_eq!(
-            by_file.kind("mirrored_partition"),
-            ran.kind("mirrored_partition")
-        );
+        assert_eq!(by_file.kind("mirrored_partition"), ran.kind("mirrored_partition"));
         assert_eq!(by_file.kind("flow")[0]["settings"], "file");
     }
 }
@@ -209,13 +158,8 @@ fn flows_and_topics_are_found_without_a_configuration_file() {
 /// Returns the folded contents of a topic's partitions.
 fn contents<'a>(facts: &'a Value, cluster: &str, topic: &str, kind: &str) -> Vec<&'a Value> {
     let logs = &facts["facts"]["clusters"][cluster]["logs"][topic];
-    let partitions = logs
-        .as_object()
-        .unwrap_or_else(|| panic!("no {topic} on {cluster}"));
-    partitions
-        .values()
-        .map(|log| &log["content"]["folded"][kind])
-        .collect()
+    let partitions = logs.as_object().unwrap_or_else(|| panic!("no {topic} on {cluster}"));
+    partitions.values().map(|log| &log["content"]["folded"][kind]).collect()
 }
 
 #[test]
@@ -254,8 +198,7 @@ fn groups_checkpoints_and_heartbeats_match_kafka() {
                 for (group, topics) in groups.as_object().unwrap() {
                     for (topic, partitions) in topics.as_object().unwrap() {
                         for (partition, it) in partitions.as_object().unwrap() {
-                            let offsets =
-                                ["upstream", "downstream"].map(|key| it[key].as_i64().unwrap());
+                            let offsets = ["upstream", "downstream"].map(|key| it[key].as_i64().unwrap());
                             let key = (group.clone(), format!("{topic}-{partition}"));
                             read.insert(key, (offsets[0], offsets[1]));
                         }
@@ -267,19 +210,16 @@ fn groups_checkpoints_and_heartbeats_match_kafka() {
         let mut beats = 0;
         for line in mirror.reported("hb ") {
             let words: Vec<&str> = line.split_whitespace().collect();
-            let [cluster, topic, ends, ..] = words[..] else {
-                panic!("{line}")
-            };
+            let [cluster, topic, ends, ..] = words[..] else { panic!("{line}") };
             let (source, target) = ends.split_once("->").unwrap();
-            let last = words
-                .iter()
-                .find_map(|word| word.strip_prefix("lastTs="))
-                .unwrap();
+            let last = words.iter().find_map(|word| word.strip_prefix("lastTs=")).unwrap();
             let last: i64 = last.parse().unwrap();
             let read = contents(&facts, cluster, topic, "heartbeats");
-            let found = read[0].as_array().unwrap().iter().any(|beat| {
-                beat["source"] == source && beat["target"] == target && beat["timestamp"] == last
-            });
+            let found = read[0]
+                .as_array()
+                .unwrap()
+                .iter()
+                .any(|beat| beat["source"] == source && beat["target"] == target && beat["timestamp"] == last);
             assert!(found, "{version} {line}: {read:?}");
             beats += 1;
         }
@@ -300,11 +240,7 @@ fn a_failover_has_a_resume_offset_for_every_group() {
                 .iter()
                 .find(|line| line["group"] == group && line["topic"] == topic)
                 .unwrap_or_else(|| panic!("{version}: no {group}"));
-            (
-                line["position"].as_i64(),
-                text(line, "told_by"),
-                line["notes"].clone(),
-            )
+            (line["position"].as_i64(), text(line, "told_by"), line["notes"].clone())
         };
         // The group was rewound to 50 on the source. Its commit on the target is still 251.
         let (position, by, notes) = at("g-251", "sensor-suhu");
@@ -324,20 +260,14 @@ fn a_failover_has_a_resume_offset_for_every_group() {
 fn a_group_that_is_left_out_says_by_which_rule() {
     let mirror = Mirror::unpack("4.3.1");
     for (group, code, cause) in [
-        (
-            "console-consumer-1",
-            "group_not_translated",
-            "console-consumer-.*",
-        ),
+        ("console-consumer-1", "group_not_translated", "console-consumer-.*"),
         ("only-excl", "group_not_translated", "none of the topics"),
         ("no-such-group", "group_not_found", ""),
     ] {
         let ran = mirror.run(&["translate", group, "--json"]).exits(3);
         let findings = ran.kind("finding");
         assert!(
-            findings
-                .iter()
-                .any(|it| it["code"] == code && it["text"].to_string().contains(cause)),
+            findings.iter().any(|it| it["code"] == code && it["text"].to_string().contains(cause)),
             "{group}: {findings:?}"
         );
     }

@@ -11,10 +11,7 @@ use crate::support::program::run;
 fn codes(text: &str) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("mm2.properties"), text).unwrap();
-    let ran = run(
-        folder.path(),
-        &["mirror", "lint", "--json", "--mm2", "mm2.properties"],
-    );
+    let ran = run(folder.path(), &["mirror", "lint", "--json", "--mm2", "mm2.properties"]);
     assert!(matches!(ran.exit, 0 | 3), "{ran:?}");
     ran.codes()
 }
@@ -42,10 +39,7 @@ fn each_mistake_in_a_file_has_its_rule() {
         ("topics = a\ntopics = b\n", "W-TWICE"),
     ] {
         let found = codes(&format!("{TWO}{lines}"));
-        assert!(
-            found.iter().any(|it| it == code),
-            "{code} in {lines}: {found:?}"
-        );
+        assert!(found.iter().any(|it| it == code), "{code} in {lines}: {found:?}");
         let clean = codes(&on);
         assert!(!clean.iter().any(|it| it == code), "{code} in a good file");
     }
@@ -58,10 +52,7 @@ fn each_mistake_in_a_file_has_its_rule() {
         ("replication.policy.separator = _ \n", "E-SEP-BLANK"),
         ("replication.policy.separator = -\n", "W-SEP-DASH"),
         ("replication.policy.separator = a\n", "E-ALIAS-SEP"),
-        (
-            "replication.policy.class = com.example.Mine\n",
-            "I-POLICY-OTHER",
-        ),
+        ("replication.policy.class = com.example.Mine\n", "I-POLICY-OTHER"),
         ("offset.lag.max = 0\n", "W-LAG0"),
         ("offset.lag.max = 20000\n", "W-LAGBIG"),
         ("secondary.bootstrap.servers = a:1\n", "E-SAME-CLUSTER"),
@@ -73,24 +64,12 @@ fn each_mistake_in_a_file_has_its_rule() {
             "secondary->primary.enabled = true\nprimary->secondary.offset-syncs.topic.location = target\n",
             "W-SYNCS-SHARED",
         ),
-        (
-            "secondary->primary.enabled = true\nprimary->secondary.replication.policy.separator = _\n",
-            "W-POLICY-MIX",
-        ),
-        (
-            "secondary.exactly.once.source.support = enabled\n",
-            "W-EOS-ISO",
-        ),
+        ("secondary->primary.enabled = true\nprimary->secondary.replication.policy.separator = _\n", "W-POLICY-MIX"),
+        ("secondary.exactly.once.source.support = enabled\n", "W-EOS-ISO"),
     ] {
         let found = codes(&format!("{on}{lines}"));
-        assert!(
-            found.iter().any(|it| it == code),
-            "{code} in {lines}: {found:?}"
-        );
-        assert!(
-            !codes(&on).iter().any(|it| it == code),
-            "{code} in a good file"
-        );
+        assert!(found.iter().any(|it| it == code), "{code} in {lines}: {found:?}");
+        assert!(!codes(&on).iter().any(|it| it == code), "{code} in a good file");
     }
     let no_address = "clusters = a, b\na.bootstrap.servers = a:1\na->b.enabled = true\n";
     assert!(codes(no_address).contains(&"E-BOOT".to_owned()));
@@ -99,19 +78,13 @@ fn each_mistake_in_a_file_has_its_rule() {
     let excluded = format!("{on}topics.exclude = t\n");
     for (version, reported) in [("2.6.3", true), ("2.7.0", false)] {
         let found = run_version(&excluded, version);
-        assert_eq!(
-            found.contains(&"W-OLDKEY".to_owned()),
-            reported,
-            "{version}"
-        );
+        assert_eq!(found.contains(&"W-OLDKEY".to_owned()), reported, "{version}");
     }
     // Both directions keep topic names, but they never copy the same topic.
     let both = "secondary->primary.enabled = true\nreplication.policy.class = \
         org.apache.kafka.connect.mirror.IdentityReplicationPolicy\n";
     for (theirs, reported) in [("b,c", false), ("b,a", true), ("b,a.*", true)] {
-        let text = format!(
-            "{on}{both}primary->secondary.topics = a,d\nsecondary->primary.topics = {theirs}\n"
-        );
+        let text = format!("{on}{both}primary->secondary.topics = a,d\nsecondary->primary.topics = {theirs}\n");
         let found = codes(&text);
         let loops = found.contains(&"E-LOOP-IDENTITY".to_owned());
         assert_eq!(loops, reported, "{theirs}: {found:?}");
@@ -121,19 +94,7 @@ fn each_mistake_in_a_file_has_its_rule() {
 fn run_version(text: &str, version: &str) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("mm2.properties"), text).unwrap();
-    run(
-        folder.path(),
-        &[
-            "mirror",
-            "lint",
-            "--json",
-            "--mm2",
-            "mm2.properties",
-            "--mm2-version",
-            version,
-        ],
-    )
-    .codes()
+    run(folder.path(), &["mirror", "lint", "--json", "--mm2", "mm2.properties", "--mm2-version", version]).codes()
 }
 
 #[test]
@@ -141,11 +102,7 @@ fn findings_have_line_numbers_and_skipped_checks_name_the_missing_data() {
     let folder = tempfile::tempdir().unwrap();
     let text = format!("{TWO}# a comment\nenabled = true\n");
     fs::write(folder.path().join("mm2.properties"), text).unwrap();
-    let ran = run(
-        folder.path(),
-        &["mirror", "lint", "--json", "--mm2", "mm2.properties"],
-    )
-    .exits(3);
+    let ran = run(folder.path(), &["mirror", "lint", "--json", "--mm2", "mm2.properties"]).exits(3);
     assert_eq!(ran.finding("W-ENABLED-GLOBAL")["place"], "mm2.properties:5");
     let silent = ran.kind("silent");
     let missing = |code: &str| {
@@ -163,84 +120,44 @@ fn findings_have_line_numbers_and_skipped_checks_name_the_missing_data() {
         assert!(missing(code).as_str().unwrap().starts_with(fact), "{code}");
     }
     assert_eq!(missing("E-TASK-FAILED"), "the log dirs of primary");
-    assert_eq!(
-        missing("W-GRP-EXCL"),
-        "the groups of primary (pass log dirs with __consumer_offsets)"
-    );
+    assert_eq!(missing("W-GRP-EXCL"), "the groups of primary (pass log dirs with __consumer_offsets)");
     let mirror = Mirror::unpack("4.3.1");
     let without_file = mirror.run(&["lint", "--json"]).exits(3);
     let silent = without_file.kind("silent");
-    assert!(silent.iter().any(|it| it["code"] == "E-KEY-SPLIT"
-        && it["missing"] == "MirrorMaker 2's properties file (--mm2 FILE)"));
+    assert!(
+        silent
+            .iter()
+            .any(|it| it["code"] == "E-KEY-SPLIT" && it["missing"] == "MirrorMaker 2's properties file (--mm2 FILE)")
+    );
 }
 
 #[test]
 fn what_went_wrong_in_the_golden_mirrors_is_found() {
     for version in VERSIONS {
         let mirror = Mirror::unpack(version);
-        let ran = mirror
-            .run(&["lint", "--json", "--mm2", "mm2.properties"])
-            .exits(3);
+        let ran = mirror.run(&["lint", "--json", "--mm2", "mm2.properties"]).exits(3);
         let findings = ran.kind("finding");
         let places = |code: &str| -> Vec<String> {
-            let of_flow = findings
-                .iter()
-                .filter(|it| it["code"] == code && it["flow"] == "primary->secondary");
-            of_flow
-                .filter_map(|it| it["place"].as_str())
-                .map(str::to_owned)
-                .collect()
+            let of_flow = findings.iter().filter(|it| it["code"] == code && it["flow"] == "primary->secondary");
+            of_flow.filter_map(|it| it["place"].as_str()).map(str::to_owned).collect()
         };
         // The README of these clusters describes what happened to them.
         assert_eq!(places("W-GAP"), ["race-0"], "{version}");
         assert_eq!(places("W-DOWN-RESET"), ["delt-0"], "{version}");
         assert_eq!(places("W-REBUILT"), ["delt-0"], "{version}");
         assert_eq!(places("W-RECREATED"), ["recre-0"], "{version}");
-        assert_eq!(
-            places("W-GRP-EXCL"),
-            ["connect-sink", "console-consumer-1"],
-            "{version}"
-        );
+        assert_eq!(places("W-GRP-EXCL"), ["connect-sink", "console-consumer-1"], "{version}");
         assert_eq!(places("W-GRP-TOPIC"), ["only-excl"], "{version}");
-        assert_eq!(
-            places("W-GRP-AHEAD"),
-            ["g-251 primary.sensor-suhu-0"],
-            "{version}"
-        );
-        assert!(
-            places("W-NO-CP").iter().any(|it| it == "c-5 compacted-0"),
-            "{version}"
-        );
-        assert!(
-            places("W-FALSE-CYCLE").iter().any(|it| it == "secondary.t"),
-            "{version}"
-        );
-        assert!(
-            places("W-FALSE-REMOTE").iter().any(|it| it == "primary.t"),
-            "{version}"
-        );
-        assert!(
-            places("W-HB-NAME")
-                .iter()
-                .any(|it| it == "orders.heartbeats"),
-            "{version}"
-        );
-        assert!(
-            places("W-INTERNAL-NAME")
-                .iter()
-                .any(|it| it == "orders.replica"),
-            "{version}"
-        );
+        assert_eq!(places("W-GRP-AHEAD"), ["g-251 primary.sensor-suhu-0"], "{version}");
+        assert!(places("W-NO-CP").iter().any(|it| it == "c-5 compacted-0"), "{version}");
+        assert!(places("W-FALSE-CYCLE").iter().any(|it| it == "secondary.t"), "{version}");
+        assert!(places("W-FALSE-REMOTE").iter().any(|it| it == "primary.t"), "{version}");
+        assert!(places("W-HB-NAME").iter().any(|it| it == "orders.heartbeats"), "{version}");
+        assert!(places("W-INTERNAL-NAME").iter().any(|it| it == "orders.replica"), "{version}");
         assert_eq!(places("W-MAXREQ"), ["orders"], "{version}");
-        for absent in [
-            "W-CONF-DRIFT",
-            "E-TASK-FAILED",
-            "W-INT-POLICY",
-            "E-RF",
-            "W-GRP-BUSY",
-            "E-PURGED",
-            "W-FOREIGN-ARITH",
-        ] {
+        for absent in
+            ["W-CONF-DRIFT", "E-TASK-FAILED", "W-INT-POLICY", "E-RF", "W-GRP-BUSY", "E-PURGED", "W-FOREIGN-ARITH"]
+        {
             assert_eq!(places(absent), Vec::<String>::new(), "{version} {absent}");
         }
     }
@@ -250,15 +167,7 @@ fn what_went_wrong_in_the_golden_mirrors_is_found() {
 fn promotion_steps_are_ordered_and_have_facts() {
     let mirror = Mirror::unpack("4.3.1");
     let steps = mirror
-        .run(&[
-            "promote",
-            "primary->secondary",
-            "--json",
-            "--mm2",
-            "mm2.properties",
-            "--now",
-            "1796026300000",
-        ])
+        .run(&["promote", "primary->secondary", "--json", "--mm2", "mm2.properties", "--now", "1796026300000"])
         .exits(0)
         .kind("promote_step");
     let titles: Vec<&str> = steps.iter().filter_map(|it| it["title"].as_str()).collect();
@@ -270,31 +179,16 @@ fn promotion_steps_are_ordered_and_have_facts() {
     );
     let facts = |title: &str| -> Vec<&str> {
         let step: &Value = steps.iter().find(|it| it["title"] == title).unwrap();
-        step["facts"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .filter_map(Value::as_str)
-            .collect()
+        step["facts"].as_array().unwrap().iter().filter_map(Value::as_str).collect()
     };
-    assert_eq!(
-        facts("check what is lost")[0],
-        "69 records of primary not copied (15 partitions compared)"
-    );
-    assert!(
-        facts("start the consumers")
-            .iter()
-            .any(|it| it.starts_with("topic orders is primary.orders, read by "))
-    );
+    assert_eq!(facts("check what is lost")[0], "69 records of primary not copied (15 partitions compared)");
+    assert!(facts("start the consumers").iter().any(|it| it.starts_with("topic orders is primary.orders, read by ")));
     assert!(
         facts("act before offsets expire")[0].contains(" expires first, in 6 d 23 h"),
         "{:?}",
         facts("act before offsets expire")
     );
-    assert_eq!(
-        facts("check topics that only the target has"),
-        ["local.x, other, sensor-suhu"]
-    );
+    assert_eq!(facts("check topics that only the target has"), ["local.x, other, sensor-suhu"]);
 }
 
 #[test]

@@ -16,49 +16,29 @@ pub(super) fn lint(mirror: &Mirror, file: &str, change: impl FnOnce(&mut Value))
     change(&mut facts["facts"]["clusters"]);
     // The log dirs of another host are not read.
     let host = facts["facts"]["clusters"]["primary"]["sources"][0]["host"].to_string();
-    let elsewhere = facts
-        .to_string()
-        .replace(&format!("\"host\":{host}"), "\"host\":\"elsewhere\"");
+    let elsewhere = facts.to_string().replace(&format!("\"host\":{host}"), "\"host\":\"elsewhere\"");
     fs::write(mirror.path("facts.json"), elsewhere).unwrap();
     let text = fs::read_to_string(mirror.path("mm2.properties")).unwrap();
     fs::write(mirror.path("other.properties"), format!("{text}\n{file}")).unwrap();
-    let words = [
-        "mirror",
-        "lint",
-        "--json",
-        "--mm2",
-        "other.properties",
-        "--facts",
-        "facts.json",
-    ];
+    let words = ["mirror", "lint", "--json", "--mm2", "other.properties", "--facts", "facts.json"];
     crate::support::program::run(mirror.folder.path(), &words).exits(3)
 }
 
 pub(super) fn places(ran: &RunOutput, code: &str) -> Vec<String> {
     let findings = ran.kind("finding");
-    let of_flow = findings
-        .iter()
-        .filter(|it| it["code"] == code && it["flow"] == FLOW);
-    of_flow
-        .map(|it| it["place"].as_str().unwrap_or_default().to_owned())
-        .collect()
+    let of_flow = findings.iter().filter(|it| it["code"] == code && it["flow"] == FLOW);
+    of_flow.map(|it| it["place"].as_str().unwrap_or_default().to_owned()).collect()
 }
 
 fn text<'a>(findings: &'a [Value], code: &str) -> &'a str {
-    let found = findings
-        .iter()
-        .find(|it| it["code"] == code && it["flow"] == FLOW);
-    found.unwrap_or_else(|| panic!("{code}: {findings:?}"))["text"]
-        .as_str()
-        .unwrap()
+    let found = findings.iter().find(|it| it["code"] == code && it["flow"] == FLOW);
+    found.unwrap_or_else(|| panic!("{code}: {findings:?}"))["text"].as_str().unwrap()
 }
 
 fn missing(ran: &RunOutput, code: &str) -> Vec<String> {
     let silent = ran.kind("silent");
     let of_code = silent.iter().filter(|it| it["code"] == code);
-    of_code
-        .map(|it| it["missing"].as_str().unwrap().to_owned())
-        .collect()
+    of_code.map(|it| it["missing"].as_str().unwrap().to_owned()).collect()
 }
 
 /// Returns an ACL. A topic that ends in `^` is a prefix.
@@ -79,28 +59,17 @@ fn write_access_to_remote_topics_comes_from_the_target_acls() {
         rule("carl", "primary.orders", "WRITE", false),
     ];
     let ran = lint(&mirror, "", |clusters| {
-        clusters["secondary"]["live"] =
-            json!({ "auto_create": false, "acls": { "rules": rules }, "producers": {} });
+        clusters["secondary"]["live"] = json!({ "auto_create": false, "acls": { "rules": rules }, "producers": {} });
     });
-    assert_eq!(
-        places(&ran, "W-ACL-WRITE"),
-        ["primary.orders", "primary.orders.heartbeats"]
-    );
+    assert_eq!(places(&ran, "W-ACL-WRITE"), ["primary.orders", "primary.orders.heartbeats"]);
     let findings = ran.kind("finding");
-    assert!(
-        text(&findings, "W-ACL-WRITE").starts_with("User:alice, User:mm2 can write to this topic"),
-        "{findings:?}"
-    );
+    assert!(text(&findings, "W-ACL-WRITE").starts_with("User:alice, User:mm2 can write to this topic"), "{findings:?}");
     assert_eq!(places(&ran, "I-NO-AUTHZ"), Vec::<String>::new());
     assert_eq!(places(&ran, "W-AUTOCREATE"), Vec::<String>::new());
     // The source was not read as a running cluster.
-    assert_eq!(
-        missing(&ran, "W-AUTOCREATE"),
-        ["the broker settings of primary (pass --cluster primary=HOST:PORT)"]
-    );
+    assert_eq!(missing(&ran, "W-AUTOCREATE"), ["the broker settings of primary (pass --cluster primary=HOST:PORT)"]);
     let open = lint(&mirror, "", |clusters| {
-        clusters["secondary"]["live"] =
-            json!({ "auto_create": true, "acls": "no_authorizer", "producers": {} });
+        clusters["secondary"]["live"] = json!({ "auto_create": true, "acls": "no_authorizer", "producers": {} });
         clusters["primary"]["live"] = json!({ "auto_create": true, "acls": null, "producers": {} });
     });
     assert_eq!(places(&open, "I-NO-AUTHZ"), ["secondary"]);
@@ -108,10 +77,7 @@ fn write_access_to_remote_topics_comes_from_the_target_acls() {
     assert_eq!(places(&open, "W-AUTOCREATE"), ["primary", "secondary"]);
     // The ACLs of the reverse flow's target are unknown.
     let rules = missing(&open, "W-ACL-WRITE");
-    assert_eq!(
-        rules,
-        ["the ACLs of primary (pass --cluster primary=HOST:PORT)"]
-    );
+    assert_eq!(rules, ["the ACLs of primary (pass --cluster primary=HOST:PORT)"]);
 }
 
 #[test]
@@ -124,35 +90,20 @@ fn an_active_producer_id_is_reported_unless_mirror_maker_uses_ids() {
     let ran = lint(&mirror, "", producers);
     assert_eq!(places(&ran, "E-FOREIGN"), ["primary.orders-1"]);
     let findings = ran.kind("finding");
-    assert!(
-        text(&findings, "E-FOREIGN").contains("(id 3)"),
-        "{findings:?}"
-    );
-    let eos = lint(
-        &mirror,
-        "secondary.exactly.once.source.support = enabled\n",
-        producers,
-    );
+    assert!(text(&findings, "E-FOREIGN").contains("(id 3)"), "{findings:?}");
+    let eos = lint(&mirror, "secondary.exactly.once.source.support = enabled\n", producers);
     assert_eq!(places(&eos, "E-FOREIGN"), Vec::<String>::new());
     assert!(
-        missing(&eos, "E-FOREIGN")
-            .iter()
-            .any(|it| it.starts_with("MirrorMaker 2's producer ids")),
+        missing(&eos, "E-FOREIGN").iter().any(|it| it.starts_with("MirrorMaker 2's producer ids")),
         "{:?}",
         missing(&eos, "E-FOREIGN")
     );
-    let idempotent = lint(
-        &mirror,
-        "secondary.producer.enable.idempotence = true\n",
-        producers,
-    );
+    let idempotent = lint(&mirror, "secondary.producer.enable.idempotence = true\n", producers);
     assert_eq!(places(&idempotent, "E-FOREIGN"), Vec::<String>::new());
     // Records are not read if the facts come from another host.
     let blind = lint(&mirror, "", |_| {});
     assert!(
-        missing(&blind, "E-FOREIGN")
-            .iter()
-            .any(|it| it.starts_with("the records of the remote topics on secondary")),
+        missing(&blind, "E-FOREIGN").iter().any(|it| it.starts_with("the records of the remote topics on secondary")),
     );
 }
 
@@ -160,10 +111,7 @@ fn an_active_producer_id_is_reported_unless_mirror_maker_uses_ids() {
 fn settings_that_miss_new_groups_or_break_several_nodes_are_reported() {
     let mirror = Mirror::unpack("4.3.1");
     for (line, code) in [
-        (
-            "primary->secondary.refresh.groups.enabled = false\n",
-            "I-GRP-REFRESH",
-        ),
+        ("primary->secondary.refresh.groups.enabled = false\n", "I-GRP-REFRESH"),
         ("secondary.exactly.once.source.support = enabled\n", "W-EOS"),
     ] {
         let ran = lint(&mirror, line, |_| {});
@@ -185,31 +133,19 @@ fn records_of_other_producers_are_found_in_remote_topics() {
         for words in [&with_file[..], &with_file[..2]] {
             let ran = mirror.run(words).exits(3);
             // Seven records come from another producer. Records that were copied twice do not count.
-            assert_eq!(
-                places(&ran, "E-FOREIGN"),
-                ["primary.orders-1"],
-                "{version} {words:?}"
-            );
+            assert_eq!(places(&ran, "E-FOREIGN"), ["primary.orders-1"], "{version} {words:?}");
             let findings = ran.kind("finding");
             let reported = text(&findings, "E-FOREIGN");
+            assert!(reported.contains("offsets 5 to 11"), "{version}: {reported}");
             assert!(
-                reported.contains("offsets 5 to 11"),
-                "{version}: {reported}"
-            );
-            assert!(
-                reported
-                    .contains("7 of 15 records have no match on primary, the first at offset 5"),
+                reported.contains("7 of 15 records have no match on primary, the first at offset 5"),
                 "{version}: {reported}"
             );
             let again = places(&ran, "I-RECOPY");
             for twice in ["orders-0", "sensor-suhu-0"] {
                 assert!(again.iter().any(|it| it == twice), "{version}: {again:?}");
             }
-            assert_eq!(
-                places(&ran, "W-FOREIGN-ARITH"),
-                Vec::<String>::new(),
-                "{version}"
-            );
+            assert_eq!(places(&ran, "W-FOREIGN-ARITH"), Vec::<String>::new(), "{version}");
             assert_eq!(places(&ran, "I-CODEC"), Vec::<String>::new(), "{version}");
         }
     }

@@ -6,12 +6,11 @@ use std::collections::BTreeMap;
 use krescue::format::mirror_record::OffsetSync;
 use krescue::format::properties::Properties;
 use krescue::mirror::{
-    AclFact, Acls, CheckpointFact, ClusterFacts, ClusterMetadata, CommitFact, ConfigOrigin,
-    ConfigValue, Content, CopyFact, CopyProducer, ExcessFact, Facts, Flow, FlowName, FlowState,
-    Folded, GroupFacts, InternalRecord, InternalTopic, LintReport, LiveFacts, LogFacts,
-    MirrorProperties, PositionFact, PositionNote, PositionSource, ReplicationPolicy, SyncsFacts,
-    Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason, failover_positions,
-    flow_status, flows_of_file, lint, partition_lag, promote_steps, translate, translations,
+    AclFact, Acls, CheckpointFact, ClusterFacts, ClusterMetadata, CommitFact, ConfigOrigin, ConfigValue, Content,
+    CopyFact, CopyProducer, ExcessFact, Facts, Flow, FlowName, FlowState, Folded, GroupFacts, InternalRecord,
+    InternalTopic, LintReport, LiveFacts, LogFacts, MirrorProperties, PositionFact, PositionNote, PositionSource,
+    ReplicationPolicy, SyncsFacts, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason,
+    failover_positions, flow_status, flows_of_file, lint, partition_lag, promote_steps, translate, translations,
 };
 use krescue::terms::{KafkaVersion, Offset, Timestamp};
 
@@ -20,22 +19,10 @@ const TOPIC: &str = "t";
 const REMOTE: &str = "primary.t";
 
 fn flow_with(ends: (&str, &str), keys: &[(&str, &str)], version: KafkaVersion) -> Flow {
-    let value = |text: &str| ConfigValue {
-        value: text.to_owned(),
-        line: None,
-    };
-    let config = keys
-        .iter()
-        .map(|(key, text)| ((*key).to_owned(), value(text)))
-        .collect();
+    let value = |text: &str| ConfigValue { value: text.to_owned(), line: None };
+    let config = keys.iter().map(|(key, text)| ((*key).to_owned(), value(text))).collect();
     let name = FlowName::new(ends.0, ends.1);
-    Flow::new(
-        name,
-        FlowState::Active,
-        ConfigOrigin::Defaults,
-        config,
-        version,
-    )
+    Flow::new(name, FlowState::Active, ConfigOrigin::Defaults, config, version)
 }
 
 fn flow() -> Flow {
@@ -57,45 +44,25 @@ fn log((start, end): (i64, i64)) -> LogFacts {
 fn holding(topic: InternalTopic, folded: Folded) -> LogFacts {
     let mut content = Content::new(topic, Thinning::default());
     content.folded = folded;
-    LogFacts {
-        content: Some(content),
-        ..log((0, 1))
-    }
+    LogFacts { content: Some(content), ..log((0, 1)) }
 }
 
 fn syncs(pairs: &[(i64, i64)], thinning: Thinning) -> LogFacts {
     let mut syncs = SyncsFacts::new(thinning);
     for (at, (upstream, downstream)) in (0..).zip(pairs) {
-        let sync = OffsetSync {
-            topic: TOPIC,
-            partition: 0,
-            upstream: Offset(*upstream),
-            downstream: Offset(*downstream),
-        };
-        let record = InternalRecord {
-            offset: Offset(at),
-            timestamp: Timestamp(at),
-            key: &[],
-            value: None,
-        };
+        let sync =
+            OffsetSync { topic: TOPIC, partition: 0, upstream: Offset(*upstream), downstream: Offset(*downstream) };
+        let record = InternalRecord { offset: Offset(at), timestamp: Timestamp(at), key: &[], value: None };
         syncs.push(TOPIC, 0, Some(sync), &record);
     }
     holding(InternalTopic::OffsetSyncs, Folded::OffsetSyncs(syncs))
 }
 
 /// Returns both clusters with the offsets of the topic and of its copy, MirrorMaker 2's position and its offset syncs.
-fn facts(
-    (from, to): ((i64, i64), (i64, i64)),
-    position: Option<i64>,
-    pairs: &[(i64, i64)],
-) -> Facts {
+fn facts((from, to): ((i64, i64), (i64, i64)), position: Option<i64>, pairs: &[(i64, i64)]) -> Facts {
     let mut source = ClusterFacts::default();
     source.put(TOPIC, 0, log(from));
-    source.put(
-        "mm2-offset-syncs.secondary.internal",
-        0,
-        syncs(pairs, Thinning::default()),
-    );
+    source.put("mm2-offset-syncs.secondary.internal", 0, syncs(pairs, Thinning::default()));
     let mut target = ClusterFacts::default();
     target.put(REMOTE, 0, log(to));
     if let Some(position) = position {
@@ -110,10 +77,7 @@ fn facts(
         target.put("mm2-offsets.primary.internal", 0, log);
     }
     let clusters = [("primary", source), ("secondary", target)];
-    Facts {
-        clusters: clusters.map(|(alias, it)| (alias.to_owned(), it)).into(),
-        ..Facts::default()
-    }
+    Facts { clusters: clusters.map(|(alias, it)| (alias.to_owned(), it)).into(), ..Facts::default() }
 }
 
 fn cluster<'a>(facts: &'a mut Facts, alias: &str) -> &'a mut ClusterFacts {
@@ -141,25 +105,20 @@ fn group(commits: &[(&str, i64)]) -> GroupFacts {
 
 fn put_group(facts: &mut Facts, alias: &str, name: &str, group: GroupFacts) {
     let groups = &mut cluster(facts, alias).live_groups;
-    groups
-        .get_or_insert_default()
-        .insert(name.to_owned(), group);
+    groups.get_or_insert_default().insert(name.to_owned(), group);
 }
 
 /// Returns the text of a finding about the topic or its copy.
 fn finding_text(report: &LintReport, code: &str) -> Option<String> {
     let of_topic = |place: &str| place == "t-0" || place == "primary.t-0" || !place.contains("t-0");
     let mut found = report.lints.iter().filter(|it| it.code == code);
-    found
-        .find(|it| it.place.as_deref().is_none_or(of_topic))
-        .map(|it| it.text.clone())
+    found.find(|it| it.place.as_deref().is_none_or(of_topic)).map(|it| it.text.clone())
 }
 
 #[track_caller]
 fn assert_finding(facts: &Facts, code: &str, words: &str) {
     let report = lint(facts, &[flow()]);
-    let text =
-        finding_text(&report, code).unwrap_or_else(|| panic!("no {code}: {:?}", report.lints));
+    let text = finding_text(&report, code).unwrap_or_else(|| panic!("no {code}: {:?}", report.lints));
     assert!(text.contains(words), "{code}: {text}");
 }
 
@@ -178,10 +137,7 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
     let properties = Properties::parse(text.as_bytes()).unwrap();
     let file = MirrorProperties::new("mm2.properties", &properties, text.as_bytes());
     let flows = flows_of_file(&file, NEW);
-    let states: Vec<_> = flows
-        .iter()
-        .map(|it| (it.name.to_string(), it.state))
-        .collect();
+    let states: Vec<_> = flows.iter().map(|it| (it.name.to_string(), it.state)).collect();
     assert_eq!(
         states,
         [
@@ -193,11 +149,9 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
     let syncs = "mm2-offset-syncs.secondary.internal".to_owned();
     assert_eq!(to.offset_syncs_topic(), ("primary", syncs));
     assert_eq!(to.checkpoints_topic(), "primary.checkpoints.internal");
-    for (topic, remote) in [
-        ("sensor-suhu", Some("primary.sensor-suhu")),
-        ("heartbeats", Some("primary.heartbeats")),
-        ("orders", None),
-    ] {
+    for (topic, remote) in
+        [("sensor-suhu", Some("primary.sensor-suhu")), ("heartbeats", Some("primary.heartbeats")), ("orders", None)]
+    {
         let copied = to.topic(topic).is_copied() == Some(true);
         let name = to.remote_topic(topic).filter(|_| copied);
         assert_eq!(name.as_deref(), remote, "{topic}");
@@ -206,24 +160,16 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
     let mut facts = facts(((0, 0), (0, 0)), None, &[]);
     facts.properties = Some(file);
     for alias in ["primary", "secondary"] {
-        cluster(&mut facts, alias).metadata = Some(ClusterMetadata {
-            brokers: BTreeMap::from([(1, None)]),
-            ..ClusterMetadata::default()
-        });
+        cluster(&mut facts, alias).metadata =
+            Some(ClusterMetadata { brokers: BTreeMap::from([(1, None)]), ..ClusterMetadata::default() });
     }
     let report = lint(&facts, &flows);
     let factor = |lint: &krescue::mirror::Lint| {
         let (key, rest) = lint.text.split_once(" is ")?;
         Some((key.to_owned(), rest.chars().next()?))
     };
-    let of_flow =
-        |it: &&krescue::mirror::Lint| it.code == "E-RF" && it.flow.as_ref() == Some(&to.name);
-    let factors: BTreeMap<String, char> = report
-        .lints
-        .iter()
-        .filter(of_flow)
-        .filter_map(factor)
-        .collect();
+    let of_flow = |it: &&krescue::mirror::Lint| it.code == "E-RF" && it.flow.as_ref() == Some(&to.name);
+    let factors: BTreeMap<String, char> = report.lints.iter().filter(of_flow).filter_map(factor).collect();
     for (key, wanted) in [
         ("replication.factor", '2'),
         ("offset-syncs.topic.replication.factor", '3'),
@@ -232,10 +178,7 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
     ] {
         assert_eq!(factors.get(key), Some(&wanted), "{key}: {factors:?}");
     }
-    assert!(
-        factors.values().filter(|it| **it == '3').count() >= 6,
-        "{factors:?}"
-    );
+    assert!(factors.values().filter(|it| **it == '3').count() >= 6, "{factors:?}");
 }
 
 #[test]
@@ -247,16 +190,9 @@ fn an_alias_with_the_separator_in_it_hides_cycles() {
     let properties = Properties::parse(text.as_bytes()).unwrap();
     let file = MirrorProperties::new("mm2.properties", &properties, text.as_bytes());
     let flows = flows_of_file(&file, NEW);
-    let facts = Facts {
-        properties: Some(file),
-        ..Facts::default()
-    };
+    let facts = Facts { properties: Some(file), ..Facts::default() };
     let report = lint(&facts, &flows);
-    assert!(
-        report.lints.iter().any(|it| it.code == "E-ALIAS-SEP"),
-        "{:?}",
-        report.lints
-    );
+    assert!(report.lints.iter().any(|it| it.code == "E-ALIAS-SEP"), "{:?}", report.lints);
 }
 
 #[test]
@@ -267,10 +203,7 @@ fn translation_differs_from_the_nearest_sync_alone() {
         .and_then(|it| it.get(TOPIC, 0))
         .unwrap();
     for (commit, floor, real) in [(2, 0, 1), (6, 3, 4)] {
-        assert_eq!(
-            syncs.best_pair(Offset(commit)).unwrap().downstream,
-            Offset(floor)
-        );
+        assert_eq!(syncs.best_pair(Offset(commit)).unwrap().downstream, Offset(floor));
         let translated = translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit));
         assert_eq!(translated.downstream, Some(Offset(real)), "{commit}");
     }
@@ -282,9 +215,7 @@ fn old_releases_use_the_last_sync_or_copy_the_offset() {
         let mut facts = facts(((0, 200), (0, 200)), None, &[]);
         let syncs = syncs(pairs, Thinning::of(version));
         let topic = "mm2-offset-syncs.secondary.internal";
-        cluster(&mut facts, "primary")
-            .logs
-            .insert(topic.to_owned(), BTreeMap::from([(0, syncs)]));
+        cluster(&mut facts, "primary").logs.insert(topic.to_owned(), BTreeMap::from([(0, syncs)]));
         let flow = flow_with(("primary", "secondary"), &[], version);
         translate(&facts, &flow, ("g", TOPIC, 0), Offset(commit))
     };
@@ -295,15 +226,9 @@ fn old_releases_use_the_last_sync_or_copy_the_offset() {
     assert_eq!(late.downstream, None);
     assert!(matches!(late.translated, Some(Translated::TooOld { .. })));
     let taken_over = with(v3_2, &[], 100);
-    assert_eq!(
-        (taken_over.downstream, taken_over.why),
-        (Some(Offset(100)), TranslationReason::TakenOver)
-    );
+    assert_eq!((taken_over.downstream, taken_over.why), (Some(Offset(100)), TranslationReason::TakenOver));
     let none = with(v3_3, &[], 100);
-    assert_eq!(
-        (none.downstream, none.why),
-        (None, TranslationReason::NoSync)
-    );
+    assert_eq!((none.downstream, none.why), (None, TranslationReason::NoSync));
 }
 
 /// The checkpoint is at 101. The result is what group sync would write for an idle or an active group on the target.
@@ -334,11 +259,7 @@ fn only_a_later_checkpoint_replaces_a_commit_on_the_target() {
         (None, 101, PositionSource::Checkpoint),
     ] {
         let told = position(commit, "Empty");
-        assert_eq!(
-            (told.position, told.source),
-            (Some(Offset(at)), Some(source)),
-            "{commit:?}"
-        );
+        assert_eq!((told.position, told.source), (Some(Offset(at)), Some(source)), "{commit:?}");
         assert!(told.can_be_set());
     }
     let busy = position(Some(100), "Stable");
@@ -363,23 +284,12 @@ fn between_spaced_syncs_a_commit_is_read_again_by_less_than_the_spacing() {
             let it = translate(&facts, &flow, ("g", TOPIC, 0), Offset(commit));
             let again = commit - it.downstream.unwrap().0;
             assert!((0..spacing.max(2)).contains(&again), "{spacing}: {it:?}");
-            assert_eq!(
-                it.read_again,
-                u64::try_from(again).ok(),
-                "{spacing}: {it:?}"
-            );
+            assert_eq!(it.read_again, u64::try_from(again).ok(), "{spacing}: {it:?}");
         }
     }
-    let flushed = facts(
-        ((0, 251), (0, 251)),
-        None,
-        &[(0, 0), (101, 101), (202, 202), (250, 250)],
-    );
+    let flushed = facts(((0, 251), (0, 251)), None, &[(0, 0), (101, 101), (202, 202), (250, 250)]);
     let it = translate(&flushed, &flow(), ("g", TOPIC, 0), Offset(250));
-    assert_eq!(
-        (it.downstream, it.why),
-        (Some(Offset(250)), TranslationReason::Exact)
-    );
+    assert_eq!((it.downstream, it.why), (Some(Offset(250)), TranslationReason::Exact));
 }
 
 /// The records are (0,0) (1,1) (2,2) (5,3) (6,4) (7,1). The first, the gap and the recreated target each get a sync.
@@ -391,89 +301,46 @@ fn a_gap_and_a_recreated_target_each_have_a_sync() {
     assert_eq!([at(7), at(8)], [Some(Offset(1)), Some(Offset(2))]);
     let syncs = facts.clusters["primary"].offset_syncs("mm2-offset-syncs.secondary.internal");
     let syncs = syncs.and_then(|it| it.get(TOPIC, 0)).unwrap();
-    assert_eq!(
-        syncs.best_pair(Offset(6)),
-        None,
-        "what was before is gone from the target"
-    );
+    assert_eq!(syncs.best_pair(Offset(6)), None, "what was before is gone from the target");
 }
 
 #[test]
 fn more_on_the_target_than_the_source_gave_is_a_second_copy_or_another_writer() {
-    let with =
-        |pairs: &[(i64, i64)], ends: ((i64, i64), (i64, i64)), excess: Option<(i64, bool)>| {
-            let mut facts = facts(ends, None, pairs);
-            let copy = CopyFact {
-                excesses: excess
-                    .map(|(at, copied_again)| {
-                        (
-                            at,
-                            ExcessFact {
-                                markers: 0,
-                                copied_again,
-                            },
-                        )
-                    })
-                    .into_iter()
-                    .collect(),
-                ..CopyFact::default()
-            };
-            let copies = &mut cluster(&mut facts, "secondary").copies;
-            copies.insert(REMOTE.to_owned(), BTreeMap::from([(0, copy)]));
-            facts
+    let with = |pairs: &[(i64, i64)], ends: ((i64, i64), (i64, i64)), excess: Option<(i64, bool)>| {
+        let mut facts = facts(ends, None, pairs);
+        let copy = CopyFact {
+            excesses: excess
+                .map(|(at, copied_again)| (at, ExcessFact { markers: 0, copied_again }))
+                .into_iter()
+                .collect(),
+            ..CopyFact::default()
         };
+        let copies = &mut cluster(&mut facts, "secondary").copies;
+        copies.insert(REMOTE.to_owned(), BTreeMap::from([(0, copy)]));
+        facts
+    };
     let ends = ((0, 301), (0, 261));
     let pairs = [(100, 50), (200, 150), (300, 260)];
     let new = with(&pairs, ends, Some((260, false)));
-    assert_finding(
-        &new,
-        "W-FOREIGN-ARITH",
-        "the target received 10 more records than the source had",
-    );
+    assert_finding(&new, "W-FOREIGN-ARITH", "the target received 10 more records than the source had");
     assert_no_finding(&new, &["I-RECOPY", "E-FOREIGN"]);
     let again = with(&pairs, ends, Some((260, true)));
-    assert_finding(
-        &again,
-        "I-RECOPY",
-        "the target received 10 more records than the source had",
-    );
+    assert_finding(&again, "I-RECOPY", "the target received 10 more records than the source had");
     assert_no_finding(&again, &["W-FOREIGN-ARITH"]);
     // The same case from a real run, which copied thirty records twice.
-    let run = with(
-        &[(250, 250), (251, 281)],
-        ((0, 281), (0, 311)),
-        Some((281, true)),
-    );
+    let run = with(&[(250, 250), (251, 281)], ((0, 281), (0, 311)), Some((281, true)));
     assert_finding(&run, "I-RECOPY", "the target received 30 more records");
     assert_no_finding(&run, &["W-FOREIGN-ARITH"]);
     // A restart explains what follows it.
-    let restart = with(
-        &[(300, 260), (250, 265), (350, 365)],
-        ((0, 351), (0, 366)),
-        None,
-    );
-    assert_no_finding(
-        &restart,
-        &["W-FOREIGN-ARITH", "I-EXCESS", "E-FOREIGN", "W-GAP"],
-    );
+    let restart = with(&[(300, 260), (250, 265), (350, 365)], ((0, 351), (0, 366)), None);
+    assert_no_finding(&restart, &["W-FOREIGN-ARITH", "I-EXCESS", "E-FOREIGN", "W-GAP"]);
     // No restart can have happened after the last sync.
     let mut tail = with(&[(7, 7)], ((0, 8), (0, 12)), None);
-    assert_finding(
-        &tail,
-        "W-FOREIGN-ARITH",
-        "4 records follow the last sync on the target, but 0 on the source",
-    );
+    assert_finding(&tail, "W-FOREIGN-ARITH", "4 records follow the last sync on the target, but 0 on the source");
     assert_no_finding(&tail, &["E-FOREIGN"]);
     let target = cluster(&mut tail, "secondary");
-    target.transactional_ids = Some(TransactionalIds {
-        complete: true,
-        ..TransactionalIds::default()
-    });
-    let producer = CopyProducer {
-        first_offset: Offset(8),
-        last_offset: Offset(11),
-        last_timestamp: Timestamp(0),
-    };
+    target.transactional_ids = Some(TransactionalIds { complete: true, ..TransactionalIds::default() });
+    let producer = CopyProducer { first_offset: Offset(8), last_offset: Offset(11), last_timestamp: Timestamp(0) };
     let copy = target.copies.get_mut(REMOTE).unwrap().get_mut(&0).unwrap();
     copy.producers.insert(4001, producer);
     assert_finding(&tail, "E-FOREIGN", "id 4001: offsets 8 to 11");
@@ -482,35 +349,19 @@ fn more_on_the_target_than_the_source_gave_is_a_second_copy_or_another_writer() 
 #[test]
 fn offsets_reveal_retention_and_recreated_topics() {
     let purged = facts(((900, 2000), (0, 501)), Some(500), &[(400, 400)]);
-    assert_finding(
-        &purged,
-        "E-PURGED",
-        "Retention deleted 399 offsets (501 to 899)",
-    );
+    assert_finding(&purged, "E-PURGED", "Retention deleted 399 offsets (501 to 899)");
     let recreated = facts(((0, 40), (0, 5001)), Some(5000), &[(4990, 4990)]);
-    assert_finding(
-        &recreated,
-        "W-RECREATED",
-        "offset 5000 was copied, but the source ends at 40",
-    );
+    assert_finding(&recreated, "W-RECREATED", "offset 5000 was copied, but the source ends at 40");
     assert_no_finding(&recreated, &["E-PURGED"]);
     let measured = facts(((0, 4), (0, 10)), Some(9), &[(9, 9)]);
-    assert_finding(
-        &measured,
-        "W-RECREATED",
-        "offset 9 was copied, but the source ends at 4",
-    );
+    assert_finding(&measured, "W-RECREATED", "offset 9 was copied, but the source ends at 4");
     let gap = facts(((35, 36), (0, 11)), None, &[(9, 9), (35, 10)]);
     assert_finding(&gap, "W-GAP", "25 source offsets were never copied");
     let from_start = facts(((0, 4), (0, 14)), None, &[(9, 9), (0, 10)]);
     assert_finding(&from_start, "W-RECREATED", "syncs (9,9) then (0,10)");
     let rebuilt = facts(((0, 15), (0, 5)), Some(14), &[(9, 9), (10, 0)]);
     assert_finding(&rebuilt, "W-DOWN-RESET", "syncs (9,9) then (10,0)");
-    assert_finding(
-        &rebuilt,
-        "W-REBUILT",
-        "lacks 10 offsets that the source still has",
-    );
+    assert_finding(&rebuilt, "W-REBUILT", "lacks 10 offsets that the source still has");
 }
 
 #[test]
@@ -525,24 +376,10 @@ fn the_lag_is_counted_from_positions_syncs_and_ends() {
 /// The syncs come from real runs, before and after a kill.
 #[test]
 fn a_second_copy_moves_later_commits_and_all_syncs_know_more_than_the_store() {
-    let pairs = [
-        (0, 0),
-        (101, 101),
-        (202, 202),
-        (250, 250),
-        (251, 281),
-        (285, 315),
-    ];
+    let pairs = [(0, 0), (101, 101), (202, 202), (250, 250), (251, 281), (285, 315)];
     let facts = facts(((0, 286), (0, 316)), None, &pairs);
     let at = |commit: i64| translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit)).downstream;
-    for (commit, told) in [
-        (251, 281),
-        (260, 282),
-        (285, 315),
-        (300, 316),
-        (101, 1),
-        (230, 203),
-    ] {
+    for (commit, told) in [(251, 281), (260, 282), (285, 315), (300, 316), (101, 1), (230, 203)] {
         assert_eq!(at(commit), Some(Offset(told)), "{commit}");
     }
     let syncs = facts.clusters["primary"].offset_syncs("mm2-offset-syncs.secondary.internal");
@@ -574,33 +411,18 @@ fn who_could_write_before_and_cannot_after_is_named() {
         acl("eve", TOPIC, "ALL", false),
         acl("carl", "t^", "READ", true),
     ];
-    let on_target = vec![
-        acl("alice", REMOTE, "READ", true),
-        acl("eve", REMOTE, "ALL", false),
-    ];
+    let on_target = vec![acl("alice", REMOTE, "READ", true), acl("eve", REMOTE, "ALL", false)];
     for (alias, rules) in [("primary", on_source), ("secondary", on_target)] {
         let cluster = cluster(&mut facts, alias);
-        cluster.live = Some(LiveFacts {
-            acls: Some(Acls::Rules(rules)),
-            ..LiveFacts::default()
-        });
+        cluster.live = Some(LiveFacts { acls: Some(Acls::Rules(rules)), ..LiveFacts::default() });
         cluster.metadata = Some(ClusterMetadata::default());
     }
     // The copied ACLs let no one write to the remote topic.
     assert_no_finding(&facts, &["W-ACL-WRITE", "I-NO-AUTHZ"]);
     let steps = promote_steps(&facts, &flow(), Timestamp(0));
     let text = format!("{steps:?}");
-    for (who, named) in [
-        ("alice", true),
-        ("bob", true),
-        ("eve", false),
-        ("carl", false),
-    ] {
-        assert_eq!(
-            text.contains(&format!("User:{who}")),
-            named,
-            "{who}: {text}"
-        );
+    for (who, named) in [("alice", true), ("bob", true), ("eve", false), ("carl", false)] {
+        assert_eq!(text.contains(&format!("User:{who}")), named, "{who}: {text}");
     }
 }
 
@@ -609,11 +431,7 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
     let flow = flow_with(("secondary", "tertiary"), &[], NEW);
     let with = |more: &[&str]| {
         let mut third = ClusterFacts::default();
-        let topics = [
-            "heartbeats",
-            "secondary.heartbeats",
-            "secondary.primary.heartbeats",
-        ];
+        let topics = ["heartbeats", "secondary.heartbeats", "secondary.primary.heartbeats"];
         for topic in topics.iter().chain(more) {
             third.put(topic, 0, log((0, 1)));
         }
@@ -621,10 +439,7 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
     };
     let hops = |third: ClusterFacts| {
         let clusters = BTreeMap::from([("tertiary".to_owned(), third)]);
-        let facts = Facts {
-            clusters,
-            ..Facts::default()
-        };
+        let facts = Facts { clusters, ..Facts::default() };
         let hops = flow_status(&facts, &flow).hops;
         hops.into_iter().collect::<Vec<_>>()
     };
@@ -639,9 +454,7 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
     let mut content = Content::new(InternalTopic::Heartbeats, Thinning::default());
     let hex = |text: &str| -> Vec<u8> {
         let digits = (0..text.len()).step_by(2);
-        digits
-            .map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap())
-            .collect()
+        digits.map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap()).collect()
     };
     content.push(&InternalRecord {
         offset: Offset(0),
@@ -650,25 +463,13 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
         value: Some(&hex("00000000018bcfe56800")),
     });
     let name = "secondary.primary.heartbeats";
-    third
-        .logs
-        .get_mut(name)
-        .unwrap()
-        .get_mut(&0)
-        .unwrap()
-        .content = Some(content);
+    third.logs.get_mut(name).unwrap().get_mut(&0).unwrap().content = Some(content);
     let beats = third.heartbeats(name);
     assert_eq!(beats.len(), 1);
-    assert_eq!(
-        (beats[0].source.as_str(), beats[0].target.as_str()),
-        ("secondary", "primary")
-    );
+    assert_eq!((beats[0].source.as_str(), beats[0].target.as_str()), ("secondary", "primary"));
     assert_eq!(beats[0].timestamp, Timestamp(1_700_000_000_000));
     // That heartbeat does not show that the flow to this cluster is running.
-    let facts = Facts {
-        clusters: BTreeMap::from([("tertiary".to_owned(), third)]),
-        ..Facts::default()
-    };
+    let facts = Facts { clusters: BTreeMap::from([("tertiary".to_owned(), third)]), ..Facts::default() };
     let status = flow_status(&facts, &flow);
     assert_eq!((status.heartbeat, status.worker_heartbeat), (None, None));
 }
@@ -683,16 +484,9 @@ fn progress_on_a_copy_is_not_carried_back() {
     let log = holding(InternalTopic::OffsetSyncs, Folded::OffsetSyncs(none));
     cluster(&mut facts, "secondary").put("mm2-offset-syncs.primary.internal", 0, log);
     let all = translations(&facts, &back).unwrap();
-    let told: Vec<_> = all
-        .iter()
-        .map(|it| (it.topic.as_str(), it.downstream, it.why))
-        .collect();
+    let told: Vec<_> = all.iter().map(|it| (it.topic.as_str(), it.downstream, it.why)).collect();
     assert_eq!(told, [(REMOTE, None, TranslationReason::NoSync)]);
-    assert_eq!(
-        all[0].remote_topic.as_deref(),
-        Some(TOPIC),
-        "by its name at home"
-    );
+    assert_eq!(all[0].remote_topic.as_deref(), Some(TOPIC), "by its name at home");
     let positions = failover_positions(&facts, &back);
     assert_eq!(positions[0].position, None);
 }
@@ -700,27 +494,16 @@ fn progress_on_a_copy_is_not_carried_back() {
 #[test]
 fn a_group_that_reads_nothing_that_is_copied_gets_no_checkpoint() {
     let mut facts = facts(((0, 10), (0, 10)), None, &[(9, 9)]);
-    put_group(
-        &mut facts,
-        "primary",
-        "g-out",
-        group(&[("left.replica", 5)]),
-    );
+    put_group(&mut facts, "primary", "g-out", group(&[("left.replica", 5)]));
     put_group(&mut facts, "primary", "g-in", group(&[(TOPIC, 5)]));
     cluster(&mut facts, "primary").metadata = Some(ClusterMetadata {
-        topics: BTreeMap::from(
-            [TOPIC, "left.replica"].map(|it| (it.to_owned(), TopicMetadata::default())),
-        ),
+        topics: BTreeMap::from([TOPIC, "left.replica"].map(|it| (it.to_owned(), TopicMetadata::default()))),
         ..ClusterMetadata::default()
     });
     for keys in [&[][..], &[("groups", "g-.*")]] {
         let flow = flow_with(("primary", "secondary"), keys, NEW);
         let report = lint(&facts, std::slice::from_ref(&flow));
-        let found: Vec<_> = report
-            .lints
-            .iter()
-            .filter(|it| it.code == "W-GRP-TOPIC")
-            .collect();
+        let found: Vec<_> = report.lints.iter().filter(|it| it.code == "W-GRP-TOPIC").collect();
         assert_eq!(found.len(), 1, "{:?}", report.lints);
         assert_eq!(found[0].place.as_deref(), Some("g-out"));
         let all = translations(&facts, &flow).unwrap();
@@ -757,18 +540,11 @@ fn offsets_from_before_a_target_was_recreated_are_ignored() {
         let log = holding(InternalTopic::Checkpoints, folded);
         cluster(&mut facts, "secondary").put("primary.checkpoints.internal", 0, log);
         for (commit, at) in [(3, 0), (9, 0), (10, 0), (12, 1)] {
-            assert_eq!(
-                resume_offset(facts.clone(), commit, 3),
-                (at, vec![PositionNote::TargetReset]),
-                "{commit}"
-            );
+            assert_eq!(resume_offset(facts.clone(), commit, 3), (at, vec![PositionNote::TargetReset]), "{commit}");
         }
         // The same without the source's groups.
         put_group(&mut facts, "secondary", "g", group(&[(REMOTE, 3)]));
-        assert_eq!(
-            failover_positions(&facts, &flow())[0].position,
-            Some(Offset(0))
-        );
+        assert_eq!(failover_positions(&facts, &flow())[0].position, Some(Offset(0)));
     }
 }
 
@@ -804,21 +580,12 @@ fn missing_write_access_is_found_from_the_target_alone() {
     facts.clusters.remove("primary");
     let looks = krescue::mirror::detail_requests(&facts, &[flow()]);
     assert_eq!(looks["secondary"].copies.len(), 1);
-    let rules = vec![
-        acl("alice", REMOTE, "READ", true),
-        acl("mm2", "primary.^", "WRITE", true),
-    ];
-    cluster(&mut facts, "secondary").live = Some(LiveFacts {
-        acls: Some(Acls::Rules(rules)),
-        ..LiveFacts::default()
-    });
+    let rules = vec![acl("alice", REMOTE, "READ", true), acl("mm2", "primary.^", "WRITE", true)];
+    cluster(&mut facts, "secondary").live = Some(LiveFacts { acls: Some(Acls::Rules(rules)), ..LiveFacts::default() });
     let steps = promote_steps(&facts, &flow(), Timestamp(0));
     assert_eq!(
         steps[4].facts[1..],
-        [
-            "on secondary, no ACL grants WRITE on t",
-            "on secondary, only User:mm2 can WRITE to primary.t"
-        ]
+        ["on secondary, no ACL grants WRITE on t", "on secondary, only User:mm2 can WRITE to primary.t"]
     );
 }
 
@@ -834,8 +601,5 @@ fn where_names_are_kept_the_targets_own_topics_are_those_that_the_source_lacks()
     }
     let steps = promote_steps(&facts, &flow, Timestamp(0));
     assert_eq!(steps[7].facts, ["local.x"]);
-    assert_eq!(
-        steps[8].lines[1],
-        "secondary->primary.topics = local[.]x, t"
-    );
+    assert_eq!(steps[8].lines[1], "secondary->primary.topics = local[.]x, t");
 }

@@ -25,10 +25,7 @@ impl Mirror {
         let folder = tempfile::tempdir().unwrap();
         krescue::disk::unpack(&packed, folder.path()).unwrap();
         let text = fs::read_to_string(golden.join(format!("facts-{version}.txt"))).unwrap();
-        Self {
-            folder,
-            lines: text.lines().map(str::to_owned).collect(),
-        }
+        Self { folder, lines: text.lines().map(str::to_owned).collect() }
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -39,20 +36,13 @@ impl Mirror {
     pub(crate) fn run(&self, arguments: &[&str]) -> RunOutput {
         let mut all = vec!["mirror"];
         all.extend(arguments);
-        all.extend([
-            "--cluster",
-            "primary=primary",
-            "--cluster",
-            "secondary=secondary",
-        ]);
+        all.extend(["--cluster", "primary=primary", "--cluster", "secondary=secondary"]);
         run(self.folder.path(), &all)
     }
 
     /// Returns the rest of each line that begins with `start`.
     pub(crate) fn reported<'a>(&'a self, start: &'a str) -> impl Iterator<Item = &'a str> {
-        self.lines
-            .iter()
-            .filter_map(move |line| line.strip_prefix(start))
+        self.lines.iter().filter_map(move |line| line.strip_prefix(start))
     }
 
     /// Returns the commits of each group of a cluster.
@@ -84,10 +74,7 @@ impl Mirror {
             for log in logs.trim_end_matches(']').split_whitespace() {
                 let (partition, range) = log.split_once(':').unwrap();
                 let (start, end) = range.split_once("..").unwrap();
-                ends.insert(
-                    format!("{topic}-{partition}"),
-                    (start.parse().unwrap(), end.parse().unwrap()),
-                );
+                ends.insert(format!("{topic}-{partition}"), (start.parse().unwrap(), end.parse().unwrap()));
             }
         }
         ends

@@ -21,10 +21,7 @@ fn clusters() -> tempfile::TempDir {
 
 fn mirror(home: &Path, words: &[&str]) -> RunOutput {
     let options = ["--now", NOW, "--mm2", "mm2.properties"];
-    run(
-        home,
-        &[&["mirror"], words, &options, &PRIMARY, &SECONDARY].concat(),
-    )
+    run(home, &[&["mirror"], words, &options, &PRIMARY, &SECONDARY].concat())
 }
 
 fn assert_snapshot(name: &str, text: &str) {
@@ -43,11 +40,7 @@ fn each_command_matches_its_snapshot() {
         ("flows-partitions", &["flows", "--partitions"], 0),
         ("translate", &["translate", "everything"], 0),
         ("translate-too-old", &["translate", "g-compacted-0-0"], 0),
-        (
-            "translate-excluded",
-            &["translate", "console-consumer-1"],
-            3,
-        ),
+        ("translate-excluded", &["translate", "console-consumer-1"], 3),
         ("failover", &failover[..], 3),
         ("lint", &["lint"], 3),
         ("promote", &["promote", FLOW], 0),
@@ -59,15 +52,7 @@ fn each_command_matches_its_snapshot() {
 #[test]
 fn a_failover_without_the_source_does_not_claim_that_nothing_is_lost() {
     let home = clusters();
-    let words = [
-        "mirror",
-        "failover",
-        FLOW,
-        "--group",
-        "everything",
-        "--now",
-        NOW,
-    ];
+    let words = ["mirror", "failover", FLOW, "--group", "everything", "--now", NOW];
     let ran = run(home.path(), &[&words[..], &SECONDARY].concat()).exits(0);
     assert_snapshot("failover-target-only", &ran.out);
 }
@@ -93,17 +78,8 @@ fn sources_are_shown_with_verbose_or_when_they_are_old() {
     let has_sources = |ran: RunOutput| ran.out.contains("(broker 1)");
     assert!(!has_sources(mirror(home, &["flows"])));
     assert!(has_sources(mirror(home, &["flows", "--verbose"])));
-    std::fs::write(
-        home.join("facts.json"),
-        mirror(home, &["facts"]).exits(0).out,
-    )
-    .unwrap();
-    let at = |now: &str| {
-        run(
-            home,
-            &["mirror", "flows", "--now", now, "--facts", "facts.json"],
-        )
-    };
+    std::fs::write(home.join("facts.json"), mirror(home, &["facts"]).exits(0).out).unwrap();
+    let at = |now: &str| run(home, &["mirror", "flows", "--now", now, "--facts", "facts.json"]);
     assert!(!has_sources(at(NOW)));
     assert!(has_sources(at("1796089275020")));
 }
@@ -113,18 +89,8 @@ fn the_suggested_command_can_be_pasted_into_a_shell() {
     let home = clusters();
     let home = home.path();
     std::fs::rename(home.join("mm2.properties"), home.join("it's mm2")).unwrap();
-    let words = [
-        "mirror",
-        "failover",
-        FLOW,
-        "--group",
-        "everything",
-        "--mm2",
-        "it's mm2",
-    ];
-    let out = run(home, &[&words[..], &PRIMARY, &SECONDARY].concat())
-        .exits(0)
-        .out;
+    let words = ["mirror", "failover", FLOW, "--group", "everything", "--mm2", "it's mm2"];
+    let out = run(home, &[&words[..], &PRIMARY, &SECONDARY].concat()).exits(0).out;
     let bin = Path::new(env!("CARGO_BIN_EXE_krescue")).parent().unwrap();
     let output = Command::new("/bin/sh")
         .args(["-c", out.lines().last().unwrap()])

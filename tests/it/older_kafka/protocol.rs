@@ -9,10 +9,7 @@ use crate::live::scripted::Scripted;
 fn replicas_needs_no_describe_topic_partitions() {
     let cluster = Scripted::start();
     cluster.script().describes_partitions = false;
-    let replicas = cluster
-        .run("replicas --all --json")
-        .exits(3)
-        .kind("replica");
+    let replicas = cluster.run("replicas --all --json").exits(3).kind("replica");
     assert_eq!(replicas.len(), 3);
     assert_eq!(replicas[0]["isr"], serde_json::json!([2, 3]));
     assert!(replicas[0]["elr"].is_null(), "{}", replicas[0]);
@@ -26,9 +23,6 @@ async fn the_largest_timestamp_is_not_requested_with_version_6_of_list_offsets()
     client.metadata(None).await.unwrap();
     let before = cluster.script().reads;
     let answer = client.newest(3, &[TopicPartition::new("t", 0)]).await;
-    assert!(
-        matches!(answer, Err(ClientError::Unsupported { .. })),
-        "{answer:?}"
-    );
+    assert!(matches!(answer, Err(ClientError::Unsupported { .. })), "{answer:?}");
     assert_eq!(cluster.script().reads, before);
 }

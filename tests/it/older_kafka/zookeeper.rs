@@ -21,19 +21,13 @@ struct Host {
 impl Host {
     fn new() -> Self {
         let zookeeper = FakeZooKeeper::start(CLUSTER);
-        zookeeper.set(
-            "/brokers/topics/t",
-            r#"{"partitions":{"0":[1,2]},"version":2}"#,
-        );
+        zookeeper.set("/brokers/topics/t", r#"{"partitions":{"0":[1,2]},"version":2}"#);
         zookeeper.set(
             "/brokers/topics/t/partitions/0/state",
             r#"{"controller_epoch":1,"leader":2,"version":1,"leader_epoch":1,"isr":[2]}"#,
         );
         let tree = Tree::t4();
-        tree.write(
-            "d1/meta.properties",
-            format!("version=0\nbroker.id=1\ncluster.id={CLUSTER}\n"),
-        );
+        tree.write("d1/meta.properties", format!("version=0\nbroker.id=1\ncluster.id={CLUSTER}\n"));
         fs::remove_file(tree.path("d1/t-0/partition.metadata")).unwrap();
         let host = Self { tree, zookeeper };
         host.configure(&host.zookeeper.address.to_string());
@@ -70,8 +64,7 @@ impl Host {
 fn a_healthy_broker_without_topic_ids_is_safe_to_start() {
     let host = Host::new();
     host.run("preflight").exits(0);
-    host.run("recover --hand-over clean --apply --yes-to-all")
-        .exits(0);
+    host.run("recover --hand-over clean --apply --yes-to-all").exits(0);
     host.run("status").exits(0);
 }
 
@@ -85,27 +78,19 @@ fn retention_comes_from_the_topic_then_the_broker_then_all_brokers() {
         ("/config/topics/t", "retention.ms", -1),
     ];
     for (path, key, limit) in levels {
-        host.zookeeper.set(
-            path,
-            &format!(r#"{{"version":1,"config":{{"{key}":"{limit}"}}}}"#),
-        );
+        host.zookeeper.set(path, &format!(r#"{{"version":1,"config":{{"{key}":"{limit}"}}}}"#));
         let line = host.retention();
         assert_eq!(line["settings_source"], "zookeeper");
-        assert_eq!(
-            (&line["retention_ms"], &line["retention_known"]),
-            (&limit.into(), &true.into())
-        );
+        assert_eq!((&line["retention_ms"], &line["retention_known"]), (&limit.into(), &true.into()));
     }
     assert!(host.run(CLEANUP).kind("step").is_empty());
 }
 
 #[test]
 fn a_protected_or_malformed_znode_leaves_the_retention_unknown() {
-    for (path, content) in [
-        ("/config/topics/t", "{"),
-        ("/config/topics/t", PROTECTED),
-        ("/config/brokers/1", PROTECTED),
-    ] {
+    for (path, content) in
+        [("/config/topics/t", "{"), ("/config/topics/t", PROTECTED), ("/config/brokers/1", PROTECTED)]
+    {
         let host = Host::new();
         host.zookeeper.set(path, content);
         host.assert_nothing_is_deleted_on_a_guess();
@@ -117,10 +102,7 @@ fn a_protected_or_malformed_znode_leaves_the_retention_unknown() {
 fn the_isr_comes_from_zookeeper() {
     let ran = Host::new().run("truncate t-0 --to-offset 3500");
     let text = ran.finding("other_replicas")["text"].to_string();
-    assert!(
-        text.contains("ZooKeeper") && text.contains("broker 2"),
-        "{text}"
-    );
+    assert!(text.contains("ZooKeeper") && text.contains("broker 2"), "{text}");
 }
 
 #[test]
@@ -128,8 +110,7 @@ fn a_topic_without_an_id_is_never_given_one() {
     let host = Host::new();
     host.tree.write("d1/t-0/partition.metadata", "");
     assert!(host.run("preflight --fix").kind("step").is_empty());
-    let assignment =
-        r#"{"partitions":{"0":[1,2]},"topic_id":"WJP-YmuvQ7ieid7KZyv-lA","version":3}"#;
+    let assignment = r#"{"partitions":{"0":[1,2]},"topic_id":"WJP-YmuvQ7ieid7KZyv-lA","version":3}"#;
     host.zookeeper.set("/brokers/topics/t", assignment);
     assert_eq!(host.run("preflight --fix").kind("step").len(), 1);
 }
@@ -139,52 +120,30 @@ fn a_stray_dir_is_fatal_for_2_8_and_no_repair_makes_one() {
     let host = Host::new();
     let stray = "t-0.66811123c7163f5b063d317da2cf57e8-stray";
     host.tree.add_partition("d1", stray, 1);
-    assert_eq!(
-        host.run("preflight").exits(3).finding("foreign_name")["severity"],
-        "fatal"
-    );
+    assert_eq!(host.run("preflight").exits(3).finding("foreign_name")["severity"], "fatal");
     fs::remove_dir_all(host.tree.path("d1").join(stray)).unwrap();
 
     host.tree.add_partition("d2", "t-0", 0);
-    fs::copy(
-        host.tree.path("d1/meta.properties"),
-        host.tree.path("d2/meta.properties"),
-    )
-    .unwrap();
-    host.run("--log-dirs d1,d2 preflight --fix --apply --yes-to-all")
-        .exits(0);
-    let names = fs::read_dir(host.tree.path("d2"))
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name());
-    assert_eq!(
-        names
-            .filter(|name| name.to_string_lossy().ends_with("-delete"))
-            .count(),
-        1
-    );
+    fs::copy(host.tree.path("d1/meta.properties"), host.tree.path("d2/meta.properties")).unwrap();
+    host.run("--log-dirs d1,d2 preflight --fix --apply --yes-to-all").exits(0);
+    let names = fs::read_dir(host.tree.path("d2")).unwrap().map(|entry| entry.unwrap().file_name());
+    assert_eq!(names.filter(|name| name.to_string_lossy().ends_with("-delete")).count(), 1);
 }
 
 #[test]
 fn the_port_of_2_8_may_come_from_its_older_keys() {
     let host = Host::new();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let keys = format!(
-        "host.name=127.0.0.1\nport={}",
-        taken.local_addr().unwrap().port()
-    );
+    let keys = format!("host.name=127.0.0.1\nport={}", taken.local_addr().unwrap().port());
     let text = fs::read_to_string(host.tree.path("server.properties")).unwrap();
-    host.tree.write(
-        "server.properties",
-        text.replace("listeners=PLAINTEXT://127.0.0.1:0", &keys),
-    );
+    host.tree.write("server.properties", text.replace("listeners=PLAINTEXT://127.0.0.1:0", &keys));
     host.run("preflight").exits(3).finding("port_in_use");
 }
 
 #[test]
 fn an_old_session_is_a_warning_with_the_time_to_wait() {
     let host = Host::new();
-    host.zookeeper
-        .set("/brokers/ids/1", r#"{"endpoints":[],"version":5}"#);
+    host.zookeeper.set("/brokers/ids/1", r#"{"endpoints":[],"version":5}"#);
     let finding = host.run("preflight").exits(3).finding("zookeeper_session");
     assert!(finding["next"].to_string().contains("18 s"), "{finding}");
 }
@@ -192,16 +151,10 @@ fn an_old_session_is_a_warning_with_the_time_to_wait() {
 #[test]
 fn another_cluster_or_an_empty_chroot_is_fatal_and_is_not_used() {
     let host = Host::new();
-    host.zookeeper
-        .set("/cluster/id", r#"{"version":"1","id":"another"}"#);
+    host.zookeeper.set("/cluster/id", r#"{"version":"1","id":"another"}"#);
     for chroot in ["", "/empty"] {
         host.configure(&format!("{}{chroot}", host.zookeeper.address));
-        assert_eq!(
-            host.run("preflight")
-                .exits(3)
-                .finding("zookeeper_cluster_id")["severity"],
-            "fatal"
-        );
+        assert_eq!(host.run("preflight").exits(3).finding("zookeeper_cluster_id")["severity"], "fatal");
         host.assert_nothing_is_deleted_on_a_guess();
     }
 }
@@ -214,10 +167,7 @@ fn a_zookeeper_that_is_down_is_fatal_unless_another_server_answers() {
     socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let down = socket.local_addr().unwrap();
     host.configure(&down.to_string());
-    assert_eq!(
-        host.run("preflight").exits(3).finding("zookeeper_away")["severity"],
-        "fatal"
-    );
+    assert_eq!(host.run("preflight").exits(3).finding("zookeeper_away")["severity"], "fatal");
     host.assert_nothing_is_deleted_on_a_guess();
     host.configure(&format!("{down},{}", host.zookeeper.address));
     host.run("preflight").exits(0);
@@ -230,25 +180,15 @@ fn a_server_that_gives_no_session_is_a_warning() {
     host.configure(&listener.local_addr().unwrap().to_string());
     // A server without a quorum closes each connection.
     std::thread::spawn(move || listener.incoming().for_each(drop));
-    assert_eq!(
-        host.run("preflight").exits(3).finding("zookeeper_away")["severity"],
-        "warning"
-    );
+    assert_eq!(host.run("preflight").exits(3).finding("zookeeper_away")["severity"], "warning");
 }
 
 #[test]
 fn a_zookeeper_with_tls_is_reported_as_not_checked() {
     let host = Host::new();
-    host.configure(&format!(
-        "{}\nzookeeper.ssl.client.enable=true",
-        host.zookeeper.address
-    ));
+    host.configure(&format!("{}\nzookeeper.ssl.client.enable=true", host.zookeeper.address));
     let ran = host.run("preflight");
-    assert!(
-        ran.finding("not_looked_at")["text"]
-            .to_string()
-            .contains("TLS")
-    );
+    assert!(ran.finding("not_looked_at")["text"].to_string().contains("TLS"));
     host.assert_nothing_is_deleted_on_a_guess();
 }
 
@@ -256,17 +196,7 @@ fn a_zookeeper_with_tls_is_reported_as_not_checked() {
 fn vendor_versions_are_mapped_to_kafkas() {
     let tree = Tree::t4();
     for version in ["7.9.1-ccs", "2.13-3.9.1"] {
-        let ran = run(
-            &tree.path("."),
-            &[
-                "--log-dirs",
-                "d1",
-                "--kafka-version",
-                version,
-                "status",
-                "--json",
-            ],
-        );
+        let ran = run(&tree.path("."), &["--log-dirs", "d1", "--kafka-version", version, "status", "--json"]);
         assert_eq!(ran.lines()[0]["kafka_version"], "3.9.1");
     }
 }
@@ -275,31 +205,17 @@ fn vendor_versions_are_mapped_to_kafkas() {
 fn an_empty_meta_properties_beside_a_valid_one_prevents_startup_before_3_7() {
     let host = Host::new();
     let (d1, d2) = (host.tree.path("d1"), host.tree.path("d2"));
-    host.configure(&format!(
-        "{}\nlog.dirs={},{}",
-        host.zookeeper.address,
-        d1.display(),
-        d2.display()
-    ));
+    host.configure(&format!("{}\nlog.dirs={},{}", host.zookeeper.address, d1.display(), d2.display()));
     fs::create_dir(d2).unwrap();
     host.tree.write("d2/log-start-offset-checkpoint", "0\n0\n");
     let is_fatal = |version: &str| {
-        let words = [
-            "--config=server.properties",
-            "--kafka-version",
-            version,
-            "preflight",
-            "--json",
-        ];
+        let words = ["--config=server.properties", "--kafka-version", version, "preflight", "--json"];
         run(&host.tree.path("."), &words).summary()["verdict"] == "do_not_start"
     };
     assert!(!is_fatal("3.6.2"), "Kafka writes a missing file");
     host.tree.write("d2/meta.properties", "");
     assert!(is_fatal("3.6.2") && !is_fatal("3.7.0"));
-    assert_eq!(
-        host.run("preflight").finding("meta_properties")["fix"],
-        true
-    );
+    assert_eq!(host.run("preflight").finding("meta_properties")["fix"], true);
     host.run("preflight --fix --apply --yes-to-all");
     assert!(!is_fatal("3.6.2"));
 }

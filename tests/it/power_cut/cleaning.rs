@@ -31,19 +31,10 @@ impl Host {
     fn new([clean, keeps]: [bool; 2]) -> Self {
         let tree = Tree::t4();
         tree.add_partition("d1", "u-0", 2);
-        tree.write(
-            "d1/t-0/leader-epoch-checkpoint",
-            "0\n3\n0 0\n2 1500\n5 2500\n",
-        );
+        tree.write("d1/t-0/leader-epoch-checkpoint", "0\n3\n0 0\n2 1500\n5 2500\n");
         tree.write("d1/log-start-offset-checkpoint", "0\n1\nu 0 500\n");
-        tree.write(
-            "d1/replication-offset-checkpoint",
-            "0\n2\nt 0 4000\nu 0 2000\n",
-        );
-        tree.write(
-            "d1/recovery-point-offset-checkpoint",
-            "0\n2\nt 0 4000\nu 0 2000\n",
-        );
+        tree.write("d1/replication-offset-checkpoint", "0\n2\nt 0 4000\nu 0 2000\n");
+        tree.write("d1/recovery-point-offset-checkpoint", "0\n2\nt 0 4000\nu 0 2000\n");
         tree.write("d1/t-0/00000000000000000500.log.deleted", [7; 9000]);
         for file in ["00000000000000000000.log", "leader-epoch-checkpoint"] {
             let path = tree.path("d1").join(DELETED).join(file);
@@ -61,10 +52,7 @@ impl Host {
     fn copy(&self) -> Self {
         let root = fast_tempdir();
         copy_tree(&self.path("d1"), &root.path().join("d1"));
-        Self {
-            root,
-            keeps: self.keeps,
-        }
+        Self { root, keeps: self.keeps }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -84,11 +72,7 @@ impl Host {
             let name = format!("d1/t-0/{:020}.log", segment.base_offset.0);
             self.path(&name).exists()
         };
-        let segments: Vec<_> = [0, 1000]
-            .map(segment)
-            .into_iter()
-            .filter(is_there)
-            .collect();
+        let segments: Vec<_> = [0, 1000].map(segment).into_iter().filter(is_there).collect();
         (!segments.is_empty()).then(|| FreeableLog {
             log_dir: self.path("d1"),
             dir_name: "t-0".to_owned(),
@@ -135,20 +119,17 @@ impl Host {
 /// Describes what is wrong with an intermediate state of the cleanup, if anything.
 fn wrong(before: &Files, now: &Files) -> Option<String> {
     let log = |files: &Files| -> Vec<(PathBuf, Vec<u8>)> {
-        let of_it = files.iter().filter(|(path, _)| {
-            path.starts_with("t-0") && path.extension().is_some_and(|end| end == "log")
-        });
-        of_it
-            .map(|(path, bytes)| (path.clone(), bytes.clone()))
-            .collect()
+        let of_it = files
+            .iter()
+            .filter(|(path, _)| path.starts_with("t-0") && path.extension().is_some_and(|end| end == "log"));
+        of_it.map(|(path, bytes)| (path.clone(), bytes.clone())).collect()
     };
     let (old, new) = (log(before), log(now));
     if !old.ends_with(&new) || new.len() < 2 {
         return Some(format!("{} segments are no suffix", new.len()));
     }
     // The first epoch may start before the log's first record, but never after it.
-    let epochs =
-        String::from_utf8(now.get(Path::new(EPOCHS)).cloned().unwrap_or_default()).unwrap();
+    let epochs = String::from_utf8(now.get(Path::new(EPOCHS)).cloned().unwrap_or_default()).unwrap();
     let is_whole = new.len() == 4 || new.len() == 3 || new.len() == 2;
     let is_known = match epochs.as_str() {
         "0\n3\n0 0\n2 1500\n5 2500\n" => is_whole,
@@ -218,9 +199,7 @@ fn a_cleanup_killed_at_any_change_leaves_a_suffix_and_a_rerun_finishes_it() {
                 let is_log = |(path, _): &(PathBuf, Vec<u8>)| path.iter().count() > 1;
                 let of_krescue = |path: &Path| path.to_string_lossy().ends_with(".krescue.tmp");
                 let files = files.into_iter().filter(is_log);
-                let files = files.filter(|(path, _)| {
-                    !of_krescue(path) && !path.ends_with("leader-epoch-checkpoint")
-                });
+                let files = files.filter(|(path, _)| !of_krescue(path) && !path.ends_with("leader-epoch-checkpoint"));
                 files.collect()
             };
             assert_eq!(logs(again.files()), logs(end.clone()), "{what}, anew");
@@ -241,10 +220,7 @@ fn a_power_cut_during_a_cleanup_leaves_an_intact_log() {
         let before = host.files();
         let plan = host.plan();
         let storage = RecordingStorage::new(host.root.path());
-        assert_eq!(
-            apply(&storage, &host.path("state"), &plan),
-            JobOutcome::Done
-        );
+        assert_eq!(apply(&storage, &host.path("state"), &plan), JobOutcome::Done);
         let recording = storage.into_recording();
         let (mut cuts, mut failures) = (0, Vec::new());
         recording.cuts(7, |cut, files| {

@@ -42,16 +42,12 @@ fn boot_in(log_dir: &str, files: &Files, name: &str, inputs: &RecoveryInputs) ->
     let mut inputs = inputs.clone();
     inputs.on_loss = OnLoss::LikeKafka;
     let log_dir = Path::new(log_dir);
-    inputs.stop = if files.contains_key(&log_dir.join(".kafka_cleanshutdown")) {
-        StopState::Clean
-    } else {
-        StopState::Unclean
-    };
+    inputs.stop =
+        if files.contains_key(&log_dir.join(".kafka_cleanshutdown")) { StopState::Clean } else { StopState::Unclean };
     let points = log_dir.join("recovery-point-offset-checkpoint");
     let points = files.get(&points).map(Vec::as_slice);
     let parsed = OffsetCheckpoint::parse(points.unwrap_or_default());
-    inputs.checkpoint_io_error =
-        matches!(&parsed, Err(error) if error.failure() == CheckpointFailure::Io);
+    inputs.checkpoint_io_error = matches!(&parsed, Err(error) if error.failure() == CheckpointFailure::Io);
     inputs.recovery_point = parsed.unwrap_or_default().get(&inputs.topic_partition);
     let dir = log_in(log_dir, files, name);
     let plan = dir.plan(&inputs);
@@ -113,10 +109,7 @@ impl Judge<'_> {
     /// Reports removed bytes that are not in the quarantine.
     fn lost(&self, files: &Files) -> Option<String> {
         let log = &self.plan.plan.log_dirs[0].partitions[0];
-        let kept = log
-            .steps
-            .iter()
-            .filter(|step| step.quarantine == Quarantine::Keep);
+        let kept = log.steps.iter().filter(|step| step.quarantine == Quarantine::Keep);
         for step in kept {
             let from = match &step.action {
                 StepAction::SetLen { to, .. } => usize::try_from(*to).unwrap(),
@@ -136,11 +129,8 @@ impl Judge<'_> {
             let Some(old) = self.before.get(&path) else {
                 continue;
             };
-            let in_quarantine = || {
-                files
-                    .iter()
-                    .any(|(path, bytes)| path.starts_with("quarantine") && *bytes == old[from..])
-            };
+            let in_quarantine =
+                || files.iter().any(|(path, bytes)| path.starts_with("quarantine") && *bytes == old[from..]);
             if files.get(&path) != Some(old) && !in_quarantine() {
                 return Some(format!("{} is cut and not kept", step.file));
             }
@@ -164,11 +154,7 @@ fn same(found: &Booted, right: &Booted) -> bool {
 
 fn in_log_dir(files: &Files) -> Files {
     let counts = |path: &&std::path::PathBuf| path.starts_with("d1") && !path.ends_with(".lock");
-    files
-        .iter()
-        .filter(|(path, _)| counts(path))
-        .map(|(path, bytes)| (path.clone(), bytes.clone()))
-        .collect()
+    files.iter().filter(|(path, _)| counts(path)).map(|(path, bytes)| (path.clone(), bytes.clone())).collect()
 }
 
 fn differences(found: &BTreeMap<String, Option<Vec<u8>>>, right: &[Booted]) -> String {
@@ -214,14 +200,7 @@ impl Cut<'_> {
         let recording = storage.into_recording();
         let (before, end) = (recording.before(), recording.end());
         let right = self.right_ends(&before, &end);
-        let judge = Judge {
-            name,
-            inputs,
-            plan: &plan,
-            before: &before,
-            end: &end,
-            right,
-        };
+        let judge = Judge { name, inputs, plan: &plan, before: &before, end: &end, right };
         let mut booted = 0;
         recording.cuts(1, |cut, files| {
             booted += 1;
@@ -240,12 +219,7 @@ impl Cut<'_> {
 
     /// Undoes the apply with a power cut at every point. A startup must give the same result as before or after the
     /// apply.
-    fn undone_everywhere(
-        &self,
-        state: &Path,
-        judge: Judge<'_>,
-        failures: &mut Vec<String>,
-    ) -> usize {
+    fn undone_everywhere(&self, state: &Path, judge: Judge<'_>, failures: &mut Vec<String>) -> usize {
         let undo = match plan_undo(state, &judge.plan.hash, self.inputs.now) {
             Ok(made) => PlanStore::new(state).save(made).unwrap(),
             // Nothing was changed.
@@ -257,16 +231,8 @@ impl Cut<'_> {
         assert_eq!(outcome, JobOutcome::Done, "{}, undone", self.what);
         let recording = storage.into_recording();
         let end = recording.end();
-        assert!(
-            in_log_dir(&end) == in_log_dir(judge.before),
-            "{}",
-            self.what
-        );
-        let judge = Judge {
-            before: judge.end,
-            end: &end,
-            ..judge
-        };
+        assert!(in_log_dir(&end) == in_log_dir(judge.before), "{}", self.what);
+        let judge = Judge { before: judge.end, end: &end, ..judge };
         let mut booted = 0;
         recording.cuts(2, |cut, files| {
             booted += 1;
@@ -311,11 +277,7 @@ fn a_power_cut_anywhere_ends_as_planned_or_as_before() {
             _ => HandOver::Clean,
         };
         // Most cases are logs of a killed broker.
-        let marked = if number % 3 == 0 || name.contains("snapshot") {
-            [false, true].as_slice()
-        } else {
-            &[false]
-        };
+        let marked = if number % 3 == 0 || name.contains("snapshot") { [false, true].as_slice() } else { &[false] };
         for marked in marked.iter().copied() {
             let mut inputs = case.inputs.clone();
             if marked {
@@ -347,12 +309,7 @@ fn a_power_cut_anywhere_ends_as_planned_or_as_before() {
         }
     }
     println!("{booted} trees booted");
-    assert!(
-        failures.is_empty(),
-        "{} of {booted}\n{}",
-        failures.len(),
-        failures.join("\n")
-    );
+    assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
     assert!(booted > 1000);
 }
 
@@ -360,9 +317,7 @@ fn a_power_cut_anywhere_ends_as_planned_or_as_before() {
 /// number.
 #[test]
 fn a_power_cut_with_random_damage_ends_as_planned_or_as_before() {
-    let number = |name: &str, default| {
-        std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap())
-    };
+    let number = |name: &str, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
     // The fixed seeds are regression cases for a wrong order of steps.
     let (first, logs) = (number("KRESCUE_SEED", 1), number("KRESCUE_LOGS", 10));
     let found_once = [1224, 1357, 1469];
@@ -374,9 +329,7 @@ fn a_power_cut_with_random_damage_ends_as_planned_or_as_before() {
         let mut random = Random::new(seed);
         let name = &names[random.below(names.len())];
         let mut case = case(&files, name, VERSIONS[random.below(2)]);
-        let damages: Vec<String> = (0..=random.below(3))
-            .map(|_| damage(&mut case.dir, &mut random))
-            .collect();
+        let damages: Vec<String> = (0..=random.below(3)).map(|_| damage(&mut case.dir, &mut random)).collect();
         if !case.dir.plan(&case.inputs).verdict.reaches_end() {
             continue;
         }
@@ -393,23 +346,14 @@ fn a_power_cut_with_random_damage_ends_as_planned_or_as_before() {
         booted += cut.everywhere(&mut failures);
     }
     println!("{booted} trees booted");
-    assert!(
-        failures.is_empty(),
-        "{} of {booted}\n{}",
-        failures.len(),
-        failures.join("\n")
-    );
+    assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
     assert!(booted > 20 * usize::try_from(logs).unwrap());
 }
 
 /// Damages one file and returns a description of the damage.
 fn damage(dir: &mut MemoryDir, random: &mut Random) -> String {
-    let plain: Vec<String> = dir
-        .files
-        .iter()
-        .filter(|(_, bytes)| bytes.is_some())
-        .map(|(name, _)| name.clone())
-        .collect();
+    let plain: Vec<String> =
+        dir.files.iter().filter(|(_, bytes)| bytes.is_some()).map(|(name, _)| name.clone()).collect();
     let name = plain[random.below(plain.len())].clone();
     let how = random.below(5);
     let Some(Some(bytes)) = dir.files.get_mut(&name) else {

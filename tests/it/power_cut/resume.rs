@@ -72,11 +72,7 @@ fn put_state(host: &Host, recording: &Recording, event: usize, journal: Journal)
     let synced = recording.first_sync();
     for (path, all) in recording.beside(event) {
         let is_journal = path.starts_with("journals");
-        let durable = if event > synced {
-            recording.beside(synced).get(path).map_or(0, Vec::len)
-        } else {
-            0
-        };
+        let durable = if event > synced { recording.beside(synced).get(path).map_or(0, Vec::len) } else { 0 };
         let of_journal = match journal {
             Journal::All => all.len(),
             Journal::Synced => durable,
@@ -126,8 +122,7 @@ impl Drive<'_> {
             let first = outcome;
             outcome = self.host.apply(&made);
             self.counts.anew += 1;
-            self.failures
-                .push(format!("{}, {journal:?}: {first:?}", left.what));
+            self.failures.push(format!("{}, {journal:?}: {first:?}", left.what));
             if outcome != JobOutcome::Done {
                 let what = format!("{}, {journal:?}: {first:?}, anew {outcome:?}", left.what);
                 self.failures.push(what);
@@ -136,11 +131,7 @@ impl Drive<'_> {
         }
         let found = self.host.files();
         if found != self.end {
-            let what = format!(
-                "{}, {journal:?}, rerun: {}",
-                left.what,
-                differ(&found, &self.end)
-            );
+            let what = format!("{}, {journal:?}, rerun: {}", left.what, differ(&found, &self.end));
             self.failures.push(what);
         }
     }
@@ -165,8 +156,7 @@ impl Drive<'_> {
         let found = self.host.files();
         let what = what.or_else(|| (found != self.before).then(|| differ(&found, &self.before)));
         if let Some(what) = what {
-            self.failures
-                .push(format!("{}, {journal:?}, undo: {what}", left.what));
+            self.failures.push(format!("{}, {journal:?}, undo: {what}", left.what));
         }
     }
 }
@@ -224,11 +214,7 @@ fn everywhere(name: &str, tree: &Tree, spec: &dyn Fn(&Host) -> PlanSpec) -> Coun
     assert!(counts.trees > 30 && counts.undone > 3, "{counts:?}");
     // Every apply resumes by its hash, and can be undone once it has changed something.
     let taken_back = counts.undone + counts.untouched;
-    assert_eq!(
-        (counts.by_hash, taken_back),
-        (counts.trees, counts.trees),
-        "{counts:?}"
-    );
+    assert_eq!((counts.by_hash, taken_back), (counts.trees, counts.trees), "{counts:?}");
     drive.counts
 }
 
@@ -276,10 +262,7 @@ fn a_segment_split_can_be_resumed_or_undone() {
 fn a_trim_under_an_untrusted_marker_can_be_resumed_or_undone() {
     let tree = Tree::t4();
     tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 4000\n");
-    tree.write(
-        "d1/.kafka_cleanshutdown",
-        r#"{"version":0,"brokerEpoch":77}"#,
-    );
+    tree.write("d1/.kafka_cleanshutdown", r#"{"version":0,"brokerEpoch":77}"#);
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.resize(1 << 18, 0));
     for hand_over in [HandOver::Verify, HandOver::Clean] {
         let counts = everywhere("distrusted", &tree, &|host| {
@@ -300,9 +283,7 @@ fn a_truncation_can_be_resumed_or_undone() {
         let mut spec = host.spec();
         let mut truncation = TruncationSpec::default();
         let target = TruncationTarget::Offset(Offset(1500));
-        truncation
-            .targets
-            .insert(TopicPartition::new("t", 0), target);
+        truncation.targets.insert(TopicPartition::new("t", 0), target);
         spec.replicas = Arc::new(|_| Some(sole_replica_evidence(NOW)));
         spec.truncation = Some(truncation);
         spec
@@ -314,13 +295,8 @@ fn a_truncation_can_be_resumed_or_undone() {
 fn a_salvage_can_be_resumed_or_undone() {
     let tree = crate::salvage::damaged();
     for is_standalone in [true, false] {
-        let spec = |host: &Host| {
-            crate::salvage::spec(
-                &host.path("root/d1"),
-                &host.path("root/quarantine"),
-                is_standalone,
-            )
-        };
+        let spec =
+            |host: &Host| crate::salvage::spec(&host.path("root/d1"), &host.path("root/quarantine"), is_standalone);
         println!("{:?}", everywhere("salvaged", &tree, &spec));
     }
 }

@@ -43,9 +43,7 @@ fn a_power_cut_during_a_truncation_leaves_no_hole_and_keeps_all_below_the_target
         let partition = TopicPartition::new(topic_of(&case.dir.name), 0);
         let mut spec = spec(&root.path().join("d1"), &case.inputs);
         let mut truncation = TruncationSpec::default();
-        truncation
-            .targets
-            .insert(partition, TruncationTarget::Offset(target));
+        truncation.targets.insert(partition, TruncationTarget::Offset(target));
         let alone = sole_replica_evidence(case.inputs.now);
         spec.replicas = Arc::new(move |_| Some(alone.clone()));
         spec.truncation = Some(truncation);
@@ -73,12 +71,7 @@ fn a_power_cut_during_a_truncation_leaves_no_hole_and_keeps_all_below_the_target
         });
     }
     println!("{booted} trees booted");
-    assert!(
-        failures.is_empty(),
-        "{} of {booted}\n{}",
-        failures.len(),
-        failures.join("\n")
-    );
+    assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
     assert!(booted > 500);
 }
 
@@ -92,15 +85,9 @@ fn logs(booted: &Booted) -> Vec<(String, Vec<u8>)> {
 }
 
 /// Describes why a log is not a prefix of `first` that is at least as long as the last state, if it is not.
-fn not_between(
-    first: &[(String, Vec<u8>)],
-    found: &[(String, Vec<u8>)],
-    last: &[(String, Vec<u8>)],
-) -> Option<String> {
+fn not_between(first: &[(String, Vec<u8>)], found: &[(String, Vec<u8>)], last: &[(String, Vec<u8>)]) -> Option<String> {
     // An empty segment at the end is optional, because it holds no data.
-    let bytes = |logs: &[(String, Vec<u8>)]| -> Vec<u8> {
-        logs.iter().flat_map(|(_, bytes)| bytes.clone()).collect()
-    };
+    let bytes = |logs: &[(String, Vec<u8>)]| -> Vec<u8> { logs.iter().flat_map(|(_, bytes)| bytes.clone()).collect() };
     let (first, found, last) = (bytes(first), bytes(found), bytes(last));
     if !first.starts_with(&found) {
         return Some("a hole, or other bytes".to_owned());

@@ -107,9 +107,7 @@ fn a_power_cut_on_two_volumes_leaves_each_as_planned_or_as_before() {
                         .collect()
                 };
                 if files.contains_key(&marker) && log(&files) != log(&end) {
-                    failures.push(format!(
-                        "{dir}, {cut}: a marker beside a log not at its end"
-                    ));
+                    failures.push(format!("{dir}, {cut}: a marker beside a log not at its end"));
                 }
             }
         });

@@ -21,23 +21,14 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     terminal.type_keys("R");
     let screen = terminal.see("Enter Review the plan");
     let kafka = screen.lines().find(|it| it.contains("Do what Kafka would"));
-    assert!(
-        kafka.unwrap().contains(" 781  Deletes 80.2 KiB"),
-        "{screen}"
-    );
+    assert!(kafka.unwrap().contains(" 781  Deletes 80.2 KiB"), "{screen}");
     let gap = screen.lines().find(|it| it.contains("Truncate only the"));
     assert!(gap.unwrap().contains(" 123 "), "{screen}");
-    let best = screen
-        .lines()
-        .find(|it| it.contains("› Salvage the damaged batches (best)"));
+    let best = screen.lines().find(|it| it.contains("› Salvage the damaged batches (best)"));
     assert!(best.unwrap().contains(" 0 "), "{screen}");
     terminal.type_keys("\r");
     terminal.see("Kafka skips recovery");
-    for startup in [
-        "Kafka repeats the whole recovery",
-        "Kafka rereads ",
-        "Kafka skips recovery",
-    ] {
+    for startup in ["Kafka repeats the whole recovery", "Kafka rereads ", "Kafka skips recovery"] {
         terminal.type_keys("A");
         terminal.see(startup);
     }
@@ -46,24 +37,14 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     confirm(&mut terminal);
     let screen = terminal.see("SAFE TO START");
     assert!(screen.contains("READ-ONLY"), "{screen}");
-    assert!(
-        screen.contains("┌ 4 Volumes"),
-        "the overview stays\n{screen}"
-    );
+    assert!(screen.contains("┌ 4 Volumes"), "the overview stays\n{screen}");
     terminal.type_keys("U");
     let screen = terminal.see("Enter Review the undo");
-    let row = screen
-        .lines()
-        .find(|it| it.contains("› Recover the broker"));
-    assert!(
-        row.unwrap().contains(" KiB"),
-        "indexes do not count\n{screen}"
-    );
+    let row = screen.lines().find(|it| it.contains("› Recover the broker"));
+    assert!(row.unwrap().contains(" KiB"), "indexes do not count\n{screen}");
     terminal.press_escape();
     terminal.wait_for("the overview", |it| !it.contains("Review the undo"));
-    terminal.wait_for("a recovered broker", |it| {
-        it.contains("SAFE TO START") && it.contains("STOPPED (recovered)")
-    });
+    terminal.wait_for("a recovered broker", |it| it.contains("SAFE TO START") && it.contains("STOPPED (recovered)"));
     terminal.type_keys("7");
     terminal.see_wrapped("as shut down cleanly");
     terminal.type_keys("q");
@@ -91,23 +72,12 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     terminal.type_keys("\r");
     let hash = plan_hash(&mut terminal);
     terminal.type_keys("c");
-    terminal.see_wrapped(&format!(
-        "--decide payments-1=cut-here --apply --yes {hash}"
-    ));
+    terminal.see_wrapped(&format!("--decide payments-1=cut-here --apply --yes {hash}"));
     terminal.type_keys(":q\r");
     assert!(terminal.end());
-    let recover = [
-        "recover",
-        "--hand-over",
-        "clean",
-        "--decide",
-        "payments-1=cut-here",
-    ];
+    let recover = ["recover", "--hand-over", "clean", "--decide", "payments-1=cut-here"];
     let output = run(temp.path(), &[&words[..], &recover].concat()).out;
-    assert!(
-        output.contains(&format!("--yes {hash}")),
-        "{hash}\n{output}"
-    );
+    assert!(output.contains(&format!("--yes {hash}")), "{hash}\n{output}");
 }
 
 #[test]
@@ -116,7 +86,9 @@ fn a_truncation_is_previewed_applied_and_undone() {
     let mut terminal = Terminal::krescue(&["demo"], temp.path(), (120, 32));
     terminal.see("DO NOT START");
     terminal.type_keys("Torders-1\t1001");
-    terminal.see_wrapped("Offset 1,001 is inside a batch, and Kafka deletes whole batches, so the deletion starts at offset 1,000.");
+    terminal.see_wrapped(
+        "Offset 1,001 is inside a batch, and Kafka deletes whole batches, so the deletion starts at offset 1,000.",
+    );
     terminal.see(" records of orders-1 (offsets 1,000 to ");
     terminal.resize(80, 24);
     terminal.see("1001▏");
@@ -196,10 +168,7 @@ fn large_demo(temp: &Path) -> (Vec<String>, PathBuf) {
     let tree = temp.join("tree");
     std::fs::create_dir(&tree).unwrap();
     let cancel = std::sync::atomic::AtomicBool::new(false);
-    let spec = krescue::demo::LargeSpec {
-        size: 16 << 20,
-        cancel: &cancel,
-    };
+    let spec = krescue::demo::LargeSpec { size: 16 << 20, cancel: &cancel };
     let demo = krescue::demo::write_large(&tree, spec, &mut |_, _| {}).unwrap();
     let state = temp.join("state");
     let words = vec![
@@ -247,10 +216,7 @@ fn the_job_of_another_krescue_is_not_a_broker() {
     // The job may have been halted before it took the locks.
     let config = Path::new(&words[1]).to_owned();
     let deadline = Instant::now() + TIMEOUT;
-    while matches!(
-        lock_state(&config.with_file_name("data1")).unwrap(),
-        LockState::Free
-    ) {
+    while matches!(lock_state(&config.with_file_name("data1")).unwrap(), LockState::Free) {
         assert!(Instant::now() < deadline, "the job took no lock");
         job.signal(Signal::SIGCONT);
         std::thread::sleep(Duration::from_micros(200));
@@ -321,13 +287,7 @@ fn a_killed_job_is_in_the_verdict_until_it_is_finished() {
 fn a_job_finishes_when_the_terminal_is_lost() {
     let temp = tempfile::tempdir().unwrap();
     let (words, _, terminal, job) = halted(temp.path());
-    let Terminal {
-        master,
-        keys,
-        mut child,
-        output,
-        ..
-    } = terminal;
+    let Terminal { master, keys, mut child, output, .. } = terminal;
     drop((master, keys, output));
     let end = Instant::now() + TIMEOUT;
     while child.try_wait().unwrap().is_none() {

@@ -8,15 +8,7 @@ use crate::support::ports::stop_listening;
 
 fn open(host: &Host) -> Terminal {
     let state = host.path("state/krescue");
-    dashboard_of(
-        host.home(),
-        &[
-            "--kafka-version",
-            "4.4.0",
-            "--state-dir",
-            state.to_str().unwrap(),
-        ],
-    )
+    dashboard_of(host.home(), &["--kafka-version", "4.4.0", "--state-dir", state.to_str().unwrap()])
 }
 
 fn quit(mut terminal: Terminal) {
@@ -30,10 +22,7 @@ fn a_startup_that_fails_between_two_polls_withdraws_the_all_clear() {
     // A broker that has run has written its high watermarks.
     for dir in ["data1", "data2"] {
         let checkpoint = fs::File::open(host.path(dir).join("replication-offset-checkpoint"));
-        checkpoint
-            .unwrap()
-            .set_modified(jiff::Timestamp::now().into())
-            .unwrap();
+        checkpoint.unwrap().set_modified(jiff::Timestamp::now().into()).unwrap();
     }
     host.log(&[BEGUN[0], STARTED, SIGTERM]);
     let mut terminal = open(&host);
@@ -81,14 +70,11 @@ fn a_broker_is_followed_from_its_launch_to_its_stop() {
     terminal.see("SAFE TO START");
     let log = host.open("broker.txt");
     let config = host.path("server.properties");
-    let broker =
-        FakeBroker::with_open_files(&config, host.open("out"), &[&host.path("broker.txt")]);
+    let broker = FakeBroker::with_open_files(&config, host.open("out"), &[&host.path("broker.txt")]);
     terminal.see("STARTING");
     say(&log, BEGUN[0]);
     say(&log, STARTED);
-    terminal.wait_for("the end of the startup", |screen| {
-        !screen.contains("STARTING")
-    });
+    terminal.wait_for("the end of the startup", |screen| !screen.contains("STARTING"));
     fs::create_dir(host.path("data1/brand-new-0")).unwrap();
     terminal.type_keys("2/brand\r");
     terminal.see("brand-new-0");

@@ -23,9 +23,7 @@ fn each_report_shows_the_text_of_its_command() {
         ("explain crc_mismatch", "checksum"),
     ] {
         terminal.type_keys(&format!(":{command}\r"));
-        terminal.wait_for(text, |it| {
-            it.contains(text) && it.contains("Esc Close") && !it.contains("Reading…")
-        });
+        terminal.wait_for(text, |it| it.contains(text) && it.contains("Esc Close") && !it.contains("Reading…"));
         terminal.press_escape();
         terminal.see("? Help");
     }
@@ -39,12 +37,7 @@ fn the_repair_dialog_leads_to_a_donor() {
     let segment = tree.t0(1000, "log");
     tree.edit(&segment, |bytes| bytes[57_650..57_700].fill(0xff));
     let (dir, state) = (tree.path("d1"), tree.path("state"));
-    let words = [
-        "--kafka-version",
-        "4.4.0",
-        "--log-dirs",
-        dir.to_str().unwrap(),
-    ];
+    let words = ["--kafka-version", "4.4.0", "--log-dirs", dir.to_str().unwrap()];
     let words = [&words[..], &["--state-dir", state.to_str().unwrap()]].concat();
     let mut terminal = Terminal::krescue(&words, &tree.path("."), (80, 24));
     terminal.see("DO NOT START");

@@ -23,16 +23,9 @@ fn one_pass(tree: &Tree, options: &[&str]) {
 
 /// Returns the unscanned bytes and the age.
 fn metrics(tree: &Tree, options: &[&str]) -> [Option<usize>; 2] {
-    run(
-        &tree.path("."),
-        &[options, &["status", "--prometheus", "krescue.prom"]].concat(),
-    );
+    run(&tree.path("."), &[options, &["status", "--prometheus", "krescue.prom"]].concat());
     let text = fs::read_to_string(tree.path("krescue.prom")).unwrap();
-    [
-        "krescue_prescan_unscanned_bytes{",
-        "krescue_prescan_age_seconds{",
-    ]
-    .map(|name| {
+    ["krescue_prescan_unscanned_bytes{", "krescue_prescan_age_seconds{"].map(|name| {
         let line = text.lines().find(|it| it.starts_with(name))?;
         Some(line.split_once("d1\"} ").unwrap().1.parse().unwrap())
     })
@@ -43,14 +36,8 @@ fn a_pass_leaves_only_the_later_batches_to_recover() {
     let tree = Tree::t4();
     let (dir, state) = (tree.path("d1"), tree.path("state"));
     let _lock = hold_lock_as_broker(&dir);
-    let options = [
-        "--log-dirs",
-        dir.to_str().unwrap(),
-        "--state-dir",
-        state.to_str().unwrap(),
-        "--kafka-version",
-        "4.4.0",
-    ];
+    let options =
+        ["--log-dirs", dir.to_str().unwrap(), "--state-dir", state.to_str().unwrap(), "--kafka-version", "4.4.0"];
     assert_eq!(metrics(&tree, &options), [Some(SEGMENT), None]);
     let mut terminal = Terminal::krescue(&options, &tree.path("."), (80, 24));
     terminal.see("RUNNING");
@@ -60,10 +47,7 @@ fn a_pass_leaves_only_the_later_batches_to_recover() {
 
     let begin = Instant::now();
     one_pass(&tree, &options);
-    let mut segment = fs::File::options()
-        .append(true)
-        .open(tree.t0(3000, "log"))
-        .unwrap();
+    let mut segment = fs::File::options().append(true).open(tree.t0(3000, "log")).unwrap();
     segment.write_all(&BatchSpec::new(4000).encode()).unwrap();
     let [unscanned, age] = metrics(&tree, &[&options[..], &["--read-only"]].concat());
     assert_eq!(unscanned, Some(BATCH));

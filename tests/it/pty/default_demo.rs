@@ -13,7 +13,8 @@ fn demo(size: (u16, u16), flags: &[&str]) -> (TempDir, Terminal) {
     let mut command = CommandBuilder::new(program);
     if nix::unistd::geteuid().is_root() {
         std::fs::set_permissions(&temp, std::fs::Permissions::from_mode(0o1777)).unwrap();
-        let script = r#"install "$0" krescue && exec setpriv --reuid=65534 --regid=65534 --clear-groups ./krescue "$@""#;
+        let script =
+            r#"install "$0" krescue && exec setpriv --reuid=65534 --regid=65534 --clear-groups ./krescue "$@""#;
         command = CommandBuilder::new("sh");
         command.args(["-c", script, program]);
     }
@@ -54,11 +55,7 @@ fn verdict(screen: &str) -> Option<&str> {
 
 /// Returns the text in the top border of a pane.
 fn title<'a>(screen: &'a str, pane: &str) -> Option<&'a str> {
-    let border = screen
-        .split_once(&format!("┌ {pane}"))?
-        .1
-        .split('┐')
-        .next()?;
+    let border = screen.split_once(&format!("┌ {pane}"))?.1.split('┐').next()?;
     Some(border.trim_matches([' ', '─']))
 }
 
@@ -95,29 +92,17 @@ fn the_demo_leads_from_the_scan_to_a_healthy_broker() {
         let titles = values(&startup, |it| title(it, pane));
         assert!(titles.len() >= 2, "{pane}: {titles:?}");
     }
-    let free = values(&startup, |it| {
-        it.split_once(" MiB free")?.0.rsplit(' ').next()
-    });
+    let free = values(&startup, |it| it.split_once(" MiB free")?.0.rsplit(' ').next());
     assert!(free.len() >= 2, "{free:?}");
     assert!(!startup.iter().any(|it| it.contains("(0%, about 0 s left)")));
     let in_sync = values(&startup, |it| {
         let row = it.split_once("3 this")?.1;
         row.split_whitespace().find(|word| word.ends_with("/19"))
     });
-    assert!(
-        matches!(in_sync[..], ["0/19", _, .., "19/19"]),
-        "{in_sync:?}"
-    );
-    terminal.wait_for("the end of Kafka's retention check", |it| {
-        !it.contains("delete now")
-    });
+    assert!(matches!(in_sync[..], ["0/19", _, .., "19/19"]), "{in_sync:?}");
+    terminal.wait_for("the end of Kafka's retention check", |it| !it.contains("delete now"));
     // Without the salvage, Kafka deletes the three segments after segment 1531.
-    assert!(
-        folder(&temp)
-            .unwrap()
-            .join("data1/payments-1/00000000000000002425.log")
-            .exists()
-    );
+    assert!(folder(&temp).unwrap().join("data1/payments-1/00000000000000002425.log").exists());
     terminal.see("The recording ends here.");
     terminal.type_keys("q");
     assert!(terminal.end());
@@ -150,23 +135,11 @@ fn commands_on_the_folder_see_the_same_volumes_and_version() {
     let mut terminal = Terminal::krescue(&["demo"], temp.path(), (120, 32));
     terminal.see("MiB free");
     let config = folder(&temp).unwrap().join("server.properties");
-    let out = |command| {
-        run(
-            temp.path(),
-            &["--config", config.to_str().unwrap(), command],
-        )
-        .out
-    };
+    let out = |command| run(temp.path(), &["--config", config.to_str().unwrap(), command]).out;
     let volumes = out("volumes");
-    assert!(
-        volumes.contains("12.0 MiB") && volumes.contains("16.0 MiB"),
-        "{volumes}"
-    );
+    assert!(volumes.contains("12.0 MiB") && volumes.contains("16.0 MiB"), "{volumes}");
     let preflight = out("preflight");
-    assert!(
-        preflight.contains("DO NOT START") && !preflight.contains("--kafka-version"),
-        "{preflight}"
-    );
+    assert!(preflight.contains("DO NOT START") && !preflight.contains("--kafka-version"), "{preflight}");
 }
 
 #[test]
@@ -176,21 +149,8 @@ fn a_partition_moves_between_the_simulated_volumes() {
     terminal.see("Next: press R");
     let demo = folder(&temp).unwrap();
     let [config, to] = ["server.properties", "data2"].map(|it| demo.join(it).display().to_string());
-    let words = [
-        "--config",
-        &config,
-        "move",
-        "clicks-1",
-        "--to",
-        &to,
-        "--apply",
-        "--yes-to-all",
-    ];
+    let words = ["--config", &config, "move", "clicks-1", "--to", &to, "--apply", "--yes-to-all"];
     let state = demo.join("state").display().to_string();
-    run(
-        temp.path(),
-        &[&["--state-dir", &state][..], &words].concat(),
-    )
-    .exits(0);
+    run(temp.path(), &[&["--state-dir", &state][..], &words].concat()).exits(0);
     assert!(demo.join("data2/clicks-1").exists() && !demo.join("data1/clicks-1").exists());
 }

@@ -5,12 +5,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::support::namespace::{is_root, needs_root};
 
-const PANES: [&str; 4] = [
-    "┌ 2 Recovery",
-    "┌ 3 Segments",
-    "┌ 4 Volumes",
-    "┌ 5 Replicas",
-];
+const PANES: [&str; 4] = ["┌ 2 Recovery", "┌ 3 Segments", "┌ 4 Volumes", "┌ 5 Replicas"];
 
 /// Starts a demo in the time zone UTC.
 pub(super) fn demo(words: &[&str], size: (u16, u16)) -> (TempDir, Terminal) {
@@ -23,10 +18,7 @@ fn demo_with(words: &[&str], size: (u16, u16), env: &[(&str, &Path)]) -> (TempDi
     command.arg("demo");
     command.args(words);
     command.env("TZ", "UTC");
-    for (name, value) in [("TMPDIR", temp.path()), ("HOME", temp.path())]
-        .iter()
-        .chain(env)
-    {
+    for (name, value) in [("TMPDIR", temp.path()), ("HOME", temp.path())].iter().chain(env) {
         command.env(name, value);
     }
     (temp, Terminal::open(command, size))
@@ -60,11 +52,7 @@ fn the_demo_opens_on_the_overview() {
 
 #[test]
 fn the_retention_demo_opens_on_segments() {
-    assert_opens_on(
-        &["retention"],
-        &["┌ 3 Segments"],
-        "delete older records once.",
-    );
+    assert_opens_on(&["retention"], &["┌ 3 Segments"], "delete older records once.");
 }
 
 #[test]
@@ -83,11 +71,8 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
 
 #[test]
 fn the_full_disk_demo_opens_on_volumes() {
-    let hint = if is_root() {
-        "or press F to choose."
-    } else {
-        "full only if root runs this. To free space anyway, press F."
-    };
+    let hint =
+        if is_root() { "or press F to choose." } else { "full only if root runs this. To free space anyway, press F." };
     assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], hint);
 }
 
@@ -117,9 +102,7 @@ fn the_log_pane_uses_the_clock_of_the_demo() {
     let (_temp, mut terminal) = demo(&["--now", "2026-12-26T15:30:00Z"], (120, 32));
     terminal.see("DO NOT START");
     terminal.type_keys("7");
-    let screen = terminal.wait_for("a log line", |it| {
-        it.contains("┌ 7 Log") && it.contains("checked 19 partitions")
-    });
+    let screen = terminal.wait_for("a log line", |it| it.contains("┌ 7 Log") && it.contains("checked 19 partitions"));
     let line = screen.lines().find(|it| it.contains("checked 19"));
     assert!(line.unwrap().contains(" 15:3"), "{screen}");
     quit(terminal);
@@ -145,9 +128,7 @@ fn the_boot_demo_starts_right_before_the_progress() {
     let (_temp, mut terminal) = demo(&["boot"], (120, 32));
     // The recording begins at 23:23:45. Its first progress is at 23:24:21, so any first frame from here on moves in time.
     let first = terminal.wait_for("clock", |screen| {
-        screen.contains("REPLAY")
-            && header_clock(screen).matches(':').count() == 2
-            && header_clock(screen).len() == 8
+        screen.contains("REPLAY") && header_clock(screen).matches(':').count() == 2 && header_clock(screen).len() == 8
     });
     assert!(header_clock(&first) >= "23:24:20", "{first}");
     terminal.wait_for("progress", |screen| {
@@ -162,14 +143,9 @@ fn the_boot_demo_starts_right_before_the_progress() {
 #[test]
 fn the_demo_fills_all_four_panes_without_a_key_press() {
     let (_temp, mut terminal) = demo(&[], (200, 50));
-    for text in [
-        "broker 3 on kafka-03",
-        "DO NOT START",
-        "781 records of payments-1",
-        "clicks-0",
-        "data2",
-        "truncates 37",
-    ] {
+    for text in
+        ["broker 3 on kafka-03", "DO NOT START", "781 records of payments-1", "clicks-0", "data2", "truncates 37"]
+    {
         terminal.see(text);
     }
     quit(terminal);
@@ -178,8 +154,7 @@ fn the_demo_fills_all_four_panes_without_a_key_press() {
 #[test]
 fn the_clock_starts_at_the_time_of_the_data_and_runs() {
     let (_temp, mut terminal) = demo(&[], (120, 32));
-    let is_soon_after_the_crash =
-        |screen: &str| ("10:03:09".."10:05:00").contains(&header_clock(screen));
+    let is_soon_after_the_crash = |screen: &str| ("10:03:09".."10:05:00").contains(&header_clock(screen));
     let first = terminal.wait_for("the demo's clock", is_soon_after_the_crash);
     terminal.wait_for("a later time", |screen| {
         is_soon_after_the_crash(screen) && header_clock(screen) > header_clock(&first)
@@ -202,20 +177,8 @@ fn the_demo_ignores_the_log_dirs_that_the_environment_names() {
 fn the_help_describes_each_scenario() {
     let temp = tempfile::tempdir().unwrap();
     let help = run(temp.path(), &["demo", "--help"]).exits(0).out;
-    for name in [
-        "crashed",
-        "retention",
-        "full-disk",
-        "dying-disk",
-        "no-leader",
-        "mirror",
-        "large",
-        "boot",
-        "cluster",
-    ] {
-        let line = help
-            .lines()
-            .find_map(|line| line.trim().strip_prefix(&format!("- {name}:")));
+    for name in ["crashed", "retention", "full-disk", "dying-disk", "no-leader", "mirror", "large", "boot", "cluster"] {
+        let line = help.lines().find_map(|line| line.trim().strip_prefix(&format!("- {name}:")));
         assert!(line.is_some_and(|text| text.len() > 40), "{name}: {help}");
     }
 }
@@ -268,9 +231,7 @@ fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
     terminal.type_keys("1");
     apply_next_step(&mut terminal, "copy the partitions off");
     terminal.see("Demo: log.dirs is edited for you");
-    terminal.wait_for("a safe start without data2", |it| {
-        it.contains("SAFE TO START") && !it.contains("data2")
-    });
+    terminal.wait_for("a safe start without data2", |it| it.contains("SAFE TO START") && !it.contains("data2"));
     let entries = std::fs::read_dir(folder.join("data2")).unwrap();
     let dirs = entries.map(|it| it.unwrap().path());
     let partitions: Vec<_> = dirs.filter(|it| it.is_dir()).collect();
@@ -309,19 +270,11 @@ fn the_headline_of_the_large_demo_counts_all_partitions() {
     assert_eq!(losses.len(), 5, "{screen}");
     // The corrupt last batch of orders-2 has one more record.
     let total = losses.iter().sum::<u64>() + 1;
-    assert_eq!(
-        number_after(&screen, "would delete at least "),
-        Some(total),
-        "{screen}"
-    );
+    assert_eq!(number_after(&screen, "would delete at least "), Some(total), "{screen}");
     let config = folder_of(&temp, &terminal).join("server.properties");
     let words = ["--config", config.to_str().unwrap(), "preflight"];
     let printed = run(temp.path(), &words).out;
-    assert_eq!(
-        number_after(&printed, "would delete at least "),
-        Some(total),
-        "{printed}"
-    );
+    assert_eq!(number_after(&printed, "would delete at least "), Some(total), "{printed}");
     quit(terminal);
 }
 
@@ -331,19 +284,12 @@ fn the_recovery_pane_shows_the_losses_of_the_repair_dialog() {
     terminal.see("Next: press R");
     terminal.type_keys("2");
     let pane = terminal.see("Truncate only the damaged segment  loses");
-    assert!(
-        pane.contains("Do what Kafka would do             loses 781"),
-        "{pane}"
-    );
+    assert!(pane.contains("Do what Kafka would do             loses 781"), "{pane}");
     let option = "Truncate only the damaged segment";
     let in_pane = number_after(&pane, &format!("{option}  loses"));
     terminal.type_keys("R");
     let dialog = terminal.see("(best)");
-    assert_eq!(
-        (in_pane, number_after(&dialog, option)),
-        (Some(123), Some(123)),
-        "{dialog}"
-    );
+    assert_eq!((in_pane, number_after(&dialog, option)), (Some(123), Some(123)), "{dialog}");
     terminal.type_keys("\x03");
     assert!(terminal.end());
 }
@@ -368,10 +314,7 @@ fn watch(name: &str, pane: char, end: &str) -> Vec<String> {
     let (_temp, mut terminal) = demo(&[name], (160, 45));
     let mut screens = vec![terminal.see(&format!("┌ {pane} "))];
     while let Some(last) = screens.last().filter(|it| !it.contains(end)) {
-        assert!(
-            !next_line(last).contains(&format!("press {pane} ")),
-            "{last}"
-        );
+        assert!(!next_line(last).contains(&format!("press {pane} ")), "{last}");
         assert!(screens.len() < 5000, "{last}");
         screens.push(terminal.wait_for("another screen", |it| it != last));
     }
@@ -388,10 +331,7 @@ fn the_boot_demo_shows_one_time_left_until_kafka_has_started() {
     });
     let times: Vec<_> = times.collect();
     assert!(!times.is_empty());
-    assert!(
-        times.iter().all(|(total, slowest)| total == slowest),
-        "{times:?}"
-    );
+    assert!(times.iter().all(|(total, slowest)| total == slowest), "{times:?}");
 }
 
 #[test]
@@ -407,10 +347,7 @@ fn the_plan_and_the_segment_map_count_the_same_expired_bytes() {
     terminal.type_keys("3");
     // The oldest segment of telemetry-0 is before its log start offset.
     let screen = terminal.see("Kafka also deletes 23.4 KiB");
-    assert!(
-        screen.contains("─ retention will delete 281 KiB"),
-        "{screen}"
-    );
+    assert!(screen.contains("─ retention will delete 281 KiB"), "{screen}");
     terminal.type_keys("R");
     terminal.see("(best)");
     terminal.type_keys("\r");
@@ -426,9 +363,7 @@ fn records_that_kafka_refetches_are_not_called_a_loss() {
     let (_temp, mut terminal) = demo(&[], (160, 45));
     terminal.see("Next: press R");
     terminal.type_keys("2");
-    terminal.wait_for("the two partitions with a leader", |it| {
-        it.matches("none: refetch").count() == 2
-    });
+    terminal.wait_for("the two partitions with a leader", |it| it.matches("none: refetch").count() == 2);
     terminal.type_keys("j");
     terminal.see("› orders-2");
     terminal.type_keys("d");
@@ -459,9 +394,6 @@ fn the_records_of_an_election_show_the_loss_that_the_verdict_names() {
     terminal.see("The loss from offset 857 on is not shown");
     terminal.type_keys("kG");
     let screen = terminal.see("The broker has lost offsets");
-    assert!(
-        screen.contains("Missing records at offsets 751 to 856"),
-        "{screen}"
-    );
+    assert!(screen.contains("Missing records at offsets 751 to 856"), "{screen}");
     quit(terminal);
 }

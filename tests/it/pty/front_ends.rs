@@ -106,11 +106,7 @@ const CASES: [Case; 7] = [
             "--config {}/server.properties --kafka-version 4.4.0"
         },
         command: "cleanup --free 2500KiB --on {}/data1 --also backups,moves,replicas --quarantine none",
-        keys: &[
-            (CHECKED, ":free 2500KiB data1\r"),
-            ("Press A to add", "A"),
-            ("of valid records are lost", "\r"),
-        ],
+        keys: &[(CHECKED, ":free 2500KiB data1\r"), ("Press A to add", "A"), ("of valid records are lost", "\r")],
         loss: "partitions delete the same records.",
         ..TRUNCATION
     },
@@ -138,16 +134,8 @@ fn table<'a>(printed: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
     let mut lines: Vec<_> = printed.lines().collect();
     let start = lines.iter().rposition(|it| it.starts_with(heading));
     let rows = lines.split_off(start.map_or(lines.len(), |at| at + 1));
-    let cells = |row: &'a str| {
-        row.split("  ")
-            .map(str::trim)
-            .filter(|it| !it.is_empty())
-            .collect()
-    };
-    rows.into_iter()
-        .take_while(|it| it.starts_with("  "))
-        .map(cells)
-        .collect()
+    let cells = |row: &'a str| row.split("  ").map(str::trim).filter(|it| !it.is_empty()).collect();
+    rows.into_iter().take_while(|it| it.starts_with("  ")).map(cells).collect()
 }
 
 fn label(option: &str) -> &'static str {
@@ -175,10 +163,7 @@ fn assert_same_options(case: &Case, printed: &str, terminal: &mut Terminal) {
             lost => assert_eq!(row[1], format!("{lost} records")),
         }
         let line = lines.find(|it| it.contains(label(option)));
-        assert!(
-            line.is_some_and(|it| it.contains(&format!("  {lost}  "))),
-            "{option}\n{screen}"
-        );
+        assert!(line.is_some_and(|it| it.contains(&format!("  {lost}  "))), "{option}\n{screen}");
     }
 }
 
@@ -194,11 +179,7 @@ fn assert_same(case: &Case) {
     let command = words(case.command);
     let quarantine = home.path().join(case.quarantine);
     let mut program = program(home.path());
-    program
-        .args(&options)
-        .args(command)
-        .args(case.options.first().map(|_| "--verbose"))
-        .env(QUARANTINE, &quarantine);
+    program.args(&options).args(command).args(case.options.first().map(|_| "--verbose")).env(QUARANTINE, &quarantine);
     let printed = run_output(program.output().unwrap()).out;
 
     let client = unreachable_cluster(home.path());
@@ -223,42 +204,20 @@ fn assert_same(case: &Case) {
 
     assert!(in_both(case.loss), "{both}");
     let rows = table(&printed, "Plan ");
-    for row in rows
-        .iter()
-        .filter(|row| !["Risk", "Next startup"].contains(&row[0]))
-    {
+    for row in rows.iter().filter(|row| !["Risk", "Next startup"].contains(&row[0])) {
         assert!(shows_whole(&screen, &row.join(" ")), "{row:?} of {both}");
     }
     let risk = rows.iter().find(|row| row[0] == "Risk").unwrap();
     assert!(risk[1].starts_with(case.risk), "{both}");
-    assert!(
-        screen
-            .lines()
-            .any(|it| it.contains('┐') && it.contains(case.risk)),
-        "{both}"
-    );
+    assert!(screen.lines().any(|it| it.contains('┐') && it.contains(case.risk)), "{both}");
 
-    assert!(
-        case.refusal.into_iter().chain(case.way_on).all(in_both),
-        "{both}"
-    );
-    assert_eq!(
-        printed.contains("This plan cannot be applied"),
-        case.refusal.is_some(),
-        "{both}"
-    );
-    assert_eq!(
-        screen.contains("w Enable changes"),
-        case.refusal.is_none(),
-        "{both}"
-    );
+    assert!(case.refusal.into_iter().chain(case.way_on).all(in_both), "{both}");
+    assert_eq!(printed.contains("This plan cannot be applied"), case.refusal.is_some(), "{both}");
+    assert_eq!(screen.contains("w Enable changes"), case.refusal.is_none(), "{both}");
     if case.way_on.is_some() {
         terminal.type_keys("R");
         let screen = terminal.see("w Enable changes");
-        assert!(
-            shows_whole(&screen, case.loss) && screen.contains("cannot be undone"),
-            "{screen}"
-        );
+        assert!(shows_whole(&screen, case.loss) && screen.contains("cannot be undone"), "{screen}");
     }
     if !case.options.is_empty() {
         assert_same_options(case, &printed, &mut terminal);

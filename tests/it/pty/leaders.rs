@@ -8,12 +8,7 @@ use crate::support::terminal::{Terminal, confirm};
 fn open(cluster: &Scripted) -> Terminal {
     assign(cluster, &[1]);
     let config = cluster.tree.path("server.properties");
-    let words = [
-        "--config",
-        config.to_str().unwrap(),
-        "--kafka-version",
-        "4.4.0",
-    ];
+    let words = ["--config", config.to_str().unwrap(), "--kafka-version", "4.4.0"];
     Terminal::krescue(&words, &cluster.tree.path("."), (80, 24))
 }
 

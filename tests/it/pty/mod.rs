@@ -42,11 +42,6 @@ use portable_pty::CommandBuilder;
 fn dashboard_of(home: &Path, more: &[&str]) -> Terminal {
     let config = home.join("server.properties");
     let client = crate::support::fake_broker::unreachable_cluster(home);
-    let words = [
-        "--config",
-        config.to_str().unwrap(),
-        "--command-config",
-        &client,
-    ];
+    let words = ["--config", config.to_str().unwrap(), "--command-config", &client];
     Terminal::krescue(&[&words, more].concat(), home, (117, 32))
 }

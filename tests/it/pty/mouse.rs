@@ -70,28 +70,20 @@ fn clicks_select_and_sort_and_the_selection_stays_on_its_row() {
     terminal.click("3 Segments  4");
     terminal.see("RETENTION");
     terminal.type_keys("/-\r");
-    terminal.wait_for("all partitions", |it| {
-        it.contains("PARTITION") && it.contains("Clear filter")
-    });
+    terminal.wait_for("all partitions", |it| it.contains("PARTITION") && it.contains("Clear filter"));
     terminal.click("clicks-0 ");
     terminal.see("› clicks-0");
     terminal.click("PARTITION");
     let screen = terminal.see("PARTITION▲");
     let place = |name| screen.find(name).unwrap();
-    assert!(
-        place("audit-0") < place("› clicks-0") && place("› clicks-0") < place("metrics-0"),
-        "{screen}"
-    );
+    assert!(place("audit-0") < place("› clicks-0") && place("› clicks-0") < place("metrics-0"), "{screen}");
     terminal.type_keys(WHEEL_DOWN);
     terminal.see("› clicks-1");
     terminal.type_keys("o");
     terminal.see("PARTITION▼");
     terminal.type_keys("jx");
     let menu = terminal.see("Actions for clicks-0");
-    assert!(
-        menu.contains("Salvage") && !menu.contains("Truncate payments-1"),
-        "{menu}"
-    );
+    assert!(menu.contains("Salvage") && !menu.contains("Truncate payments-1"), "{menu}");
     terminal.click("Esc Close");
     terminal.see("? Help");
     terminal.click("2 Recovery  3");
@@ -136,13 +128,9 @@ fn the_command_of_a_plan_is_shown_without_borders_and_copied() {
         output.extend(terminal.output.recv_timeout(TIMEOUT).unwrap());
     }
     terminal.screen.process(&output);
-    let copied =
-        base64::engine::general_purpose::STANDARD.decode(&copy.captures(&output).unwrap()[1]);
+    let copied = base64::engine::general_purpose::STANDARD.decode(&copy.captures(&output).unwrap()[1]);
     let copied = String::from_utf8(copied.unwrap()).unwrap();
-    assert!(
-        copied.contains("truncate orders-1 --delete-from 1000"),
-        "{copied}"
-    );
+    assert!(copied.contains("truncate orders-1 --delete-from 1000"), "{copied}");
     assert!(!terminal.see_wrapped(&copied).contains('│'));
     quit(terminal);
 }
@@ -165,9 +153,7 @@ fn a_click_on_a_scroll_hint_scrolls() {
     terminal.click("d More");
     terminal.see("Corrupt batch at offsets 1660");
     terminal.click("J/K Scroll");
-    terminal.wait_for("later lines", |it| {
-        !it.contains("Corrupt batch at offsets 1660")
-    });
+    terminal.wait_for("later lines", |it| !it.contains("Corrupt batch at offsets 1660"));
     quit(terminal);
 }
 

@@ -23,24 +23,13 @@ fn open_next_step(terminal: &mut Terminal) -> String {
     let is_plan = |screen: &str| screen.contains("c Show command");
     let mut answered = None;
     loop {
-        let title = |screen: &str| {
-            screen
-                .lines()
-                .find(|it| it.contains("┌ Repair "))
-                .map(str::to_owned)
-        };
-        let screen = terminal.wait_for("options or plan", |it| {
-            is_plan(it) || it.contains("(best)") && title(it) != answered
-        });
+        let title = |screen: &str| screen.lines().find(|it| it.contains("┌ Repair ")).map(str::to_owned);
+        let screen =
+            terminal.wait_for("options or plan", |it| is_plan(it) || it.contains("(best)") && title(it) != answered);
         if is_plan(&screen) {
             return screen;
         }
-        assert!(
-            screen
-                .lines()
-                .any(|it| it.contains('›') && it.contains("(best)")),
-            "{screen}"
-        );
+        assert!(screen.lines().any(|it| it.contains('›') && it.contains("(best)")), "{screen}");
         answered = title(&screen);
         terminal.type_keys("\r");
     }
@@ -63,12 +52,7 @@ fn follow(terminal: &mut Terminal) -> Vec<String> {
 
 /// Also calls `on_plan` while each plan is open.
 fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) -> Vec<String> {
-    let step = |screen: &str| {
-        screen
-            .lines()
-            .find(|it| it.contains("Next: "))
-            .map(|it| it.trim().to_owned())
-    };
+    let step = |screen: &str| screen.lines().find(|it| it.contains("Next: ")).map(|it| it.trim().to_owned());
     let (mut confirmed, mut taken) = (Vec::new(), Vec::new());
     loop {
         let screen = terminal.wait_for("a new next step", |it| {
@@ -76,8 +60,8 @@ fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) 
                 .iter()
                 .any(|words| step(it).is_some_and(|line| line.contains(words)));
             // The freed volume of the full-disk demo holds less than an hour of its growth.
-            let may_refill = shows_whole(it, "may soon be full.")
-                && it.contains("Next: read the findings, then start the broker");
+            let may_refill =
+                shows_whole(it, "may soon be full.") && it.contains("Next: read the findings, then start the broker");
             (is_step || may_refill) && !taken.contains(&step(it))
         });
         if !screen.contains("Next: press R") {
@@ -100,14 +84,11 @@ fn quit(mut terminal: Terminal) {
 fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
     let names = |dir: &Path| -> Vec<String> {
         let entries = fs::read_dir(dir).into_iter().flatten();
-        entries
-            .map(|it| it.unwrap().file_name().into_string().unwrap())
-            .collect()
+        entries.map(|it| it.unwrap().file_name().into_string().unwrap()).collect()
     };
     let mut segments = BTreeMap::new();
     for dir in ["data1", "data2"].map(|it| broker.join(it)) {
-        let is_topic =
-            |name: &String| !name.contains('.') && !name.starts_with("__cluster_metadata");
+        let is_topic = |name: &String| !name.contains('.') && !name.starts_with("__cluster_metadata");
         for partition in names(&dir).into_iter().filter(is_topic) {
             let files = names(&dir.join(&partition)).into_iter();
             for file in files.filter(|it| Path::new(it).extension() == Some("log".as_ref())) {
@@ -121,22 +102,11 @@ fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
 
 /// Checks that a confirmation names what `partition` loses, and that the details list only a torn batch or expired records.
 fn is_named_as_harmless(partition: &str, confirmed: &str, details: &str) -> bool {
-    let flat = |text: &str| {
-        text.replace(['│', '┃'], " ")
-            .split_whitespace()
-            .collect::<Vec<_>>()
-            .join(" ")
-    };
+    let flat = |text: &str| text.replace(['│', '┃'], " ").split_whitespace().collect::<Vec<_>>().join(" ");
     let (confirmed, details) = (flat(confirmed), flat(details));
     let is_named_after = |phrase: &str| {
         let mut sentences = confirmed.split(phrase).skip(1);
-        sentences.any(|it| {
-            it.split(['.', ','])
-                .next()
-                .unwrap()
-                .split(' ')
-                .any(|it| it == partition)
-        })
+        sentences.any(|it| it.split(['.', ',']).next().unwrap().split(' ').any(|it| it == partition))
     };
     let parts: Vec<_> = details.split(&format!(" of {partition} (")).collect();
     parts.len() > 1
@@ -153,13 +123,8 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String 
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::krescue(&[&["demo"], words].concat(), temp.path(), SIZE);
     terminal.see("Next: ");
-    let folders = fs::read_dir(temp.path())
-        .unwrap()
-        .map(|it| it.unwrap().path());
-    let broker = folders
-        .into_iter()
-        .find(|it| it.join("data1").exists())
-        .unwrap();
+    let folders = fs::read_dir(temp.path()).unwrap().map(|it| it.unwrap().path());
+    let broker = folders.into_iter().find(|it| it.join("data1").exists()).unwrap();
     // A full volume is mounted only for the demo's own process.
     let pid = terminal.child.process_id().unwrap();
     let broker = PathBuf::from(format!("/proc/{pid}/root{}", broker.display()));
@@ -179,24 +144,14 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String 
     let is_kept = |old: &Vec<u8>, new: &Vec<u8>| {
         old.len() == new.len() && old.iter().zip(new).filter(|(a, b)| a != b).count() <= 1
     };
-    let changed = before
-        .iter()
-        .filter(|(key, old)| !after.get(key).is_some_and(|new| is_kept(old, new)));
+    let changed = before.iter().filter(|(key, old)| !after.get(key).is_some_and(|new| is_kept(old, new)));
     let lost: BTreeSet<&String> = changed.map(|((partition, _), _)| partition).collect();
     let is_counted = shows_whole(&all, "No other copy has these records")
-        && shows_whole(
-            &details,
-            &format!(
-                "and {} other partitions has these records",
-                lost.len().saturating_sub(1)
-            ),
-        );
+        && shows_whole(&details, &format!("and {} other partitions has these records", lost.len().saturating_sub(1)));
     for partition in &lost {
         let listed = format!(" of {partition} (");
         assert!(
-            is_counted
-                || shows_whole(&all, &listed)
-                || is_named_as_harmless(partition, &all, &details),
+            is_counted || shows_whole(&all, &listed) || is_named_as_harmless(partition, &all, &details),
             "{partition} of {lost:?}\n{all}\n{details}"
         );
     }
@@ -207,10 +162,7 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String 
 }
 
 fn assert_crash_is_repaired(demo: &str, steps: usize) {
-    let own = [
-        "At least 5 records of orders-2 (from offset 1,888, corrupt,",
-        "Kafka refetches them from the leader.",
-    ];
+    let own = ["At least 5 records of orders-2 (from offset 1,888, corrupt,", "Kafka refetches them from the leader."];
     let details = assert_demo_can_start(&[demo], steps, &own);
     for text in [
         "The incomplete last batch of notifications-0 (from offset 1,494,",
@@ -240,15 +192,10 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
     terminal.see("w Enable changes");
     let plan = apply(&mut terminal);
     assert!(shows_whole(&plan, "records of clicks-0 ("), "{plan}");
-    assert!(
-        plan.contains("Unchanged: that needs a running broker."),
-        "{plan}"
-    );
+    assert!(plan.contains("Unchanged: that needs a running broker."), "{plan}");
     terminal.see_wrapped("The setting is unchanged: start the broker, then press W.");
     terminal.see("Demo: done.");
-    terminal.wait_for("freed space", |it| {
-        it.contains("Freed ") && it.contains("SAFE TO START")
-    });
+    terminal.wait_for("freed space", |it| it.contains("Freed ") && it.contains("SAFE TO START"));
     quit(terminal);
 }
 
@@ -276,19 +223,14 @@ fn the_large_demo_ends_with_a_broker_that_may_start() {
 
 #[test]
 fn the_key_of_a_recorded_demo_opens_the_pane_that_it_names() {
-    for (demo, key, pane) in [
-        ("boot", "2", "┌ 2 Recovery"),
-        ("cluster", "5", "┌ 5 Replicas"),
-    ] {
+    for (demo, key, pane) in [("boot", "2", "┌ 2 Recovery"), ("cluster", "5", "┌ 5 Replicas")] {
         let temp = tempfile::tempdir().unwrap();
         let mut terminal = Terminal::krescue(&["demo", demo], temp.path(), SIZE);
         terminal.see("Demo: ");
         terminal.type_keys("7");
         terminal.see("┌ 7 Log");
         terminal.wait_for("the key", |screen| {
-            screen
-                .lines()
-                .any(|it| it.contains("Next: ") && it.contains(&format!("press {key} ")))
+            screen.lines().any(|it| it.contains("Next: ") && it.contains(&format!("press {key} ")))
         });
         terminal.type_keys(key);
         terminal.see(pane);
@@ -321,36 +263,19 @@ fn a_lost_tail_of_a_sole_replica_is_accepted_after_the_recovery() {
     let confirmed = follow(&mut terminal);
     let last = confirmed.last().unwrap();
     assert!(last.contains("Accept the loss"), "{last}");
-    assert!(
-        shows_whole(last, "least 35 records of orders-1 (from offset 265"),
-        "{last}"
-    );
+    assert!(shows_whole(last, "least 35 records of orders-1 (from offset 265"), "{last}");
     quit(terminal);
 }
 
 #[test]
 fn a_startup_problem_is_fixed_before_the_recovery() {
     let home = sole_replicas();
-    fs::write(
-        home.path().join("data1/recovery-point-offset-checkpoint"),
-        "0\n2\n",
-    )
-    .unwrap();
-    fs::write(
-        home.path().join("data1/orders-1/leader-epoch-checkpoint"),
-        "x",
-    )
-    .unwrap();
+    fs::write(home.path().join("data1/recovery-point-offset-checkpoint"), "0\n2\n").unwrap();
+    fs::write(home.path().join("data1/orders-1/leader-epoch-checkpoint"), "x").unwrap();
     let mut terminal = open(home.path(), &["--kafka-version", "4.4.0"]);
     let confirmed = follow(&mut terminal);
-    assert!(
-        confirmed[0].contains("┌ Fix startup problems"),
-        "{confirmed:#?}"
-    );
-    assert!(
-        confirmed[1].contains("┌ Recover the broker"),
-        "{confirmed:#?}"
-    );
+    assert!(confirmed[0].contains("┌ Fix startup problems"), "{confirmed:#?}");
+    assert!(confirmed[1].contains("┌ Recover the broker"), "{confirmed:#?}");
     quit(terminal);
 }
 
@@ -383,10 +308,7 @@ fn the_choices_outlast_the_question_for_the_version() {
     terminal.type_keys(":cut-here payments-1\r");
     let loss = "72 records of payments-1";
     let screen = terminal.see("The broker's Kafka version is unknown.");
-    assert!(
-        shows_whole(&screen, loss) && !screen.contains("w Enable"),
-        "{screen}"
-    );
+    assert!(shows_whole(&screen, loss) && !screen.contains("w Enable"), "{screen}");
     terminal.type_keys("\r");
     type_version(&mut terminal);
     assert!(shows_whole(&apply(&mut terminal), loss));
@@ -409,12 +331,7 @@ fn a_read_only_session_stores_no_plan_for_its_step() {
     let home = tempfile::tempdir().unwrap();
     let config = write_broker(home.path()).unwrap().config;
     let state = home.path().join("kept");
-    let words = [
-        "--config",
-        config.to_str().unwrap(),
-        "--state-dir",
-        state.to_str().unwrap(),
-    ];
+    let words = ["--config", config.to_str().unwrap(), "--state-dir", state.to_str().unwrap()];
     let words = [&words[..], &["--kafka-version", "4.4.0", "--read-only"]].concat();
     let mut terminal = Terminal::krescue(&words, home.path(), SIZE);
     terminal.see_wrapped("This session cannot apply it.");
@@ -432,11 +349,7 @@ fn running_with_full_volume(served: &str) -> (Tree, fs::File, Terminal) {
     let stale = tree.path("d2/u-0/00000000000000000007.log.deleted");
     assert!(fs::write(stale, vec![7; 4 << 20]).is_err());
     let lock = hold_lock(&tree.path(served));
-    let dirs = format!(
-        "{},{}",
-        tree.path("d1").display(),
-        tree.path("d2").display()
-    );
+    let dirs = format!("{},{}", tree.path("d1").display(), tree.path("d2").display());
     let words = ["--log-dirs", &dirs, "--kafka-version", "4.4.0"];
     let terminal = Terminal::krescue(&words, &tree.path("."), SIZE);
     (tree, lock, terminal)
@@ -449,21 +362,12 @@ fn a_full_log_dir_that_is_offline_is_cleaned_up_beside_the_broker() {
     }
     let (tree, _lock, mut terminal) = running_with_full_volume("d1");
     let screen = terminal.see("Next: press R to free ");
-    assert!(
-        screen.contains("DISK FULL") && !screen.contains("press W"),
-        "{screen}"
-    );
+    assert!(screen.contains("DISK FULL") && !screen.contains("press W"), "{screen}");
     assert!(shows_whole(&screen, "runs no retention there."), "{screen}");
     open_next_step(&mut terminal);
     apply(&mut terminal);
-    terminal.wait_for("space", |it| {
-        it.contains("Freed ") && !it.contains("DISK FULL")
-    });
-    assert!(
-        !tree
-            .path("d2/u-0/00000000000000000007.log.deleted")
-            .exists()
-    );
+    terminal.wait_for("space", |it| it.contains("Freed ") && !it.contains("DISK FULL"));
+    assert!(!tree.path("d2/u-0/00000000000000000007.log.deleted").exists());
     quit(terminal);
 }
 
@@ -474,22 +378,11 @@ fn a_full_log_dir_that_is_served_waits_for_kafka_to_remove_deleted_segments() {
     }
     let (tree, _lock, mut terminal) = running_with_full_volume("d2");
     for command in ["status", "preflight"] {
-        let words = [
-            "--log-dirs",
-            "d1,d2",
-            "--kafka-version",
-            "4.4.0",
-            command,
-            "--json",
-        ];
+        let words = ["--log-dirs", "d1,d2", "--kafka-version", "4.4.0", command, "--json"];
         let line = run(&tree.path("."), &words).lines().pop().unwrap();
         assert_eq!(line["health"], "disk_full", "{line}");
     }
-    assert!(
-        terminal
-            .see("Next: wait. Kafka is freeing space.")
-            .contains("DISK FULL")
-    );
+    assert!(terminal.see("Next: wait. Kafka is freeing space.").contains("DISK FULL"));
     quit(terminal);
 }
 
@@ -504,14 +397,8 @@ fn with_heap_dumps(is_running: bool) -> (Tree, impl Sized, Terminal) {
     fs::write(tree.path("v/dumps/small.hprof"), vec![7; 3 << 20]).unwrap();
     let (dir, state) = (tree.path("v/d2"), tree.path("state"));
     let lock = is_running.then(|| hold_lock_as_broker(&dir));
-    let words = [
-        "--state-dir",
-        state.to_str().unwrap(),
-        "--log-dirs",
-        dir.to_str().unwrap(),
-        "--kafka-version",
-        "4.4.0",
-    ];
+    let words =
+        ["--state-dir", state.to_str().unwrap(), "--log-dirs", dir.to_str().unwrap(), "--kafka-version", "4.4.0"];
     let terminal = Terminal::krescue(&words, &tree.path("."), SIZE);
     (tree, lock, terminal)
 }
@@ -526,10 +413,7 @@ fn four_keys_free_a_running_broker_of_a_heap_dump() {
         return;
     }
     let (tree, _lock, mut terminal) = with_heap_dumps(true);
-    for (text, key) in [
-        ("Next: press R to delete large.hprof", "F"),
-        ("No record is lost.", "\r"),
-    ] {
+    for (text, key) in [("Next: press R to delete large.hprof", "F"), ("No record is lost.", "\r")] {
         terminal.see(text);
         terminal.type_keys(key);
     }
@@ -537,9 +421,7 @@ fn four_keys_free_a_running_broker_of_a_heap_dump() {
     terminal.type_keys("w");
     assert_eq!(confirmation_phrase(&mut terminal), None);
     terminal.type_keys("y");
-    terminal.wait_for("space", |it| {
-        it.contains("Freed ") && !it.contains("DISK F")
-    });
+    terminal.wait_for("space", |it| it.contains("Freed ") && !it.contains("DISK F"));
     assert_eq!(dumps(&tree), [false, true]);
     quit(terminal);
 }

@@ -13,10 +13,7 @@ const SIZE: (u16, u16) = (160, 45);
 
 /// Returns the numbers of `text` that are in `range` and are followed by one of `units`.
 fn numbers(text: &str, range: Range<f64>, units: &[&str]) -> BTreeSet<String> {
-    let words: Vec<_> = text
-        .split([' ', '\n', '('])
-        .filter(|it| !it.is_empty())
-        .collect();
+    let words: Vec<_> = text.split([' ', '\n', '(']).filter(|it| !it.is_empty()).collect();
     let pairs = words.windows(2).filter(|pair| {
         let number = pair[0].replace(',', "").parse::<f64>();
         number.is_ok_and(|it| range.contains(&it)) && units.iter().any(|it| pair[1].starts_with(it))
@@ -35,10 +32,7 @@ fn assert_counts_the_cut(text: &str) {
 
 /// Returns the size that follows `words`.
 fn size_after(text: &str, words: &str) -> String {
-    let rest = text
-        .split_once(words)
-        .unwrap_or_else(|| panic!("{words}: {text}"))
-        .1;
+    let rest = text.split_once(words).unwrap_or_else(|| panic!("{words}: {text}")).1;
     format!("{}iB", rest.split_once("iB").unwrap().0.trim())
 }
 
@@ -46,19 +40,10 @@ fn size_after(text: &str, words: &str) -> String {
 fn every_command_gives_the_cut_one_count() {
     let home = tempfile::tempdir().unwrap();
     let tree = crate::support::demo::write_only_copy(home.path());
-    for command in [
-        "preflight",
-        "preflight --verbose",
-        "recover",
-        "recover --verbose",
-        "recover --decide payments-1=like-kafka",
-    ] {
-        let mut words = vec![
-            "--config",
-            tree.config.to_str().unwrap(),
-            "--kafka-version",
-            "4.4.0",
-        ];
+    for command in
+        ["preflight", "preflight --verbose", "recover", "recover --verbose", "recover --decide payments-1=like-kafka"]
+    {
+        let mut words = vec!["--config", tree.config.to_str().unwrap(), "--kafka-version", "4.4.0"];
         words.extend(command.split(' '));
         assert_counts_the_cut(&run(home.path(), &words).out);
     }
@@ -70,14 +55,8 @@ fn the_commands_and_the_dashboard_count_the_same_partitions() {
     let tree = crate::support::demo::write_only_copy(home.path());
     let config = tree.config.to_str().unwrap();
     for command in ["status", "scan", "recover"] {
-        let out = run(
-            home.path(),
-            &["--config", config, "--kafka-version", "4.4.0", command],
-        )
-        .out;
-        let dirs = out
-            .lines()
-            .filter(|it| it.starts_with('/') && it.contains("unclean"));
+        let out = run(home.path(), &["--config", config, "--kafka-version", "4.4.0", command]).out;
+        let dirs = out.lines().filter(|it| it.starts_with('/') && it.contains("unclean"));
         let counts = dirs.filter_map(|it| it.split(' ').find_map(|word| word.parse::<u64>().ok()));
         assert_eq!(counts.sum::<u64>(), 19, "{out}");
     }
@@ -92,18 +71,10 @@ fn status_repeats_the_total_of_preflight_once_a_plan_has_counted_it() {
     let home = tempfile::tempdir().unwrap();
     let tree = crate::support::demo::write_only_copy(home.path());
     let config = tree.config.to_str().unwrap();
-    let [preflight, _, status] = ["preflight", "recover", "status"].map(|it| {
-        run(
-            home.path(),
-            &["--config", config, "--kafka-version", "4.4.0", it],
-        )
-        .out
-    });
+    let [preflight, _, status] = ["preflight", "recover", "status"]
+        .map(|it| run(home.path(), &["--config", config, "--kafka-version", "4.4.0", it]).out);
     for out in [preflight, status] {
-        assert!(
-            out.contains("Kafka would delete 781 records of payments-1."),
-            "{out}"
-        );
+        assert!(out.contains("Kafka would delete 781 records of payments-1."), "{out}");
     }
 }
 
@@ -111,13 +82,9 @@ fn status_repeats_the_total_of_preflight_once_a_plan_has_counted_it() {
 fn every_screen_gives_the_cut_one_count() {
     let (_temp, mut terminal) = demo(&[], SIZE);
     assert_counts_the_cut(&terminal.see("Next: press R"));
-    for (keys, awaited) in [
-        ("2", "› payments-1"),
-        ("R", "(best)"),
-        ("jj\r", "w Enable changes"),
-        ("d", "d Hide"),
-        ("V", "OFFSET"),
-    ] {
+    for (keys, awaited) in
+        [("2", "› payments-1"), ("R", "(best)"), ("jj\r", "w Enable changes"), ("d", "d Hide"), ("V", "OFFSET")]
+    {
         terminal.type_keys(keys);
         assert_counts_the_cut(&terminal.see(awaited));
     }
@@ -133,23 +100,14 @@ fn a_bound_stays_a_bound_after_the_job() {
     krescue::demo::write_crashed(home.path()).unwrap();
     let dirs = format!("{0}/data1,{0}/data2", home.path().display());
     let client = unreachable_cluster(home.path());
-    let words = [
-        "--log-dirs",
-        &dirs,
-        "--command-config",
-        &client,
-        "--kafka-version",
-        "4.4.0",
-    ];
+    let words = ["--log-dirs", &dirs, "--command-config", &client, "--kafka-version", "4.4.0"];
     let mut terminal = Terminal::krescue(&words, home.path(), (200, 50));
     terminal.see("Next: press R");
     // Offsets 5 to 246 are valid, and the corrupt batch after them has an unknown number of records.
     terminal.type_keys(":truncate orders-2 5\r");
     terminal.see("At least 242 records");
     confirm(&mut terminal);
-    let is_summary = |it: &str| {
-        it.contains("Changed 1 partition") && it.contains("Deleted at least 242 records")
-    };
+    let is_summary = |it: &str| it.contains("Changed 1 partition") && it.contains("Deleted at least 242 records");
     terminal.wait_for("the job's summary", |it| it.lines().any(is_summary));
 }
 
@@ -166,17 +124,11 @@ fn the_step_the_form_the_plan_and_the_result_free_the_same_size() {
     assert_eq!(size_after(&terminal.see("Frees "), "Frees "), size);
     terminal.cancel_dialog();
     terminal.type_keys("R");
-    assert_eq!(
-        size_after(&terminal.see("w Enable changes"), "┌ Free "),
-        size
-    );
+    assert_eq!(size_after(&terminal.see("w Enable changes"), "┌ Free "), size);
     terminal.see("7 expired segments");
     assert!(first.contains("and lose only expired records"), "{first}");
     terminal.type_keys("w");
-    assert_eq!(
-        confirmation_phrase(&mut terminal),
-        Some(format!("free {size}"))
-    );
+    assert_eq!(confirmation_phrase(&mut terminal), Some(format!("free {size}")));
     // The phrase of earlier releases still confirms.
     terminal.type_keys("6 partitions\r");
     assert_eq!(size_after(&terminal.see("Press U to undo"), "Freed "), size);
@@ -213,10 +165,7 @@ fn a_plan_shows_its_own_loss_and_folds_the_others() {
     assert!(first.contains("Salvages payments-1"), "{plan}");
     assert!(plan.contains("5 records of orders-2"), "{plan}");
     assert!(plan.contains("an unrelated loss in telemetry-0"), "{plan}");
-    assert!(
-        !plan.contains("37 records") && !plan.contains("↓ more"),
-        "{plan}"
-    );
+    assert!(!plan.contains("37 records") && !plan.contains("↓ more"), "{plan}");
     terminal.type_keys("d");
     terminal.see("37 records of telemetry-0");
 }
@@ -225,16 +174,8 @@ fn a_plan_shows_its_own_loss_and_folds_the_others() {
 fn a_cleanup_and_the_verdict_count_the_same_expired_records() {
     let home = tempfile::tempdir().unwrap();
     let tree = crate::support::demo::write_only_copy(home.path());
-    for command in [
-        &["preflight"][..],
-        &["cleanup", "--past-retention", "--quarantine", "none"],
-    ] {
-        let options = [
-            "--config",
-            tree.config.to_str().unwrap(),
-            "--kafka-version",
-            "4.4.0",
-        ];
+    for command in [&["preflight"][..], &["cleanup", "--past-retention", "--quarantine", "none"]] {
+        let options = ["--config", tree.config.to_str().unwrap(), "--kafka-version", "4.4.0"];
         let ran = run(home.path(), &[&options[..], command].concat());
         let out = ran.out + &ran.err;
         let expired = "13,139 records of metrics-0 and 3 other partitions (expired";

@@ -18,14 +18,7 @@ fn demo(temp: &Path) -> Terminal {
 fn open(tree: &Tree, more: &[&str]) -> Terminal {
     let (dir, state) = (tree.path("d1"), tree.path("state"));
     let (dir, state) = (dir.to_str().unwrap(), state.to_str().unwrap());
-    let words = [
-        "--kafka-version",
-        "4.4.0",
-        "--log-dirs",
-        dir,
-        "--state-dir",
-        state,
-    ];
+    let words = ["--kafka-version", "4.4.0", "--log-dirs", dir, "--state-dir", state];
     let mut terminal = Terminal::krescue(&[&words, more].concat(), &tree.path("."), (120, 32));
     terminal.see("Next: press");
     terminal
@@ -35,14 +28,7 @@ fn open(tree: &Tree, more: &[&str]) -> Terminal {
 fn open_crashed(home: &Path, more: &[&str]) -> Terminal {
     let dirs = format!("{0}/data1,{0}/data2", home.display());
     let state = home.join("state");
-    let words = [
-        "--kafka-version",
-        "4.4.0",
-        "--log-dirs",
-        &dirs,
-        "--state-dir",
-        state.to_str().unwrap(),
-    ];
+    let words = ["--kafka-version", "4.4.0", "--log-dirs", &dirs, "--state-dir", state.to_str().unwrap()];
     let mut terminal = Terminal::krescue(&[&words, more].concat(), home, (120, 32));
     terminal.see("Next: press");
     terminal
@@ -65,11 +51,7 @@ fn offsets(screen: &str) -> Vec<i64> {
         let cell = line.strip_prefix('│')?.trim_start_matches([' ', '›']);
         cell.split(' ').next()?.replace(',', "").parse().ok()
     };
-    screen
-        .lines()
-        .take_while(|it| !it.starts_with('├'))
-        .filter_map(first)
-        .collect()
+    screen.lines().take_while(|it| !it.starts_with('├')).filter_map(first).collect()
 }
 
 #[test]
@@ -79,25 +61,10 @@ fn the_first_screen_leads_to_the_doomed_records() {
     terminal.see("V Records");
     terminal.type_keys("V");
     let screen = at(&mut terminal, "1,660");
-    assert!(
-        screen.contains("▒ Corrupt data at offsets 1,660 to 1,667"),
-        "{screen}"
-    );
-    let row = |offset: &str| {
-        screen
-            .lines()
-            .find(|it| it.starts_with(&format!("│     {offset}")))
-            .unwrap()
-    };
-    assert!(
-        row("1,668").contains("at risk") && !row("1,659").contains("at risk"),
-        "{screen}"
-    );
-    assert!(
-        regex::Regex::new(r"\d\d-\d\d \d\d:\d\d:\d\d")
-            .unwrap()
-            .is_match(row("1,668"))
-    );
+    assert!(screen.contains("▒ Corrupt data at offsets 1,660 to 1,667"), "{screen}");
+    let row = |offset: &str| screen.lines().find(|it| it.starts_with(&format!("│     {offset}"))).unwrap();
+    assert!(row("1,668").contains("at risk") && !row("1,659").contains("at risk"), "{screen}");
+    assert!(regex::Regex::new(r"\d\d-\d\d \d\d:\d\d:\d\d").unwrap().is_match(row("1,668")));
     terminal.type_keys("j\r");
     terminal.see("Value      JSON");
     terminal.type_keys("hh");
@@ -109,11 +76,7 @@ fn the_first_screen_leads_to_the_doomed_records() {
 fn enter_leads_from_a_partition_to_a_record_and_esc_leads_back() {
     let tree = Tree::t4();
     let mut terminal = open(&tree, &[]);
-    let levels = [
-        ("3", "OLDEST"),
-        ("\r", "BASE OFFSET"),
-        ("j\r", "segment 1,000 › batches"),
-    ];
+    let levels = [("3", "OLDEST"), ("\r", "BASE OFFSET"), ("j\r", "segment 1,000 › batches")];
     for (keys, shown) in levels {
         terminal.type_keys(keys);
         terminal.see(shown);
@@ -162,11 +125,8 @@ fn a_plan_shows_its_records_and_each_esc_goes_one_step_back() {
     terminal.type_keys("V");
     terminal.see("165 records to delete");
     let screen = at(&mut terminal, "100");
-    let is_marked = |offset| {
-        screen
-            .lines()
-            .any(|it| it.starts_with('│') && it.contains(offset) && it.contains("to delete"))
-    };
+    let is_marked =
+        |offset| screen.lines().any(|it| it.starts_with('│') && it.contains(offset) && it.contains("to delete"));
     assert!(is_marked("   101  ") && !is_marked("    99  "), "{screen}");
     terminal.press_escape();
     terminal.see("w Enable changes");
@@ -208,8 +168,7 @@ fn paging_skips_no_record_across_windows_and_damage() {
     let (mut log, mut index) = (Vec::new(), Vec::new());
     for number in 0..1000_i32 {
         if number > 0 && number % 4 == 0 {
-            let position =
-                i32::try_from(log.len()).unwrap() + i32::from((500..600).contains(&number));
+            let position = i32::try_from(log.len()).unwrap() + i32::from((500..600).contains(&number));
             index.extend([(number * 10 + 9).to_be_bytes(), position.to_be_bytes()].concat());
         }
         log.extend(BatchSpec::new(3000 + i64::from(number) * 10).encode());
@@ -234,9 +193,8 @@ fn paging_skips_no_record_across_windows_and_damage() {
             terminal.type_keys(&format!("{key}g"));
             terminal.see("An offset, or a time");
             terminal.press_escape();
-            screen = terminal.wait_for("the page", |it| {
-                !it.contains("An offset, or a time") && !it.contains("Reading…")
-            });
+            screen =
+                terminal.wait_for("the page", |it| !it.contains("An offset, or a time") && !it.contains("Reading…"));
             seen.extend(offsets(&screen));
         }
         let missing: Vec<_> = range.clone().filter(|it| !seen.contains(it)).collect();
@@ -255,15 +213,8 @@ fn an_aborted_record_is_marked() {
     let mut terminal = open(&tree, &[]);
     terminal.type_keys(":records t-0 4000\r");
     let screen = at(&mut terminal, "4,000");
-    let has = |offset, note| {
-        screen
-            .lines()
-            .any(|it| it.contains(offset) && it.contains(note))
-    };
-    assert!(
-        has("›   4,000", "aborted") && has("4,001", "abort marker") && !has("3,999", "abort"),
-        "{screen}"
-    );
+    let has = |offset, note| screen.lines().any(|it| it.contains(offset) && it.contains(note));
+    assert!(has("›   4,000", "aborted") && has("4,001", "abort marker") && !has("3,999", "abort"), "{screen}");
     quit(terminal);
 }
 
@@ -301,11 +252,7 @@ fn an_export_equals_that_of_the_command_line_and_replaces_no_file() {
     }
     quit(terminal);
     let dir = tree.path("d1/t-0");
-    let printed = run(
-        &tree.path("."),
-        &["export", dir.to_str().unwrap(), "--from-offset", "3900"],
-    )
-    .out;
+    let printed = run(&tree.path("."), &["export", dir.to_str().unwrap(), "--from-offset", "3900"]).out;
     assert_eq!(fs::read_to_string(&file).unwrap(), printed);
     assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
 }
@@ -316,21 +263,11 @@ fn records_reach_neither_the_terminal_as_escapes_nor_any_file() {
     let temp = tempfile::tempdir().unwrap();
     let home = temp.path();
     let dirs = write_crashed(home).unwrap().log_dirs;
-    let files = dirs
-        .iter()
-        .filter_map(|it| fs::read_dir(it.join("orders-1")).ok())
-        .flatten();
-    let segments = files
-        .map(|it| it.unwrap().path())
-        .filter(|it| it.extension().is_some_and(|it| it == "log"));
+    let files = dirs.iter().filter_map(|it| fs::read_dir(it.join("orders-1")).ok()).flatten();
+    let segments = files.map(|it| it.unwrap().path()).filter(|it| it.extension().is_some_and(|it| it == "log"));
     let segment = segments.max().unwrap();
     let bytes = fs::read(&segment).unwrap();
-    let mut batch = BatchSpec {
-        records: 1,
-        value_len: VALUE.len(),
-        ..BatchSpec::new(265)
-    }
-    .encode();
+    let mut batch = BatchSpec { records: 1, value_len: VALUE.len(), ..BatchSpec::new(265) }.encode();
     let end = batch.len() - 1;
     batch[end - VALUE.len()..end].copy_from_slice(VALUE);
     let crc = crc32c::crc32c(&batch[21..]);
@@ -339,12 +276,7 @@ fn records_reach_neither_the_terminal_as_escapes_nor_any_file() {
     batch[12..16].copy_from_slice(&bytes[12..16]);
     fs::write(&segment, [bytes, batch].concat()).unwrap();
     let (recording, log) = (home.join("recording"), home.join("log"));
-    let files = [
-        "--record",
-        recording.to_str().unwrap(),
-        "--log-file",
-        log.to_str().unwrap(),
-    ];
+    let files = ["--record", recording.to_str().unwrap(), "--log-file", log.to_str().unwrap()];
     let mut terminal = open_crashed(home, &files);
     terminal.type_keys(":records orders-1\r/secret\r");
     assert!(at(&mut terminal, "265").contains(r"secret\x1b[2J\x1b]52;c;eA==\x07"));
@@ -357,21 +289,8 @@ fn records_reach_neither_the_terminal_as_escapes_nor_any_file() {
     terminal.type_keys("7");
     assert!(!terminal.see("7 Log ─").contains("secret"));
     quit(terminal);
-    let audit = run(
-        home,
-        &[
-            "--state-dir",
-            home.join("state").to_str().unwrap(),
-            "audit",
-            "--json",
-        ],
-    )
-    .out;
-    for text in [
-        fs::read_to_string(recording).unwrap(),
-        fs::read_to_string(log).unwrap(),
-        audit,
-    ] {
+    let audit = run(home, &["--state-dir", home.join("state").to_str().unwrap(), "audit", "--json"]).out;
+    for text in [fs::read_to_string(recording).unwrap(), fs::read_to_string(log).unwrap(), audit] {
         assert!(!text.is_empty() && !text.contains("secret"), "{text}");
     }
     assert!(!home.join("state/screens").exists());
@@ -392,9 +311,7 @@ fn the_policy_forbids_the_view_and_the_export() {
     assert!(!screen.contains("AAAA"), "{screen}");
     let file = tree.path("saved.jsonl");
     terminal.type_keys(&format!("E{}\r", file.display()));
-    terminal.wait_for("both refusals", |it| {
-        it.matches("forbids the view").count() == 2
-    });
+    terminal.wait_for("both refusals", |it| it.matches("forbids the view").count() == 2);
     quit(terminal);
     assert!(!file.exists());
 }

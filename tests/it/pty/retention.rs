@@ -13,10 +13,7 @@ fn plan(usable: i64, limit: &str) -> (Scripted, Terminal, impl Sized + use<>) {
     let [dir, files] = ["d1", "files"].map(|it| cluster.tree.path(it));
     std::fs::rename(&dir, &files).unwrap();
     mount_tmpfs(&dir, "size=1g");
-    let copied = std::process::Command::new("cp")
-        .arg("-aT")
-        .args([&files, &dir])
-        .status();
+    let copied = std::process::Command::new("cp").arg("-aT").args([&files, &dir]).status();
     assert!(copied.unwrap().success());
     let lock = hold_lock_as_broker(&dir);
     let [config, state] = ["server.properties", "kept"].map(|it| cluster.tree.path(it));
@@ -56,23 +53,15 @@ fn a_deliberate_change_leaves_no_reminder_and_can_be_undone() {
     terminal.see("Lasting.");
     confirm(&mut terminal);
     let result = terminal.see("read back");
-    assert!(
-        !result.contains("EMERGENCY") && !result.contains("K Keep"),
-        "{result}"
-    );
+    assert!(!result.contains("EMERGENCY") && !result.contains("K Keep"), "{result}");
     assert_eq!(cluster.script().retention, Some("3600000"));
     assert_eq!(reminders(&cluster), 0);
     cluster.run("--state-dir kept retention t").exits(0);
     let waited = cluster.run("--state-dir kept retention t --wait-freed 1s");
     let text = &waited.exits(0).out;
     assert!(text.contains("FREED"), "{text}");
-    assert!(
-        !text.contains("Temporary") && !text.contains("--restore"),
-        "{text}"
-    );
-    cluster
-        .run("--state-dir kept retention t --restore")
-        .exits(3);
+    assert!(!text.contains("Temporary") && !text.contains("--restore"), "{text}");
+    cluster.run("--state-dir kept retention t --restore").exits(3);
 }
 
 #[test]
@@ -89,10 +78,7 @@ fn a_change_that_is_made_temporary_is_tracked_until_it_is_kept() {
     assert_eq!(reminders(&cluster), 1);
     terminal.type_keys("K");
     let keep = terminal.see("w Enable changes");
-    assert!(
-        keep.contains("→ 1 h") && !keep.contains("3600000"),
-        "{keep}"
-    );
+    assert!(keep.contains("→ 1 h") && !keep.contains("3600000"), "{keep}");
 }
 
 #[test]

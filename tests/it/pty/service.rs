@@ -65,18 +65,8 @@ impl Host {
     /// Returns the act and the outcome of each audit entry.
     fn audit(&self) -> Vec<String> {
         let text = fs::read_to_string(self.home().join("state/audit.jsonl")).unwrap_or_default();
-        let entries = text
-            .lines()
-            .map(|it| serde_json::from_str::<serde_json::Value>(it).unwrap());
-        entries
-            .map(|it| {
-                it["outcome"]
-                    .as_str()
-                    .or(it["act"].as_str())
-                    .unwrap()
-                    .to_owned()
-            })
-            .collect()
+        let entries = text.lines().map(|it| serde_json::from_str::<serde_json::Value>(it).unwrap());
+        entries.map(|it| it["outcome"].as_str().or(it["act"].as_str()).unwrap().to_owned()).collect()
     }
 }
 
@@ -108,10 +98,7 @@ fn a_start_against_the_verdict_is_typed_and_audited() {
     terminal.type_keys("\x15start anyway\r");
     assert!(terminal.see("Ran systemctl start").contains("READ-ONLY"));
     assert_eq!(calls(), "systemctl,start,kafka.service\n");
-    assert_eq!(
-        host.audit(),
-        ["begun after the verdict DO NOT START", "done"]
-    );
+    assert_eq!(host.audit(), ["begun after the verdict DO NOT START", "done"]);
 }
 
 #[test]
@@ -136,19 +123,13 @@ fn a_stop_shows_what_preflight_prints_and_notices_a_broker_that_stays() {
         return;
     };
     let log = fs::File::create(host.home().join("server.log")).unwrap();
-    let _broker = FakeBroker::writing(
-        &host.home().join("server.properties"),
-        log.try_clone().unwrap(),
-    );
+    let _broker = FakeBroker::writing(&host.home().join("server.properties"), log.try_clone().unwrap());
     for line in BEGUN {
         say(&log, line);
     }
     say(&log, STARTED);
     let printed = run(host.home(), &["preflight", "--stop"]).out;
-    assert!(
-        printed.starts_with("DO NOT STOP") && printed.contains(" systemctl stop kafka.service\n"),
-        "{printed}"
-    );
+    assert!(printed.starts_with("DO NOT STOP") && printed.contains(" systemctl stop kafka.service\n"), "{printed}");
     let mut terminal = host.open(&[]);
     terminal.see("RUNNING");
     terminal.type_keys("H");
@@ -168,10 +149,7 @@ fn a_forbidden_startup_is_stopped_with_the_key_of_the_next_step() {
     let mut terminal = host.open(&[]);
     terminal.see("Next: press R");
     let log = fs::File::create(host.home().join("server.log")).unwrap();
-    let _broker = FakeBroker::writing(
-        &host.home().join("server.properties"),
-        log.try_clone().unwrap(),
-    );
+    let _broker = FakeBroker::writing(&host.home().join("server.properties"), log.try_clone().unwrap());
     for line in BEGUN {
         say(&log, line);
     }
@@ -179,10 +157,7 @@ fn a_forbidden_startup_is_stopped_with_the_key_of_the_next_step() {
     terminal.type_keys("H");
     terminal.see("STARTING: This startup is not safe.");
     let screen = terminal.see("w Enable changes");
-    assert!(
-        !screen.contains("DO NOT STOP") && !screen.contains("what a stop would do"),
-        "{screen}"
-    );
+    assert!(!screen.contains("DO NOT STOP") && !screen.contains("what a stop would do"), "{screen}");
     terminal.type_keys("w");
     assert_eq!(confirmation_phrase(&mut terminal), None);
     terminal.type_keys("y");
@@ -227,13 +202,7 @@ fn a_start_is_refused_if_the_log_dirs_were_locked_while_it_was_asked_for() {
     // A job takes this kind of lock.
     let file = fs::File::create(host.home().join("data1/.lock")).unwrap();
     let l_type = i16::try_from(nix::libc::F_WRLCK).unwrap();
-    let lock = nix::libc::flock {
-        l_type,
-        l_whence: 0,
-        l_start: 0,
-        l_len: 0,
-        l_pid: 0,
-    };
+    let lock = nix::libc::flock { l_type, l_whence: 0, l_start: 0, l_len: 0, l_pid: 0 };
     nix::fcntl::fcntl(&file, nix::fcntl::FcntlArg::F_OFD_SETLK(&lock)).unwrap();
     terminal.type_keys(&format!("{phrase}\r"));
     terminal.see_wrapped("The log dirs are in use");
@@ -247,18 +216,8 @@ fn a_program_of_supervisord_is_named_only_by_a_protected_file() {
     let _broker = FakeBroker::start(&host.home().join("server.properties"));
     for (name, more, owner, wanted) in [
         ("kafka", "", 0, Some("kafka")),
-        (
-            "kafka",
-            "[group:mq]\nprograms=other, kafka",
-            0,
-            Some("mq:kafka"),
-        ),
-        (
-            "kafka",
-            "process_name=one ; the first",
-            0,
-            Some("kafka:one"),
-        ),
+        ("kafka", "[group:mq]\nprograms=other, kafka", 0, Some("mq:kafka")),
+        ("kafka", "process_name=one ; the first", 0, Some("kafka:one")),
         ("all", "", 0, Some("all:all")),
         ("kafka", "numprocs=2", 0, None),
         ("-c", "", 0, None),
@@ -272,15 +231,9 @@ fn a_program_of_supervisord_is_named_only_by_a_protected_file() {
         write(PROGRAMS, &text);
         chown(PROGRAMS, Some(owner), None).unwrap();
         let printed = run(host.home(), &["preflight", "--stop"]).out;
-        let found = printed
-            .lines()
-            .find_map(|it| it.trim().strip_prefix("supervisorctl stop "));
+        let found = printed.lines().find_map(|it| it.trim().strip_prefix("supervisorctl stop "));
         assert_eq!(found, wanted, "{text}{printed}");
-        assert_eq!(
-            printed.contains("10 s (stopwaitsecs"),
-            wanted.is_some(),
-            "{printed}"
-        );
+        assert_eq!(printed.contains("10 s (stopwaitsecs"), wanted.is_some(), "{printed}");
     }
 }
 
@@ -293,16 +246,10 @@ fn a_container_is_started_by_name_and_gets_time_to_stop() {
     write("/run/d/containers/c/config.v2.json", &container.to_string());
     write("/run/d/image/vfs/layerdb/mounts/c/mount-id", "m");
     let config = host.home().join("server.properties");
-    write(
-        "/run/d/vfs/dir/m/etc/kafka/kafka.properties",
-        &fs::read_to_string(&config).unwrap(),
-    );
+    write("/run/d/vfs/dir/m/etc/kafka/kafka.properties", &fs::read_to_string(&config).unwrap());
     fs::remove_file(config).unwrap();
     let mut terminal = host.open(&[]);
-    for (key, line) in [
-        ("B", "docker start broker"),
-        ("H", "docker stop -t 600 broker"),
-    ] {
+    for (key, line) in [("B", "docker start broker"), ("H", "docker stop -t 600 broker")] {
         press(&mut terminal, key, &format!("$ {line}"));
         confirm(&mut terminal);
         terminal.see(&format!("Ran {line}"));
@@ -316,18 +263,13 @@ fn a_check_runs_no_program_that_another_user_can_change() {
         return;
     };
     for name in ["systemctl", "journalctl"] {
-        write(
-            format!("/etc/kafka-bin/{name}"),
-            "#!/bin/sh\necho ran >>/etc/calls\nexit 1\n",
-        );
+        write(format!("/etc/kafka-bin/{name}"), "#!/bin/sh\necho ran >>/etc/calls\nexit 1\n");
     }
     for (owner, mode, is_run) in [(4242, 0o755, false), (0, 0o775, false), (0, 0o755, true)] {
         chown("/etc/kafka-bin", Some(owner), Some(0)).unwrap();
         fs::set_permissions("/etc/kafka-bin", fs::Permissions::from_mode(mode)).unwrap();
         let mut command = program(host.home());
-        command
-            .env("PATH", "/etc/kafka-bin:/etc/bin")
-            .arg("preflight");
+        command.env("PATH", "/etc/kafka-bin:/etc/bin").arg("preflight");
         assert_eq!(command.output().unwrap().status.code(), Some(3));
         assert_eq!(calls().contains("ran"), is_run, "{owner} {mode:o}");
     }
@@ -338,19 +280,12 @@ fn supervisorctl_is_not_used_if_another_user_can_change_its_main_file() {
     let Some(host) = Host::enter() else { return };
     let config = host.home().join("server.properties");
     let _broker = FakeBroker::start(&config);
-    let text = format!(
-        "[program:kafka]\ncommand=/k/bin/kafka-server-start.sh {}\n",
-        config.display()
-    );
+    let text = format!("[program:kafka]\ncommand=/k/bin/kafka-server-start.sh {}\n", config.display());
     write(PROGRAMS, &text);
     write("/etc/supervisord.conf", "[supervisorctl]\n");
     for owner in [0, 4242] {
         chown("/etc/supervisord.conf", Some(owner), None).unwrap();
         let printed = run(host.home(), &["preflight", "--stop"]).out;
-        assert_eq!(
-            printed.contains("supervisorctl stop"),
-            owner == 0,
-            "{printed}"
-        );
+        assert_eq!(printed.contains("supervisorctl stop"), owner == 0, "{printed}");
     }
 }

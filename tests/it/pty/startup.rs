@@ -61,30 +61,15 @@ fn assert_one_verdict(lines: &[&str], label: &str, name: &str) {
         say(&log, line);
     }
     let mut terminal = dashboard_of(temp.path(), &VERSION);
-    terminal.wait_for(label, |it| {
-        it.lines().nth(1).is_some_and(|it| it.contains(label))
-    });
+    terminal.wait_for(label, |it| it.lines().nth(1).is_some_and(|it| it.contains(label)));
     let metrics = temp.path().join("krescue.prom");
-    for command in [
-        &["status", "--prometheus", metrics.to_str().unwrap()][..],
-        &["preflight"],
-        &["verify"],
-    ] {
-        let words = [
-            &["--config", config.to_str().unwrap()][..],
-            &VERSION,
-            command,
-            &["--json"],
-        ]
-        .concat();
+    for command in [&["status", "--prometheus", metrics.to_str().unwrap()][..], &["preflight"], &["verify"]] {
+        let words = [&["--config", config.to_str().unwrap()][..], &VERSION, command, &["--json"]].concat();
         let line = run(temp.path(), &words).lines().pop().unwrap();
         assert_eq!(line["health"], name, "{line}");
     }
     let metrics = std::fs::read_to_string(metrics).unwrap();
-    assert!(
-        metrics.contains(&format!("verdict=\"{name}\"}} 1")),
-        "{metrics}"
-    );
+    assert!(metrics.contains(&format!("verdict=\"{name}\"}} 1")), "{metrics}");
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }

@@ -23,11 +23,7 @@ impl User {
         let temp = tempfile::tempdir().unwrap();
         let mut terminal = Terminal::krescue(words, temp.path(), (80, 24));
         terminal.see("DO NOT START");
-        Self {
-            terminal,
-            temp,
-            presses: 0,
-        }
+        Self { terminal, temp, presses: 0 }
     }
 
     /// Waits until the screen offers `hint`, then presses `key`.
@@ -90,12 +86,7 @@ impl User {
         let segments = all.into_iter().flatten();
         segments
             .filter(|path| path.extension().is_some_and(|it| it == "log"))
-            .map(|path| {
-                (
-                    path.strip_prefix(&broker).unwrap().to_owned(),
-                    fs::read(path).unwrap(),
-                )
-            })
+            .map(|path| (path.strip_prefix(&broker).unwrap().to_owned(), fs::read(path).unwrap()))
             .collect()
     }
 }
@@ -103,22 +94,14 @@ impl User {
 fn files(dir: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
     let expand = |path: PathBuf| {
-        if path.is_dir() {
-            files(&path)
-        } else {
-            vec![path]
-        }
+        if path.is_dir() { files(&path) } else { vec![path] }
     };
     paths.flat_map(expand).collect()
 }
 
 /// Returns the offset after the last batch of a segment, read from the batch headers.
 fn end_offset(mut segment: &[u8]) -> Option<u64> {
-    let number = |bytes: &[u8]| {
-        bytes
-            .iter()
-            .fold(0, |sum, &byte| sum << 8 | u64::from(byte))
-    };
+    let number = |bytes: &[u8]| bytes.iter().fold(0, |sum, &byte| sum << 8 | u64::from(byte));
     let mut end = None;
     while !segment.is_empty() {
         end = Some(number(&segment[..8]) + number(&segment[23..27]) + 1);
@@ -130,17 +113,8 @@ fn end_offset(mut segment: &[u8]) -> Option<u64> {
 #[test]
 fn the_first_screen_answers_four_questions_without_a_key() {
     let mut user = User::launch(&["demo"]);
-    let answers = [
-        "DO NOT START",
-        "781 records",
-        "payments-1",
-        "% ",
-        " free",
-        "broker 3  down  lag ",
-    ];
-    user.terminal.wait_for("all answers at once", |screen| {
-        answers.iter().all(|answer| screen.contains(answer))
-    });
+    let answers = ["DO NOT START", "781 records", "payments-1", "% ", " free", "broker 3  down  lag "];
+    user.terminal.wait_for("all answers at once", |screen| answers.iter().all(|answer| screen.contains(answer)));
     user.finish_within(0);
 }
 
@@ -149,13 +123,7 @@ fn recovering_takes_at_most_8_keys() {
     let mut user = User::launch(&["demo"]);
     user.recover();
     let config = user.broker().join("server.properties");
-    let words = [
-        "--config",
-        config.to_str().unwrap(),
-        "--kafka-version",
-        "4.4.0",
-        "preflight",
-    ];
+    let words = ["--config", config.to_str().unwrap(), "--kafka-version", "4.4.0", "preflight"];
     let preflight = crate::support::program::run(user.temp.path(), &words);
     assert!(preflight.out.contains("SAFE TO START"), "{}", preflight.out);
     user.finish_within(8);
@@ -166,13 +134,8 @@ fn truncating_takes_at_most_15_keys() {
     let mut user = User::launch(&["demo"]);
     let end = |user: &User| {
         let segments = user.segments();
-        let of_partition = segments
-            .iter()
-            .filter(|it| it.0.parent().unwrap().ends_with("orders-1"));
-        of_partition
-            .filter_map(|it| end_offset(it.1))
-            .max()
-            .unwrap()
+        let of_partition = segments.iter().filter(|it| it.0.parent().unwrap().ends_with("orders-1"));
+        of_partition.filter_map(|it| end_offset(it.1)).max().unwrap()
     };
     let before = end(&user);
     assert!(before > 1000);
@@ -186,8 +149,7 @@ fn truncating_takes_at_most_15_keys() {
     user.terminal.see("w Enable changes");
     user.terminal.see_wrapped("Offset 100 is inside a batch");
     let phrase = user.apply().unwrap();
-    user.terminal
-        .see_wrapped("The log end offset of orders-1 is now");
+    user.terminal.see_wrapped("The log end offset of orders-1 is now");
     // Kafka truncates at the start of the batch that holds the offset.
     assert!((80..=100).contains(&end(&user)), "{}", end(&user));
     assert_eq!(phrase, (before - end(&user)).to_string());
@@ -222,10 +184,7 @@ fn freeing_500_kib_takes_at_most_15_keys() {
     let mut user = User::launch(&["demo", "full-disk"]);
     let allocated = |user: &User| -> u64 {
         let files = files(&user.first_log_dir());
-        files
-            .iter()
-            .map(|it| it.metadata().unwrap().blocks() * 512)
-            .sum()
+        files.iter().map(|it| it.metadata().unwrap().blocks() * 512).sum()
     };
     let before = allocated(&user);
     user.follow("F Free space", "F");

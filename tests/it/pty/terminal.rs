@@ -37,15 +37,7 @@ fn a_signal_gives_the_terminal_back() {
 fn any_size_will_do() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::krescue(&["demo"], temp.path(), (1, 1));
-    for size in [
-        (80, 24),
-        (3, 40),
-        (200, 2),
-        (1, 1),
-        (39, 9),
-        (200, 50),
-        (40, 10),
-    ] {
+    for size in [(80, 24), (3, 40), (200, 2), (1, 1), (39, 9), (200, 50), (40, 10)] {
         terminal.resize(size.0, size.1);
         std::thread::sleep(Duration::from_millis(60));
         terminal.type_keys("2");
@@ -73,9 +65,7 @@ fn a_key_typed_while_the_size_changes_is_not_lost() {
         terminal.resize(82 + round % 2, 24);
         terminal.type_keys("\x1b");
         // The last line is drawn last: a screen that is just cleared has none, and a key after that would make the Esc an Alt.
-        terminal.wait_for("closed help", |screen| {
-            screen.contains("q Quit") && !screen.contains("┌ Help")
-        });
+        terminal.wait_for("closed help", |screen| screen.contains("q Quit") && !screen.contains("┌ Help"));
     }
     terminal.type_keys("q");
     assert!(terminal.end());
@@ -83,14 +73,9 @@ fn a_key_typed_while_the_size_changes_is_not_lost() {
 
 #[test]
 fn every_pane_of_a_host_and_of_a_recording_can_be_ascii() {
-    for (scenario, ready) in [
-        ("crashed", "781 records"),
-        ("cluster", "IN SYNC"),
-        ("boot", "Recovering"),
-    ] {
+    for (scenario, ready) in [("crashed", "781 records"), ("cluster", "IN SYNC"), ("boot", "Recovering")] {
         let temp = tempfile::tempdir().unwrap();
-        let mut terminal =
-            Terminal::krescue(&["demo", scenario, "--ascii"], temp.path(), (120, 32));
+        let mut terminal = Terminal::krescue(&["demo", scenario, "--ascii"], temp.path(), (120, 32));
         terminal.see(ready);
         for (key, title) in [
             ("1", "+ Events"),
@@ -114,12 +99,7 @@ fn every_pane_of_a_host_and_of_a_recording_can_be_ascii() {
 #[test]
 fn a_panic_gives_the_terminal_back() {
     let mut command = CommandBuilder::new(std::env::current_exe().unwrap());
-    command.args([
-        "--exact",
-        "pty::terminal::child_that_panics",
-        "--ignored",
-        "--nocapture",
-    ]);
+    command.args(["--exact", "pty::terminal::child_that_panics", "--ignored", "--nocapture"]);
     let mut terminal = Terminal::open(command, (80, 24));
     terminal.see("the screen is taken");
     terminal.type_keys("x");
@@ -137,12 +117,7 @@ fn a_panic_gives_the_terminal_back() {
 fn a_lost_terminal_ends_the_screen() {
     let temp = tempfile::tempdir().unwrap();
     let status = std::process::Command::new(std::env::current_exe().unwrap())
-        .args([
-            "--exact",
-            "pty::terminal::child_that_is_lost",
-            "--ignored",
-            "--nocapture",
-        ])
+        .args(["--exact", "pty::terminal::child_that_is_lost", "--ignored", "--nocapture"])
         .env("KRESCUE_TEST_TEMP", temp.path())
         .status()
         .unwrap();
@@ -150,10 +125,7 @@ fn a_lost_terminal_ends_the_screen() {
     let pid = std::fs::read_to_string(temp.path().join("pid")).unwrap();
     let end = Instant::now() + TIMEOUT;
     while Path::new("/proc").join(&pid).exists() {
-        assert!(
-            Instant::now() < end,
-            "process {pid} goes on without a terminal"
-        );
+        assert!(Instant::now() < end, "process {pid} goes on without a terminal");
         std::thread::sleep(Duration::from_millis(20));
     }
 }
@@ -175,10 +147,7 @@ fn child_that_is_lost() {
 #[ignore = "started by a_panic_gives_the_terminal_back"]
 fn child_that_panics() {
     let mut screen = krescue::tui::terminal::Screen::open().unwrap();
-    screen
-        .terminal()
-        .draw(|frame| frame.render_widget("the screen is taken", frame.area()))
-        .unwrap();
+    screen.terminal().draw(|frame| frame.render_widget("the screen is taken", frame.area())).unwrap();
     // The parent presses a key once it has seen the frame.
     std::io::Read::read_exact(&mut std::io::stdin(), &mut [0]).unwrap();
     panic!("a defect in the middle of a frame");

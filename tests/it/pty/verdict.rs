@@ -21,8 +21,7 @@ impl Host {
     fn recovered(decision: &str) -> Self {
         let host = Self::crashed();
         let decide = format!("payments-1={decision}");
-        host.run(&["recover", "--apply", "--yes-to-all", "--decide", &decide])
-            .exits(0);
+        host.run(&["recover", "--apply", "--yes-to-all", "--decide", &decide]).exits(0);
         host
     }
 
@@ -33,24 +32,14 @@ impl Host {
     fn options(&self) -> Vec<String> {
         let path = |name| self.path(name).display().to_string();
         let (config, state) = (path("server.properties"), path("state"));
-        let options = [
-            "--config",
-            &config,
-            "--state-dir",
-            &state,
-            "--kafka-version",
-            "4.4.0",
-        ];
+        let options = ["--config", &config, "--state-dir", &state, "--kafka-version", "4.4.0"];
         options.map(str::to_owned).to_vec()
     }
 
     fn run(&self, command: &[&str]) -> crate::support::program::RunOutput {
         let options = self.options();
         let options = options.iter().map(String::as_str);
-        run(
-            self.0.path(),
-            &options.chain(command.iter().copied()).collect::<Vec<_>>(),
-        )
+        run(self.0.path(), &options.chain(command.iter().copied()).collect::<Vec<_>>())
     }
 
     fn dashboard(&self, more: &[&str]) -> Terminal {
@@ -63,13 +52,10 @@ impl Host {
     /// Returns the newest segment of a partition that holds records.
     fn last_segment(&self, partition: &str) -> PathBuf {
         let dirs = ["data1", "data2"].map(|dir| self.path(dir).join(partition));
-        let files = dirs
-            .iter()
-            .filter_map(|dir| std::fs::read_dir(dir).ok())
-            .flatten();
-        let segments = files.map(|file| file.unwrap().path()).filter(|path| {
-            path.extension().is_some_and(|it| it == "log") && path.metadata().unwrap().len() > 0
-        });
+        let files = dirs.iter().filter_map(|dir| std::fs::read_dir(dir).ok()).flatten();
+        let segments = files
+            .map(|file| file.unwrap().path())
+            .filter(|path| path.extension().is_some_and(|it| it == "log") && path.metadata().unwrap().len() > 0);
         segments.max().unwrap()
     }
 
@@ -178,9 +164,7 @@ fn the_check_changes_nothing_and_stores_no_plan() {
     terminal.see("Checked 19 partitions");
     terminal.see("payments-1: Corrupt batch");
     terminal.type_keys("1r7");
-    terminal.wait_for("second check", |screen| {
-        screen.matches("Checked 19 partitions").count() == 2
-    });
+    terminal.wait_for("second check", |screen| screen.matches("Checked 19 partitions").count() == 2);
     quit(terminal);
     assert_eq!(host.stored_plans(), 0);
     for watch in watches {
@@ -289,10 +273,7 @@ fn preflight_and_verify_can_be_run_from_the_screen() {
 #[test]
 fn a_read_only_verify_withdraws_the_all_clear() {
     let host = Host::recovered("set-aside");
-    edit(
-        &host.path("data1/orders-1").join(file_name(246, "log")),
-        |bytes| bytes[100] ^= 1,
-    );
+    edit(&host.path("data1/orders-1").join(file_name(246, "log")), |bytes| bytes[100] ^= 1);
     let mut terminal = host.dashboard(&["--read-only"]);
     terminal.see("SAFE TO START");
     terminal.type_keys(":verify\r");
@@ -305,9 +286,7 @@ fn keys_are_answered_while_a_broker_is_waited_for() {
     let tree = Tree::t4();
     // Each is waited for in turn: together for longer than this test waits for a screen.
     let silent = [(); 20].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-    let list = silent
-        .each_ref()
-        .map(|peer| peer.local_addr().unwrap().to_string());
+    let list = silent.each_ref().map(|peer| peer.local_addr().unwrap().to_string());
     let (list, dir) = (list.join(","), tree.path("d1"));
     let words = ["--bootstrap", &list, "--log-dirs", dir.to_str().unwrap()];
     let mut terminal = Terminal::krescue(&words, &tree.path("."), (120, 32));
@@ -327,11 +306,7 @@ fn a_recording_keeps_the_volumes_and_what_a_verify_found() {
     let file = temp.path().join("r.jsonl").display().to_string();
     let config = temp.path().join("server.properties");
     let client = unreachable_cluster(temp.path());
-    let options = [
-        ["--config", config.to_str().unwrap()],
-        ["--command-config", &client],
-        ["--record", &file],
-    ];
+    let options = [["--config", config.to_str().unwrap()], ["--command-config", &client], ["--record", &file]];
     let mut terminal = Terminal::krescue(options.as_flattened(), temp.path(), (117, 32));
     terminal.wait_for("recorded volumes", |_| {
         std::fs::read_to_string(&file).is_ok_and(|text| text.contains("\"volumes\":{"))
@@ -341,12 +316,9 @@ fn a_recording_keeps_the_volumes_and_what_a_verify_found() {
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
     let told = run(temp.path(), &["replay", &file]).exits(0).out;
-    for what in [
-        "iB free",
-        "data1/payments-1: Corrupt batch at offsets 333 to 334",
-        "checksum mismatch",
-        "with findings",
-    ] {
+    for what in
+        ["iB free", "data1/payments-1: Corrupt batch at offsets 333 to 334", "checksum mismatch", "with findings"]
+    {
         assert!(told.contains(what), "{what}: {told}");
     }
     let mut terminal = Terminal::krescue(&["replay", &file], temp.path(), (117, 32));

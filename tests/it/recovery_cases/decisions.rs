@@ -5,9 +5,7 @@
 //! uses real Kafka.
 
 use krescue::log::FindingCode;
-use krescue::plan::{
-    HandOver, LossDecision, OnLoss, PartitionPlan, RecoveryInputs, StopState, Verdict,
-};
+use krescue::plan::{HandOver, LossDecision, OnLoss, PartitionPlan, RecoveryInputs, StopState, Verdict};
 use krescue::terms::Offset;
 
 use crate::support::fixture::{BATCH, SEGMENT, segment};
@@ -15,11 +13,7 @@ use crate::support::memory_dir::MemoryDir;
 use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4, wrong_prefixes};
 
 fn decided(on_loss: OnLoss, hand_over: HandOver) -> RecoveryInputs {
-    RecoveryInputs {
-        on_loss,
-        hand_over,
-        ..inputs(0)
-    }
+    RecoveryInputs { on_loss, hand_over, ..inputs(0) }
 }
 
 /// Returns `T4` with a flipped bit in the batch at byte 57,550 of each segment in `bases`.
@@ -41,11 +35,7 @@ fn ask(plan: &PartitionPlan) -> &LossDecision {
 /// Simulates Kafka's startup after the plan and its hand-over.
 fn booted(after: &MemoryDir, plan: &PartitionPlan, hand_over: HandOver) -> PartitionPlan {
     let inputs = RecoveryInputs {
-        stop: if hand_over == HandOver::Clean {
-            StopState::Clean
-        } else {
-            StopState::Unclean
-        },
+        stop: if hand_over == HandOver::Clean { StopState::Clean } else { StopState::Unclean },
         recovery_point: match hand_over {
             HandOver::None => Some(Offset(0)),
             _ => plan.log_end_offset,
@@ -83,18 +73,11 @@ fn several_damaged_segments_are_truncated_last_to_first() {
     let dir = damaged(&[0, 2000]);
     let inputs = decided(OnLoss::CutHere, HandOver::Verify);
     let plan = dir.plan(&inputs);
-    let cuts: Vec<&str> = plan
-        .steps
-        .iter()
-        .map(|step| step.file.as_str())
-        .filter(|file| file.strip_suffix(".log").is_some())
-        .collect();
+    let cuts: Vec<&str> =
+        plan.steps.iter().map(|step| step.file.as_str()).filter(|file| file.strip_suffix(".log").is_some()).collect();
     assert_eq!(cuts, [log_name(2000), log_name(0)]);
     let end = run(&dir, &plan);
-    let kafkas_way = RecoveryInputs {
-        on_loss: OnLoss::LikeKafka,
-        ..inputs
-    };
+    let kafkas_way = RecoveryInputs { on_loss: OnLoss::LikeKafka, ..inputs };
     let before = run(&dir, &dir.plan(&kafkas_way));
     // A startup after each prefix gives either the planned result or what it would have given before the first step.
     let mut half = dir;
@@ -117,19 +100,13 @@ fn cut_here_works_where_offsets_decrease() {
     let plan = dir.plan(&decided(OnLoss::CutHere, HandOver::Verify));
     assert!(ask(&plan).accepted);
     let after = run(&dir, &plan);
-    assert_eq!(
-        after.files[&log_name(1000)].as_deref(),
-        Some(&segment(1000)[..at])
-    );
+    assert_eq!(after.files[&log_name(1000)].as_deref(), Some(&segment(1000)[..at]));
     assert_eq!(after.files[&log_name(2000)], t4().files[&log_name(2000)]);
 }
 
 #[test]
 fn cut_here_is_unavailable_if_the_log_would_end_below_its_start() {
-    let inputs = RecoveryInputs {
-        log_start_offset: Some(Offset(5000)),
-        ..decided(OnLoss::CutHere, HandOver::Verify)
-    };
+    let inputs = RecoveryInputs { log_start_offset: Some(Offset(5000)), ..decided(OnLoss::CutHere, HandOver::Verify) };
     let plan = t4().plan(&inputs);
     assert!(!ask(&plan).accepted);
     assert!(codes(&plan).contains(&FindingCode::DecisionRefused));
@@ -143,46 +120,30 @@ fn leave_keeps_every_byte_and_so_does_the_next_startup() {
         let inputs = decided(OnLoss::Leave, hand_over);
         let plan = dir.plan(&inputs);
         let ask = ask(&plan);
-        assert!(
-            ask.accepted && ask.decided == OnLoss::Leave,
-            "{:?}",
-            plan.findings
-        );
+        assert!(ask.accepted && ask.decided == OnLoss::Leave, "{:?}", plan.findings);
         assert_eq!((ask.lost_bytes, ask.lost_records), (0, Some(0)));
         let after = run(&dir, &plan);
         for base in [0, 1000, 2000, 3000] {
             assert_eq!(after.files[&log_name(base)], dir.files[&log_name(base)]);
         }
         assert_eq!(plan.log_end_offset, Some(Offset(4000)));
-        assert_eq!(
-            plan.recovery_point,
-            Some(Offset(0)),
-            "that of the checkpoint"
-        );
+        assert_eq!(plan.recovery_point, Some(Offset(0)), "that of the checkpoint");
         let boot = booted(&after, &plan, hand_over);
         assert_eq!(run(&after, &boot), after, "{hand_over:?}");
         assert!(!matches!(boot.verdict, Verdict::Ask(_)));
         // The corrupt batch and its consequences are still reported.
         let codes = codes(&plan);
-        assert!(
-            codes.contains(&FindingCode::CrcMismatch)
-                && codes.contains(&FindingCode::DecisionTaken)
-        );
+        assert!(codes.contains(&FindingCode::CrcMismatch) && codes.contains(&FindingCode::DecisionTaken));
     }
 }
 
 #[test]
 fn leave_is_not_accepted_if_startup_would_read_the_damage() {
     let mut index_gone = damaged(&[1000]);
-    index_gone
-        .files
-        .remove("00000000000000001000.index")
-        .unwrap();
-    for (dir, hand_over) in [
-        (damaged(&[1000]), HandOver::None),
-        (damaged(&[3000]), HandOver::Verify),
-        (index_gone, HandOver::Verify),
-    ] {
+    index_gone.files.remove("00000000000000001000.index").unwrap();
+    for (dir, hand_over) in
+        [(damaged(&[1000]), HandOver::None), (damaged(&[3000]), HandOver::Verify), (index_gone, HandOver::Verify)]
+    {
         let plan = dir.plan(&decided(OnLoss::Leave, hand_over));
         assert!(!ask(&plan).accepted, "{hand_over:?}");
         assert_eq!(ask(&plan).decided, OnLoss::Ask);

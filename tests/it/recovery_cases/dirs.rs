@@ -43,10 +43,7 @@ fn recovered(tree: &Tree) {
 #[test]
 fn one_malformed_line_invalidates_the_whole_recovery_point_checkpoint() {
     let tree = Tree::t4();
-    tree.write(
-        "d1/recovery-point-offset-checkpoint",
-        "0\n2\nt 0 3000\naa\n",
-    );
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n2\nt 0 3000\naa\n");
     let plan = planned(&tree);
     let finding = found(&plan, FindingCode::CheckpointMalformed);
     let text = format!(
@@ -54,11 +51,7 @@ fn one_malformed_line_invalidates_the_whole_recovery_point_checkpoint() {
         tree.path("d1/recovery-point-offset-checkpoint").display()
     );
     assert!(finding.text.starts_with(&text), "{}", finding.text);
-    assert!(
-        finding.text.contains("log dir goes offline"),
-        "{}",
-        finding.text
-    );
+    assert!(finding.text.contains("log dir goes offline"), "{}", finding.text);
     assert_eq!(finding.severity, Severity::Fatal);
     // Even the well-formed line is ignored.
     assert_eq!(plan.partitions[0].scan_bytes, 4 * SEGMENT as u64);
@@ -85,17 +78,8 @@ fn lost_and_found_keeps_a_broker_from_starting_and_is_never_removed() {
         );
         assert!(finding.text.contains(&text), "{}", finding.text);
         assert_eq!(finding.severity, Severity::Fatal);
-        assert_eq!(
-            finding.next.contains("rmdir"),
-            inside.is_none(),
-            "{}",
-            finding.next
-        );
-        assert!(
-            finding.next.contains("to a subdirectory"),
-            "{}",
-            finding.next
-        );
+        assert_eq!(finding.next.contains("rmdir"), inside.is_none(), "{}", finding.next);
+        assert!(finding.next.contains("to a subdirectory"), "{}", finding.next);
         recovered(&tree);
         assert!(tree.path("d1/lost+found").is_dir());
         assert!(inside.is_none_or(|name| tree.path("d1/lost+found").join(name).exists()));
@@ -114,11 +98,7 @@ fn delete_dirs_are_left_to_the_broker_and_stray_dirs_to_the_operator() {
     for name in [DELETED, STRAY, empty] {
         let log = plan.partitions.iter().find(|log| log.dir_name == name);
         let log = log.unwrap();
-        assert!(
-            matches!(log.verdict, Verdict::Nothing | Verdict::Recover),
-            "{name}: {:?}",
-            log.verdict
-        );
+        assert!(matches!(log.verdict, Verdict::Nothing | Verdict::Recover), "{name}: {:?}", log.verdict);
     }
     recovered(&tree);
     let left = contents(&tree.path("d1"));

@@ -7,9 +7,7 @@ use krescue::terms::{KafkaVersion, Offset};
 
 use crate::support::fixture::{BATCH, BatchSpec, indexes, segment};
 use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{
-    bytes_of, codes, inputs, log_name, open_transaction, run, t4, wrong_prefixes,
-};
+use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, open_transaction, run, t4, wrong_prefixes};
 
 fn name(base: i64, kind: FileKind) -> String {
     segment_file_name(Offset(base), kind)
@@ -63,15 +61,12 @@ fn a_corrupt_snapshot_is_deleted_and_producer_state_is_rebuilt() {
         "ffffffffffffffff",
     ]
     .concat();
-    let valid: Vec<u8> = (0..valid.len())
-        .step_by(2)
-        .map(|at| u8::from_str_radix(&valid[at..at + 2], 16).unwrap())
-        .collect();
+    let valid: Vec<u8> =
+        (0..valid.len()).step_by(2).map(|at| u8::from_str_radix(&valid[at..at + 2], 16).unwrap()).collect();
     assert_eq!(valid.len(), 56);
     let with = |bytes: Vec<u8>| {
         let mut dir = t4();
-        dir.files
-            .insert(name(1000, FileKind::Snapshot), Some(bytes));
+        dir.files.insert(name(1000, FileKind::Snapshot), Some(bytes));
         dir
     };
     let good = with(valid.clone());
@@ -81,11 +76,7 @@ fn a_corrupt_snapshot_is_deleted_and_producer_state_is_rebuilt() {
     *corrupt.last_mut().unwrap() = 0xfe;
     let dir = with(corrupt);
     let plan = dir.plan(&inputs(3000));
-    let told = plan
-        .findings
-        .iter()
-        .find(|finding| finding.code == FindingCode::SnapshotCorrupt)
-        .unwrap();
+    let told = plan.findings.iter().find(|finding| finding.code == FindingCode::SnapshotCorrupt).unwrap();
     for words in [
         "Snapshot is corrupt (CRC is no longer valid). Stored crc: 450866517.",
         "Kafka will delete the snapshot",
@@ -115,21 +106,13 @@ fn a_zeroed_leader_epoch_checkpoint_is_refused_with_its_consequence() {
 fn interrupted_swap() -> MemoryDir {
     let mut dir = t4();
     let bases: Vec<i64> = (0..=1980).step_by(20).chain([1990]).collect();
-    let bytes: Vec<u8> = bases
-        .iter()
-        .flat_map(|base| BatchSpec::new(*base).encode())
-        .collect();
+    let bytes: Vec<u8> = bases.iter().flat_map(|base| BatchSpec::new(*base).encode()).collect();
     assert_eq!(bytes.len(), 116_251);
     let (offsets, times) = indexes(0);
-    for (kind, bytes) in [
-        (FileKind::Log, bytes),
-        (FileKind::Index, offsets),
-        (FileKind::TimeIndex, times),
-    ] {
+    for (kind, bytes) in [(FileKind::Log, bytes), (FileKind::Index, offsets), (FileKind::TimeIndex, times)] {
         dir.files.insert(name(0, kind) + ".swap", Some(bytes));
     }
-    dir.files
-        .insert(name(1000, FileKind::Snapshot), Some(b"".to_vec()));
+    dir.files.insert(name(1000, FileKind::Snapshot), Some(b"".to_vec()));
     dir
 }
 
@@ -139,18 +122,10 @@ fn a_compaction_with_complete_swap_files_is_finished() {
     let plan = dir.plan(&inputs(3000));
     assert_eq!(plan.verdict, Verdict::Recover, "{:?}", plan.findings);
     let after = run(&dir, &plan);
-    assert_eq!(
-        after.files[&log_name(0)],
-        dir.files[&(log_name(0) + ".swap")]
-    );
+    assert_eq!(after.files[&log_name(0)], dir.files[&(log_name(0) + ".swap")]);
     assert!(!after.files.keys().any(|name| name.contains(".swap")));
     // All files with base offsets from 0 to 1999 are deleted, including the snapshot.
-    assert!(
-        !after
-            .files
-            .keys()
-            .any(|name| name.starts_with("00000000000000001000"))
-    );
+    assert!(!after.files.keys().any(|name| name.starts_with("00000000000000001000")));
     for base in [2000, 3000] {
         assert_eq!(after.files[&log_name(base)], Some(segment(base)));
     }
@@ -161,20 +136,10 @@ fn a_compaction_with_complete_swap_files_is_finished() {
 fn missing_partition_metadata_is_reported_with_its_effect_per_release() {
     let mut dir = t4();
     dir.files.remove("partition.metadata");
-    for (version, word) in [
-        ((3, 7, 0), "will fail to start"),
-        ((3, 7, 1), "-stray"),
-        ((4, 4, 0), "-stray"),
-    ] {
-        let inputs = RecoveryInputs {
-            version: KafkaVersion::new(version.0, version.1, version.2),
-            ..inputs(3000)
-        };
+    for (version, word) in [((3, 7, 0), "will fail to start"), ((3, 7, 1), "-stray"), ((4, 4, 0), "-stray")] {
+        let inputs = RecoveryInputs { version: KafkaVersion::new(version.0, version.1, version.2), ..inputs(3000) };
         let plan = dir.plan(&inputs);
-        let told = plan
-            .findings
-            .iter()
-            .find(|finding| finding.code == FindingCode::PartitionMetadata);
+        let told = plan.findings.iter().find(|finding| finding.code == FindingCode::PartitionMetadata);
         assert!(told.unwrap().text.contains(word), "{version:?}");
     }
 }
@@ -183,10 +148,7 @@ fn missing_partition_metadata_is_reported_with_its_effect_per_release() {
 #[test]
 fn the_recovery_point_determines_how_much_is_read() {
     for (point, bytes) in [(Some(3000), 115_100), (Some(0), 460_400), (None, 460_400)] {
-        let inputs = RecoveryInputs {
-            recovery_point: point.map(Offset),
-            ..inputs(0)
-        };
+        let inputs = RecoveryInputs { recovery_point: point.map(Offset), ..inputs(0) };
         assert_eq!(t4().plan(&inputs).scan_bytes, bytes, "{point:?}");
     }
 }
@@ -197,20 +159,13 @@ fn the_recovery_point_determines_how_much_is_read() {
 fn a_log_that_ends_below_its_start_is_deleted_even_if_a_segment_begins_there() {
     let mut dir = t4();
     bytes_of(&mut dir, &log_name(1000))[80 * BATCH + 200] ^= 1;
-    let started = RecoveryInputs {
-        log_start_offset: Some(Offset(3000)),
-        on_loss: OnLoss::LikeKafka,
-        ..inputs(0)
-    };
+    let started = RecoveryInputs { log_start_offset: Some(Offset(3000)), on_loss: OnLoss::LikeKafka, ..inputs(0) };
     let plan = dir.plan(&started);
     assert!(plan.verdict.is_applied(), "{plan:?}");
     assert!(codes(&plan).contains(&FindingCode::LogStartBeyondEnd));
     assert_eq!(wrong_prefixes(&dir, &started, &plan), Vec::<String>::new());
     let after = run(&dir, &plan);
-    let logs = after
-        .files
-        .iter()
-        .filter(|(file, _)| file.strip_suffix(".log").is_some());
+    let logs = after.files.iter().filter(|(file, _)| file.strip_suffix(".log").is_some());
     let logs: Vec<_> = logs.collect();
     assert_eq!(logs, [(&log_name(3000), &Some(Vec::new()))]);
 }

@@ -63,15 +63,8 @@ fn a_wrong_index_that_startup_ignores_is_rebuilt_by_a_separate_action() {
             // A recovery does what Kafka's startup does, and the startup does not notice this.
             let recovery = looks(&tree, &["recover", "--json"]);
             let steps = recovery.kind("step");
-            assert!(
-                !steps
-                    .iter()
-                    .any(|step| text(step, "file").contains("1000.index")),
-                "{steps:?}"
-            );
-            looks(&tree, &["verify", "--json"])
-                .exits(3)
-                .finding("index_corrupt");
+            assert!(!steps.iter().any(|step| text(step, "file").contains("1000.index")), "{steps:?}");
+            looks(&tree, &["verify", "--json"]).exits(3).finding("index_corrupt");
             let shown = looks(&tree, &["verify", "--fix", "--json"]).exits(3);
             assert_eq!(shown.summary()["class"], "A");
             let steps = shown.kind("step");
@@ -103,21 +96,13 @@ fn the_index_of_a_corrupt_segment_is_not_rebuilt() {
         tree.edit(&tree.t0(base, "index"), |bytes| bytes.clone_from(&wrong));
     }
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[57_650] ^= 0xff);
-    let ran = krescue(
-        &tree,
-        &["verify", "--fix", "--apply", "--yes-to-all", "--json"],
-    )
-    .exits(3);
+    let ran = krescue(&tree, &["verify", "--fix", "--apply", "--yes-to-all", "--json"]).exits(3);
     ran.summary();
     let index = |base| fs::read(tree.t0(base, "index")).unwrap();
     assert_eq!(index(1000), wrong);
     assert_eq!(index(2000), indexes(2000).0);
     let ran = looks(&tree, &["verify", "--fix"]).exits(3);
-    assert!(
-        ran.out.contains("The indexes are not rebuilt"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("The indexes are not rebuilt"), "{}", ran.out);
 }
 
 #[test]
@@ -128,10 +113,7 @@ fn a_time_index_with_a_wrong_last_timestamp_is_rebuilt() {
         bytes[last + 2] ^= 1;
     });
     krescue(&tree, &["verify", "--fix", "--apply", "--yes-to-all"]).exits(0);
-    assert_eq!(
-        fs::read(tree.t0(2000, "timeindex")).unwrap(),
-        indexes(2000).1
-    );
+    assert_eq!(fs::read(tree.t0(2000, "timeindex")).unwrap(), indexes(2000).1);
     assert!(tree.path(MARKER).exists());
 }
 
@@ -141,17 +123,11 @@ fn a_missing_index_costs_a_full_read_in_spite_of_the_marker() {
     fs::remove_file(tree.t0(1000, "index")).unwrap();
     let ran = looks(&tree, &["recover", "--json"]).exits(3);
     let finding = ran.finding("index_missing");
-    assert!(
-        text(&finding, "text").contains("even after a clean shutdown"),
-        "{finding}"
-    );
+    assert!(text(&finding, "text").contains("even after a clean shutdown"), "{finding}");
     assert_eq!(finding["file"], "00000000000000001000.index");
     let ran = looks(&tree, &["preflight", "--json"]).exits(3);
     let finding = ran.finding("index_missing");
-    assert!(
-        text(&finding, "text").contains("(112 KiB). Kafka scans such segments in full"),
-        "{finding}"
-    );
+    assert!(text(&finding, "text").contains("(112 KiB). Kafka scans such segments in full"), "{finding}");
     let apply = ["recover", "--hand-over", "clean", "--apply", "--yes-to-all"];
     krescue(&tree, &apply).exits(0);
     for base in [0, 1000, 2000, 3000] {
@@ -174,11 +150,7 @@ fn preallocated_indexes_take_no_space_and_have_the_entries_that_are_in_them() {
         file.set_len(len).unwrap();
         assert!(fs::metadata(&path).unwrap().blocks() * 512 <= 8192);
         let dumped = run(&tree.path("."), &["dump", path.to_str().unwrap(), "--json"]).exits(0);
-        assert_eq!(
-            dumped.lines().pop().unwrap()["entries"],
-            entries,
-            "{suffix}"
-        );
+        assert_eq!(dumped.lines().pop().unwrap()["entries"], entries, "{suffix}");
     }
     let ran = looks(&tree, &["segments", "t-0", "--json"]);
     let last = ran.kind("segment").pop().unwrap();
@@ -188,10 +160,7 @@ fn preallocated_indexes_take_no_space_and_have_the_entries_that_are_in_them() {
     assert!(allocated.as_u64().unwrap() < 200_000, "{last}");
     krescue(&tree, &["recover", "--apply", "--yes-to-all"]).exits(0);
     assert_eq!(fs::read(tree.t0(3000, "index")).unwrap(), indexes(3000).0);
-    assert_eq!(
-        fs::read(tree.t0(3000, "timeindex")).unwrap(),
-        indexes(3000).1
-    );
+    assert_eq!(fs::read(tree.t0(3000, "timeindex")).unwrap(), indexes(3000).1);
 }
 
 #[test]
@@ -203,17 +172,8 @@ fn a_zero_tail_under_a_clean_marker_is_trimmed_in_one_step_and_can_be_undone() {
         let told = looks(&tree, &["recover", "--json"]).exits(3);
         assert_eq!(told.kind("partition")[0]["verdict"], "refused");
         let next = told.finding("zero_tail")["next"].clone();
-        assert!(
-            next.as_str().unwrap().contains("recover --distrust-marker"),
-            "{next}"
-        );
-        let words = [
-            "recover",
-            "--distrust-marker",
-            "--hand-over",
-            hand_over,
-            "--json",
-        ];
+        assert!(next.as_str().unwrap().contains("recover --distrust-marker"), "{next}");
+        let words = ["recover", "--distrust-marker", "--hand-over", hand_over, "--json"];
         let shown = looks(&tree, &words).exits(3);
         assert_eq!(shown.summary()["class"], "B");
         assert_eq!(shown.kind("partition")[0]["log_end_offset"], 4000);
@@ -233,30 +193,14 @@ fn a_zero_tail_under_a_clean_marker_is_trimmed_in_one_step_and_can_be_undone() {
 #[test]
 fn an_untrusted_marker_is_kept_if_there_is_nothing_to_do() {
     let tree = clean();
-    let handed_over = [
-        "recover",
-        "--like-kafka",
-        "--hand-over",
-        "clean",
-        "--apply",
-        "--yes-to-all",
-    ];
+    let handed_over = ["recover", "--like-kafka", "--hand-over", "clean", "--apply", "--yes-to-all"];
     krescue(&tree, &handed_over);
     let before = contents(&tree.path("d1"));
     assert!(tree.path(MARKER).exists());
-    let words = [
-        "recover",
-        "--distrust-marker",
-        "--apply",
-        "--yes-to-all",
-        "--json",
-    ];
+    let words = ["recover", "--distrust-marker", "--apply", "--yes-to-all", "--json"];
     let ran = krescue(&tree, &words).exits(0);
     let told = ran.finding("unclean_stop");
-    assert!(
-        text(&told, "text").contains("is ignored, as requested"),
-        "{told}"
-    );
+    assert!(text(&told, "text").contains("is ignored, as requested"), "{told}");
     assert!(contents(&tree.path("d1")) == before);
 }
 
@@ -295,10 +239,7 @@ fn zeroed_leader_epochs_are_rebuilt_from_the_batches_after_confirmation() {
     let written = fs::read_to_string(tree.path("d1/t-0/leader-epoch-checkpoint"));
     assert_eq!(written.unwrap(), "0\n2\n0 0\n3 2000\n");
     let kept = contents(&tree.path("state"));
-    assert!(
-        kept.values().any(|bytes| *bytes == [0; 33]),
-        "the old file is kept"
-    );
+    assert!(kept.values().any(|bytes| *bytes == [0; 33]), "the old file is kept");
 }
 
 #[test]
@@ -315,19 +256,14 @@ fn a_delete_dir_is_counted_with_its_disk_usage() {
     let freed = freed.iter().filter_map(|line| line["freed_bytes"].as_u64());
     let freed: u64 = freed.sum();
     // A file system may count the dir itself too.
-    assert!(
-        (takes..=takes + 8192).contains(&freed),
-        "{freed} of {takes}"
-    );
+    assert!((takes..=takes + 8192).contains(&freed), "{freed} of {takes}");
 }
 
 #[test]
 fn missing_partition_metadata_is_reported_before_startup_per_release() {
-    for (version, at_boot, severity) in [
-        ("3.7.0", "exits", "fatal"),
-        ("3.7.1", "marks_stray", "loss"),
-        ("4.4.0", "marks_stray", "loss"),
-    ] {
+    for (version, at_boot, severity) in
+        [("3.7.0", "exits", "fatal"), ("3.7.1", "marks_stray", "loss"), ("4.4.0", "marks_stray", "loss")]
+    {
         let tree = Tree::t4();
         fs::remove_file(tree.path("d1/t-0/partition.metadata")).unwrap();
         let words = ["--log-dirs", "d1", "--kafka-version", version];

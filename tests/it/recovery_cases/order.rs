@@ -7,18 +7,13 @@ use krescue::terms::Offset;
 
 use crate::support::fixture::{BATCH, BatchSpec, aborted_transaction, file_name};
 use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{
-    bytes_of, inputs, log_name, open_transaction, run, t4, wrong_prefixes,
-};
+use crate::support::memory_t4::{bytes_of, inputs, log_name, open_transaction, run, t4, wrong_prefixes};
 
 /// An offset too large for any segment of `T4`.
 const FAR: i64 = 1 << 32;
 
 fn like_kafka(recovery_point: i64) -> RecoveryInputs {
-    RecoveryInputs {
-        on_loss: OnLoss::LikeKafka,
-        ..inputs(recovery_point)
-    }
+    RecoveryInputs { on_loss: OnLoss::LikeKafka, ..inputs(recovery_point) }
 }
 
 /// Checks that every prefix of the plan leads to the same final state, and returns that state.
@@ -53,8 +48,7 @@ fn a_snapshot_that_a_swap_replaces_is_deleted_before_the_rename() {
     let swap = bytes_of(&mut dir, &log_name(3000)).clone();
     dir.files.insert(log_name(3000) + ".swap", Some(swap));
     let snapshot = file_name(3000, "snapshot");
-    dir.files
-        .insert(snapshot.clone(), Some(open_transaction(5)));
+    dir.files.insert(snapshot.clone(), Some(open_transaction(5)));
     let end = end_of(&dir, &like_kafka(3000));
     assert_eq!(end.files[&snapshot], Some(producer_snapshot::encode(&[])));
 }
@@ -80,10 +74,7 @@ fn a_swap_after_the_truncation_point_is_deleted_before_the_truncation() {
 fn deleting_a_whole_log_never_exposes_its_flushed_damage_to_startup() {
     let mut dir = t4();
     bytes_of(&mut dir, &log_name(1000))[..8].copy_from_slice(&5_i64.to_be_bytes());
-    let inputs = RecoveryInputs {
-        log_start_offset: Some(Offset(5000)),
-        ..like_kafka(2000)
-    };
+    let inputs = RecoveryInputs { log_start_offset: Some(Offset(5000)), ..like_kafka(2000) };
     assert!(end_of(&dir, &inputs).files.contains_key(&log_name(5000)));
 }
 
@@ -127,10 +118,8 @@ fn a_hidden_segment_is_renamed_to_its_first_piece_before_the_others_exist() {
 #[test]
 fn no_swap_restores_the_index_of_a_hidden_segment() {
     let mut dir = t4();
-    dir.files
-        .insert(log_name(3000) + ".swap", Some(batches(&[3000, FAR])));
-    dir.files
-        .insert(file_name(3000, "index.swap"), Some(Vec::new()));
+    dir.files.insert(log_name(3000) + ".swap", Some(batches(&[3000, FAR])));
+    dir.files.insert(file_name(3000, "index.swap"), Some(Vec::new()));
     let inputs = like_kafka(FAR);
     let plan = dir.plan(&inputs);
     // A startup that recovers the segment because of its missing index takes other snapshots.
@@ -162,8 +151,7 @@ fn the_snapshot_of_a_split_first_segment_is_deleted_before_the_segment() {
     let mut dir = t4();
     dir.files.retain(|name, _| !name.starts_with("0000"));
     dir.files.insert(log_name(1000), Some(batches(&[FAR])));
-    dir.files
-        .insert(file_name(1000, "snapshot"), Some(open_transaction(5)));
+    dir.files.insert(file_name(1000, "snapshot"), Some(open_transaction(5)));
     end_of(&dir, &like_kafka(0));
 }
 
@@ -171,8 +159,7 @@ fn the_snapshot_of_a_split_first_segment_is_deleted_before_the_segment() {
 fn a_swap_that_covers_a_piece_is_completed_while_the_original_exists() {
     let mut dir = t4();
     *bytes_of(&mut dir, &log_name(2000)) = batches(&[FAR]);
-    dir.files
-        .insert(log_name(3000) + ".swap", Some(batches(&[3000, 2 * FAR])));
+    dir.files.insert(log_name(3000) + ".swap", Some(batches(&[3000, 2 * FAR])));
     let inputs = like_kafka(2000);
     for step in &dir.plan(&inputs).steps {
         dir.apply(step);
@@ -185,8 +172,7 @@ fn a_swap_that_covers_a_piece_is_completed_while_the_original_exists() {
 fn a_split_segment_is_deleted_before_a_piece_of_a_swap_takes_its_name() {
     let mut dir = t4();
     *bytes_of(&mut dir, &log_name(3000)) = batches(&[3000, FAR]);
-    dir.files
-        .insert(log_name(3001) + ".swap", Some(batches(&[3000, FAR])));
+    dir.files.insert(log_name(3001) + ".swap", Some(batches(&[3000, FAR])));
     let end = run(&dir, &dir.plan(&like_kafka(0)));
     assert_eq!(end.files[&log_name(3000)], Some(batches(&[3000])));
 }
@@ -219,8 +205,7 @@ fn txn_index(version: i16, first: i64) -> Vec<u8> {
 fn a_missing_index_is_written_before_a_later_corrupt_one_is_repaired() {
     let mut dir = t4();
     dir.files.remove(&file_name(0, "index"));
-    dir.files
-        .insert(file_name(2000, "txnindex"), Some(txn_index(0, 5)));
+    dir.files.insert(file_name(2000, "txnindex"), Some(txn_index(0, 5)));
     bytes_of(&mut dir, &log_name(3000)).extend(batches(&[4000]));
     dir.files.insert(log_name(4001), Some(batches(&[4001])));
     dir.files.insert(log_name(4002), Some(batches(&[4002])));
@@ -246,8 +231,7 @@ fn a_missing_index_is_written_before_a_later_unindexed_segment_becomes_its_piece
 #[test]
 fn the_original_transaction_index_is_deleted_before_its_swap_is_renamed() {
     let mut dir = t4();
-    dir.files
-        .insert(log_name(3000) + ".swap", Some(aborted_transaction(3000)));
+    dir.files.insert(log_name(3000) + ".swap", Some(aborted_transaction(3000)));
     let name = file_name(3000, "txnindex");
     dir.files.insert(name.clone(), Some(txn_index(0x200, 3000)));
     let end = end_of(&dir, &like_kafka(3000));
@@ -259,12 +243,8 @@ fn deleting_a_whole_log_includes_its_empty_last_segment() {
     let mut dir = t4();
     tear(&mut dir, 2000);
     bytes_of(&mut dir, &log_name(3000)).clear();
-    dir.files
-        .insert(file_name(3000, "txnindex"), Some(Vec::new()));
-    let inputs = RecoveryInputs {
-        log_start_offset: Some(Offset(3000)),
-        ..like_kafka(2000)
-    };
+    dir.files.insert(file_name(3000, "txnindex"), Some(Vec::new()));
+    let inputs = RecoveryInputs { log_start_offset: Some(Offset(3000)), ..like_kafka(2000) };
     let end = end_of(&dir, &inputs);
     assert!(!end.files.contains_key(&file_name(3000, "txnindex")));
 }

@@ -20,10 +20,7 @@ fn index_name(base: i64) -> String {
 fn one_segment(base: i64, bases: &[i64]) -> MemoryDir {
     let mut dir = t4();
     dir.files.retain(|name, _| !name.starts_with("0000"));
-    let bytes = bases
-        .iter()
-        .flat_map(|base| BatchSpec::new(*base).encode())
-        .collect();
+    let bytes = bases.iter().flat_map(|base| BatchSpec::new(*base).encode()).collect();
     dir.files.insert(log_name(base), Some(bytes));
     dir.files.insert(index_name(base), Some(vec![0; 64]));
     let time = segment_file_name(Offset(base), FileKind::TimeIndex);
@@ -45,9 +42,8 @@ fn an_overflowing_segment_is_split_at_the_first_offset_that_does_not_fit() {
     assert_eq!(after.files[&log_name(0)], Some(batch(0)));
     assert_eq!(after.files[&log_name(FAR)], Some(batch(FAR)));
     assert_eq!(plan.log_end_offset, Some(Offset(FAR + 10)));
-    let copies = plan.steps.iter().filter(
-        |step| matches!(step.action, StepAction::CopyPart { len, .. } if len == BATCH as u64),
-    );
+    let copies =
+        plan.steps.iter().filter(|step| matches!(step.action, StepAction::CopyPart { len, .. } if len == BATCH as u64));
     assert_eq!(copies.count(), 1);
     assert_eq!(wrong_prefixes(&dir, &inputs(0), &plan), [""; 0]);
 }
@@ -79,12 +75,7 @@ fn the_first_piece_is_named_after_its_first_batch_and_the_original_is_deleted() 
     let after = run(&dir, &plan);
     assert_eq!(after.files[&log_name(1020)], Some(batch(1020)));
     assert_eq!(after.files[&log_name(1020 + FAR)], Some(batch(1020 + FAR)));
-    assert!(
-        !after
-            .files
-            .keys()
-            .any(|name| name.starts_with("00000000000000001000"))
-    );
+    assert!(!after.files.keys().any(|name| name.starts_with("00000000000000001000")));
     assert_eq!(wrong_prefixes(&dir, &inputs, &plan), [""; 0]);
 }
 
@@ -92,10 +83,7 @@ fn the_first_piece_is_named_after_its_first_batch_and_the_original_is_deleted() 
 fn pieces_are_checked_like_any_segment() {
     let mut dir = one_segment(0, &[0, FAR, FAR + 10, FAR + 20]);
     bytes_of(&mut dir, &log_name(0))[2 * BATCH + 500] ^= 1;
-    let inputs = RecoveryInputs {
-        on_loss: OnLoss::LikeKafka,
-        ..inputs(0)
-    };
+    let inputs = RecoveryInputs { on_loss: OnLoss::LikeKafka, ..inputs(0) };
     let plan = dir.plan(&inputs);
     let after = run(&dir, &plan);
     assert_eq!(after.files[&log_name(FAR)], Some(batch(FAR)));
@@ -112,11 +100,7 @@ fn below_the_recovery_point_the_indexes_are_those_of_the_split() {
         dir.files.remove(&index_name(0)).unwrap();
         let inputs = RecoveryInputs {
             version,
-            stop: if indexed {
-                StopState::Clean
-            } else {
-                StopState::Unclean
-            },
+            stop: if indexed { StopState::Clean } else { StopState::Unclean },
             ..inputs(FAR + 10)
         };
         let plan = dir.plan(&inputs);
@@ -142,13 +126,8 @@ fn a_misplaced_batch_is_not_an_overflow_and_fails_the_startup() {
     let mut dir = t4();
     bytes_of(&mut dir, &log_name(1000))[..8].copy_from_slice(&990_i64.to_be_bytes());
     let plan = dir.plan(&inputs(0));
-    let Verdict::Refused { cause } = &plan.verdict else {
-        panic!("{:?}", plan.verdict)
-    };
-    assert!(
-        cause.contains("999") && cause.contains(&log_name(1000)),
-        "{cause}"
-    );
+    let Verdict::Refused { cause } = &plan.verdict else { panic!("{:?}", plan.verdict) };
+    assert!(cause.contains("999") && cause.contains(&log_name(1000)), "{cause}");
     assert_eq!(plan.steps, []);
 }
 
@@ -157,10 +136,7 @@ fn what_cannot_be_split_is_refused_with_its_cause() {
     let mut torn = one_segment(0, &[0, FAR]);
     bytes_of(&mut torn, &log_name(0)).extend([0; 10]);
     let verdict = torn.plan(&inputs(0)).verdict;
-    assert!(
-        matches!(&verdict, Verdict::Refused { cause } if cause.contains("10 bytes")),
-        "{verdict:?}"
-    );
+    assert!(matches!(&verdict, Verdict::Refused { cause } if cause.contains("10 bytes")), "{verdict:?}");
 }
 
 /// In 3.9.1 and 4.4.0, a segment that is split while it is being opened is not marked for deletion.

@@ -9,11 +9,7 @@ use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
 
 fn preallocated(recovery_point: i64) -> RecoveryInputs {
     RecoveryInputs {
-        config: LogConfig {
-            preallocate: true,
-            segment_bytes: 1 << 20,
-            ..LogConfig::default()
-        },
+        config: LogConfig { preallocate: true, segment_bytes: 1 << 20, ..LogConfig::default() },
         ..inputs(recovery_point)
     }
 }
@@ -27,30 +23,18 @@ fn a_preallocated_zero_tail_is_neither_torn_nor_corrupt() {
     assert_eq!(codes(&plan), [FindingCode::PreallocatedTail]);
     assert_eq!(plan.findings[0].lost_bytes, 0);
     let after = run(&dir, &plan);
-    assert_eq!(
-        after.files[&log_name(3000)].as_ref().unwrap().len(),
-        SEGMENT
-    );
+    assert_eq!(after.files[&log_name(3000)].as_ref().unwrap().len(), SEGMENT);
 }
 
 /// If the startup deletes a whole preallocated log, it creates the new segment as a sparse file of full size.
 #[test]
 fn a_new_segment_is_preallocated() {
     let dir = t4();
-    let inputs = RecoveryInputs {
-        log_start_offset: Some(Offset(5000)),
-        on_loss: OnLoss::LikeKafka,
-        ..preallocated(3000)
-    };
+    let inputs =
+        RecoveryInputs { log_start_offset: Some(Offset(5000)), on_loss: OnLoss::LikeKafka, ..preallocated(3000) };
     let plan = dir.plan(&inputs);
     let new = plan.steps.iter().find(|step| step.file == log_name(5000));
-    assert_eq!(
-        new.map(|step| &step.action),
-        Some(&StepAction::Allocate {
-            len: 1 << 20,
-            replaces: None
-        })
-    );
+    assert_eq!(new.map(|step| &step.action), Some(&StepAction::Allocate { len: 1 << 20, replaces: None }));
     let after = run(&dir, &plan);
     assert_eq!(after.files[&log_name(5000)], Some(vec![0; 1 << 20]));
 }
@@ -61,11 +45,8 @@ fn a_zero_tail_under_a_clean_marker_is_reported_with_its_effect_and_fix() {
     let mut dir = t4();
     bytes_of(&mut dir, &log_name(3000)).resize(1 << 20, 0);
     for preallocate in [true, false] {
-        let mut inputs = RecoveryInputs {
-            stop: StopState::Clean,
-            recovery_point: Some(Offset(4000)),
-            ..preallocated(4000)
-        };
+        let mut inputs =
+            RecoveryInputs { stop: StopState::Clean, recovery_point: Some(Offset(4000)), ..preallocated(4000) };
         inputs.config.preallocate = preallocate;
         let plan = dir.plan(&inputs);
         assert!(matches!(&plan.verdict, Verdict::Refused { cause } if cause.contains("size 0")));
@@ -74,30 +55,16 @@ fn a_zero_tail_under_a_clean_marker_is_reported_with_its_effect_and_fix() {
         assert_eq!(zeros.code, FindingCode::ZeroTail);
         assert_eq!(zeros.position, Some(Position(SEGMENT as u64)));
         assert_eq!(zeros.lost_bytes, 0);
-        for told in [
-            "911 KiB of zeros",
-            "offset 4000",
-            "preallocate",
-            "KAFKA-21000",
-        ] {
+        for told in ["911 KiB of zeros", "offset 4000", "preallocate", "KAFKA-21000"] {
             assert!(zeros.text.contains(told), "{told}: {}", zeros.text);
         }
-        assert!(
-            zeros
-                .next
-                .contains("krescue recover --distrust-marker --hand-over clean --apply"),
-            "{}",
-            zeros.next
-        );
+        assert!(zeros.next.contains("krescue recover --distrust-marker --hand-over clean --apply"), "{}", zeros.next);
         // The suggested fix loses no record.
         inputs.stop = StopState::Unclean;
         let plan = dir.plan(&inputs);
         assert_eq!(plan.log_end_offset, Some(Offset(4000)));
         let after = run(&dir, &plan);
-        assert_eq!(
-            after.files[&log_name(3000)].as_deref(),
-            Some(segment(3000).as_slice())
-        );
+        assert_eq!(after.files[&log_name(3000)].as_deref(), Some(segment(3000).as_slice()));
     }
 }
 
@@ -108,10 +75,7 @@ fn a_bad_batch_under_a_clean_marker_is_no_nul_tail() {
     let log = bytes_of(&mut dir, &log_name(3000));
     log.resize(SEGMENT + 4096, 0);
     log[SEGMENT + 4000] = 1;
-    let inputs = RecoveryInputs {
-        stop: StopState::Clean,
-        ..inputs(4000)
-    };
+    let inputs = RecoveryInputs { stop: StopState::Clean, ..inputs(4000) };
     let plan = dir.plan(&inputs);
     assert!(matches!(plan.verdict, Verdict::Refused { .. }));
     assert_eq!(codes(&plan), [FindingCode::Refused]);
@@ -125,11 +89,6 @@ fn indexes_that_startup_always_rebuilds_are_trimmed_without_intermediate_syncs()
     }
     let plan = dir.plan(&inputs(3000));
     let mut stages = plan.steps.chunk_by(|_, next| !next.after_sync);
-    let names: Vec<_> = stages
-        .next_back()
-        .unwrap()
-        .iter()
-        .map(|step| step.file.trim_start_matches('0'))
-        .collect();
+    let names: Vec<_> = stages.next_back().unwrap().iter().map(|step| step.file.trim_start_matches('0')).collect();
     assert_eq!(names, ["3000.timeindex", "3000.index", "4000.snapshot"]);
 }

@@ -32,10 +32,7 @@ fn startup_after_any_step_with_any_set_of_swaps_reaches_the_planned_state() {
         // With the first recovery point Kafka recovers the segment. With the second it does not.
         for recovery_point in [2000, 3000] {
             let dir = with_swaps(kinds);
-            let inputs = RecoveryInputs {
-                on_loss: OnLoss::LikeKafka,
-                ..inputs(recovery_point)
-            };
+            let inputs = RecoveryInputs { on_loss: OnLoss::LikeKafka, ..inputs(recovery_point) };
             let plan = dir.plan(&inputs);
             assert!(plan.verdict.is_applied(), "{:?}", plan.verdict);
             let prefixes = wrong_prefixes(&dir, &inputs, &plan).into_iter();

@@ -37,14 +37,8 @@ impl Drop for Archive {
 
 impl Archive {
     pub(super) fn open(name: &str) -> Self {
-        let path = format!(
-            "{}/tests/golden/released/{name}.tar.zst",
-            env!("CARGO_MANIFEST_DIR")
-        );
-        Self {
-            name: name.to_owned(),
-            files: unpack(&fs::read(path).unwrap()),
-        }
+        let path = format!("{}/tests/golden/released/{name}.tar.zst", env!("CARGO_MANIFEST_DIR"));
+        Self { name: name.to_owned(), files: unpack(&fs::read(path).unwrap()) }
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
@@ -61,9 +55,7 @@ impl Archive {
 
     pub(super) fn expected_lines(&self, name: &str) -> Vec<Value> {
         let lines = self.text(&format!("expected/{name}.jsonl")).lines();
-        lines
-            .map(|line| serde_json::from_str(line).unwrap())
-            .collect()
+        lines.map(|line| serde_json::from_str(line).unwrap()).collect()
     }
 
     /// Returns the hash in the summary of the expected output `name`.
@@ -84,9 +76,7 @@ impl Archive {
             let time = Duration::new(seconds.parse().unwrap(), fraction[..9].parse().unwrap());
             (inode.parse::<u64>().unwrap(), UNIX_EPOCH + time, name)
         });
-        let mut stamps: Vec<_> = stamps
-            .filter(|(_, _, name)| Path::new(name).starts_with(host))
-            .collect();
+        let mut stamps: Vec<_> = stamps.filter(|(_, _, name)| Path::new(name).starts_with(host)).collect();
         // A file may be older than its folder, so all are created side by side and moved afterwards.
         let staged = |inode: u64| root.join(inode.to_string());
         let mut last = fs::metadata(root).unwrap().ino();
@@ -124,11 +114,7 @@ impl Archive {
     }
 
     /// Runs `command` in a new folder with the archive's files whose names start with one of `prefixes`.
-    pub(super) fn with_files(
-        &self,
-        prefixes: &[&str],
-        command: &str,
-    ) -> (tempfile::TempDir, RunOutput) {
+    pub(super) fn with_files(&self, prefixes: &[&str], command: &str) -> (tempfile::TempDir, RunOutput) {
         let folder = tempfile::tempdir().unwrap();
         for (name, bytes) in &self.files {
             if prefixes.iter().any(|prefix| name.starts_with(prefix)) && !name.ends_with('/') {
@@ -157,10 +143,7 @@ impl Archive {
                 lines.push(format!("{line}  {}", path.display()));
             }
         }
-        let mut wanted: Vec<_> = self
-            .text(&format!("expected/{expected}.sha256"))
-            .lines()
-            .collect();
+        let mut wanted: Vec<_> = self.text(&format!("expected/{expected}.sha256")).lines().collect();
         wanted.sort_unstable();
         lines.sort_unstable();
         assert_eq!(lines, wanted);
@@ -176,10 +159,7 @@ impl Archive {
         for (today, released) in today.iter().zip(&released) {
             for (field, value) in released.as_object().unwrap() {
                 let may_differ = UNSTABLE.contains(&field.as_str());
-                assert!(
-                    may_differ || today[field] == *value,
-                    "{field}: {today} was {released}"
-                );
+                assert!(may_differ || today[field] == *value, "{field}: {today} was {released}");
             }
         }
     }
@@ -188,8 +168,6 @@ impl Archive {
         let recording = Recording::read(&self.files[name][..], name).unwrap();
         assert_eq!((recording.unknown, recording.is_torn), (0, false));
         assert_eq!(recording.facts.len(), self.text(name).lines().count() - 1);
-        self.with_files(&[name], &format!("replay {name}"))
-            .1
-            .exits(0);
+        self.with_files(&[name], &format!("replay {name}")).1.exits(0);
     }
 }

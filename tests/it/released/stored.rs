@@ -26,10 +26,7 @@ fn assert_log_dir(host: &str, expected: &str) {
 }
 
 fn apply(host: &str) {
-    let command = format!(
-        "recover --like-kafka --apply --yes {}",
-        ARCHIVE.plan_hash(&format!("{host}-plan"))
-    );
+    let command = format!("recover --like-kafka --apply --yes {}", ARCHIVE.plan_hash(&format!("{host}-plan")));
     on_host(host, &command).exits(0);
 }
 
@@ -66,10 +63,7 @@ fn a_quarantine_is_listed_and_undone() {
         ARCHIVE.restore("finished");
         let listed = on_host("finished", "quarantine ls");
         ARCHIVE.assert_same_lines(&listed, "kept", "finished-quarantine");
-        let undo = format!(
-            "undo {} --apply --yes-to-all",
-            ARCHIVE.plan_hash("finished-plan")
-        );
+        let undo = format!("undo {} --apply --yes-to-all", ARCHIVE.plan_hash("finished-plan"));
         on_host("finished", &undo).exits(0);
         assert_log_dir("finished", "finished-undone");
     }
@@ -77,10 +71,7 @@ fn a_quarantine_is_listed_and_undone() {
 
 #[test]
 fn the_audit_of_a_recovery_is_listed() {
-    let (_, ran) = ARCHIVE.with_files(
-        &["finished/state"],
-        "--state-dir finished/state audit --json",
-    );
+    let (_, ran) = ARCHIVE.with_files(&["finished/state"], "--state-dir finished/state audit --json");
     ARCHIVE.assert_same_lines(&ran, "audit", "finished-audit");
 }
 
@@ -95,13 +86,7 @@ fn a_saved_retention_value_is_still_offered_for_restoring() {
     let command = "--state-dir live/state --log-dirs live/data status --json";
     let (folder, ran) = ARCHIVE.with_files(&["live/"], command);
     let reminders = &ran.lines()[0]["in_force"];
-    assert!(
-        reminders[0]
-            .as_str()
-            .unwrap()
-            .contains("retention t --restore"),
-        "{ran:?}"
-    );
+    assert!(reminders[0].as_str().unwrap().contains("retention t --restore"), "{ran:?}");
     let saved = LiveStore::new(&folder.path().join("live/state")).active_changes();
     let file = format!("live/state/live/in-force/{}.json", saved[0].hash);
     let stored: Value = serde_json::from_str(ARCHIVE.text(&file)).unwrap();
@@ -140,8 +125,7 @@ fn a_status_line_is_merged() {
 
 #[test]
 fn mirror_facts_give_the_same_offsets() {
-    let command =
-        "--now 1796079275020 mirror translate --all --facts primary.json secondary.json --json";
+    let command = "--now 1796079275020 mirror translate --all --facts primary.json secondary.json --json";
     let (_, ran) = ARCHIVE.with_files(&["primary.json", "secondary.json"], command);
     ARCHIVE.assert_same_lines(&ran, "translation", "translate");
 }

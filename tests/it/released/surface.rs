@@ -14,8 +14,8 @@ const API: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/released/api");
 const UNNAMED_MEMBERS: &str = "ApplyResult at before left lines\nStartupNeeds free reads";
 
 const KEYWORDS: [&str; 15] = [
-    "pub", "async", "const", "enum", "extern", "crate", "fn", "mod", "mut", "static", "struct",
-    "trait", "type", "union", "unsafe",
+    "pub", "async", "const", "enum", "extern", "crate", "fn", "mod", "mut", "static", "struct", "trait", "type",
+    "union", "unsafe",
 ];
 
 #[derive(Default)]
@@ -42,45 +42,32 @@ enum Block {
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !c.is_alphanumeric() && c != '_')
-        .filter(|it| !it.is_empty())
+    text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|it| !it.is_empty())
 }
 
 fn declared_name(line: &str) -> String {
-    words(line)
-        .find(|it| !KEYWORDS.contains(it))
-        .unwrap_or_default()
-        .to_owned()
+    words(line).find(|it| !KEYWORDS.contains(it)).unwrap_or_default().to_owned()
 }
 
 /// Returns the block that `line` opens.
 fn block_of(line: &str) -> Option<Block> {
     let restricted = line.strip_prefix("pub(").and_then(|it| it.split_once(") "));
-    let item = line
-        .strip_prefix("pub ")
-        .or(restricted.map(|it| it.1))
-        .unwrap_or(line);
-    Some(
-        match item
-            .trim_start_matches("unsafe ")
-            .split([' ', '<'])
-            .next()?
-        {
-            "mod" => Block::Module(declared_name(item)),
-            "struct" | "trait" if !line.starts_with("pub ") => Block::Private,
-            "struct" => Block::Type(declared_name(item)),
-            "trait" => Block::Trait(declared_name(item)),
-            "impl" => {
-                let (mut depth, mut head) = (0, item.replace("->", ""));
-                head.retain(|c| {
-                    depth += i32::from(c == '<') - i32::from(c == '>');
-                    depth == 0
-                });
-                Block::Type(words(&head).last()?.to_owned())
-            }
-            _ => return None,
-        },
-    )
+    let item = line.strip_prefix("pub ").or(restricted.map(|it| it.1)).unwrap_or(line);
+    Some(match item.trim_start_matches("unsafe ").split([' ', '<']).next()? {
+        "mod" => Block::Module(declared_name(item)),
+        "struct" | "trait" if !line.starts_with("pub ") => Block::Private,
+        "struct" => Block::Type(declared_name(item)),
+        "trait" => Block::Trait(declared_name(item)),
+        "impl" => {
+            let (mut depth, mut head) = (0, item.replace("->", ""));
+            head.retain(|c| {
+                depth += i32::from(c == '<') - i32::from(c == '>');
+                depth == 0
+            });
+            Block::Type(words(&head).last()?.to_owned())
+        }
+        _ => return None,
+    })
 }
 
 impl Surface {
@@ -112,8 +99,7 @@ impl Surface {
                 _ if line.starts_with("#[macro_export") => self.members.push(line.to_owned()),
                 Some((_, Block::Type(owner))) if is_public => self.members.push(member(owner)),
                 Some((outer, Block::Trait(owner)))
-                    if indent == outer + 4
-                        && KEYWORDS.contains(&line.split(' ').next().unwrap()) =>
+                    if indent == outer + 4 && KEYWORDS.contains(&line.split(' ').next().unwrap()) =>
                 {
                     self.members.push(member(owner));
                 }
@@ -175,8 +161,7 @@ impl Surface {
         }
         for glob in &module.globs {
             let inner = self.resolve(path, glob);
-            let inner = inner
-                .unwrap_or_else(|| panic!("{prefix}: {glob:?} is not where a module is defined"));
+            let inner = inner.unwrap_or_else(|| panic!("{prefix}: {glob:?} is not where a module is defined"));
             self.walk(&inner, prefix, found);
         }
     }
@@ -193,10 +178,7 @@ fn released() -> Vec<String> {
             add(list.split(')').next().unwrap().rsplit_once(':').unwrap());
         }
     }
-    for line in include_str!("api/members.txt")
-        .lines()
-        .chain(UNNAMED_MEMBERS.lines())
-    {
+    for line in include_str!("api/members.txt").lines().chain(UNNAMED_MEMBERS.lines()) {
         add(line.split_once(' ').unwrap());
     }
     items
@@ -208,8 +190,7 @@ fn surplus<'a>(items: &'a [String], others: &[String]) -> Vec<&'a String> {
     for item in others {
         *left.entry(item).or_default() += 1;
     }
-    let is_extra =
-        |item: &&'a String| *left.entry(item).and_modify(|it| *it -= 1).or_insert(-1) < 0;
+    let is_extra = |item: &&'a String| *left.entry(item).and_modify(|it| *it -= 1).or_insert(-1) < 0;
     items.iter().filter(is_extra).collect()
 }
 
@@ -236,18 +217,9 @@ fn each_kind_of_new_item_is_noticed() {
         ("pub const fn new() {}", &["krescue::new"]),
         ("pub static NEW: u8 = 0;", &["krescue::NEW"]),
         ("pub use self::{\n    Old as New,\n};", &["krescue::New"]),
-        (
-            "pub mod new {\n    pub use super::Old;\n}",
-            &["krescue::new", "krescue::new::Old"],
-        ),
-        (
-            "impl<T: Fn() -> u8> Old<T> {\n    pub async fn new() {}\n}",
-            &["Old::new"],
-        ),
-        (
-            "impl super::Old {\n    pub const NEW: u8 = 0;\n}",
-            &["Old::NEW"],
-        ),
+        ("pub mod new {\n    pub use super::Old;\n}", &["krescue::new", "krescue::new::Old"]),
+        ("impl<T: Fn() -> u8> Old<T> {\n    pub async fn new() {}\n}", &["Old::new"]),
+        ("impl super::Old {\n    pub const NEW: u8 = 0;\n}", &["Old::NEW"]),
         ("pub struct Old {\n    pub new: u8,\n}", &["Old::new"]),
         ("pub trait Old {\n    fn new() {}\n}", &["Old::new"]),
         ("#[macro_export]", &["#[macro_export]"]),

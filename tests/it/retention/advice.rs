@@ -33,15 +33,7 @@ fn written_at(written: u64, alive: u64) -> Tree {
 fn segments(tree: &Tree, topic_config: &str, more: &[&str]) -> RunOutput {
     tree.write("topics", topic_config);
     let now = format!("{NOW_S}000");
-    let named = [
-        "--log-dirs",
-        "d1",
-        "--topic-config",
-        "topics",
-        "--now",
-        &now,
-        "segments",
-    ];
+    let named = ["--log-dirs", "d1", "--topic-config", "topics", "--now", &now, "segments"];
     run(&tree.path("."), &[&named, more].concat())
 }
 
@@ -69,14 +61,8 @@ fn new_records_with_old_timestamps_are_explained_and_no_cleanup_is_offered() {
     let [keep, prevent] = commands(&found)[..] else {
         panic!("{found}");
     };
-    assert!(
-        keep.ends_with(&format!("retention t --set retention.ms={}000", 37 * DAY_S)),
-        "{keep}"
-    );
-    assert!(
-        prevent.ends_with("--topic t --add-config message.timestamp.type=LogAppendTime"),
-        "{prevent}"
-    );
+    assert!(keep.ends_with(&format!("retention t --set retention.ms={}000", 37 * DAY_S)), "{keep}");
+    assert!(prevent.ends_with("--topic t --add-config message.timestamp.type=LogAppendTime"), "{prevent}");
     for words in [&["t-0"][..], &[]] {
         let text = segments(&tree, WEEK, words).exits(0).out;
         assert!(text.contains(keep) && text.contains(prevent), "{text}");
@@ -97,26 +83,10 @@ fn records_with_little_retention_left_are_explained_before_they_expire() {
 fn old_records_are_not_called_new() {
     let stopped = STAMPED_S + 500;
     let cases = [
-        (
-            "written when they were stamped",
-            written_at(stopped, NOW_S),
-            WEEK,
-        ),
-        (
-            "trimmed after the broker stopped",
-            written_at(NOW_S - 60, stopped),
-            WEEK,
-        ),
-        (
-            "kept for another month",
-            written_at(NOW_S - 60, NOW_S),
-            "t retention.ms=5184000000\n",
-        ),
-        (
-            "deleted by size too",
-            written_at(NOW_S - 60, NOW_S),
-            "t retention.ms=604800000\nt retention.bytes=0\n",
-        ),
+        ("written when they were stamped", written_at(stopped, NOW_S), WEEK),
+        ("trimmed after the broker stopped", written_at(NOW_S - 60, stopped), WEEK),
+        ("kept for another month", written_at(NOW_S - 60, NOW_S), "t retention.ms=5184000000\n"),
+        ("deleted by size too", written_at(NOW_S - 60, NOW_S), "t retention.ms=604800000\nt retention.bytes=0\n"),
     ];
     for (case, tree, config) in cases {
         assert_eq!(explanation(&tree, config), Value::Null, "{case}");
@@ -132,12 +102,7 @@ fn a_preview_is_not_explained() {
 
 #[test]
 fn the_deletion_includes_each_expired_segment_that_a_future_one_blocks() {
-    for (bases, before) in [
-        (&[1000][..], 4000),
-        (&[0, 2000], 4000),
-        (&[0, 3000], 3000),
-        (&[0, 2000, 3000], 2000),
-    ] {
+    for (bases, before) in [(&[1000][..], 4000), (&[0, 2000], 4000), (&[0, 3000], 3000), (&[0, 2000, 3000], 2000)] {
         let tree = written_at(STAMPED_S + 500, NOW_S);
         for base in bases {
             stamp_in_2100(&tree, *base);
@@ -168,30 +133,19 @@ fn a_compacted_partition_with_only_an_active_segment_is_explained() {
     tree.add_partition("d1", "t-0", 1);
     let found = explanation(&tree, compact);
     assert_eq!(found["cause"], "active_segment");
-    assert!(
-        commands(&found)[0].ends_with("max.compaction.lag.ms=3600000"),
-        "{found}"
-    );
+    assert!(commands(&found)[0].ends_with("max.compaction.lag.ms=3600000"), "{found}");
     let patient = format!("{compact}t min.compaction.lag.ms=7200000\n");
     assert!(commands(&explanation(&tree, &patient))[0].ends_with("=7200000"));
     // The default segment.ms of 7 days has passed, so no setting is missing.
     let due = explanation(&tree, "t cleanup.policy=compact\n");
-    assert_eq!(
-        (due["cause"].as_str(), commands(&due).len()),
-        (Some("active_segment"), 0)
-    );
+    assert_eq!((due["cause"].as_str(), commands(&due).len()), (Some("active_segment"), 0));
 }
 
 #[test]
 fn a_segment_after_a_blocked_one_is_not_promised_to_expire() {
     let tree = written_at(STAMPED_S, NOW_S);
     let config = format!("t retention.ms={}000\n", 31 * DAY_S);
-    let promises = || {
-        segments(&tree, &config, &["t-0"])
-            .out
-            .matches("expires in")
-            .count()
-    };
+    let promises = || segments(&tree, &config, &["t-0"]).out.matches("expires in").count();
     assert_eq!(promises(), 3);
     stamp_in_2100(&tree, 0);
     assert_eq!(promises(), 0);

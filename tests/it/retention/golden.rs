@@ -9,8 +9,7 @@ use krescue::cluster::{ConfigLevels, ConfigPhase, LogConfig};
 use krescue::disk::RealStorage;
 use krescue::engine::{BrokerActivity, RetentionSpec, read_retention};
 use krescue::plan::retention::{
-    BrokerRules, LogFacts, RetentionLimits, RetentionReason, RetentionVerdict, TimeSource,
-    plan_retention,
+    BrokerRules, LogFacts, RetentionLimits, RetentionReason, RetentionVerdict, TimeSource, plan_retention,
 };
 use krescue::terms::Timestamp;
 use serde_json::Value;
@@ -26,8 +25,7 @@ pub(super) struct Release {
 }
 
 pub(super) fn release(files: &Files, version: &str) -> Release {
-    let told: BTreeMap<String, Value> =
-        serde_json::from_slice(&files[&format!("{version}/told.json")]).unwrap();
+    let told: BTreeMap<String, Value> = serde_json::from_slice(&files[&format!("{version}/told.json")]).unwrap();
     let dir = tempfile::tempdir().unwrap();
     for (path, bytes) in below(files, &format!("{version}/before/")) {
         let path = dir.path().join(path);
@@ -47,8 +45,7 @@ pub(super) fn release(files: &Files, version: &str) -> Release {
 
 fn set_mtime(path: &Path, ms: u64) {
     let file = std::fs::File::options().write(true).open(path).unwrap();
-    file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_millis(ms))
-        .unwrap();
+    file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_millis(ms)).unwrap();
 }
 
 pub(super) fn cases() -> Files {
@@ -136,11 +133,7 @@ fn verdicts_match_the_segments_that_brokers_deleted_and_their_rules() {
             let end = log.log_end_offset.map(|end| end.0);
             assert_eq!(end, case["log_end"].as_i64(), "{version} {name}");
             let start = judged.log_start_offset.0;
-            assert_eq!(
-                Some(start),
-                case["log_start_after"].as_i64(),
-                "{version} {name}"
-            );
+            assert_eq!(Some(start), case["log_start_after"].as_i64(), "{version} {name}");
             let rolled = judged.rolls_at.map(|offset| offset.0);
             assert_eq!(rolled, case["rolled_at"].as_i64(), "{version} {name}");
             compared += 1;

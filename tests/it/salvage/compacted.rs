@@ -26,10 +26,7 @@ fn follower(offsets: &[i64], has_cleaner_entry: bool) -> Tree {
         fs::write(tree.t0(base, "log"), bytes).unwrap();
     }
     let start = offsets.iter().find(|it| **it >= 60).map_or(100, |_| 60);
-    tree.write(
-        "d1/t-0/leader-epoch-checkpoint",
-        format!("0\n2\n0 0\n3 {start}\n"),
-    );
+    tree.write("d1/t-0/leader-epoch-checkpoint", format!("0\n2\n0 0\n3 {start}\n"));
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 101\n");
     if has_cleaner_entry {
         tree.write("d1/cleaner-offset-checkpoint", "0\n1\nt 0 0\n");
@@ -42,10 +39,7 @@ fn a_batch_between_two_gaps_is_no_damage_and_the_gaps_are_no_loss() {
     for has_cleaner_entry in [true, false] {
         let tree = follower(&[0, 1, 3], has_cleaner_entry);
         let before = read(&tree, 0);
-        assert_eq!(
-            krescue(&tree, &["export", "t-0"]).exits(0).lines()[2]["offset"],
-            3
-        );
+        assert_eq!(krescue(&tree, &["export", "t-0"]).exits(0).lines()[2]["offset"], 3);
         for command in ["preflight", "verify"] {
             let out = krescue(&tree, &[command]).out;
             let codes = ["segment_missing", "segment_dropped", "base_offset_corrupt"];

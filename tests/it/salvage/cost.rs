@@ -21,10 +21,7 @@ fn large() -> Tree {
     for base in BASES {
         let (mut log, mut offsets, mut times) = (Vec::new(), Vec::new(), Vec::new());
         for first in (0..1000_i32).step_by(10) {
-            let batch = BatchSpec {
-                value_len: 8000,
-                ..BatchSpec::new(base + i64::from(first))
-            };
+            let batch = BatchSpec { value_len: 8000, ..BatchSpec::new(base + i64::from(first)) };
             if first > 0 {
                 offsets.extend((first + 9).to_be_bytes());
                 offsets.extend(i32::try_from(log.len()).unwrap().to_be_bytes());
@@ -50,20 +47,8 @@ fn passes(tree: &Tree, words: &[&str]) -> (u64, RunOutput) {
         fs::remove_dir_all(scans).unwrap();
     }
     let output = Command::new("/bin/sh")
-        .args([
-            "-c",
-            r#""$@"; cat /proc/$$/io > io"#,
-            "sh",
-            env!("CARGO_BIN_EXE_krescue"),
-        ])
-        .args([
-            "--log-dirs",
-            "d1",
-            "--kafka-version",
-            "4.4.0",
-            "--now",
-            "1700000100000",
-        ])
+        .args(["-c", r#""$@"; cat /proc/$$/io > io"#, "sh", env!("CARGO_BIN_EXE_krescue")])
+        .args(["--log-dirs", "d1", "--kafka-version", "4.4.0", "--now", "1700000100000"])
         .args(words)
         .arg("--json")
         .env_clear()
@@ -75,10 +60,7 @@ fn passes(tree: &Tree, words: &[&str]) -> (u64, RunOutput) {
     let ran = run_output(output.unwrap());
     let io = fs::read_to_string(tree.path("io")).unwrap();
     let bytes = io.lines().find_map(|it| it.strip_prefix("rchar: "));
-    (
-        (bytes.unwrap().parse::<u64>().unwrap() + SIZE / 2) / SIZE,
-        ran,
-    )
+    ((bytes.unwrap().parse::<u64>().unwrap() + SIZE / 2) / SIZE, ran)
 }
 
 fn flip(tree: &Tree, base: i64) {
@@ -101,11 +83,7 @@ fn all_repair_options_together_cost_two_more_passes_over_the_active_segment() {
         tree.edit(&tree.t0(3000, "log"), damage);
         for command in ["preflight", "recover"] {
             let (count, ran) = passes(&tree, &[command]);
-            assert!(
-                (2..=3).contains(&count),
-                "{command}, damage {number}: {count}\n{}",
-                ran.out
-            );
+            assert!((2..=3).contains(&count), "{command}, damage {number}: {count}\n{}", ran.out);
         }
     }
 }
@@ -127,11 +105,7 @@ fn a_recovery_repairs_the_older_damage_that_a_verification_has_found() {
     flip(&tree, 1000);
     krescue(&tree, &["verify"]).exits(3);
     flip(&tree, 3000);
-    krescue(
-        &tree,
-        &[&["recover", "--decide", "t-0=salvage"][..], &APPLY].concat(),
-    )
-    .exits(0);
+    krescue(&tree, &[&["recover", "--decide", "t-0=salvage"][..], &APPLY].concat()).exits(0);
     assert!(BASES.map(|base| read(&tree, base)) == intact);
 }
 
@@ -148,17 +122,8 @@ fn an_explicit_salvage_finds_damage_before_the_snapshot() {
 #[test]
 fn holes_are_not_read_and_a_batch_after_one_is_found() {
     let tree = large();
-    let open = |suffix| {
-        File::options()
-            .write(true)
-            .open(tree.t0(3000, suffix))
-            .unwrap()
-    };
-    for (suffix, len) in [
-        ("log", 1 << 27),
-        ("index", 10 << 20),
-        ("timeindex", 10_485_756),
-    ] {
+    let open = |suffix| File::options().write(true).open(tree.t0(3000, suffix)).unwrap();
+    for (suffix, len) in [("log", 1 << 27), ("index", 10 << 20), ("timeindex", 10_485_756)] {
         open(suffix).set_len(len).unwrap();
     }
     assert_eq!(passes(&tree, &["recover"]).0, 1);
@@ -167,13 +132,7 @@ fn holes_are_not_read_and_a_batch_after_one_is_found() {
     open("log").write_all_at(&batch[6..], 1 << 24).unwrap();
     let (count, ran) = passes(&tree, &["recover"]);
     assert!(count <= 3, "{count}");
-    assert!(
-        ran.kind("finding")
-            .iter()
-            .any(|it| it["lost_records"] == 10),
-        "{}",
-        ran.out
-    );
+    assert!(ran.kind("finding").iter().any(|it| it["lost_records"] == 10), "{}", ran.out);
 }
 
 #[test]
@@ -197,32 +156,17 @@ fn the_total_of_a_scan_does_not_grow_and_its_count_does_not_restart() {
     fs::remove_file(tree.t0(0, "index")).unwrap();
     fs::remove_file(tree.t0(3000, "snapshot")).unwrap();
     let handle = start_plan(spec(&tree.path("d1"), &tree.path("q"), false)).unwrap();
-    let is_listing = |it: &JobEvent| {
-        !matches!(
-            it,
-            JobEvent::Phase {
-                phase: Phase::Scanning
-            }
-        )
-    };
+    let is_listing = |it: &JobEvent| !matches!(it, JobEvent::Phase { phase: Phase::Scanning });
     let events = handle.events().iter().skip_while(is_listing);
     let seen: Vec<_> = events.map(|_| handle.progress().bytes()).collect();
-    assert!(
-        seen.is_sorted_by(|a, b| a.0 <= b.0 && a.1 >= b.1),
-        "{seen:?}"
-    );
+    assert!(seen.is_sorted_by(|a, b| a.0 <= b.0 && a.1 >= b.1), "{seen:?}");
     assert!(seen.last().is_some_and(|it| it.0 == it.1 && it.0 > SIZE));
 }
 
 #[test]
 fn damage_among_very_many_batches_costs_no_more() {
     let tree = large();
-    let mut batch = BatchSpec {
-        records: 1,
-        value_len: 1,
-        ..BatchSpec::new(3000)
-    }
-    .encode();
+    let mut batch = BatchSpec { records: 1, value_len: 1, ..BatchSpec::new(3000) }.encode();
     let mut log = Vec::new();
     for offset in (3000_i64..).take(usize::try_from(2 * SIZE).unwrap() / batch.len()) {
         batch[..8].copy_from_slice(&offset.to_be_bytes());
@@ -247,10 +191,6 @@ fn a_donor_costs_no_further_pass() {
     let cluster = crate::live::scripted::Scripted::start();
     for donor in [["--from", &from], ["--bootstrap", &cluster.address()]] {
         let (count, ran) = passes(&tree, &[&["recover"][..], &donor].concat());
-        assert!(
-            (3..=3 * 3).contains(&count),
-            "{donor:?}: {count}\n{}",
-            ran.out
-        );
+        assert!((3..=3 * 3).contains(&count), "{donor:?}: {count}\n{}", ran.out);
     }
 }

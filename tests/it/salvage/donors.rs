@@ -43,14 +43,8 @@ fn a_donor_with_other_segments_restores_the_original_bytes() {
             fs::remove_file(path).unwrap();
         }
     }
-    tree.write(
-        &format!("d2/t-0/{}", file_name(0, "log")),
-        &whole[..109 * BATCH],
-    );
-    tree.write(
-        &format!("d2/t-0/{}", file_name(1090, "log")),
-        &whole[109 * BATCH..],
-    );
+    tree.write(&format!("d2/t-0/{}", file_name(0, "log")), &whole[..109 * BATCH]);
+    tree.write(&format!("d2/t-0/{}", file_name(1090, "log")), &whole[109 * BATCH..]);
     let donor = tree.fingerprint("d2");
     let ran = salvage(&tree, &["--from", "d2"]).exits(0);
     assert_eq!(ranges(&ran, "repair"), json!(["copy", "copy"]));
@@ -61,10 +55,7 @@ fn a_donor_with_other_segments_restores_the_original_bytes() {
 #[test]
 fn a_donor_of_another_topic_is_refused() {
     let tree = with_donor();
-    tree.write(
-        "d2/t-0/partition.metadata",
-        "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAg",
-    );
+    tree.write("d2/t-0/partition.metadata", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAg");
     assert_refused(&tree, "topic id");
 }
 
@@ -82,10 +73,7 @@ fn a_donor_without_either_neighbor_is_refused() {
     let tree = with_donor();
     fs::remove_dir_all(tree.path("d2/t-0")).unwrap();
     tree.add_partition("d2", "t-0", 0);
-    tree.write(
-        &format!("d2/t-0/{}", file_name(1070, "log")),
-        &segment(1000)[7 * BATCH..11 * BATCH],
-    );
+    tree.write(&format!("d2/t-0/{}", file_name(1070, "log")), &segment(1000)[7 * BATCH..11 * BATCH]);
     assert_refused(&tree, "neither");
 }
 
@@ -180,13 +168,7 @@ fn a_donor_refills_a_short_tail_of_a_replica() {
 
 #[test]
 fn a_recovery_takes_a_log_dir_or_a_partition_dir_as_its_donor() {
-    for (from, exit) in [
-        ("d2", 0),
-        ("d2/t-0", 0),
-        ("d1", 2),
-        ("d1/t-0", 2),
-        ("none", 2),
-    ] {
+    for (from, exit) in [("d2", 0), ("d2/t-0", 0), ("d1", 2), ("d1/t-0", 2), ("none", 2)] {
         let tree = with_donor();
         let words = ["recover", "--decide", "t-0=salvage", "--from", from];
         krescue(&tree, &[&words[..], &APPLY].concat()).exits(exit);

@@ -34,10 +34,7 @@ fn a_sector_that_the_indexes_contradict_is_dropped() {
 
 #[test]
 fn a_sector_that_no_file_describes_needs_a_donor_or_a_decision() {
-    for choice in [
-        &["--from", "d2"][..],
-        &["--drop-ambiguous", "--no-other-copy"],
-    ] {
+    for choice in [&["--from", "d2"][..], &["--drop-ambiguous", "--no-other-copy"]] {
         let tree = with_foreign_sector();
         tree.add_partition("d2", "t-0", 4);
         // The first entry ties the batches before the sector to this log.
@@ -61,10 +58,7 @@ fn a_sector_that_no_file_describes_needs_a_donor_or_a_decision() {
 fn batches_at_the_base_offset_of_their_segment_need_no_decision() {
     let tree = Tree::t4();
     tree.edit(&tree.t0(1000, "log"), |it| it[3 * BATCH..][..100].fill(0));
-    assert_eq!(
-        krescue(&tree, &["export", "t-0"]).exits(3).lines().len(),
-        3990
-    );
+    assert_eq!(krescue(&tree, &["export", "t-0"]).exits(3).lines().len(), 3990);
     let ran = salvage(&tree, &["--no-other-copy"]).exits(3);
     assert_eq!(ranges(&ran, "lost_offsets"), json!([[[1030, 1039]]]));
 }
@@ -89,21 +83,14 @@ fn a_batch_whose_base_offset_cannot_be_corrected_needs_a_decision() {
 fn the_next_step_keeps_ambiguous_batches_and_export_prints_them_on_request() {
     let home = tempfile::tempdir().unwrap();
     let broker = krescue::demo::write_crashed(home.path()).unwrap();
-    let global = [
-        "--config",
-        broker.config.to_str().unwrap(),
-        "--kafka-version",
-        "4.4.0",
-    ];
+    let global = ["--config", broker.config.to_str().unwrap(), "--kafka-version", "4.4.0"];
     let run = |words: &[&[&str]]| crate::support::program::run(home.path(), &words.concat());
     let path = home.path().join("data2/orders-0/00000000000000000198.log");
     let mut bytes = fs::read(&path).unwrap();
     let mut starts = vec![0];
     for number in 0..3 {
         let at = starts[number];
-        starts.push(
-            at + 12 + u32::from_be_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize,
-        );
+        starts.push(at + 12 + u32::from_be_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize);
     }
     // No index is left to tie the batch between two wiped headers to this log.
     let island = bytes[starts[2]..starts[3]].to_vec();
@@ -116,12 +103,7 @@ fn the_next_step_keeps_ambiguous_batches_and_export_prints_them_on_request() {
     }
     let offset = i64::from_be_bytes(island[..8].try_into().unwrap());
     let is_exported = |options: &[&str]| {
-        let lines = run(&[
-            &global,
-            &["export", "orders-0", "--isolation-level=read_uncommitted"],
-            options,
-        ])
-        .lines();
+        let lines = run(&[&global, &["export", "orders-0", "--isolation-level=read_uncommitted"], options]).lines();
         lines.iter().any(|it| it["offset"] == offset)
     };
     assert!(!is_exported(&[]) && is_exported(&["--keep-ambiguous"]));
@@ -129,10 +111,7 @@ fn the_next_step_keeps_ambiguous_batches_and_export_prints_them_on_request() {
     let checked = run(&[&global, &["preflight", "--json"]]).summary();
     let next = checked["next_command"].as_array().unwrap();
     let next: Vec<_> = next.iter().map(|it| it.as_str().unwrap()).collect();
-    assert!(
-        next.ends_with(&["orders-0", "--keep-ambiguous"]),
-        "{next:?}"
-    );
+    assert!(next.ends_with(&["orders-0", "--keep-ambiguous"]), "{next:?}");
     run(&[&next, &super::APPLY]).exits(3);
     assert!(is_exported(&[]));
 }
@@ -143,24 +122,14 @@ fn verify_reports_a_magic_that_only_consumers_reject_and_salvage_corrects_it() {
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[5 * BATCH + 16] = 10);
     let finding = krescue(&tree, &["verify"]).exits(3).finding("crc_mismatch");
     assert_eq!(finding["offset"], 1050);
-    assert_eq!(
-        ranges(&salvage(&tree, &[]).exits(0), "repair"),
-        json!(["correct"])
-    );
+    assert_eq!(ranges(&salvage(&tree, &[]).exits(0), "repair"), json!(["correct"]));
     krescue(&tree, &["verify"]).exits(0);
 }
 
 #[test]
 fn verify_names_a_log_dir_that_it_cannot_read() {
     let tree = Tree::t4();
-    let words = [
-        "--log-dirs",
-        "d1,gone",
-        "--kafka-version",
-        "4.4.0",
-        "verify",
-        "--json",
-    ];
+    let words = ["--log-dirs", "d1,gone", "--kafka-version", "4.4.0", "verify", "--json"];
     let ran = crate::support::program::run(&tree.path("."), &words).exits(3);
     assert!(ran.finding("log_dir").to_string().contains("gone"));
 }
@@ -170,13 +139,7 @@ fn valid_messages_of_an_old_format_after_a_damaged_one_are_exported_and_kept() {
     let message = |offset: i64| {
         let body = [&[1, 0][..], &[0; 8], &[255; 4], &[0, 0, 0, 3], b"old"].concat();
         let size = i32::try_from(body.len() + 4).unwrap();
-        [
-            &offset.to_be_bytes()[..],
-            &size.to_be_bytes(),
-            &crc32fast::hash(&body).to_be_bytes(),
-            &body,
-        ]
-        .concat()
+        [&offset.to_be_bytes()[..], &size.to_be_bytes(), &crc32fast::hash(&body).to_be_bytes(), &body].concat()
     };
     for damaged in [0..1, 5..7] {
         let tree = Tree::t4();
@@ -198,25 +161,13 @@ fn a_log_start_offset_between_two_epochs_is_no_alarm() {
     tree.add_partition("d1", "t-0", 0);
     let mut later = BatchSpec::new(40).encode();
     later[15] = 2;
-    fs::write(
-        tree.t0(0, "log"),
-        [BatchSpec::new(0).encode(), later].concat(),
-    )
-    .unwrap();
+    fs::write(tree.t0(0, "log"), [BatchSpec::new(0).encode(), later].concat()).unwrap();
     for index in ["index", "timeindex"] {
         fs::write(tree.t0(0, index), "").unwrap();
     }
     tree.write("d1/t-0/leader-epoch-checkpoint", "0\n1\n2 30\n");
-    for (file, offset) in [
-        ("log-start", 30),
-        ("recovery-point", 50),
-        ("replication", 50),
-        ("cleaner", 50),
-    ] {
-        tree.write(
-            &format!("d1/{file}-offset-checkpoint"),
-            format!("0\n1\nt 0 {offset}\n"),
-        );
+    for (file, offset) in [("log-start", 30), ("recovery-point", 50), ("replication", 50), ("cleaner", 50)] {
+        tree.write(&format!("d1/{file}-offset-checkpoint"), format!("0\n1\nt 0 {offset}\n"));
     }
     tree.write("d1/.kafka_cleanshutdown", "");
     krescue(&tree, &["verify"]).exits(0);

@@ -26,31 +26,18 @@ const APPLY: [&str; 2] = ["--apply", "--yes-to-all"];
 
 /// Runs a command with `--json` on the log dir `d1`.
 fn krescue(tree: &Tree, words: &[&str]) -> RunOutput {
-    let global = [
-        "--log-dirs",
-        "d1",
-        "--kafka-version",
-        "4.4.0",
-        "--now",
-        "1700000100000",
-    ];
+    let global = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "--now", "1700000100000"];
     run(&tree.path("."), &[&global[..], words, &["--json"]].concat())
 }
 
 /// Salvages `t-0` and applies the plan.
 fn salvage(tree: &Tree, options: &[&str]) -> RunOutput {
-    krescue(
-        tree,
-        &[&["salvage", "t-0"][..], options, &APPLY[..]].concat(),
-    )
+    krescue(tree, &[&["salvage", "t-0"][..], options, &APPLY[..]].concat())
 }
 
 /// Returns one field of each damaged range.
 fn ranges(ran: &RunOutput, field: &str) -> Value {
-    ran.kind("range")
-        .iter()
-        .map(|it| it[field].clone())
-        .collect()
+    ran.kind("range").iter().map(|it| it[field].clone()).collect()
 }
 
 fn read(tree: &Tree, base: i64) -> Vec<u8> {
@@ -60,11 +47,7 @@ fn read(tree: &Tree, base: i64) -> Vec<u8> {
 /// Returns the spec of a salvage that may drop records, followed by a recovery unless it is `standalone`.
 pub(crate) fn spec(log_dir: &Path, quarantine: &Path, is_standalone: bool) -> PlanSpec {
     let mut spec = PlanSpec::new(vec![log_dir.to_owned()], KafkaVersion::NEWEST_KNOWN, NOW);
-    spec.hand_over = if is_standalone {
-        HandOver::None
-    } else {
-        HandOver::Clean
-    };
+    spec.hand_over = if is_standalone { HandOver::None } else { HandOver::Clean };
     spec.decisions.others = OnLoss::Salvage;
     spec.quarantine = Some(quarantine.to_owned());
     spec.salvage.is_standalone = is_standalone;
@@ -75,10 +58,7 @@ pub(crate) fn spec(log_dir: &Path, quarantine: &Path, is_standalone: bool) -> Pl
 /// Returns a log of two segments: one has a flipped bit, and the other has zeros and a torn tail.
 pub(crate) fn damaged() -> Tree {
     let tree = Tree::t4_unflushed();
-    for (base, suffix) in [2000, 3000]
-        .into_iter()
-        .flat_map(|base| ["log", "index", "timeindex"].map(|it| (base, it)))
-    {
+    for (base, suffix) in [2000, 3000].into_iter().flat_map(|base| ["log", "index", "timeindex"].map(|it| (base, it))) {
         fs::remove_file(tree.t0(base, suffix)).unwrap();
     }
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 1990\n");

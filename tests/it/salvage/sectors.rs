@@ -16,21 +16,17 @@ use crate::support::program::{program, run_output};
 /// Returns storage in which reads of the second segment have this fault.
 fn faulty(tree: &Tree, fault: Fault) -> FaultyStorage {
     let log = tree.t0(1000, "log");
-    FaultyStorage::new(move |call| {
-        if call.action == DiskAction::Read && call.path == log {
-            fault
-        } else {
-            Fault::None
-        }
-    })
+    FaultyStorage::new(
+        move |call| {
+            if call.action == DiskAction::Read && call.path == log { fault } else { Fault::None }
+        },
+    )
 }
 
 fn plan(tree: &Tree, storage: &FaultyStorage, has_donor: bool) -> StoredPlan {
     let mut spec = spec(&tree.path("d1"), &tree.path("quarantine"), true);
     spec.salvage.from = has_donor.then(|| tree.path("d2/t-0"));
-    PlanStore::new(&tree.path("state"))
-        .save(plan_here(storage, &spec).unwrap())
-        .unwrap()
+    PlanStore::new(&tree.path("state")).save(plan_here(storage, &spec).unwrap()).unwrap()
 }
 
 #[test]
@@ -38,24 +34,15 @@ fn a_bad_sector_is_dropped_and_the_undo_puts_the_original_file_back() {
     let tree = Tree::t4();
     let storage = faulty(&tree, Fault::BadPage(8192));
     let plan = plan(&tree, &storage, false);
-    let salvage = plan.plan.log_dirs[0].partitions[0]
-        .verdict
-        .salvage()
-        .unwrap();
+    let salvage = plan.plan.log_dirs[0].partitions[0].verdict.salvage().unwrap();
     assert_eq!(salvage.lost_offsets(), [[Offset(1070), Offset(1109)]]);
-    assert_eq!(
-        apply(&storage, &tree.path("state"), &plan),
-        JobOutcome::Done
-    );
+    assert_eq!(apply(&storage, &tree.path("state"), &plan), JobOutcome::Done);
     let (old, new) = (segment(1000), read(&tree, 1000));
     assert!(new[..7 * BATCH] == old[..7 * BATCH] && new[7 * BATCH + 61..] == old[11 * BATCH..]);
 
     let undo = plan_undo(&tree.path("state"), &plan.hash, NOW).unwrap();
     let undo = PlanStore::new(&tree.path("state")).save(undo).unwrap();
-    assert_eq!(
-        apply(&RealStorage, &tree.path("state"), &undo),
-        JobOutcome::Done
-    );
+    assert_eq!(apply(&RealStorage, &tree.path("state"), &undo), JobOutcome::Done);
     assert!(read(&tree, 1000) == old);
 }
 
@@ -94,10 +81,7 @@ fn a_bad_sector_is_copied_from_a_donor() {
     let storage = faulty(&tree, Fault::BadPage(8192));
     let plan = plan(&tree, &storage, true);
     fs::remove_dir_all(tree.path("d2")).unwrap();
-    assert_eq!(
-        apply(&storage, &tree.path("state"), &plan),
-        JobOutcome::Done
-    );
+    assert_eq!(apply(&storage, &tree.path("state"), &plan), JobOutcome::Done);
     assert!(read(&tree, 1000) == segment(1000));
 }
 
@@ -138,9 +122,6 @@ fn damage_that_only_one_read_saw_is_not_repaired() {
     let before = contents(&tree.path("d1"));
     let plan = plan(&tree, &faulty(&tree, Fault::Lies(9000)), false);
     let outcome = apply(&RealStorage, &tree.path("state"), &plan);
-    assert!(
-        matches!(&outcome, JobOutcome::Refused { cause } if cause.contains("reads differently")),
-        "{outcome:?}"
-    );
+    assert!(matches!(&outcome, JobOutcome::Refused { cause } if cause.contains("reads differently")), "{outcome:?}");
     assert!(contents(&tree.path("d1")) == before);
 }

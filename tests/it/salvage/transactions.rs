@@ -36,10 +36,7 @@ fn batch(offset: i64, letter: char) -> Vec<u8> {
 }
 
 fn log(letters: &str) -> Vec<u8> {
-    (0..)
-        .zip(letters.chars())
-        .flat_map(|(offset, it)| batch(offset, it))
-        .collect()
+    (0..).zip(letters.chars()).flat_map(|(offset, it)| batch(offset, it)).collect()
 }
 
 /// Returns a cleanly stopped log with junk in the batch at offset `lost`. `aborts` are first and last offsets.
@@ -65,10 +62,7 @@ fn tree(letters: &str, lost: usize, aborts: &[[i64; 2]]) -> Tree {
         fs::write(tree.t0(0, "txnindex"), txn_index::encode(&entries)).unwrap();
     }
     for file in ["recovery-point", "replication"] {
-        tree.write(
-            &format!("d1/{file}-offset-checkpoint"),
-            format!("0\n1\nt 0 {}\n", letters.len()),
-        );
+        tree.write(&format!("d1/{file}-offset-checkpoint"), format!("0\n1\nt 0 {}\n", letters.len()));
     }
     tree.write("d1/.kafka_cleanshutdown", "");
     tree
@@ -85,21 +79,12 @@ fn snapshot(tree: &Tree, offset: i64, last_offset: i64, open: Option<i64>) {
         coordinator_epoch: -1,
         current_txn_first_offset: open.map(Offset),
     };
-    fs::write(
-        tree.t0(offset, "snapshot"),
-        producer_snapshot::encode(&[entry]),
-    )
-    .unwrap();
+    fs::write(tree.t0(offset, "snapshot"), producer_snapshot::encode(&[entry])).unwrap();
 }
 
 fn outcomes(ran: &RunOutput) -> Vec<Value> {
     let markers = ranges(ran, "markers");
-    markers[0]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|it| it["outcome"].clone())
-        .collect()
+    markers[0].as_array().unwrap().iter().map(|it| it["outcome"].clone()).collect()
 }
 
 #[test]
@@ -113,16 +98,8 @@ fn a_lost_abort_comes_back_from_the_transaction_index() {
 fn a_lost_commit_comes_back_if_the_transaction_provably_ended() {
     let by_snapshot = tree("dc", 1, &[]);
     snapshot(&by_snapshot, 2, 0, None);
-    for (tree, letters) in [
-        (tree("dcda", 1, &[[2, 3]]), "dcda"),
-        (tree("dcD", 1, &[]), "dcD"),
-        (by_snapshot, "dc"),
-    ] {
-        assert_eq!(
-            outcomes(&salvage(&tree, &[]).exits(0)),
-            ["commit"],
-            "{letters}"
-        );
+    for (tree, letters) in [(tree("dcda", 1, &[[2, 3]]), "dcda"), (tree("dcD", 1, &[]), "dcD"), (by_snapshot, "dc")] {
+        assert_eq!(outcomes(&salvage(&tree, &[]).exits(0)), ["commit"], "{letters}");
         assert_eq!(read(&tree, 0), log(letters));
     }
 }
@@ -142,11 +119,7 @@ fn the_offset_that_a_commit_takes_from_a_record_is_reported_as_lost() {
 fn a_transaction_that_continues_gets_no_marker() {
     let by_snapshot = tree("ddd", 1, &[]);
     snapshot(&by_snapshot, 3, 2, Some(0));
-    for tree in [
-        tree("ddda", 1, &[[0, 3]]),
-        tree("dddc", 1, &[]),
-        by_snapshot,
-    ] {
+    for tree in [tree("ddda", 1, &[[0, 3]]), tree("dddc", 1, &[]), by_snapshot] {
         let ran = salvage(&tree, &["--no-other-copy"]).exits(3);
         assert_eq!(ranges(&ran, "markers"), json!([[]]));
         assert!(ran.out.contains("no longer atomic"));
@@ -163,13 +136,7 @@ fn an_index_that_is_unflushed_emptied_deleted_or_lacks_an_abort_proves_no_commit
     for index in ["index", "timeindex"] {
         fs::remove_file(without_indexes.t0(0, index)).unwrap();
     }
-    for tree in [
-        emptied,
-        without_indexes,
-        unflushed,
-        tree("daDa", 1, &[]),
-        tree("dcd", 1, &[]),
-    ] {
+    for tree in [emptied, without_indexes, unflushed, tree("daDa", 1, &[]), tree("dcd", 1, &[])] {
         let ran = salvage(&tree, &["--no-other-copy"]).exits(4);
         assert_eq!(ran.finding("decision_refused")["offset"], 0);
         for text in ["producer 7", "0=commit", "0=abort"] {
@@ -187,9 +154,7 @@ fn the_operator_decides_an_unknown_outcome_and_no_other() {
         salvage(&tree, &["--transaction", decision]).exits(0);
         assert_eq!(read(&tree, 0), log(letters));
         let index = fs::read(tree.t0(0, "txnindex")).unwrap_or_default();
-        let listed: Vec<_> = txn_index::decode(&index)
-            .map(|it| [it.first_offset.0, it.last_offset.0])
-            .collect();
+        let listed: Vec<_> = txn_index::decode(&index).map(|it| [it.first_offset.0, it.last_offset.0]).collect();
         assert_eq!(listed, vec![[0, 1]; entries]);
     }
 }
@@ -197,20 +162,10 @@ fn the_operator_decides_an_unknown_outcome_and_no_other() {
 #[test]
 fn an_idempotent_producer_keeps_its_last_sequence_number() {
     let unknown = tree("ii", 1, &[]);
-    assert!(
-        salvage(&unknown, &["--no-other-copy"])
-            .exits(3)
-            .out
-            .contains("OUT_OF_ORDER_SEQUENCE_NUMBER")
-    );
+    assert!(salvage(&unknown, &["--no-other-copy"]).exits(3).out.contains("OUT_OF_ORDER_SEQUENCE_NUMBER"));
     let tree = tree("ii", 1, &[]);
     snapshot(&tree, 2, 1, None);
-    assert!(
-        !salvage(&tree, &["--no-other-copy"])
-            .exits(3)
-            .out
-            .contains("OUT_OF_ORDER_SEQUENCE_NUMBER")
-    );
+    assert!(!salvage(&tree, &["--no-other-copy"]).exits(3).out.contains("OUT_OF_ORDER_SEQUENCE_NUMBER"));
     // Producer id, epoch, sequence number and record count.
     let expected = [&7_i64.to_be_bytes()[..], &[0, 0], &[0, 0, 0, 41], &[0; 4]].concat();
     assert_eq!(read(&tree, 0)[SIZE + 43..], expected);
@@ -246,9 +201,8 @@ fn an_abort_that_a_donor_refills_is_listed_for_consumers() {
     salvage(&tree, &["--from", "d2"]).exits(0);
     assert_eq!(read(&tree, 0), log("da"));
     let index = fs::read(tree.t0(0, "txnindex")).unwrap();
-    let listed: Vec<_> = txn_index::decode(&index)
-        .map(|it| [it.producer_id.0, it.first_offset.0, it.last_offset.0])
-        .collect();
+    let listed: Vec<_> =
+        txn_index::decode(&index).map(|it| [it.producer_id.0, it.first_offset.0, it.last_offset.0]).collect();
     assert_eq!(listed, [[7, 0, 1]]);
 }
 
@@ -256,16 +210,11 @@ fn an_abort_that_a_donor_refills_is_listed_for_consumers() {
 fn verify_reports_a_lost_transaction_index_and_the_next_steps_rebuild_it() {
     let tree = tree("dadc", 1, &[]);
     fs::write(tree.t0(0, "log"), log("dadc")).unwrap();
-    let finding = krescue(&tree, &["verify"])
-        .exits(3)
-        .finding("index_corrupt");
+    let finding = krescue(&tree, &["verify"]).exits(3).finding("index_corrupt");
     assert_eq!(finding["file"], "00000000000000000000.txnindex");
     krescue(&tree, &["verify", "--fix", "--apply", "--yes-to-all"]);
     krescue(&tree, &["recover", "--apply", "--yes-to-all"]).exits(0);
-    assert_eq!(
-        fs::read(tree.t0(0, "txnindex")).unwrap().len(),
-        txn_index::ENTRY_LEN
-    );
+    assert_eq!(fs::read(tree.t0(0, "txnindex")).unwrap().len(), txn_index::ENTRY_LEN);
     krescue(&tree, &["verify"]).exits(0);
 }
 
@@ -321,13 +270,7 @@ fn roll(tree: &Tree, open: &[Option<i64>]) {
     fs::remove_file(tree.path("d1/.kafka_cleanshutdown")).unwrap();
 }
 
-const RECOVER: [&str; 5] = [
-    "recover",
-    "--decide",
-    "t-0=salvage",
-    "--apply",
-    "--yes-to-all",
-];
+const RECOVER: [&str; 5] = ["recover", "--decide", "t-0=salvage", "--apply", "--yes-to-all"];
 
 #[test]
 fn a_recovery_restores_the_marker_of_a_transaction_that_began_before_the_snapshot() {

@@ -32,11 +32,7 @@ fn the_forms_that_java_accepts_are_accepted() {
 
 #[test]
 fn a_wrong_host_is_refused() {
-    assert_refused(
-        &["wrong-san", "wrong-cn"],
-        "",
-        "is for other.example.com, not for localhost",
-    );
+    assert_refused(&["wrong-san", "wrong-cn"], "", "is for other.example.com, not for localhost");
 }
 
 #[test]

@@ -8,29 +8,14 @@ const JAVA: &str = include_str!("../../golden/tls/java.tsv");
 
 /// The chains that only krescue refuses, with words of its error. `docs/security.md` lists each kind.
 const UNSUPPORTED: [(&str, &str); 8] = [
-    (
-        "purpose-client-issuer",
-        "CN=Middle 1, O=Shop is not for servers",
-    ),
-    (
-        "address-same-bytes",
-        "the IP address a01::1, which the name constraints",
-    ),
-    (
-        "uri-met",
-        "a URI, which krescue cannot check against the name constraints",
-    ),
+    ("purpose-client-issuer", "CN=Middle 1, O=Shop is not for servers"),
+    ("address-same-bytes", "the IP address a01::1, which the name constraints"),
+    ("uri-met", "a URI, which krescue cannot check against the name constraints"),
     ("root-constraint-unmet", "of CN=Root CA do not permit"),
     ("key-rsa-1024", "an RSA key below 2048 bits"),
     ("key-p521", "a key other than RSA, P-256, P-384 and Ed25519"),
-    (
-        "p256-sha512",
-        "CN=localhost is signed with ECDSA and SHA-512",
-    ),
-    (
-        "p256-sha512-issuer",
-        "CN=Middle CA is signed with ECDSA and SHA-512",
-    ),
+    ("p256-sha512", "CN=localhost is signed with ECDSA and SHA-512"),
+    ("p256-sha512-issuer", "CN=Middle CA is signed with ECDSA and SHA-512"),
 ];
 
 /// Words of Java's reason, and the words of krescue's error for the same cause.
@@ -48,10 +33,7 @@ const CAUSES: [(&str, &str); 14] = [
     ("unable to find valid", "no valid chain leads"),
     ("signature check", "no valid chain leads"),
     ("issuer-expired", "CN=Middle CA expired at 2021-01-01"),
-    (
-        "issuer-not-yet-valid",
-        "CN=Middle CA is not valid before 2119-01-01",
-    ),
+    ("issuer-not-yet-valid", "CN=Middle CA is not valid before 2119-01-01"),
 ];
 
 /// Returns words of the error that the chain of `row` must cause, or `None` if it must be accepted.
@@ -60,25 +42,17 @@ fn refusal(row: &str) -> Option<&'static str> {
         return UNSUPPORTED.iter().find(|it| it.0 == name).map(|it| it.1);
     }
     let cause = CAUSES.iter().find(|it| row.contains(it.0));
-    Some(
-        cause
-            .unwrap_or_else(|| panic!("an unknown reason: {row}"))
-            .1,
-    )
+    Some(cause.unwrap_or_else(|| panic!("an unknown reason: {row}")).1)
 }
 
 #[test]
 fn each_chain_gets_the_answer_of_java() {
-    let (host, files) = (
-        Host::new(),
-        unpack(include_bytes!("../../golden/tls/chains.tar.zst")),
-    );
+    let (host, files) = (Host::new(), unpack(include_bytes!("../../golden/tls/chains.tar.zst")));
     assert_eq!(files.len(), 2 * JAVA.lines().count() + 1);
     for (name, _) in UNSUPPORTED {
         assert!(JAVA.lines().any(|row| row == format!("{name}\taccepted")));
     }
-    let settings =
-        "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=own.pem";
+    let settings = "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=own.pem";
     let mut wrong = Vec::new();
     for row in JAVA.lines() {
         let (name, _) = row.split_once('\t').unwrap();
@@ -89,9 +63,7 @@ fn each_chain_gets_the_answer_of_java() {
         let is_connected = !broker.state().requests.is_empty();
         let is_right = match refusal(row) {
             None => is_connected,
-            Some(words) => {
-                !is_connected && ran.out.contains("tls_failed") && ran.out.contains(words)
-            }
+            Some(words) => !is_connected && ran.out.contains("tls_failed") && ran.out.contains(words),
         };
         if !is_right {
             wrong.push(format!("{row}\n  {}", ran.out));

@@ -16,8 +16,7 @@ pub(crate) const PROVIDERS: &str = "config.providers=file,dir,env\n\
     config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
     config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n\
     config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
-pub(crate) const TRUST: &str =
-    "ssl.truststore.location=trust.jks\nssl.truststore.password=store-secret\n";
+pub(crate) const TRUST: &str = "ssl.truststore.location=trust.jks\nssl.truststore.password=store-secret\n";
 
 pub(crate) fn stores() -> Files {
     unpack(include_bytes!("../../golden/tls/stores.tar.zst"))
@@ -71,9 +70,7 @@ pub(crate) fn login_module(mechanism: &str, password: &str) -> String {
 /// Returns the settings of a PLAIN or SCRAM login without TLS.
 pub(crate) fn login(mechanism: &str, password: &str) -> String {
     let module = login_module(mechanism, password);
-    format!(
-        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\nsasl.jaas.config={module}\n"
-    )
+    format!("security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\nsasl.jaas.config={module}\n")
 }
 
 /// Returns the settings of an OAUTHBEARER login without TLS.
@@ -87,10 +84,7 @@ pub(crate) fn oauth(url: &str, secret: &str, options: &str) -> String {
 }
 
 /// Reads a token request. Returns its form, and the response: `token` of the form, or a refusal that repeats the secret.
-pub(crate) fn token_response(
-    stream: impl Read,
-    token: impl Fn(&str) -> String,
-) -> Option<(String, String)> {
+pub(crate) fn token_response(stream: impl Read, token: impl Fn(&str) -> String) -> Option<(String, String)> {
     let mut stream = BufReader::new(stream);
     let (mut credentials, mut len) = (String::new(), 0);
     for line in stream.by_ref().lines() {
@@ -106,15 +100,9 @@ pub(crate) fn token_response(
     let mut form = String::new();
     stream.take(len).read_to_string(&mut form).ok()?;
     let (status, body) = if credentials == format!("anna:{CLIENT_SECRET}") {
-        (
-            200,
-            serde_json::json!({"access_token": token(&form), "expires_in": 3600}),
-        )
+        (200, serde_json::json!({"access_token": token(&form), "expires_in": 3600}))
     } else {
-        (
-            401,
-            serde_json::json!({"error": "invalid_client", "error_description": credentials}),
-        )
+        (401, serde_json::json!({"error": "invalid_client", "error_description": credentials}))
     };
     let body = body.to_string();
     let response = format!(

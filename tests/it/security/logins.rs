@@ -16,13 +16,8 @@ fn host_with_jaas_file(text: &str) -> Host {
 #[test]
 fn the_jaas_file_of_kafka_opts_is_used_unless_the_properties_have_a_login() {
     let [server, client] = ["server-secret", PASSWORD].map(|it| login_module("PLAIN", it));
-    let host = host_with_jaas_file(&format!(
-        "KafkaServer {{ {server} }};\nKafkaClient {{\n{client}\n}};\n"
-    ));
-    for (properties, password) in [
-        (PLAIN.to_owned(), PASSWORD),
-        (login("PLAIN", "own-secret"), "own-secret"),
-    ] {
+    let host = host_with_jaas_file(&format!("KafkaServer {{ {server} }};\nKafkaClient {{\n{client}\n}};\n"));
+    for (properties, password) in [(PLAIN.to_owned(), PASSWORD), (login("PLAIN", "own-secret"), "own-secret")] {
         let broker = MockBroker::start(None);
         host.ask(&broker, &properties).exits(0);
         assert_eq!(broker.state().logins[0], format!("\0anna\0{password}"));
@@ -43,19 +38,11 @@ fn a_missing_or_broken_jaas_file_is_named() {
 fn one_token_from_the_endpoint_serves_all_connections() {
     let (broker, (url, forms)) = (MockBroker::start(None), token_endpoint(None));
     let options = "scope=\"read write\" extension_pool=\"p1\"";
-    Host::new()
-        .ask(&broker, &oauth(&url, CLIENT_SECRET, options))
-        .exits(0);
-    assert_eq!(
-        *forms.lock().unwrap(),
-        ["grant_type=client_credentials&scope=read+write"]
-    );
+    Host::new().ask(&broker, &oauth(&url, CLIENT_SECRET, options)).exits(0);
+    assert_eq!(*forms.lock().unwrap(), ["grant_type=client_credentials&scope=read+write"]);
     let logins = &broker.state().logins;
     assert!(logins.len() > 1);
-    assert_eq!(
-        logins[1],
-        format!("n,,\x01auth=Bearer {TOKEN}\x01pool=p1\x01\x01")
-    );
+    assert_eq!(logins[1], format!("n,,\x01auth=Bearer {TOKEN}\x01pool=p1\x01\x01"));
 }
 
 #[test]
@@ -96,8 +83,7 @@ fn the_endpoint_gets_the_secret_only_if_its_certificate_is_trusted() {
     );
     assert!(forms.lock().unwrap().is_empty());
     let (url, _) = token_endpoint(Some(tls("san")));
-    host.ask(&broker, &oauth(&url, CLIENT_SECRET, trust))
-        .exits(0);
+    host.ask(&broker, &oauth(&url, CLIENT_SECRET, trust)).exits(0);
 }
 
 #[test]
@@ -109,14 +95,8 @@ fn a_wrong_client_secret_is_reported_and_not_repeated() {
 
 #[test]
 fn a_java_login_handler_is_named() {
-    let settings = oauth("file:token", CLIENT_SECRET, "")
-        + "sasl.login.callback.handler.class=com.example.Handler";
-    Host::new().is_refused(
-        &MockBroker::start(None),
-        &settings,
-        2,
-        &["com.example.Handler", "kafka-topics.sh"],
-    );
+    let settings = oauth("file:token", CLIENT_SECRET, "") + "sasl.login.callback.handler.class=com.example.Handler";
+    Host::new().is_refused(&MockBroker::start(None), &settings, 2, &["com.example.Handler", "kafka-topics.sh"]);
 }
 
 #[test]
@@ -125,14 +105,8 @@ fn incomplete_kerberos_settings_are_named() {
     for (options, cause) in [
         ("useTicketCache=true", "sasl.kerberos.service.name"),
         ("serviceName=kafka", "useKeyTab=true"),
-        (
-            "serviceName=kafka useKeyTab=true keyTab=\"gone.keytab\"",
-            "principal",
-        ),
-        (
-            "serviceName=kafka useKeyTab=true keyTab=\"gone.keytab\" principal=anna",
-            "gone.keytab",
-        ),
+        ("serviceName=kafka useKeyTab=true keyTab=\"gone.keytab\"", "principal"),
+        ("serviceName=kafka useKeyTab=true keyTab=\"gone.keytab\" principal=anna", "gone.keytab"),
     ] {
         let settings = format!(
             "security.protocol=SASL_PLAINTEXT\nsasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required {options};"
@@ -148,17 +122,9 @@ fn only_a_kerberos_login_needs_the_kerberos_library() {
     host.write("lib/libgssapi_krb5.so.2", "");
     host.write("krb5.conf", "[libdefaults]\ndns_lookup_kdc = false\n");
     let path = |name: &str| host.folder.path().join(name).display().to_string();
-    host.variables = vec![
-        ("LD_LIBRARY_PATH", path("lib")),
-        ("KRB5_CONFIG", path("krb5.conf")),
-    ];
+    host.variables = vec![("LD_LIBRARY_PATH", path("lib")), ("KRB5_CONFIG", path("krb5.conf"))];
     host.ask(&broker, &login("PLAIN", PASSWORD)).exits(0);
     let settings = "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n\
         sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true ticketCache=\"none\";";
-    host.is_refused(
-        &broker,
-        settings,
-        1,
-        &["login_failed", "libgssapi_krb5.so.2", "krb5-libs"],
-    );
+    host.is_refused(&broker, settings, 1, &["login_failed", "libgssapi_krb5.so.2", "krb5-libs"]);
 }

@@ -34,13 +34,9 @@ pub(super) fn tls_with_key(name: &str, key_file: &str, is_mutual: bool) -> Arc<S
     let key = any_supported_type(&PrivateKeyDer::from_pem_slice(&files[key_file]).unwrap());
     let key = CertifiedKey::new(chain.map(Result::unwrap).collect(), key.unwrap());
     let mut roots = RootCertStore::empty();
-    roots
-        .add(CertificateDer::from_pem_slice(&files["ca.pem"]).unwrap())
-        .unwrap();
+    roots.add(CertificateDer::from_pem_slice(&files["ca.pem"]).unwrap()).unwrap();
     let clients = if is_mutual {
-        WebPkiClientVerifier::builder(Arc::new(roots))
-            .build()
-            .unwrap()
+        WebPkiClientVerifier::builder(Arc::new(roots)).build().unwrap()
     } else {
         WebPkiClientVerifier::no_client_auth()
     };
@@ -62,10 +58,7 @@ pub(super) fn tls(name: &str) -> Arc<ServerConfig> {
 }
 
 /// Serves each connection to a new loopback port on a thread. `serve` also gets the socket below the TLS layer.
-fn listen(
-    tls: Option<Arc<ServerConfig>>,
-    serve: impl Fn(&mut dyn Duplex, &TcpStream) + Clone + Send + 'static,
-) -> u16 {
+fn listen(tls: Option<Arc<ServerConfig>>, serve: impl Fn(&mut dyn Duplex, &TcpStream) + Clone + Send + 'static) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     thread::spawn(move || {
@@ -138,11 +131,7 @@ impl MockBroker {
         let state = Arc::new(Mutex::new(State::default()));
         let shared = Arc::clone(&state);
         let port = listen(tls, move |stream, socket| {
-            shared
-                .lock()
-                .unwrap()
-                .sockets
-                .push(socket.try_clone().unwrap());
+            shared.lock().unwrap().sockets.push(socket.try_clone().unwrap());
             let _ = serve(stream, socket.local_addr().unwrap().port(), &shared);
         });
         Self { port, state }
@@ -159,10 +148,7 @@ impl MockBroker {
         }
         // Waits until the client's kernel knows: none of its sockets to this port is in the state ESTABLISHED.
         let established = format!("0100007F:{:04X} 01 ", self.port);
-        while fs::read_to_string("/proc/net/tcp")
-            .unwrap()
-            .contains(&established)
-        {
+        while fs::read_to_string("/proc/net/tcp").unwrap().contains(&established) {
             thread::yield_now();
         }
     }
@@ -170,13 +156,7 @@ impl MockBroker {
 
 fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result<()> {
     let int = |number: i32| number.to_be_bytes().to_vec();
-    let text = |text: &str| {
-        [
-            &u16::try_from(text.len()).unwrap().to_be_bytes()[..],
-            text.as_bytes(),
-        ]
-        .concat()
-    };
+    let text = |text: &str| [&u16::try_from(text.len()).unwrap().to_be_bytes()[..], text.as_bytes()].concat();
     loop {
         let mut length = [0; 4];
         stream.read_exact(&mut length)?;
@@ -186,23 +166,14 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
         let mut state = state.lock().unwrap();
         let body = match key {
             API_VERSIONS => {
-                let apis = [
-                    (METADATA, 4),
-                    (SASL_HANDSHAKE, 1),
-                    (MOVE, 1),
-                    (SASL_AUTHENTICATE, 1),
-                ];
-                let apis = apis.map(|(key, it)| {
-                    [[key, it, it].map(i16::to_be_bytes).concat(), vec![0]].concat()
-                });
+                let apis = [(METADATA, 4), (SASL_HANDSHAKE, 1), (MOVE, 1), (SASL_AUTHENTICATE, 1)];
+                let apis = apis.map(|(key, it)| [[key, it, it].map(i16::to_be_bytes).concat(), vec![0]].concat());
                 [vec![0, 0, 5], apis.concat(), vec![0; 5]].concat()
             }
             SASL_HANDSHAKE => vec![0; 6],
             SASL_AUTHENTICATE => {
                 let token = &request[10 + usize::from(request[9]) + 4..];
-                state
-                    .logins
-                    .push(String::from_utf8_lossy(token).into_owned());
+                state.logins.push(String::from_utf8_lossy(token).into_owned());
                 [&[0; 8][..], &state.session_ms.to_be_bytes()].concat()
             }
             _ => {
@@ -215,15 +186,7 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
                     vec![0; 8]
                 } else {
                     let broker = [int(1), text("localhost"), int(port.into()), text("")].concat();
-                    [
-                        int(0),
-                        int(1),
-                        broker,
-                        text("MkU3OEVBNTcwNTJENDM2Qg"),
-                        int(1),
-                        int(0),
-                    ]
-                    .concat()
+                    [int(0), int(1), broker, text("MkU3OEVBNTcwNTJENDM2Qg"), int(1), int(0)].concat()
                 }
             }
         };
@@ -259,9 +222,7 @@ impl Host {
     pub(super) fn run(&self, line: &str) -> RunOutput {
         let mut command = program(self.folder.path());
         command.envs(self.variables.iter().cloned());
-        command
-            .args(["--log-file", "debug.log"])
-            .args(line.split(' '));
+        command.args(["--log-file", "debug.log"]).args(line.split(' '));
         let ran = run_output(command.output().unwrap());
         let log = fs::read_to_string(self.folder.path().join("debug.log")).unwrap();
         let all = format!("{}{}{log}", ran.out, ran.err);
@@ -280,19 +241,9 @@ impl Host {
 
     /// Checks that `replicas` fails with `exit` and all `words`, and that no request reaches the broker.
     #[track_caller]
-    pub(super) fn is_refused(
-        &self,
-        broker: &MockBroker,
-        properties: &str,
-        exit: i32,
-        words: &[&str],
-    ) {
+    pub(super) fn is_refused(&self, broker: &MockBroker, properties: &str, exit: i32, words: &[&str]) {
         let before = broker.state().requests.len();
-        let summary = self
-            .ask(broker, properties)
-            .exits(exit)
-            .summary()
-            .to_string();
+        let summary = self.ask(broker, properties).exits(exit).summary().to_string();
         for word in words {
             assert!(summary.contains(word), "no {word:?} in {summary}");
         }

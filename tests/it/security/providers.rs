@@ -5,10 +5,7 @@ use super::mock::{Host, MockBroker};
 
 fn host() -> Host {
     let mut host = Host::new();
-    host.write(
-        "values",
-        format!("password={PASSWORD}\nwide=пароль-secret\ndirs=data\nsize=1048576\n"),
-    );
+    host.write("values", format!("password={PASSWORD}\nwide=пароль-secret\ndirs=data\nsize=1048576\n"));
     host.write("mount/password", PASSWORD);
     host.variables.push(("PASSWORD", PASSWORD.to_owned()));
     host
@@ -26,11 +23,7 @@ fn the_value_of_a_provider_is_the_password() {
     ] {
         let broker = MockBroker::start(None);
         let unused = "schema.registry.url=${vault:kafka:url}\n";
-        host.ask(
-            &broker,
-            &format!("{PROVIDERS}{unused}{}", login("PLAIN", written)),
-        )
-        .exits(0);
+        host.ask(&broker, &format!("{PROVIDERS}{unused}{}", login("PLAIN", written))).exits(0);
         assert_eq!(broker.state().logins[0], format!("\0anna\0{sent}"));
     }
 }
@@ -46,34 +39,12 @@ fn a_placeholder_is_never_sent() {
         ("${file:values:other}", "", "no key other"),
         ("${dir:mount:../values}", "", "no key"),
         ("${env:UNSET}", "", "UNSET"),
-        (
-            "${env:UNSET:-default-secret}",
-            "",
-            "without a path or a default",
-        ),
-        (
-            "${env:PASSWORD}",
-            "config.providers.env.param.allowlist.pattern=PASS",
-            "allowlist.pattern",
-        ),
-        (
-            "${file:values:password}",
-            "config.providers.file.param.allowed.paths=/etc/kafka",
-            "allowed.paths",
-        ),
+        ("${env:UNSET:-default-secret}", "", "without a path or a default"),
+        ("${env:PASSWORD}", "config.providers.env.param.allowlist.pattern=PASS", "allowlist.pattern"),
+        ("${file:values:password}", "config.providers.file.param.allowed.paths=/etc/kafka", "allowed.paths"),
     ] {
         let settings = format!("{PROVIDERS}{more}\n{}", login("PLAIN", written));
-        host.is_refused(
-            &broker,
-            &settings,
-            2,
-            &[
-                "bad_setting",
-                "sasl.jaas.config",
-                "client.properties line",
-                cause,
-            ],
-        );
+        host.is_refused(&broker, &settings, 2, &["bad_setting", "sasl.jaas.config", "client.properties line", cause]);
     }
     assert!(broker.state().logins.is_empty());
 }
@@ -82,14 +53,9 @@ fn a_placeholder_is_never_sent() {
 fn mirror_makers_file_has_providers_too() {
     let (host, broker) = (host(), MockBroker::start(None));
     let settings = login("PLAIN", "${file:values:password}");
-    host.write(
-        "mm2.properties",
-        format!("clusters=a,b\n{PROVIDERS}{settings}"),
-    );
+    host.write("mm2.properties", format!("clusters=a,b\n{PROVIDERS}{settings}"));
     let port = broker.port;
-    host.run(&format!(
-        "--log-dirs data mirror facts --mm2 mm2.properties --cluster a=localhost:{port}"
-    ));
+    host.run(&format!("--log-dirs data mirror facts --mm2 mm2.properties --cluster a=localhost:{port}"));
     assert_eq!(broker.state().logins[0], format!("\0anna\0{PASSWORD}"));
 }
 
@@ -103,30 +69,18 @@ fn a_brokers_settings_may_come_from_providers() {
     host.run("--config server.properties replicas").exits(0);
     assert!(!broker.state().requests.is_empty());
     let scan = host.run("--config server.properties --kafka-version 4.4.0 scan --json");
-    assert!(
-        !scan.out.contains("${") && scan.summary()["error"].is_null(),
-        "{scan:?}"
-    );
+    assert!(!scan.out.contains("${") && scan.summary()["error"].is_null(), "{scan:?}");
 }
 
 #[test]
 fn a_brokers_setting_without_a_usable_value_is_an_error() {
     let host = host();
     for (line, exit, cause) in [
-        (
-            "log.segment.bytes=${vault:kafka:size}",
-            2,
-            "provider \"vault\"",
-        ),
-        (
-            "log.segment.bytes=${file:values:password}",
-            2,
-            "expected a whole number",
-        ),
+        ("log.segment.bytes=${vault:kafka:size}", 2, "provider \"vault\""),
+        ("log.segment.bytes=${file:values:password}", 2, "expected a whole number"),
         ("log.dirs=${env:UNSET}", 1, "config provider"),
     ] {
-        let settings =
-            format!("{PROVIDERS}listeners=PLAINTEXT://127.0.0.1:0\nlog.dirs=data\n{line}\n");
+        let settings = format!("{PROVIDERS}listeners=PLAINTEXT://127.0.0.1:0\nlog.dirs=data\n{line}\n");
         host.write("server.properties", settings);
         let ran = host.run("--config server.properties --kafka-version 4.4.0 scan");
         let err = ran.exits(exit).err;

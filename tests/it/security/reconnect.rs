@@ -18,9 +18,7 @@ fn with_client(broker: &MockBroker, scenario: impl AsyncFnOnce(&Client)) {
     let address = Address::parse(&format!("localhost:{}", broker.port)).unwrap();
     let properties = Properties::parse(login("PLAIN", PASSWORD).as_bytes()).unwrap();
     let client = Client::of_properties(vec![address], &properties, TIMEOUT).unwrap();
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.unwrap().block_on(async {
         client.metadata(None).await.unwrap();
         client.versions(1).await.unwrap();
@@ -30,10 +28,7 @@ fn with_client(broker: &MockBroker, scenario: impl AsyncFnOnce(&Client)) {
 }
 
 async fn move_replica(client: &Client) -> Result<(), ClientError> {
-    let partition = TopicPartition {
-        topic: "t".to_owned(),
-        partition: 0,
-    };
+    let partition = TopicPartition { topic: "t".to_owned(), partition: 0 };
     client.move_replica(1, &partition, Path::new("/d2")).await
 }
 
@@ -94,8 +89,5 @@ fn the_request_timeout_may_be_longer_than_the_default() {
     broker.state().is_silent = true;
     let settings = "request.timeout.ms=5200\nsocket.connection.setup.timeout.ms=120000";
     let err = Host::new().ask(&broker, settings).exits(1).err;
-    assert!(
-        err.contains("did not answer Metadata within 5200 ms"),
-        "{err}"
-    );
+    assert!(err.contains("did not answer Metadata within 5200 ms"), "{err}");
 }

@@ -16,29 +16,18 @@ fn settings(more: &str) -> String {
 #[test]
 fn a_trust_store_is_read_by_its_content() {
     let (host, broker) = (Host::new(), MockBroker::start(Some(tls("san"))));
-    for file in [
-        "trust.jks",
-        "trust.p12",
-        "trust-openssl.p12",
-        "trust.pem",
-        "client.jks",
-    ] {
-        let named = settings(&format!(
-            "ssl.truststore.location={file}\nssl.truststore.type=JKS"
-        ));
+    for file in ["trust.jks", "trust.p12", "trust-openssl.p12", "trust.pem", "client.jks"] {
+        let named = settings(&format!("ssl.truststore.location={file}\nssl.truststore.type=JKS"));
         // A key store vouches for its own certificate, and not for that certificate's issuers.
-        host.ask(&broker, &named)
-            .exits(i32::from(file == "client.jks"));
+        host.ask(&broker, &named).exits(i32::from(file == "client.jks"));
     }
-    host.ask(&broker, &settings("ssl.truststore.password="))
-        .exits(0);
+    host.ask(&broker, &settings("ssl.truststore.password=")).exits(0);
 }
 
 #[test]
 fn the_trust_store_of_the_jvm_is_the_default() {
     let (mut host, broker) = (Host::new(), MockBroker::start(Some(tls("san"))));
-    let options =
-        "-Djavax.net.ssl.trustStore=trust.p12 -Djavax.net.ssl.trustStorePassword=store-secret";
+    let options = "-Djavax.net.ssl.trustStore=trust.p12 -Djavax.net.ssl.trustStorePassword=store-secret";
     host.variables.push(("KAFKA_OPTS", options.to_owned()));
     host.ask(&broker, "security.protocol=SSL").exits(0);
 }
@@ -66,8 +55,7 @@ fn each_key_store_gives_a_client_certificate() {
 fn pem_text_may_be_on_continuation_lines() {
     let (host, broker) = (Host::new(), mutual());
     for text in [inline_pem(), inline_pem().replace(" \\\n", "\\\n")] {
-        host.ask(&broker, &format!("security.protocol=SSL\n{text}"))
-            .exits(0);
+        host.ask(&broker, &format!("security.protocol=SSL\n{text}")).exits(0);
     }
 }
 
@@ -75,12 +63,7 @@ fn pem_text_may_be_on_continuation_lines() {
 fn a_missing_client_certificate_is_named() {
     let (host, broker) = (Host::new(), mutual());
     for more in [String::new(), key_store("client-stranger.p12")] {
-        host.is_refused(
-            &broker,
-            &settings(&more),
-            1,
-            &["tls_failed", "requires a client certificate"],
-        );
+        host.is_refused(&broker, &settings(&more), 1, &["tls_failed", "requires a client certificate"]);
     }
 }
 
@@ -98,14 +81,8 @@ fn a_wrong_password_names_its_setting_and_the_file() {
         let wrong = settings(&format!("{}{key}=wrong-secret", key_store(file)));
         host.is_refused(&broker, &wrong, 2, &["bad_setting", key, file, "is wrong"]);
     }
-    for (file, password) in [
-        ("trust.jks", "wrong-secret"),
-        ("trust.p12", "wrong-secret"),
-        ("trust.p12", ""),
-    ] {
-        let wrong = settings(&format!(
-            "ssl.truststore.location={file}\nssl.truststore.password={password}"
-        ));
+    for (file, password) in [("trust.jks", "wrong-secret"), ("trust.p12", "wrong-secret"), ("trust.p12", "")] {
+        let wrong = settings(&format!("ssl.truststore.location={file}\nssl.truststore.password={password}"));
         host.is_refused(&broker, &wrong, 2, &["ssl.truststore.password", file]);
     }
 }
@@ -137,11 +114,7 @@ fn an_unusable_store_is_named_with_the_cause() {
 #[test]
 fn a_stray_backslash_does_not_show_the_next_line() {
     let (host, broker) = (Host::new(), mutual());
-    for key in [
-        "security.protocol",
-        "ssl.keystore.location",
-        "request.timeout.ms",
-    ] {
+    for key in ["security.protocol", "ssl.keystore.location", "request.timeout.ms"] {
         let joined = settings(&format!("{key}=x\\\nssl.key.password=key-secret"));
         host.is_refused(&broker, &joined, 2, &[key]);
     }

@@ -7,10 +7,7 @@ use super::mock::{Host, MockBroker, TOKEN, scripted_endpoint};
 const PATIENT: &str = "sasl.login.retry.backoff.ms=1\nsasl.login.retry.backoff.max.ms=600000";
 
 fn response(status: u16, body: &str) -> String {
-    format!(
-        "HTTP/1.1 {status} X\r\nContent-Length: {}\r\n\r\n{body}",
-        body.len()
-    )
+    format!("HTTP/1.1 {status} X\r\nContent-Length: {}\r\n\r\n{body}", body.len())
 }
 
 fn settings(url: &str, more: &str) -> String {
@@ -22,18 +19,14 @@ fn a_temporary_failure_is_retried() {
     let statuses = [408, 429, 500, 502, 503, 504, 200].map(|status| response(status, ""));
     let cut_off = ["", "HTTP/1.1 200 X\r\nContent-Length: 9\r\n\r\n{"].map(str::to_owned);
     let (url, forms) = scripted_endpoint([&statuses[..], &cut_off].concat());
-    Host::new()
-        .ask(&MockBroker::start(None), &settings(&url, PATIENT))
-        .exits(0);
+    Host::new().ask(&MockBroker::start(None), &settings(&url, PATIENT)).exits(0);
     assert_eq!(forms.lock().unwrap().len(), 10);
 }
 
 #[test]
 fn kafkas_defaults_retry() {
     let (url, forms) = scripted_endpoint(vec![response(503, "")]);
-    Host::new()
-        .ask(&MockBroker::start(None), &settings(&url, ""))
-        .exits(0);
+    Host::new().ask(&MockBroker::start(None), &settings(&url, "")).exits(0);
     assert_eq!(forms.lock().unwrap().len(), 2);
 }
 
@@ -45,12 +38,7 @@ fn a_permanent_failure_is_not_retried() {
     let no_token = (response(200, "{}"), "no access_token".to_owned());
     for (failure, words) in failures.into_iter().chain([no_token]) {
         let (url, forms) = scripted_endpoint(vec![failure]);
-        host.is_refused(
-            &broker,
-            &settings(&url, PATIENT),
-            1,
-            &["login_failed", &words],
-        );
+        host.is_refused(&broker, &settings(&url, PATIENT), 1, &["login_failed", &words]);
         assert_eq!(forms.lock().unwrap().len(), 1, "{words}");
     }
 }
@@ -62,12 +50,7 @@ fn the_attempts_end_with_the_longest_backoff() {
     for (window, counts) in [(0, 1..=1), (700, 1..=4)] {
         let (url, forms) = scripted_endpoint(vec![response(503, ""); 20]);
         let more = format!("sasl.login.retry.backoff.max.ms={window}");
-        host.is_refused(
-            &broker,
-            &settings(&url, &more),
-            1,
-            &["login_failed", "HTTP status 503"],
-        );
+        host.is_refused(&broker, &settings(&url, &more), 1, &["login_failed", "HTTP status 503"]);
         let count = forms.lock().unwrap().len();
         assert!(counts.contains(&count), "{count} attempts in {window} ms");
     }
@@ -77,11 +60,9 @@ fn the_attempts_end_with_the_longest_backoff() {
 
 #[test]
 fn interim_responses_are_skipped() {
-    let interim = "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 102 Processing\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n";
-    let token = response(
-        200,
-        &format!(r#"{{"access_token":"{TOKEN}","expires_in":3600}}"#),
-    );
+    let interim =
+        "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 102 Processing\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n";
+    let token = response(200, &format!(r#"{{"access_token":"{TOKEN}","expires_in":3600}}"#));
     let (url, forms) = scripted_endpoint(vec![format!("{interim}{token}")]);
     let broker = MockBroker::start(None);
     Host::new().ask(&broker, &settings(&url, "")).exits(0);

@@ -42,12 +42,7 @@ fn also_where_a_new_file_reuses_an_inode() {
     }
     let scratch = tempfile::tempdir_in("/dev/shm").unwrap();
     let image = scratch.path().join("image");
-    let made = Command::new("mkfs.ext4")
-        .args(["-q", "-J", "size=4"])
-        .arg(&image)
-        .arg("1G")
-        .output()
-        .unwrap();
+    let made = Command::new("mkfs.ext4").args(["-q", "-J", "size=4"]).arg(&image).arg("1G").output().unwrap();
     assert!(made.status.success(), "{made:?}");
     mount(&["-o", "loop", image.to_str().unwrap()], Path::new("/mnt"));
     play_histories(Path::new("/mnt"), 1 << 32);
@@ -65,11 +60,7 @@ fn play_histories(parent: &Path, salt: u64) {
                 work(node, random);
             }
             crash(node, random);
-            hidden_damages += node
-                .partitions
-                .iter()
-                .filter(|it| it.hides_damage())
-                .count();
+            hidden_damages += node.partitions.iter().filter(|it| it.hides_damage()).count();
             if crash_number == CRASHES - 2 && random.below(2) == 0 {
                 node.set_index_interval(random.below(8000));
                 node.service = None;
@@ -78,10 +69,7 @@ fn play_histories(parent: &Path, salt: u64) {
             let _ = fs::remove_file(node.tree.path("d1/.kafka_cleanshutdown"));
             node.partitions.iter_mut().for_each(Partition::restart);
         }
-        assert!(
-            recoveries_that_skipped >= CRASHES - 1,
-            "{recoveries_that_skipped}"
-        );
+        assert!(recoveries_that_skipped >= CRASHES - 1, "{recoveries_that_skipped}");
     }
     eprintln!("{hidden_damages} damages were hidden before a scanned batch");
     assert!(hidden_damages > 0, "these histories prove too little");
@@ -90,10 +78,7 @@ fn play_histories(parent: &Path, salt: u64) {
 fn change_partitions(node: &mut Node, random: &mut Random) {
     for (number, partition) in node.partitions.iter_mut().enumerate() {
         for _ in 0..random.below(4) {
-            let change = CHANGES
-                .get(random.below(CHANGES.len() + 6))
-                .copied()
-                .unwrap_or(Change::Append);
+            let change = CHANGES.get(random.below(CHANGES.len() + 6)).copied().unwrap_or(Change::Append);
             eprintln!("t{number}: {change:?}");
             partition.change(change);
         }
@@ -149,23 +134,14 @@ fn recover_both_ways(node: &Node, random: &mut Random) -> u64 {
     for name in ["d1", "topics"] {
         copy_tree(&node.tree.path(name), twin.path());
     }
-    let command = format!(
-        "{APPLY} --quarantine none --hand-over {}",
-        ["none", "verify", "clean"][random.below(3)]
-    );
-    let [(saved, found), (full, expected)] =
-        [node.tree.path(".").as_path(), twin.path()].map(|home| {
-            let ran = run_in(home, &command);
-            assert!(
-                matches!(ran.exit, 0 | 3) && ran.summary()["job"].is_string(),
-                "{ran:?}"
-            );
-            (ran, contents(&home.join("d1")))
-        });
+    let command = format!("{APPLY} --quarantine none --hand-over {}", ["none", "verify", "clean"][random.below(3)]);
+    let [(saved, found), (full, expected)] = [node.tree.path(".").as_path(), twin.path()].map(|home| {
+        let ran = run_in(home, &command);
+        assert!(matches!(ran.exit, 0 | 3) && ran.summary()["job"].is_string(), "{ran:?}");
+        (ran, contents(&home.join("d1")))
+    });
     let names = found.keys().chain(expected.keys());
-    let different: Vec<_> = names
-        .filter(|it| found.get(*it) != expected.get(*it))
-        .collect();
+    let different: Vec<_> = names.filter(|it| found.get(*it) != expected.get(*it)).collect();
     assert!(different.is_empty(), "{command}: {different:#?}");
     assert_eq!((saved.exit, saved.codes()), (full.exit, full.codes()));
     let skipped = saved.summary()["skipped_bytes"].as_u64().unwrap_or(0);

@@ -22,8 +22,7 @@ use crate::support::skip::skip;
 
 const MIB: u64 = 1 << 20;
 const STRACE: &str = "-ff -y -s0 -e trace=pread64 -o calls/thread";
-const GLOBAL: &str =
-    "--log-dirs d1 --state-dir state --kafka-version 4.4.0 --now 1700000100000 --threads 1";
+const GLOBAL: &str = "--log-dirs d1 --state-dir state --kafka-version 4.4.0 --now 1700000100000 --threads 1";
 const APPLY: &str = "recover --apply --yes-to-all";
 
 /// A crashed broker whose only unflushed segment has about 10 MiB.
@@ -40,13 +39,7 @@ impl Host {
             return None;
         }
         let tree = Tree::t4();
-        let batch = |base| {
-            BatchSpec {
-                value_len: 1000,
-                ..BatchSpec::new(base)
-            }
-            .encode()
-        };
+        let batch = |base| BatchSpec { value_len: 1000, ..BatchSpec::new(base) }.encode();
         let batches: Vec<_> = (3000..13_000).step_by(10).map(batch).collect();
         let segment = tree.t0(3000, "log");
         fs::write(&segment, batches.concat()).unwrap();
@@ -57,9 +50,7 @@ impl Host {
         for number in 1..1000_i32 {
             let last = (number * 10 + 9).to_be_bytes();
             offsets.extend([last, (number * size).to_be_bytes()].concat());
-            times.extend(
-                (BatchSpec::new(3000 + i64::from(number) * 10).timestamp + 9).to_be_bytes(),
-            );
+            times.extend((BatchSpec::new(3000 + i64::from(number) * 10).timestamp + 9).to_be_bytes());
             times.extend(last);
         }
         fs::write(tree.t0(3000, "index"), offsets).unwrap();
@@ -70,40 +61,22 @@ impl Host {
     fn tracer(&self, options: &[&str]) -> Command {
         fs::create_dir(self.tree.path("calls")).unwrap();
         let mut command = Command::new("strace");
-        command
-            .args(STRACE.split(' '))
-            .arg("-P")
-            .arg(&self.segment)
-            .args(options);
-        command
-            .arg(env!("CARGO_BIN_EXE_krescue"))
-            .args(GLOBAL.split(' '));
-        command
-            .env_clear()
-            .env("PATH", "/usr/bin:/bin")
-            .current_dir(self.tree.path("."));
+        command.args(STRACE.split(' ')).arg("-P").arg(&self.segment).args(options);
+        command.arg(env!("CARGO_BIN_EXE_krescue")).args(GLOBAL.split(' '));
+        command.env_clear().env("PATH", "/usr/bin:/bin").current_dir(self.tree.path("."));
         command
     }
 
     fn bytes_read(&self) -> u64 {
         let files = fs::read_dir(self.tree.path("calls")).unwrap();
-        let calls: String = files
-            .map(|it| fs::read_to_string(it.unwrap().path()).unwrap())
-            .collect();
+        let calls: String = files.map(|it| fs::read_to_string(it.unwrap().path()).unwrap()).collect();
         fs::remove_dir_all(self.tree.path("calls")).unwrap();
-        calls
-            .lines()
-            .filter_map(|it| it.rsplit_once(" = ")?.1.parse::<u64>().ok())
-            .sum()
+        calls.lines().filter_map(|it| it.rsplit_once(" = ")?.1.parse::<u64>().ok()).sum()
     }
 
     /// Runs a command with more options for `strace`. Returns the bytes that it read of the segment.
     fn run_with(&self, options: &[&str], words: &str) -> (u64, RunOutput) {
-        let output = self
-            .tracer(options)
-            .args(words.split(' '))
-            .arg("--json")
-            .output();
+        let output = self.tracer(options).args(words.split(' ')).arg("--json").output();
         (self.bytes_read(), run_output(output.unwrap()))
     }
 
@@ -130,17 +103,14 @@ impl Host {
     }
 
     fn folder(&self) -> PathBuf {
-        self.tree
-            .path(&format!("state/scans-{}", nix::unistd::geteuid()))
+        self.tree.path(&format!("state/scans-{}", nix::unistd::geteuid()))
     }
 
     fn records(&self) -> Vec<PathBuf> {
         let entries = fs::read_dir(self.folder()).into_iter().flatten();
         let files = entries.map(|it| it.unwrap().path());
         // An ordinary user also leaves notes for root here.
-        files
-            .filter(|it| !it.to_str().unwrap().ends_with(".doubt.scan"))
-            .collect()
+        files.filter(|it| !it.to_str().unwrap().ends_with(".doubt.scan")).collect()
     }
 }
 
@@ -178,8 +148,7 @@ fn scan_verify_and_a_read_only_session_always_read() {
 #[test]
 fn a_killed_scan_continues_inside_its_segment() {
     let Some(host) = Host::new() else { return };
-    let (before, killed) =
-        host.run_with(&["-e", "inject=pread64:signal=KILL:when=38"], "preflight");
+    let (before, killed) = host.run_with(&["-e", "inject=pread64:signal=KILL:when=38"], "preflight");
     let len = len_of(&host.segment);
     assert!((8 * MIB..len).contains(&before), "{before}: {killed:?}");
     let (after, _) = host.run("preflight");
@@ -208,10 +177,7 @@ fn the_dashboard_stores_its_scan_and_uses_a_stored_one() {
 fn the_repair_options_after_a_job_share_two_passes() {
     let Some(host) = Host::new() else { return };
     host.tree.add_partition("d1", "u-0", 0);
-    host.tree.write(
-        "d1/u-0/00000000000000000000.log",
-        BatchSpec::new(0).encode(),
-    );
+    host.tree.write("d1/u-0/00000000000000000000.log", BatchSpec::new(0).encode());
     host.tree.edit(&host.segment, |bytes| {
         let at = bytes.len() - 50_000;
         bytes[at] ^= 1;
@@ -229,8 +195,7 @@ fn a_repair_that_loses_no_offset_does_not_go_back_to_an_open_transaction() {
     batches[1][500] ^= 1;
     fs::write(host.tree.t0(13_000, "log"), batches.concat()).unwrap();
     fs::write(host.tree.t0(13_000, "snapshot"), open_transaction(12_990)).unwrap();
-    host.tree
-        .write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 13000\n");
+    host.tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 13000\n");
     let (bytes, ran) = host.run("preflight");
     assert!(ran.summary().to_string().contains("t-0=salvage"), "{ran:?}");
     assert!(bytes < 2 * MIB, "{bytes}");
@@ -244,10 +209,7 @@ fn the_segment_before_a_torn_snapshot_is_read_once() {
         for suffix in ["log", "snapshot"] {
             fs::write(host.tree.t0(13_000, suffix), "").unwrap();
         }
-        host.tree.write(
-            "d1/recovery-point-offset-checkpoint",
-            format!("0\n1\nt 0 {flushed}\n"),
-        );
+        host.tree.write("d1/recovery-point-offset-checkpoint", format!("0\n1\nt 0 {flushed}\n"));
         let steps = ["preflight", "preflight", "recover", APPLY];
         assert_eq!(steps.map(|it| host.passes(it)), [1, 0, 0, 0], "{flushed}");
     }

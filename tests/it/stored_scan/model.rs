@@ -13,12 +13,7 @@ use crate::support::fixture::{BatchSpec, aborted_transaction, file_name};
 use crate::support::random::Random;
 
 /// Returns a batch or a transaction marker of one of 40 producers. The timestamps of such batches are unordered.
-pub(super) fn random_batch(
-    random: &mut Random,
-    base: i64,
-    epoch: i32,
-    max_value_len: usize,
-) -> Vec<u8> {
+pub(super) fn random_batch(random: &mut Random, base: i64, epoch: i32, max_value_len: usize) -> Vec<u8> {
     let producer = u8::try_from(random.below(40)).unwrap();
     let is_transactional = producer % 2 == 0;
     let mut batch = if is_transactional && random.below(4) == 0 {
@@ -96,13 +91,8 @@ pub(super) struct Partition {
 
 impl Partition {
     pub(super) fn new(dir: PathBuf, seed: u64) -> Self {
-        let mut partition = Self {
-            dir,
-            random: Random::new(seed),
-            epoch: 0,
-            synced: BTreeMap::new(),
-            scanned: BTreeMap::new(),
-        };
+        let mut partition =
+            Self { dir, random: Random::new(seed), epoch: 0, synced: BTreeMap::new(), scanned: BTreeMap::new() };
         partition.create();
         partition.create_segment(0, &[]);
         partition.change(Change::Append);
@@ -111,17 +101,13 @@ impl Partition {
 
     pub(super) fn change(&mut self, change: Change) {
         let base = self.active();
-        let (log, len) = (
-            edit(&self.path(base, "log")),
-            total_len(&self.batches(base)),
-        );
+        let (log, len) = (edit(&self.path(base, "log")), total_len(&self.batches(base)));
         match change {
             Change::Append => self.append(),
             Change::BeginAppend => {
                 let end = self.end();
                 let batch = random_batch(&mut self.random, end, self.epoch, 400);
-                log.write_all_at(&batch[..self.random.below(60)], len)
-                    .unwrap();
+                log.write_all_at(&batch[..self.random.below(60)], len).unwrap();
             }
             Change::Preallocate => log.set_len(len + 30_000).unwrap(),
             Change::Roll if len == 0 => {}
@@ -147,23 +133,15 @@ impl Partition {
     pub(super) fn sync(&mut self) {
         let bases = self.offsets("log").into_iter();
         self.scanned = bases.map(|it| (it, self.batches(it))).collect();
-        self.synced = self
-            .scanned
-            .iter()
-            .map(|(base, it)| (*base, total_len(it)))
-            .collect();
+        self.synced = self.scanned.iter().map(|(base, it)| (*base, total_len(it))).collect();
     }
 
     /// Checks whether a segment is damaged before its last scanned batch, which is still in its place.
     pub(super) fn hides_damage(&self) -> bool {
         self.scanned.iter().any(|(base, batches)| {
-            let (log, len) = (
-                fs::read(self.path(*base, "log")).unwrap_or_default(),
-                total_len(batches),
-            );
+            let (log, len) = (fs::read(self.path(*base, "log")).unwrap_or_default(), total_len(batches));
             let now = log.get(..usize::try_from(len).unwrap());
-            now.zip(batches.last())
-                .is_some_and(|(now, last)| now.ends_with(last))
+            now.zip(batches.last()).is_some_and(|(now, last)| now.ends_with(last))
                 && total_len(&self.batches(*base)) < len
         })
     }
@@ -183,9 +161,7 @@ impl Partition {
                 0 => {}
                 1 => edit(&path).set_len(at).unwrap(),
                 2 => fallocate(edit(&path), hole, at.next_multiple_of(4096), 4096).unwrap(),
-                _ => edit(&path)
-                    .write_all_at(&vec![0; (unsynced - kept).min(512)], at)
-                    .unwrap(),
+                _ => edit(&path).write_all_at(&vec![0; (unsynced - kept).min(512)], at).unwrap(),
             }
         }
     }
@@ -217,9 +193,7 @@ impl Partition {
 
     fn truncate(&mut self, refetch: Refetch) {
         let bases = self.offsets("log");
-        let base = bases[bases
-            .len()
-            .saturating_sub(1 + usize::from(self.random.below(4) == 0))];
+        let base = bases[bases.len().saturating_sub(1 + usize::from(self.random.below(4) == 0))];
         let mut kept = self.batches(base);
         let mut removed = kept.split_off(self.random.below(kept.len().max(1)));
         self.truncate_to(base, total_len(&kept));
@@ -266,9 +240,7 @@ impl Partition {
         batches.push(last);
         let [log, cleaned] = ["log", "log.cleaned"].map(|it| self.path(base, it));
         fs::write(&cleaned, batches.concat()).unwrap();
-        edit(&cleaned)
-            .set_modified(log.metadata().unwrap().modified().unwrap())
-            .unwrap();
+        edit(&cleaned).set_modified(log.metadata().unwrap().modified().unwrap()).unwrap();
         fs::rename(cleaned, log).unwrap();
         self.clear_indexes(base);
         self.synced.insert(base, total_len(&batches));
@@ -295,9 +267,7 @@ impl Partition {
     fn write(&self, batches: &[Vec<u8>]) {
         let base = self.active();
         let at = total_len(&self.batches(base));
-        edit(&self.path(base, "log"))
-            .write_all_at(&batches.concat(), at)
-            .unwrap();
+        edit(&self.path(base, "log")).write_all_at(&batches.concat(), at).unwrap();
     }
 
     /// Writes a snapshot at the log end. Returns false where Kafka writes none: at offset 0, and if it exists.
@@ -312,18 +282,10 @@ impl Partition {
     }
 
     fn write_epochs(&self) {
-        let batches = self
-            .offsets("log")
-            .into_iter()
-            .flat_map(|it| self.batches(it));
-        let mut starts: Vec<_> = batches
-            .map(|it| (int_at(&it, 12), base_offset(&it)))
-            .collect();
+        let batches = self.offsets("log").into_iter().flat_map(|it| self.batches(it));
+        let mut starts: Vec<_> = batches.map(|it| (int_at(&it, 12), base_offset(&it))).collect();
         starts.dedup_by_key(|it| it.0);
-        let lines: Vec<_> = starts
-            .iter()
-            .map(|(epoch, start)| format!("{epoch} {start}\n"))
-            .collect();
+        let lines: Vec<_> = starts.iter().map(|(epoch, start)| format!("{epoch} {start}\n")).collect();
         let text = format!("0\n{}\n{}", lines.len(), lines.concat());
         fs::write(self.dir.join("leader-epoch-checkpoint"), text).unwrap();
     }
@@ -341,8 +303,7 @@ impl Partition {
         let next = || {
             let len = usize::try_from(int_at(rest.get(..12)?, 8)).ok()? + 12;
             let batch = rest.split_off(..len).filter(|it| it.len() >= 61)?;
-            (crc32c::crc32c(&batch[21..]).cast_signed() == int_at(batch, 17))
-                .then(|| batch.to_vec())
+            (crc32c::crc32c(&batch[21..]).cast_signed() == int_at(batch, 17)).then(|| batch.to_vec())
         };
         std::iter::from_fn(next).collect()
     }
@@ -358,13 +319,9 @@ impl Partition {
 
     /// Returns the sorted offsets in the names of the files with a suffix.
     fn offsets(&self, suffix: &str) -> Vec<i64> {
-        let paths = fs::read_dir(&self.dir)
-            .unwrap()
-            .map(|it| it.unwrap().path());
+        let paths = fs::read_dir(&self.dir).unwrap().map(|it| it.unwrap().path());
         let paths = paths.filter(|it| it.extension().is_some_and(|it| it == suffix));
-        let mut offsets: Vec<i64> = paths
-            .filter_map(|it| it.file_stem()?.to_str()?.parse().ok())
-            .collect();
+        let mut offsets: Vec<i64> = paths.filter_map(|it| it.file_stem()?.to_str()?.parse().ok()).collect();
         offsets.sort_unstable();
         offsets
     }

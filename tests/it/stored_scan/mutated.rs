@@ -43,11 +43,7 @@ fn mutated(record: &[u8], random: &mut Random) -> Vec<u8> {
     let frame = random.below(2 * frames.len()).min(frames.len() - 1);
     let at = random.below(frames[frame].len());
     // A varint that replaces another leaves the rest of the frame readable.
-    let varint = at..=at
-        + frames[frame][at..]
-            .iter()
-            .position(|it| *it < 0x80)
-            .unwrap_or(0);
+    let varint = at..=at + frames[frame][at..].iter().position(|it| *it < 0x80).unwrap_or(0);
     let sign = [0xfe, 0xff][random.below(2)];
     match random.below(12) {
         0 => drop(frames.remove(frame)),
@@ -66,25 +62,14 @@ fn verdict(ran: &RunOutput) -> Value {
     let summary = ran.summary();
     let mut codes = ran.codes();
     codes.sort();
-    json!([
-        ran.exit,
-        summary["verdict"],
-        summary["class"],
-        summary["loss_account"],
-        codes
-    ])
+    json!([ran.exit, summary["verdict"], summary["class"], summary["loss_account"], codes])
 }
 
 #[test]
 fn no_record_changes_a_verdict_or_makes_the_service_fail() {
     let random = &mut Random::new(setting("KRESCUE_SEED", 1));
     let mut node = Node::new(Path::new("/dev/shm"), random);
-    for change in [
-        Change::Append,
-        Change::Roll,
-        Change::Compact,
-        Change::Append,
-    ] {
+    for change in [Change::Append, Change::Roll, Change::Compact, Change::Append] {
         node.pass();
         for partition in &mut node.partitions {
             partition.change(change);
@@ -92,30 +77,18 @@ fn no_record_changes_a_verdict_or_makes_the_service_fail() {
         }
     }
     node.service = None;
-    let records: Vec<_> = node
-        .records()
-        .into_iter()
-        .map(|it| (fs::read(&it).unwrap(), it))
-        .collect();
-    let commands =
-        ["preflight", "recover"].map(|it| (it, verdict(&run_in(&node.tree.path("."), it))));
+    let records: Vec<_> = node.records().into_iter().map(|it| (fs::read(&it).unwrap(), it)).collect();
+    let commands = ["preflight", "recover"].map(|it| (it, verdict(&run_in(&node.tree.path("."), it))));
     let (runs, mut runs_that_skipped) = (setting("KRESCUE_RUNS", 12), 0);
     for run in 0..runs {
         // A command prefers the scans that the one before it has stored.
-        let _ = fs::remove_dir_all(
-            node.tree
-                .path(&format!("state/scans-{}", nix::unistd::geteuid())),
-        );
+        let _ = fs::remove_dir_all(node.tree.path(&format!("state/scans-{}", nix::unistd::geteuid())));
         for (record, path) in &records {
             fs::write(path, mutated(record, random)).unwrap();
         }
         let (command, expected) = &commands[random.below(2)];
         let ran = run_in(&node.tree.path("."), command);
-        assert!(
-            matches!(ran.exit, 0 | 3) && !ran.err.contains("panicked"),
-            "run {run}: {}",
-            ran.err
-        );
+        assert!(matches!(ran.exit, 0 | 3) && !ran.err.contains("panicked"), "run {run}: {}", ran.err);
         assert_eq!(verdict(&ran), *expected, "run {run}: {}", ran.out);
         runs_that_skipped += u64::from(ran.summary()["skipped_bytes"].as_u64() > Some(0));
         node.pass();

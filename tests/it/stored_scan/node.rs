@@ -47,18 +47,13 @@ pub(super) struct Service {
 impl Service {
     fn start(home: &Path) -> Self {
         let (output, stdout) = UnixStream::pair().unwrap();
-        output
-            .set_read_timeout(Some(Duration::from_mins(1)))
-            .unwrap();
+        output.set_read_timeout(Some(Duration::from_mins(1))).unwrap();
         let child = krescue(home, "prescan --interval 10ms")
             .stderr(OwnedFd::from(stdout.try_clone().unwrap()))
             .stdout(OwnedFd::from(stdout))
             .spawn()
             .unwrap();
-        Self {
-            child,
-            output: BufReader::new(output),
-        }
+        Self { child, output: BufReader::new(output) }
     }
 
     fn pid(&self) -> Pid {
@@ -106,42 +101,28 @@ impl Node {
     pub(super) fn new(parent: &Path, random: &mut Random) -> Self {
         let tree = Tree::empty_in(tempfile::tempdir_in(parent).unwrap());
         tree.add_log_dir("d1", 1);
-        let partitions = (0..PARTITIONS)
-            .map(|it| Partition::new(tree.path(&format!("d1/t{it}-0")), random.next()));
-        let node = Self {
-            service: None,
-            partitions: partitions.collect(),
-            tree,
-        };
+        let partitions = (0..PARTITIONS).map(|it| Partition::new(tree.path(&format!("d1/t{it}-0")), random.next()));
+        let node = Self { service: None, partitions: partitions.collect(), tree };
         node.set_index_interval(4096);
         node
     }
 
     pub(super) fn set_index_interval(&self, bytes: usize) {
         let line = |it| format!("t{it} cleanup.policy=compact,index.interval.bytes={bytes}\n");
-        self.tree.write(
-            "topics",
-            (0..PARTITIONS).map(line).collect::<Vec<_>>().concat(),
-        );
+        self.tree.write("topics", (0..PARTITIONS).map(line).collect::<Vec<_>>().concat());
     }
 
     /// Waits for a whole pass. It first starts the service if none runs.
     pub(super) fn pass(&mut self) {
-        self.service
-            .get_or_insert_with(|| Service::start(&self.tree.path(".")))
-            .pass();
+        self.service.get_or_insert_with(|| Service::start(&self.tree.path("."))).pass();
         self.partitions.iter_mut().for_each(Partition::sync);
     }
 
     /// Returns the files of the saved scan, the smallest first. Their names differ from run to run.
     pub(super) fn records(&self) -> Vec<PathBuf> {
-        let folder = self
-            .tree
-            .path(&format!("state/prescan-{}", nix::unistd::geteuid()));
+        let folder = self.tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
         let paths = fs::read_dir(folder).unwrap().map(|it| it.unwrap().path());
-        let mut records: Vec<_> = paths
-            .filter(|it| it.extension().is_some_and(|it| it == "scan"))
-            .collect();
+        let mut records: Vec<_> = paths.filter(|it| it.extension().is_some_and(|it| it == "scan")).collect();
         records.sort_by_cached_key(|it| super::len_of(it));
         records
     }

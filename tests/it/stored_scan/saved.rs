@@ -19,11 +19,7 @@ impl Host {
     fn save_scan(&self) -> u64 {
         let mut command = program(&self.tree.path("."));
         command.args(["prescan", "--json"]).args(GLOBAL.split(' '));
-        let mut child = command
-            .current_dir(self.tree.path("."))
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
+        let mut child = command.current_dir(self.tree.path(".")).stdout(Stdio::piped()).spawn().unwrap();
         let pass = BufReader::new(child.stdout.take().unwrap()).lines().next();
         child.kill().unwrap();
         child.wait().unwrap();
@@ -32,9 +28,7 @@ impl Host {
     }
 
     fn grow(&self, base: i64) {
-        edit(&self.segment)
-            .write_all_at(&BatchSpec::new(base).encode(), len_of(&self.segment))
-            .unwrap();
+        edit(&self.segment).write_all_at(&BatchSpec::new(base).encode(), len_of(&self.segment)).unwrap();
     }
 
     /// Gives the broker to user 65534.
@@ -45,18 +39,8 @@ impl Host {
 
     fn user_finds_damage(&self, user: u32, words: &str) -> bool {
         let mut command = Command::new(self.tree.path("krescue"));
-        command
-            .env_clear()
-            .uid(user)
-            .gid(user)
-            .current_dir(self.tree.path("."));
-        let ran = run_output(
-            command
-                .args([words, "--json"])
-                .args(GLOBAL.split(' '))
-                .output()
-                .unwrap(),
-        );
+        command.env_clear().uid(user).gid(user).current_dir(self.tree.path("."));
+        let ran = run_output(command.args([words, "--json"]).args(GLOBAL.split(' ')).output().unwrap());
         assert!(matches!(ran.exit, 0 | 3), "{ran:?}");
         ran.codes().iter().any(|it| it == "crc_mismatch")
     }
@@ -72,16 +56,10 @@ fn each_command_says_what_it_skipped_and_like_kafka_skips_nothing() {
     let saved = host.save_scan();
     host.grow(13_000);
     for words in ["preflight", "recover"] {
-        assert_eq!(
-            (host.passes(words), host.skipped_by(words)),
-            (0, Some(saved))
-        );
+        assert_eq!((host.passes(words), host.skipped_by(words)), (0, Some(saved)));
         let line = format!("{words} {GLOBAL}");
         let text = run(&host.tree.path("."), &line.split(' ').collect::<Vec<_>>()).out;
-        assert!(
-            text.contains("Skipped 9.") && text.contains(" scan\n"),
-            "{text}"
-        );
+        assert!(text.contains("Skipped 9.") && text.contains(" scan\n"), "{text}");
     }
     assert_eq!(host.passes("recover --like-kafka"), 1);
     assert_eq!(host.skipped_by(APPLY), None);
@@ -95,26 +73,14 @@ fn each_broken_condition_costs_a_scan() {
         |host, end| edit(&host.segment).set_len(end / 1000 * 999).unwrap(),
         // The leader epoch of the last batch, and then its last byte.
         |host, end| {
-            edit(&host.segment)
-                .write_all_at(&[77], end / 1000 * 999 + 15)
-                .unwrap();
+            edit(&host.segment).write_all_at(&[77], end / 1000 * 999 + 15).unwrap();
         },
         |host, end| edit(&host.segment).write_all_at(&[77], end - 1).unwrap(),
         |host, _| {
-            fs::write(
-                host.tree.t0(12_990, "snapshot"),
-                producer_snapshot::encode(&[]),
-            )
-            .unwrap();
+            fs::write(host.tree.t0(12_990, "snapshot"), producer_snapshot::encode(&[])).unwrap();
         },
         |host, _| {
-            fallocate(
-                edit(&host.segment),
-                FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE,
-                MIB,
-                4096,
-            )
-            .unwrap();
+            fallocate(edit(&host.segment), FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, MIB, 4096).unwrap();
         },
     ];
     for (number, change) in changes.into_iter().enumerate() {
@@ -196,13 +162,9 @@ fn a_broker_that_died_of_a_disk_error_is_read_in_full() {
     let Some(host) = Host::new() else { return };
     let saved = host.save_scan();
     let dir = host.tree.path("d1").display().to_string();
-    host.tree
-        .write("server.properties", format!("node.id=1\nlog.dirs={dir}\n"));
+    host.tree.write("server.properties", format!("node.id=1\nlog.dirs={dir}\n"));
     fs::create_dir(host.tree.path("logs")).unwrap();
-    for (cause, skipped) in [
-        ("No space left on device", Some(saved)),
-        ("Input/output error", None),
-    ] {
+    for (cause, skipped) in [("No space left on device", Some(saved)), ("Input/output error", None)] {
         let log = format!(
             "[2026-11-30 07:00:00,000] INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)\n\
              [2026-11-30 08:00:00,000] ERROR Error while appending records to t-0 in dir {dir} (kafka.server.LogDirFailureChannel)\n\
@@ -210,22 +172,14 @@ fn a_broker_that_died_of_a_disk_error_is_read_in_full() {
              [2026-11-30 08:00:01,000] ERROR Shutdown broker because all log dirs in {dir} have failed (kafka.log.LogManager)\n"
         );
         host.tree.write("logs/server.log", log);
-        assert_eq!(
-            host.skipped_by("recover --config server.properties"),
-            skipped,
-            "{cause}"
-        );
+        assert_eq!(host.skipped_by("recover --config server.properties"), skipped, "{cause}");
     }
 }
 
 #[test]
 fn a_remount_or_a_reboot_after_a_crash_warns_of_lost_writes_until_the_broker_runs() {
     let Some(host) = Host::on_image() else { return };
-    let warns = || {
-        host.run("preflight").1.summary()["loss_account"]["unchecked"]
-            .to_string()
-            .contains("lost_writes")
-    };
+    let warns = || host.run("preflight").1.summary()["loss_account"]["unchecked"].to_string().contains("lost_writes");
     host.save_scan();
     assert!(!warns());
     host.shell("umount d1 && mount image d1");
@@ -233,9 +187,7 @@ fn a_remount_or_a_reboot_after_a_crash_warns_of_lost_writes_until_the_broker_run
     assert!(warns());
     host.shell("echo another > boot && mount --bind boot /proc/sys/kernel/random/boot_id");
     for (ran_at, is_warned) in [("2020-01-01", true), ("now", false)] {
-        host.shell(&format!(
-            "touch -d {ran_at} d1/replication-offset-checkpoint"
-        ));
+        host.shell(&format!("touch -d {ran_at} d1/replication-offset-checkpoint"));
         assert_eq!(warns(), is_warned, "{ran_at}");
     }
     host.shell("umount d1");
@@ -293,18 +245,13 @@ fn a_saved_scan_that_one_user_has_disproved_counts_for_no_other() {
         host.hand_to_user();
         host.save_scan();
         if saver != 0 {
-            host.shell(
-                "mv state/prescan-0 state/prescan-65534 && chown -R 65534 state/prescan-65534",
-            );
+            host.shell("mv state/prescan-0 state/prescan-65534 && chown -R 65534 state/prescan-65534");
         }
         edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
         host.grow(13_000);
         assert!(!host.user_finds_damage(checker, "preflight"));
         assert!(host.user_finds_damage(scanner, "scan"));
-        assert!(
-            host.user_finds_damage(checker, "preflight"),
-            "{saver} {checker}"
-        );
+        assert!(host.user_finds_damage(checker, "preflight"), "{saver} {checker}");
     }
 }
 
@@ -345,16 +292,10 @@ fn a_saved_scan_of_a_gigabyte_makes_recovery_the_next_step() {
         summary["next_command"].to_string().contains("recover")
     };
     assert!(!advises_recovery());
-    let mut batch = BatchSpec {
-        value_len: 100_000,
-        ..BatchSpec::new(13_000)
-    }
-    .encode();
+    let mut batch = BatchSpec { value_len: 100_000, ..BatchSpec::new(13_000) }.encode();
     for base in (13_000..23_000_i64).step_by(10) {
         batch[..8].copy_from_slice(&base.to_be_bytes());
-        edit(&host.segment)
-            .write_all_at(&batch, len_of(&host.segment))
-            .unwrap();
+        edit(&host.segment).write_all_at(&batch, len_of(&host.segment)).unwrap();
     }
     assert!(advises_recovery());
 }

@@ -22,65 +22,43 @@ impl Host {
     /// Plans a clean hand-over, and returns the command that applies it.
     fn plan(&self) -> String {
         let summary = self.run("recover --hand-over clean").1.summary();
-        format!(
-            "recover --apply --yes {}",
-            summary["plan"].as_str().unwrap()
-        )
+        format!("recover --apply --yes {}", summary["plan"].as_str().unwrap())
     }
 
     #[track_caller]
     fn assert_refused(&self, apply: &str, cause: &str) {
-        let summary = self
-            .run_with(&["--seccomp-bpf"], apply)
-            .1
-            .exits(4)
-            .summary();
+        let summary = self.run_with(&["--seccomp-bpf"], apply).1.exits(4).summary();
         assert!(summary.to_string().contains(cause), "{summary}");
         assert!(!self.tree.path("d1/.kafka_cleanshutdown").exists());
     }
 
     pub(super) fn finds_damage(&self, words: &str) -> bool {
-        self.run(words)
-            .1
-            .codes()
-            .iter()
-            .any(|it| it == "crc_mismatch")
+        self.run(words).1.codes().iter().any(|it| it == "crc_mismatch")
     }
 
     /// Returns a host whose log dir is on an ext4 with whole-second timestamps, in a mount namespace.
     pub(super) fn on_image() -> Option<Self> {
         let host = (needs_root() && inside()).then(Self::new)??;
         let path = |name| host.tree.path(name);
-        File::create(path("image"))
-            .unwrap()
-            .set_len(64 * MIB)
-            .unwrap();
-        host.shell("mkfs.ext4 -q -b 4096 -I 128 image && mv d1 source && mkdir d1 && mount image d1 && rmdir d1/lost+found");
+        File::create(path("image")).unwrap().set_len(64 * MIB).unwrap();
+        host.shell(
+            "mkfs.ext4 -q -b 4096 -I 128 image && mv d1 source && mkdir d1 && mount image d1 && rmdir d1/lost+found",
+        );
         copy_tree(&path("source/."), &path("d1"));
         Some(host)
     }
 
     pub(super) fn shell(&self, script: &str) {
-        let output = Command::new("sh")
-            .args(["-c", script])
-            .current_dir(self.tree.path("."))
-            .output();
+        let output = Command::new("sh").args(["-c", script]).current_dir(self.tree.path(".")).output();
         run_output(output.unwrap()).exits(0);
     }
 
     /// Changes a byte of the segment on the device, where the file system does not notice it.
     pub(super) fn damage_image(&self) {
         let image = self.tree.path("image");
-        let batch =
-            &fs::read(self.tree.path("source/t-0/00000000000000003000.log")).unwrap()[..4096];
-        let block = fs::read(&image)
-            .unwrap()
-            .chunks(4096)
-            .position(|it| it == batch)
-            .unwrap();
-        edit(&image)
-            .write_all_at(b"x", block as u64 * 4096 + 500)
-            .unwrap();
+        let batch = &fs::read(self.tree.path("source/t-0/00000000000000003000.log")).unwrap()[..4096];
+        let block = fs::read(&image).unwrap().chunks(4096).position(|it| it == batch).unwrap();
+        edit(&image).write_all_at(b"x", block as u64 * 4096 + 500).unwrap();
     }
 }
 
@@ -139,23 +117,13 @@ fn a_reboot_and_an_error_in_the_kernel_log_end_the_trust() {
     let Some(host) = Host::on_image() else { return };
     let show = |name: &str, text: &str, on: &str| {
         host.tree.write(name, text);
-        mount(
-            &["--bind", host.tree.path(name).to_str().unwrap()],
-            Path::new(on),
-        );
+        mount(&["--bind", host.tree.path(name).to_str().unwrap()], Path::new(on));
     };
     host.assert_scanned_once();
     show("boot", "another\n", "/proc/sys/kernel/random/boot_id");
     host.assert_scanned_once();
-    let device = krescue::disk::Volume::of(&host.segment)
-        .unwrap()
-        .device_name()
-        .unwrap();
-    show(
-        "kmsg",
-        &format!("3,1,{},-;I/O error, dev {device}, sector 8\n", u64::MAX),
-        "/dev/kmsg",
-    );
+    let device = krescue::disk::Volume::of(&host.segment).unwrap().device_name().unwrap();
+    show("kmsg", &format!("3,1,{},-;I/O error, dev {device}, sector 8\n", u64::MAX), "/dev/kmsg");
     assert_eq!([host.passes("preflight"), host.passes("preflight")], [1, 1]);
     host.shell("umount d1");
 }
@@ -164,9 +132,7 @@ fn a_reboot_and_an_error_in_the_kernel_log_end_the_trust() {
 fn a_read_error_discards_the_stored_scans() {
     let Some(host) = Host::new() else { return };
     host.assert_scanned_once();
-    host.run_with(&["-e", "inject=pread64:error=EIO"], "scan")
-        .1
-        .finding("unreadable");
+    host.run_with(&["-e", "inject=pread64:error=EIO"], "scan").1.finding("unreadable");
     host.assert_scanned_once();
 }
 
@@ -176,10 +142,7 @@ fn a_record_of_another_version_or_of_other_index_settings_is_replaced() {
     host.assert_scanned_once();
     host.tree.edit(&host.records()[0], |bytes| bytes[7] += 1);
     host.assert_scanned_once();
-    host.tree.write(
-        "server.properties",
-        "node.id=1\nlog.index.interval.bytes=50000\n",
-    );
+    host.tree.write("server.properties", "node.id=1\nlog.index.interval.bytes=50000\n");
     assert_eq!(host.passes("recover --config server.properties"), 1);
     assert!(len_of(&host.records()[0]) < 2500);
 }
@@ -187,8 +150,7 @@ fn a_record_of_another_version_or_of_other_index_settings_is_replaced() {
 #[test]
 fn what_another_user_can_write_is_not_used() {
     let Some(host) = Host::new() else { return };
-    let set_mode =
-        |path: &Path, mode| fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
+    let set_mode = |path: &Path, mode| fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
     host.assert_scanned_once();
     set_mode(&host.records()[0], 0o660);
     host.assert_scanned_once();

@@ -25,9 +25,7 @@ impl Moment<'_> {
         fs::create_dir_all(output).unwrap();
         std::thread::scope(|scope| {
             let commands = self.commands().into_iter();
-            let runs: Vec<_> = commands
-                .map(|it| scope.spawn(move || self.run(binary, it, output)))
-                .collect();
+            let runs: Vec<_> = commands.map(|it| scope.spawn(move || self.run(binary, it, output))).collect();
             runs.into_iter().flat_map(|it| it.join().unwrap()).collect()
         })
     }
@@ -39,8 +37,7 @@ impl Moment<'_> {
 
     fn log_dirs_with(&self, name: &str) -> usize {
         let dirs = ["disks/a/data", "disks/b/data"].into_iter();
-        dirs.filter(|dir| self.node.join(dir).join(name).exists())
-            .count()
+        dirs.filter(|dir| self.node.join(dir).join(name).exists()).count()
     }
 
     fn lacks_controller(&self) -> bool {
@@ -48,16 +45,8 @@ impl Moment<'_> {
     }
 
     fn commands(&self) -> Vec<&'static str> {
-        let mut commands = vec![
-            "status",
-            "preflight",
-            "scan",
-            "verify",
-            "metadata check",
-            "segments",
-            "volumes",
-            "groups",
-        ];
+        let mut commands =
+            vec!["status", "preflight", "scan", "verify", "metadata check", "segments", "volumes", "groups"];
         if self.log_dirs_with("changelog-0") > 0 {
             commands.push("export changelog");
         }
@@ -76,49 +65,31 @@ impl Moment<'_> {
         let file = output.join(command.replace(' ', "_"));
         let mut program = Command::new(binary);
         program.env_clear().stdin(Stdio::null());
-        program
-            .arg("--config")
-            .arg(self.node.join("config/server.properties"));
+        program.arg("--config").arg(self.node.join("config/server.properties"));
         program.arg("--state-dir").arg(file.with_extension("state"));
         program.args(["--kafka-version", self.version]);
         program.args(self.down_at.into_iter().flat_map(|it| ["--now", it]));
-        let answer = program
-            .args(command.split(' '))
-            .arg("--json")
-            .output()
-            .unwrap();
+        let answer = program.args(command.split(' ')).arg("--json").output().unwrap();
         let text = String::from_utf8([answer.stdout, answer.stderr].concat()).unwrap();
         fs::write(file, &text).unwrap();
-        let lines: Vec<Value> = text
-            .lines()
-            .filter_map(|it| serde_json::from_str(it).ok())
-            .collect();
-        let mut claims: Vec<_> = lines
-            .iter()
-            .flat_map(|it| self.claims(command, it))
-            .collect();
+        let lines: Vec<Value> = text.lines().filter_map(|it| serde_json::from_str(it).ok()).collect();
+        let mut claims: Vec<_> = lines.iter().flat_map(|it| self.claims(command, it)).collect();
         let is_explained = match answer.status.code() {
             Some(0) => !lines.is_empty(),
             Some(3) => !claims.is_empty() || self.may_exit_with_3(command, &lines),
             _ => false,
         };
         claims.extend((!is_explained).then(|| answer.status.to_string()));
-        claims
-            .iter()
-            .map(|claim| format!("{command}: {claim}"))
-            .collect()
+        claims.iter().map(|claim| format!("{command}: {claim}")).collect()
     }
 
     fn may_exit_with_3(&self, command: &str, lines: &[Value]) -> bool {
         match command {
             _ if self.has_duplicate() => true,
-            "status" => lines
-                .iter()
-                .any(|it| it["health"] == "catching_up" || it["health"] == "starting"),
+            "status" => lines.iter().any(|it| it["health"] == "catching_up" || it["health"] == "starting"),
             "recover" => self.log_dirs_with(".kafka_cleanshutdown") < 2,
             // Their findings and verdicts are judged one by one.
-            "preflight" | "preflight --stop" | "replicas" | "volumes" | "groups"
-            | "transactions" => true,
+            "preflight" | "preflight --stop" | "replicas" | "volumes" | "groups" | "transactions" => true,
             _ => false,
         }
     }
@@ -126,20 +97,11 @@ impl Moment<'_> {
     fn claims(&self, command: &str, line: &Value) -> Vec<String> {
         let field = |name: &str| line[name].as_str().unwrap_or_default();
         let mut claims = Vec::new();
-        if field("kind") == "finding"
-            && field("severity") != "routine"
-            && !self.is_true(command, line)
-        {
+        if field("kind") == "finding" && field("severity") != "routine" && !self.is_true(command, line) {
             claims.push(format!("{} {}", field("severity"), field("code")));
         }
-        let cannot_start = self.has_duplicate()
-            || self.lacks_controller() && matches!(command, "preflight" | "verify");
-        if !cannot_start
-            && matches!(
-                field("verdict"),
-                "do_not_start" | "ask" | "refused" | "unreadable"
-            )
-        {
+        let cannot_start = self.has_duplicate() || self.lacks_controller() && matches!(command, "preflight" | "verify");
+        if !cannot_start && matches!(field("verdict"), "do_not_start" | "ask" | "refused" | "unreadable") {
             claims.push(format!("verdict {}", field("verdict")));
         }
         if matches!(field("health"), "degraded" | "crash_loop" | "do_not_start") {
@@ -148,20 +110,11 @@ impl Moment<'_> {
         if matches!(field("state"), "hanging" | "beyond_cut" | "failing") {
             claims.push(format!("{} {}", field("kind"), field("state")));
         }
-        for entry in line["loss_account"]["entries"]
-            .as_array()
-            .into_iter()
-            .flatten()
-        {
+        for entry in line["loss_account"]["entries"].as_array().into_iter().flatten() {
             if entry["state"] != "expired" && !self.was_never_replicated(entry) {
                 claims.push(format!("loss {} {}", entry["cause"], entry["state"]));
             }
-            if entry["groups"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .any(|it| it["effect"] == "beyond_end")
-            {
+            if entry["groups"].as_array().unwrap().iter().any(|it| it["effect"] == "beyond_end") {
                 claims.push("a commit beyond the end".to_owned());
             }
         }
@@ -188,12 +141,10 @@ impl Moment<'_> {
     /// Checks whether a killed leader really truncates at this entry: node 1 has logged that it took over there.
     fn was_never_replicated(&self, entry: &Value) -> bool {
         entry["cause"] == "startup_truncation" && {
-            let log =
-                fs::read_to_string(self.node.with_file_name("node1/logs/server.log")).unwrap();
+            let log = fs::read_to_string(self.node.with_file_name("node1/logs/server.log")).unwrap();
             let leader = format!("Leader {} ", entry["partition"].as_str().unwrap());
             let offset = format!(" from offset {} ", entry["first_offset"]);
-            log.lines()
-                .any(|it| it.contains(&leader) && it.contains(&offset))
+            log.lines().any(|it| it.contains(&leader) && it.contains(&offset))
         }
     }
 }

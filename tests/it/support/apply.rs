@@ -5,9 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use krescue::disk::Storage;
-use krescue::engine::{
-    Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, StoredPlan, Who, apply_here, start_plan,
-};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, StoredPlan, Who, apply_here, start_plan};
 use krescue::plan::{EvidenceSource, ReplicaEvidence};
 use krescue::terms::Timestamp;
 
@@ -26,8 +24,7 @@ pub(crate) fn apply(storage: &dyn Storage, state: &Path, plan: &StoredPlan) -> J
         // Until it calls exec, another test's child process holds this process's open files, including the lock of an
         // earlier apply.
         match &outcome {
-            JobOutcome::Refused { cause }
-                if cause.contains(".lock open for writing") && Instant::now() < end => {}
+            JobOutcome::Refused { cause } if cause.contains(".lock open for writing") && Instant::now() < end => {}
             _ => return outcome,
         }
     }
@@ -36,10 +33,7 @@ pub(crate) fn apply(storage: &dyn Storage, state: &Path, plan: &StoredPlan) -> J
 /// Returns the job spec that applies a plan.
 pub(crate) fn job_spec(plan: &StoredPlan) -> JobSpec {
     let at = Timestamp(1_796_033_700_000);
-    JobSpec {
-        threads: Some(2),
-        ..JobSpec::of(plan, at, Who::named("a test"), Confirmed::YesToAll)
-    }
+    JobSpec { threads: Some(2), ..JobSpec::of(plan, at, Who::named("a test"), Confirmed::YesToAll) }
 }
 
 /// Returns every file below `dir` with its bytes, except the lock file.
@@ -62,12 +56,7 @@ pub(crate) fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 
 /// Copies a log dir, times included.
 pub(crate) fn copy_tree(from: &Path, to: &Path) {
-    let status = std::process::Command::new("cp")
-        .args(["-a", "--sparse=always"])
-        .arg(from)
-        .arg(to)
-        .status()
-        .unwrap();
+    let status = std::process::Command::new("cp").args(["-a", "--sparse=always"]).arg(from).arg(to).status().unwrap();
     assert!(status.success());
 }
 

@@ -16,10 +16,7 @@ pub(crate) fn source_number(source: ConfigSource) -> i64 {
 
 /// Returns every setting as text, by the topic's key.
 pub(crate) fn as_text(config: &LogConfig) -> Vec<(&'static str, String, ConfigSource)> {
-    fn one<T: ToString>(
-        key: &'static str,
-        found: &LogConfigValue<T>,
-    ) -> (&'static str, String, ConfigSource) {
+    fn one<T: ToString>(key: &'static str, found: &LogConfigValue<T>) -> (&'static str, String, ConfigSource) {
         (key, found.value.to_string(), found.source)
     }
     let policy = match config.cleanup_policy.value {
@@ -38,19 +35,12 @@ pub(crate) fn as_text(config: &LogConfig) -> Vec<(&'static str, String, ConfigSo
         one("retention.ms", &config.retention_ms),
         one("retention.bytes", &config.retention_bytes),
         one("file.delete.delay.ms", &config.file_delete_delay_ms),
-        (
-            "cleanup.policy",
-            policy.to_owned(),
-            config.cleanup_policy.source,
-        ),
+        ("cleanup.policy", policy.to_owned(), config.cleanup_policy.source),
         one("min.insync.replicas", &config.min_insync_replicas),
         one("delete.retention.ms", &config.delete_retention_ms),
         one("min.compaction.lag.ms", &config.min_compaction_lag_ms),
         one("max.compaction.lag.ms", &config.max_compaction_lag_ms),
-        one(
-            "min.cleanable.dirty.ratio",
-            &config.min_cleanable_dirty_ratio,
-        ),
+        one("min.cleanable.dirty.ratio", &config.min_cleanable_dirty_ratio),
         one("remote.storage.enable", &config.remote_storage_enable),
     ]
 }

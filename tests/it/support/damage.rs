@@ -20,18 +20,10 @@ pub(crate) fn damage() -> impl Strategy<Value = Damage> {
     let file = 0..16_usize;
     let junk = proptest::collection::vec(any::<u8>(), 0..64);
     prop_oneof![
-        (file.clone(), any::<usize>(), 0..8_u8).prop_map(|(file, at, bit)| Damage::Flip {
-            file,
-            at,
-            bit
-        }),
+        (file.clone(), any::<usize>(), 0..8_u8).prop_map(|(file, at, bit)| Damage::Flip { file, at, bit }),
         (file.clone(), any::<usize>()).prop_map(|(file, at)| Damage::Cut { file, at }),
         (file.clone(), junk.clone()).prop_map(|(file, bytes)| Damage::Append { file, bytes }),
-        (file.clone(), any::<usize>(), 1..5000_usize).prop_map(|(file, at, len)| Damage::Zero {
-            file,
-            at,
-            len
-        }),
+        (file.clone(), any::<usize>(), 1..5000_usize).prop_map(|(file, at, len)| Damage::Zero { file, at, len }),
         file.clone().prop_map(|file| Damage::Remove { file }),
         (file, junk).prop_map(|(file, bytes)| Damage::Replace { file, bytes }),
     ]
@@ -63,11 +55,7 @@ pub(crate) fn apply_damage(dir: &mut MemoryDir, damage: &Damage) {
         Damage::Append { bytes: more, .. } => bytes.extend_from_slice(more),
         Damage::Zero { at, len: zeros, .. } => {
             let start = at % len;
-            bytes
-                .iter_mut()
-                .skip(start)
-                .take(*zeros)
-                .for_each(|byte| *byte = 0);
+            bytes.iter_mut().skip(start).take(*zeros).for_each(|byte| *byte = 0);
         }
         Damage::Replace { bytes: with, .. } => with.clone_into(bytes),
         Damage::Remove { .. } => {}

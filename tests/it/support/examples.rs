@@ -40,11 +40,7 @@ pub(crate) fn examples(page: &str) -> Vec<Example<'_>> {
             language = name;
         } else if language == "sh" || language == "console" && text.starts_with("$ ") {
             let command = text.trim_start_matches("$ ").split(" #").next().unwrap();
-            found.push(Example {
-                command: command.trim(),
-                output: Vec::new(),
-                line,
-            });
+            found.push(Example { command: command.trim(), output: Vec::new(), line });
         } else if language == "console" {
             found.last_mut().unwrap().output.push(text);
         }
@@ -112,11 +108,7 @@ pub(crate) fn check_output(name: &str, index: usize, printed: &str) {
     let lock = File::open(&path).unwrap();
     lock.lock().unwrap();
     let page = fs::read_to_string(&path).unwrap();
-    let Example {
-        command,
-        output,
-        line,
-    } = examples(&page).remove(index);
+    let Example { command, output, line } = examples(&page).remove(index);
     if output.is_empty() || is_excerpt(&output, printed) {
         return;
     }
@@ -125,9 +117,6 @@ pub(crate) fn check_output(name: &str, index: usize, printed: &str) {
         "{name}.md is outdated: run with KRESCUE_UPDATE_MANUAL=1, and read the diff.\n$ {command}\n{printed}"
     );
     let mut lines: Vec<&str> = page.lines().collect();
-    lines.splice(
-        line + 1..=line + output.len(),
-        closest_excerpt(&output, printed),
-    );
+    lines.splice(line + 1..=line + output.len(), closest_excerpt(&output, printed));
     fs::write(&path, lines.join("\n") + "\n").unwrap();
 }

@@ -25,16 +25,8 @@ impl FakeBroker {
 
     /// Starts one that also has `files` open for writing, as log4j has.
     pub(crate) fn with_open_files(config: &Path, out: impl Into<Stdio>, files: &[&Path]) -> Self {
-        let opens = files
-            .iter()
-            .zip(3..)
-            .map(|(file, fd)| format!("exec {fd}>>'{}'; ", file.display()));
-        Self::run(
-            &(opens.collect::<Vec<_>>().concat() + "read line"),
-            config,
-            &[],
-            out.into(),
-        )
+        let opens = files.iter().zip(3..).map(|(file, fd)| format!("exec {fd}>>'{}'; ", file.display()));
+        Self::run(&(opens.collect::<Vec<_>>().concat() + "read line"), config, &[], out.into())
     }
 
     fn spawn(config: &Path, arguments: &[&str], out: Stdio) -> Self {
@@ -44,13 +36,7 @@ impl FakeBroker {
     fn run(script: &str, config: &Path, arguments: &[&str], out: Stdio) -> Self {
         let child = Command::new("sh")
             .arg0("java")
-            .args([
-                "-c",
-                script,
-                "-cp",
-                "/opt/kafka/libs/kafka_2.13-4.1.2.jar",
-                "kafka.Kafka",
-            ])
+            .args(["-c", script, "-cp", "/opt/kafka/libs/kafka_2.13-4.1.2.jar", "kafka.Kafka"])
             .arg(config)
             .args(arguments)
             .stdin(Stdio::piped())

@@ -28,14 +28,8 @@ impl FakeZooKeeper {
     /// Starts a server that has only `/cluster/id`.
     pub(crate) fn start(cluster_id: &str) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let server = Self {
-            address: listener.local_addr().unwrap(),
-            znodes: Znodes::default(),
-        };
-        server.set(
-            "/cluster/id",
-            &format!(r#"{{"version":"1","id":"{cluster_id}"}}"#),
-        );
+        let server = Self { address: listener.local_addr().unwrap(), znodes: Znodes::default() };
+        server.set("/cluster/id", &format!(r#"{{"version":"1","id":"{cluster_id}"}}"#));
         let znodes = Arc::clone(&server.znodes);
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
@@ -48,10 +42,7 @@ impl FakeZooKeeper {
 
     /// Creates or replaces a znode. Its parents exist by implication.
     pub(crate) fn set(&self, path: &str, content: &str) {
-        self.znodes
-            .lock()
-            .unwrap()
-            .insert(path.to_owned(), content.to_owned());
+        self.znodes.lock().unwrap().insert(path.to_owned(), content.to_owned());
     }
 }
 
@@ -70,19 +61,12 @@ fn with_length(bytes: &[u8]) -> Vec<u8> {
 fn serve(mut stream: TcpStream, znodes: &Znodes) -> io::Result<()> {
     read_frame(&mut stream)?;
     // The protocol version, the timeout, the session id, the password and the read-only flag.
-    let session = [
-        &[0; 4][..],
-        &60_000_i32.to_be_bytes(),
-        &1_i64.to_be_bytes(),
-        &with_length(&[0; 16]),
-        &[0],
-    ];
+    let session = [&[0; 4][..], &60_000_i32.to_be_bytes(), &1_i64.to_be_bytes(), &with_length(&[0; 16]), &[0]];
     stream.write_all(&with_length(&session.concat()))?;
     loop {
         let request = read_frame(&mut stream)?;
         let int = |at: usize| i32::from_be_bytes(request[at..at + 4].try_into().unwrap());
-        let path =
-            || std::str::from_utf8(&request[12..12 + usize::try_from(int(8)).unwrap()]).unwrap();
+        let path = || std::str::from_utf8(&request[12..12 + usize::try_from(int(8)).unwrap()]).unwrap();
         let answer = match int(4) {
             PING | CLOSE => Ok(Vec::new()),
             SYNC => Ok(with_length(path().as_bytes())),

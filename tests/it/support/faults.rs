@@ -3,9 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use krescue::disk::{
-    DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage,
-};
+use krescue::disk::{DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
 
 /// One call of a storage.
 #[derive(Debug, Clone)]
@@ -49,13 +47,7 @@ impl FaultyStorage {
 
     /// Fails call `number` alone.
     pub(crate) fn failing_at(number: usize, fault: Fault) -> Self {
-        Self::new(move |call| {
-            if call.number == number {
-                fault
-            } else {
-                Fault::None
-            }
-        })
+        Self::new(move |call| if call.number == number { fault } else { Fault::None })
     }
 
     /// Returns how many calls there were.
@@ -65,11 +57,7 @@ impl FaultyStorage {
 
     fn ask(&self, action: DiskAction, path: &Path) -> Fault {
         let mut state = self.0.lock().unwrap();
-        let call = Call {
-            number: state.0,
-            action,
-            path: path.to_owned(),
-        };
+        let call = Call { number: state.0, action, path: path.to_owned() };
         state.0 += 1;
         (state.1)(&call)
     }
@@ -95,9 +83,7 @@ struct FaultyFile {
 impl ReadAt for FaultyFile {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> std::io::Result<usize> {
         match self.storage.ask(DiskAction::Read, &self.path) {
-            Fault::Fails(errno) | Fault::FailsHalfWay(errno) => {
-                Err(std::io::Error::from_raw_os_error(errno))
-            }
+            Fault::Fails(errno) | Fault::FailsHalfWay(errno) => Err(std::io::Error::from_raw_os_error(errno)),
             Fault::BadPage(at) if position < at + 4096 && at < position + buffer.len() as u64 => {
                 Err(std::io::Error::from_raw_os_error(nix::libc::EIO))
             }
@@ -128,11 +114,7 @@ impl ReadAt for FaultyFile {
 }
 
 impl Storage for FaultyStorage {
-    fn list_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
         self.check(DiskAction::List, dir)?;
         RealStorage.list_sparing(dir, spares)
     }
@@ -144,11 +126,7 @@ impl Storage for FaultyStorage {
 
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
         self.check(DiskAction::Open, path)?;
-        Ok(Box::new(FaultyFile {
-            file: RealStorage.open(path)?,
-            path: path.to_owned(),
-            storage: self.clone(),
-        }))
+        Ok(Box::new(FaultyFile { file: RealStorage.open(path)?, path: path.to_owned(), storage: self.clone() }))
     }
 
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {
@@ -166,9 +144,7 @@ impl Storage for FaultyStorage {
 
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         match self.ask(DiskAction::Write, to) {
-            Fault::None | Fault::ReadsShort | Fault::BadPage(_) => {
-                RealStorage.copy_range(from, position, len, to)
-            }
+            Fault::None | Fault::ReadsShort | Fault::BadPage(_) => RealStorage.copy_range(from, position, len, to),
             Fault::Fails(errno) => Err(failed(to, errno)),
             Fault::FailsHalfWay(errno) => {
                 RealStorage.copy_range(from, position, len / 2, to)?;

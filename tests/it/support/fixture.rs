@@ -37,13 +37,7 @@ pub(crate) struct BatchSpec {
 impl BatchSpec {
     /// `B(base)` with the timestamp that it has inside a segment.
     pub(crate) fn new(base: i64) -> Self {
-        Self {
-            base,
-            records: 10,
-            timestamp: 1_700_000_000_000 + base / 10 * 1000,
-            value_len: 100,
-            leader_epoch: 0,
-        }
+        Self { base, records: 10, timestamp: 1_700_000_000_000 + base / 10 * 1000, value_len: 100, leader_epoch: 0 }
     }
 
     /// Returns the batch's bytes.
@@ -88,10 +82,7 @@ pub(crate) fn aborted_transaction(first: i64) -> Vec<u8> {
     // Length, attributes, two deltas, a key of four zeros (ABORT), a value of six, no headers.
     let record = [32, 0, 0, 0, 8, 0, 0, 0, 0, 12, 0, 0, 0, 0, 0, 0, 0];
     let batch = |base: i64, attributes: u8| {
-        let spec = BatchSpec {
-            records: 1,
-            ..BatchSpec::new(base)
-        };
+        let spec = BatchSpec { records: 1, ..BatchSpec::new(base) };
         let mut batch = [&spec.encode()[..61], &record].concat();
         let len = i32::try_from(batch.len() - 12).unwrap();
         batch[8..12].copy_from_slice(&len.to_be_bytes());
@@ -201,14 +192,8 @@ impl Tree {
             self.write(&at("index"), offsets);
             self.write(&at("timeindex"), times);
         }
-        self.write(
-            &format!("{partition}/partition.metadata"),
-            format!("version: 0\ntopic_id: {TOPIC_ID}"),
-        );
-        self.write(
-            &format!("{partition}/leader-epoch-checkpoint"),
-            "0\n1\n0 0\n",
-        );
+        self.write(&format!("{partition}/partition.metadata"), format!("version: 0\ntopic_id: {TOPIC_ID}"));
+        self.write(&format!("{partition}/leader-epoch-checkpoint"), "0\n1\n0 0\n");
     }
 
     /// Returns a path inside the folder that holds the log dirs.
@@ -248,11 +233,7 @@ impl Tree {
         while let Some(path) = paths.pop() {
             let meta = fs::symlink_metadata(&path).unwrap();
             let content = if meta.is_dir() {
-                paths.extend(
-                    fs::read_dir(&path)
-                        .unwrap()
-                        .map(|entry| entry.unwrap().path()),
-                );
+                paths.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
                 0
             } else {
                 crc32c::crc32c(&fs::read(&path).unwrap_or_default())

@@ -11,18 +11,11 @@ pub(crate) type Files = BTreeMap<String, Vec<u8>>;
 /// Unpacks a `.tar.zst` in memory.
 pub(crate) fn unpack(packed: &[u8]) -> Files {
     let mut tar = Vec::new();
-    ruzstd::decoding::StreamingDecoder::new(packed)
-        .unwrap()
-        .read_to_end(&mut tar)
-        .unwrap();
+    ruzstd::decoding::StreamingDecoder::new(packed).unwrap().read_to_end(&mut tar).unwrap();
     let mut files = Files::new();
     for entry in entries(&tar) {
         let entry = entry.unwrap();
-        let path = entry
-            .path
-            .trim_start_matches("./")
-            .trim_end_matches('/')
-            .to_owned();
+        let path = entry.path.trim_start_matches("./").trim_end_matches('/').to_owned();
         match entry.node {
             Node::Directory => {
                 files.insert(format!("{path}/"), Vec::new());
@@ -44,9 +37,6 @@ pub(crate) fn unpack(packed: &[u8]) -> Files {
 pub(crate) fn below(files: &Files, prefix: &str) -> Files {
     files
         .iter()
-        .filter_map(|(path, bytes)| {
-            path.strip_prefix(prefix)
-                .map(|rest| (rest.to_owned(), bytes.clone()))
-        })
+        .filter_map(|(path, bytes)| path.strip_prefix(prefix).map(|rest| (rest.to_owned(), bytes.clone())))
         .collect()
 }

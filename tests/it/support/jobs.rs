@@ -51,8 +51,7 @@ impl StartedJob {
         self.signal(Signal::SIGKILL);
         let end = Instant::now() + TIMEOUT;
         // The first thread becomes a zombie while the others may still hold the files.
-        let threads =
-            || fs::read_dir(format!("/proc/{}/task", self.pid)).map_or(0, Iterator::count);
+        let threads = || fs::read_dir(format!("/proc/{}/task", self.pid)).map_or(0, Iterator::count);
         let status = || fs::read_to_string(format!("/proc/{}/status", self.pid));
         while threads() > 1 || status().is_ok_and(|it| !it.contains("(zombie)")) {
             assert!(Instant::now() < end, "the job outlives SIGKILL");
@@ -80,9 +79,7 @@ pub(crate) fn simulate_kill(job: &Path) {
     let journal = state_dir.join("journals").join(name);
     let text = fs::read_to_string(&journal).unwrap();
     let lines = text.split_inclusive('\n');
-    let kept: String = lines
-        .filter(|line| !line.contains("\"line\":\"end\""))
-        .collect();
+    let kept: String = lines.filter(|line| !line.contains("\"line\":\"end\"")).collect();
     assert_ne!(kept, text);
     fs::write(journal, kept).unwrap();
 }

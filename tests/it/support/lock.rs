@@ -17,20 +17,9 @@ pub(crate) fn hold_lock_as_broker(dir: &Path) -> File {
 }
 
 fn lock_with(dir: &Path, request: impl Fn(&libc::flock) -> FcntlArg<'_>) -> File {
-    let file = File::options()
-        .read(true)
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .open(dir.join(".lock"))
-        .unwrap();
-    let lock = libc::flock {
-        l_type: i16::try_from(libc::F_WRLCK).unwrap(),
-        l_whence: 0,
-        l_start: 0,
-        l_len: 0,
-        l_pid: 0,
-    };
+    let file = File::options().read(true).write(true).create(true).truncate(false).open(dir.join(".lock")).unwrap();
+    let lock =
+        libc::flock { l_type: i16::try_from(libc::F_WRLCK).unwrap(), l_whence: 0, l_start: 0, l_len: 0, l_pid: 0 };
     fcntl(&file, request(&lock)).unwrap();
     file
 }

@@ -3,13 +3,10 @@
 use std::collections::BTreeMap;
 
 use krescue::log::{
-    CutSearch, Feed, NextOffsetWalk, OffsetIndexSearch, ProducerReplay, SegmentParser,
-    SegmentScanner, SplitWalk,
+    CutSearch, Feed, NextOffsetWalk, OffsetIndexSearch, ProducerReplay, SegmentParser, SegmentScanner, SplitWalk,
 };
 use krescue::plan::recovery::{LogPart, Need, Recovery};
-use krescue::plan::{
-    DirEntry, EntryKind, FileStamp, PartitionPlan, RecoveryInputs, Step, StepAction,
-};
+use krescue::plan::{DirEntry, EntryKind, FileStamp, PartitionPlan, RecoveryInputs, Step, StepAction};
 
 /// Names and bytes of a partition dir; `None` is a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,11 +22,7 @@ impl MemoryDir {
             .files
             .iter()
             .map(|(name, bytes)| DirEntry {
-                kind: if bytes.is_some() {
-                    EntryKind::File
-                } else {
-                    EntryKind::Dir
-                },
+                kind: if bytes.is_some() { EntryKind::File } else { EntryKind::Dir },
                 stamp: FileStamp {
                     name: name.clone(),
                     inode: 0,
@@ -47,8 +40,7 @@ impl MemoryDir {
                 }
                 Need::Scan(requests) => {
                     let request = &requests[0];
-                    let mut scanner =
-                        SegmentScanner::new(request.base_offset, request.log.len, request.limits);
+                    let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
                     feed(&mut scanner, self.part(&request.log));
                     recovery.supply_scan(scanner.finish());
                 }
@@ -59,19 +51,13 @@ impl MemoryDir {
                     recovery.supply_replay(&request, replay.finish());
                 }
                 Need::Walk(request) => {
-                    let mut walk = NextOffsetWalk::new(
-                        request.lookup,
-                        request.log.len,
-                        request.search,
-                        request.until,
-                    );
+                    let mut walk = NextOffsetWalk::new(request.lookup, request.log.len, request.search, request.until);
                     feed(&mut walk, self.part(&request.log));
                     recovery.supply_walk(&request, walk.finish());
                 }
                 Need::Cut(request) => {
                     let from = (request.from, request.timestamps_from);
-                    let mut search =
-                        CutSearch::new(request.log.len, request.target, from, request.search);
+                    let mut search = CutSearch::new(request.log.len, request.target, from, request.search);
                     feed(&mut search, self.part(&request.log));
                     recovery.supply_cut(&request, search.finish());
                 }
@@ -82,8 +68,7 @@ impl MemoryDir {
                     recovery.supply_lookup(&request, index.lookup(request.offset));
                 }
                 Need::Split(request) => {
-                    let mut walk =
-                        SplitWalk::new(request.log.len, request.limits, request.indexing);
+                    let mut walk = SplitWalk::new(request.log.len, request.limits, request.indexing);
                     feed(&mut walk, self.part(&request.log));
                     recovery.supply_split(&request, walk.finish());
                 }
@@ -118,17 +103,8 @@ impl MemoryDir {
             StepAction::Write { content, replaces } => {
                 self.put(step, content.bytes.as_deref().unwrap().to_vec(), *replaces);
             }
-            StepAction::CopyPart {
-                source,
-                start,
-                len,
-                replaces,
-            } => {
-                let part = self.part(&LogPart {
-                    file: source.clone(),
-                    start: *start,
-                    len: *len,
-                });
+            StepAction::CopyPart { source, start, len, replaces } => {
+                let part = self.part(&LogPart { file: source.clone(), start: *start, len: *len });
                 let part = part.to_vec();
                 self.put(step, part, *replaces);
             }
@@ -155,9 +131,7 @@ impl MemoryDir {
 pub(crate) fn feed(parser: &mut impl SegmentParser, bytes: &[u8]) {
     let mut window = 1000;
     loop {
-        let start = usize::try_from(parser.position().0)
-            .unwrap()
-            .min(bytes.len());
+        let start = usize::try_from(parser.position().0).unwrap().min(bytes.len());
         let end = (start + window).min(bytes.len());
         match parser.feed(&bytes[start..end]) {
             Feed::Done => return,

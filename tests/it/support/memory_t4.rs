@@ -21,26 +21,14 @@ pub(crate) fn t4() -> MemoryDir {
     for base in [0, 1000, 2000, 3000] {
         let bytes = segment(base);
         let (offset_index, time_index) = indexes(base);
-        files.insert(
-            segment_file_name(Offset(base), FileKind::Index),
-            Some(offset_index),
-        );
-        files.insert(
-            segment_file_name(Offset(base), FileKind::TimeIndex),
-            Some(time_index),
-        );
+        files.insert(segment_file_name(Offset(base), FileKind::Index), Some(offset_index));
+        files.insert(segment_file_name(Offset(base), FileKind::TimeIndex), Some(time_index));
         files.insert(log_name(base), Some(bytes));
     }
     let metadata = format!("version: 0\ntopic_id: {TOPIC_ID}");
     files.insert("partition.metadata".to_owned(), Some(metadata.into_bytes()));
-    files.insert(
-        "leader-epoch-checkpoint".to_owned(),
-        Some(b"0\n1\n0 0\n".to_vec()),
-    );
-    MemoryDir {
-        name: "t-0".to_owned(),
-        files,
-    }
+    files.insert("leader-epoch-checkpoint".to_owned(), Some(b"0\n1\n0 0\n".to_vec()));
+    MemoryDir { name: "t-0".to_owned(), files }
 }
 
 pub(crate) fn inputs(recovery_point: i64) -> RecoveryInputs {
@@ -92,26 +80,15 @@ pub(crate) fn run(dir: &MemoryDir, plan: &PartitionPlan) -> MemoryDir {
 }
 
 /// Plans again after each prefix of a plan's steps. Returns the prefixes that lead to a different result.
-pub(crate) fn wrong_prefixes(
-    dir: &MemoryDir,
-    inputs: &RecoveryInputs,
-    plan: &PartitionPlan,
-) -> Vec<String> {
+pub(crate) fn wrong_prefixes(dir: &MemoryDir, inputs: &RecoveryInputs, plan: &PartitionPlan) -> Vec<String> {
     let end = run(dir, plan);
     let mut half = dir.clone();
     let mut wrong = Vec::new();
     for (done, step) in plan.steps.iter().enumerate() {
         let rest = half.plan(inputs);
-        let booted = if rest.verdict.is_applied() {
-            run(&half, &rest)
-        } else {
-            half.clone()
-        };
+        let booted = if rest.verdict.is_applied() { run(&half, &rest) } else { half.clone() };
         if booted != end {
-            wrong.push(format!(
-                "after {done} steps, before {}: {:?}",
-                step.file, rest.verdict
-            ));
+            wrong.push(format!("after {done} steps, before {}: {:?}", step.file, rest.verdict));
         }
         half.apply(step);
     }

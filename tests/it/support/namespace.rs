@@ -27,10 +27,7 @@ pub(crate) fn can_mount() -> bool {
     let tried = unshare().arg("true").output();
     let can = tried.as_ref().is_ok_and(|tried| tried.status.success());
     if !can {
-        assert!(
-            !nix::unistd::geteuid().is_root(),
-            "root needs unshare of util-linux for this test: {tried:?}"
-        );
+        assert!(!nix::unistd::geteuid().is_root(), "root needs unshare of util-linux for this test: {tried:?}");
         skip("root or user namespaces");
     }
     can
@@ -77,20 +74,10 @@ pub(crate) fn is_alone() -> bool {
 /// Runs the calling test with `command`, which starts the test binary, and repeats its failure or its skips.
 fn run_again(command: &mut Command) {
     let thread = std::thread::current();
-    let Output {
-        status,
-        stdout,
-        stderr,
-    } = command
-        .args(["--exact", thread.name().unwrap(), "--nocapture"])
-        .env(ALONE, "1")
-        .output()
-        .unwrap();
+    let Output { status, stdout, stderr } =
+        command.args(["--exact", thread.name().unwrap(), "--nocapture"]).env(ALONE, "1").output().unwrap();
     let said = String::from_utf8_lossy(&stdout) + String::from_utf8_lossy(&stderr);
-    assert!(
-        status.success() && said.contains("1 passed"),
-        "in its own process: {said}"
-    );
+    assert!(status.success() && said.contains("1 passed"), "in its own process: {said}");
     for line in said.lines().filter_map(|line| line.split_once("SKIPPED ")) {
         skip(line.1.split_once("needs ").unwrap().1);
     }
@@ -118,11 +105,7 @@ pub(crate) fn needs_root() -> bool {
 
 /// Runs `mount`.
 pub(crate) fn mount(arguments: &[&str], on: &Path) {
-    let output = Command::new("mount")
-        .args(arguments)
-        .arg(on)
-        .output()
-        .unwrap();
+    let output = Command::new("mount").args(arguments).arg(on).output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "mount {arguments:?}: {said}");
 }

@@ -121,11 +121,7 @@ impl Recording {
                 }
             }
         }
-        self.beside = Some(SideDir {
-            dir: dir.to_owned(),
-            inodes: inodes.to_owned(),
-            seen: Vec::new(),
-        });
+        self.beside = Some(SideDir { dir: dir.to_owned(), inodes: inodes.to_owned(), seen: Vec::new() });
     }
 
     /// Returns the possible states after a power cut at each change, with a description of each.
@@ -136,11 +132,7 @@ impl Recording {
     /// Does the same as [`Recording::cuts`], and keeps the identity of each file.
     pub(crate) fn trees(&self, seed: u64, mut look: impl FnMut(&CrashState<'_>)) {
         let mut random = Random::new(seed);
-        let mut disk = Disk {
-            nodes: self.before.clone(),
-            pending: Vec::new(),
-            apart: self.other_volume_nodes(),
-        };
+        let mut disk = Disk { nodes: self.before.clone(), pending: Vec::new(), apart: self.other_volume_nodes() };
         let mut known = HashSet::new();
         for (number, (event, what)) in self.events.iter().enumerate() {
             disk.take(event);
@@ -173,11 +165,7 @@ impl Recording {
         let Some(Node::Dir(root)) = self.before.first() else {
             return found;
         };
-        let mut ids: Vec<Id> = self
-            .apart
-            .iter()
-            .filter_map(|name| root.get(name).copied())
-            .collect();
+        let mut ids: Vec<Id> = self.apart.iter().filter_map(|name| root.get(name).copied()).collect();
         while let Some(id) = ids.pop() {
             found.insert(id);
             if let Node::Dir(names) = &self.before[id] {
@@ -191,9 +179,7 @@ impl Recording {
     fn is_on_other_volume(&self, path: &Path) -> bool {
         let relative = self.relative(path);
         let first = relative.iter().next();
-        self.apart
-            .as_deref()
-            .is_some_and(|apart| first == Some(apart))
+        self.apart.as_deref().is_some_and(|apart| first == Some(apart))
     }
 
     /// Returns a path relative to the root, even if it was resolved through the link to the second volume.
@@ -242,8 +228,7 @@ impl Recording {
             beside.seen.push(seen.unwrap_or_else(|| Arc::new(now)));
         }
         let path = path.strip_prefix(&self.root).unwrap_or(path);
-        self.events
-            .push((event, format!("{what} {}", path.display())));
+        self.events.push((event, format!("{what} {}", path.display())));
     }
 
     /// Returns the files of the watched dir outside the root at an event.
@@ -308,11 +293,7 @@ impl Recording {
             None => self.create(Node::File(Vec::new()), path),
         }
         let id = self.find(path).unwrap();
-        self.push(
-            Event::Change(Change::Bytes(id, 0, bytes.to_vec())),
-            "write",
-            path,
-        );
+        self.push(Event::Change(Change::Bytes(id, 0, bytes.to_vec())), "write", path);
     }
 
     fn create_dirs(&mut self, dir: &Path) {
@@ -347,9 +328,7 @@ impl Disk {
             Event::SyncVolume { apart } => {
                 let on_it = self.apart.clone();
                 self.settle(|change| match change {
-                    Change::Names(names) => {
-                        names.iter().any(|(dir, ..)| on_it.contains(dir) == *apart)
-                    }
+                    Change::Names(names) => names.iter().any(|(dir, ..)| on_it.contains(dir) == *apart),
                     Change::SetLen(id, _) | Change::Bytes(id, ..) => on_it.contains(id) == *apart,
                 });
             }
@@ -410,11 +389,7 @@ fn choices(pending: usize, random: &mut Random) -> Vec<Vec<Fate>> {
     }
     for _ in 0..4 {
         let fates = [Fate::Kept, Fate::Kept, Fate::Lost, Fate::Torn];
-        choices.push(
-            (0..pending)
-                .map(|_| fates[random.below(fates.len())])
-                .collect(),
-        );
+        choices.push((0..pending).map(|_| fates[random.below(fates.len())]).collect());
     }
     choices
 }
@@ -440,9 +415,7 @@ fn do_change(nodes: &mut [Node], change: &Change) {
     match change {
         Change::Names(names) => {
             for (dir, name, id) in names {
-                let Node::Dir(entries) = &mut nodes[*dir] else {
-                    panic!("{} is no dir", name.display())
-                };
+                let Node::Dir(entries) = &mut nodes[*dir] else { panic!("{} is no dir", name.display()) };
                 match id {
                     Some(id) => entries.insert(name.clone(), *id),
                     None => entries.remove(name),
@@ -563,11 +536,7 @@ impl RecordingStorage {
 }
 
 impl Storage for RecordingStorage {
-    fn list_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
         RealStorage.list_sparing(dir, spares)
     }
 
@@ -580,10 +549,7 @@ impl Storage for RecordingStorage {
     }
 
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {
-        self.record(
-            || RealStorage.write_file(path, bytes, owner),
-            |recording| recording.write(path, bytes),
-        )
+        self.record(|| RealStorage.write_file(path, bytes, owner), |recording| recording.write(path, bytes))
     }
 
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
@@ -601,11 +567,7 @@ impl Storage for RecordingStorage {
                 let (at, len) = (usize::try_from(piece.to), usize::try_from(piece.len));
                 let (at, len) = (at.unwrap(), len.unwrap());
                 let bytes = std::fs::read(to).unwrap()[at..at + len].to_vec();
-                recording.push(
-                    Event::Change(Change::Bytes(id, at, bytes)),
-                    "write into",
-                    to,
-                );
+                recording.push(Event::Change(Change::Bytes(id, at, bytes)), "write into", to);
             },
         )
     }
@@ -634,8 +596,7 @@ impl Storage for RecordingStorage {
             || RealStorage.rename(from, to),
             |recording| {
                 let id = recording.find(from);
-                let ((from_dir, from_name), (to_dir, to_name)) =
-                    (recording.place(from), recording.place(to));
+                let ((from_dir, from_name), (to_dir, to_name)) = (recording.place(from), recording.place(to));
                 let names = Change::Names(vec![(from_dir, from_name, None), (to_dir, to_name, id)]);
                 recording.push(Event::Change(names), "rename to", to);
             },
@@ -677,10 +638,7 @@ impl Storage for RecordingStorage {
     }
 
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        self.record(
-            || RealStorage.create_dir(dir),
-            |recording| recording.create_dirs(dir),
-        )
+        self.record(|| RealStorage.create_dir(dir), |recording| recording.create_dirs(dir))
     }
 
     fn sync_file(&self, path: &Path) -> Result<(), DiskError> {

@@ -21,18 +21,13 @@ impl RunOutput {
     pub(crate) fn lines(&self) -> Vec<Value> {
         self.out
             .lines()
-            .map(|line| {
-                serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"))
-            })
+            .map(|line| serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}")))
             .collect()
     }
 
     /// Returns the JSON lines of one kind.
     pub(crate) fn kind(&self, kind: &str) -> Vec<Value> {
-        self.lines()
-            .into_iter()
-            .filter(|line| line["kind"] == kind)
-            .collect()
+        self.lines().into_iter().filter(|line| line["kind"] == kind).collect()
     }
 
     /// Returns the last JSON line, which is the summary.
@@ -45,11 +40,8 @@ impl RunOutput {
 
     /// Returns the codes of all findings, sorted, each once.
     pub(crate) fn codes(&self) -> Vec<String> {
-        let mut codes: Vec<String> = self
-            .kind("finding")
-            .iter()
-            .map(|line| line["code"].as_str().unwrap().to_owned())
-            .collect();
+        let mut codes: Vec<String> =
+            self.kind("finding").iter().map(|line| line["code"].as_str().unwrap().to_owned()).collect();
         codes.sort();
         codes.dedup();
         codes
@@ -107,9 +99,6 @@ pub(crate) fn run_output(output: Output) -> RunOutput {
     RunOutput {
         exit: output.status.code().unwrap_or(-1),
         out: text(output.stdout),
-        err: text(output.stderr)
-            .split_inclusive('\n')
-            .filter(|line| !line.starts_with("Working for "))
-            .collect(),
+        err: text(output.stderr).split_inclusive('\n').filter(|line| !line.starts_with("Working for ")).collect(),
     }
 }

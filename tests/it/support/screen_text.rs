@@ -19,9 +19,7 @@ pub(crate) fn shows_whole(screen: &str, text: &str) -> bool {
     let rows: Vec<Vec<String>> = screen.lines().map(parts).collect();
     rows.iter().enumerate().any(|(y, row)| {
         row.iter().any(|part| {
-            let mut rests = part
-                .char_indices()
-                .filter_map(|(at, _)| text.strip_prefix(&part[at..]));
+            let mut rests = part.char_indices().filter_map(|(at, _)| text.strip_prefix(&part[at..]));
             part.contains(&text) || rests.any(|rest| continues(&rows[y + 1..], rest))
         })
     })

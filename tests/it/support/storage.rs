@@ -3,9 +3,7 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use krescue::disk::{
-    DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage,
-};
+use krescue::disk::{DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
 
 /// Changes real files up to a limit, then fails every change, as after SIGKILL.
 ///
@@ -20,18 +18,12 @@ pub(crate) struct StoppingStorage {
 impl StoppingStorage {
     /// Stops after `changes` changes.
     pub(crate) fn after(changes: usize) -> Self {
-        Self {
-            left: AtomicUsize::new(changes),
-            tears: false,
-        }
+        Self { left: AtomicUsize::new(changes), tears: false }
     }
 
     /// Stops in the middle of the change that follows `changes` others. A write stores half of its bytes.
     pub(crate) fn in_the_middle_after(changes: usize) -> Self {
-        Self {
-            tears: true,
-            ..Self::after(changes)
-        }
+        Self { tears: true, ..Self::after(changes) }
     }
 
     /// Never stops, and does not sync.
@@ -46,20 +38,14 @@ impl StoppingStorage {
 
     fn change(&self, path: &Path) -> Result<(), DiskError> {
         self.left
-            .try_update(Ordering::SeqCst, Ordering::SeqCst, |left| {
-                left.checked_sub(1)
-            })
+            .try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1))
             .map(|_| ())
             .map_err(|_| DiskError::new(DiskAction::Write, path, std::io::Error::other("killed")))
     }
 }
 
 impl Storage for StoppingStorage {
-    fn list_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
         RealStorage.list_sparing(dir, spares)
     }
 

@@ -32,19 +32,14 @@ impl Frames {
     /// Adds `bytes`, and returns the output that can be shown.
     fn complete(&mut self, bytes: &[u8]) -> Vec<u8> {
         self.pending.extend_from_slice(bytes);
-        let after =
-            |mark: &[u8]| memchr::memmem::rfind(&self.pending, mark).map(|at| at + mark.len());
+        let after = |mark: &[u8]| memchr::memmem::rfind(&self.pending, mark).map(|at| at + mark.len());
         let (entered, left) = (after(b"\x1b[?1049h"), after(b"\x1b[?1049l"));
         // Every frame ends by hiding or showing the cursor.
         let drawn = after(b"\x1b[?25l").max(after(b"\x1b[?25h"));
         if entered != left {
             self.is_dashboard = entered > left;
         }
-        let end = if self.is_dashboard {
-            drawn.max(entered).unwrap_or(0)
-        } else {
-            self.pending.len()
-        };
+        let end = if self.is_dashboard { drawn.max(entered).unwrap_or(0) } else { self.pending.len() };
         self.pending.drain(..end).collect()
     }
 }
@@ -65,12 +60,7 @@ impl Terminal {
         command.env("LANG", "C.UTF-8");
         command.env_remove("NO_COLOR");
         command.env_remove("SSH_CONNECTION");
-        let size = PtySize {
-            rows,
-            cols,
-            pixel_width: 0,
-            pixel_height: 0,
-        };
+        let size = PtySize { rows, cols, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
         let child = pair.slave.spawn_command(command).unwrap();
         let mut reader = pair.master.try_clone_reader().unwrap();
@@ -86,13 +76,7 @@ impl Terminal {
             // The test may have ended already.
             let _ = sender.send(frames.pending);
         });
-        Self {
-            master: pair.master,
-            keys,
-            child,
-            output,
-            screen: vt100::Parser::new(some(rows), some(cols), 0),
-        }
+        Self { master: pair.master, keys, child, output, screen: vt100::Parser::new(some(rows), some(cols), 0) }
     }
 
     pub(crate) fn krescue(words: &[&str], temp: &Path, size: (u16, u16)) -> Self {
@@ -173,14 +157,7 @@ impl Terminal {
     }
 
     pub(crate) fn resize(&mut self, cols: u16, rows: u16) {
-        self.master
-            .resize(PtySize {
-                rows,
-                cols,
-                pixel_width: 0,
-                pixel_height: 0,
-            })
-            .unwrap();
+        self.master.resize(PtySize { rows, cols, pixel_width: 0, pixel_height: 0 }).unwrap();
         self.screen.screen_mut().set_size(some(rows), some(cols));
     }
 
@@ -197,14 +174,9 @@ impl Terminal {
             }
         };
         // The last output may arrive after the exit.
-        let is_restored =
-            |screen: &vt100::Screen| !screen.alternate_screen() && !screen.hide_cursor();
+        let is_restored = |screen: &vt100::Screen| !screen.alternate_screen() && !screen.hide_cursor();
         loop {
-            let timeout = if is_restored(self.screen.screen()) {
-                Duration::from_millis(200)
-            } else {
-                TIMEOUT
-            };
+            let timeout = if is_restored(self.screen.screen()) { Duration::from_millis(200) } else { TIMEOUT };
             let Ok(bytes) = self.output.recv_timeout(timeout) else {
                 break;
             };
@@ -250,7 +222,5 @@ fn wrapped_text_is_whole_and_shortened_text_is_not() {
 
 /// The command line shows "Esc Cancel" too, but without a frame around it.
 fn has_dialog(screen: &str) -> bool {
-    screen
-        .lines()
-        .any(|line| line.contains("Esc Cancel") && line.contains('│'))
+    screen.lines().any(|line| line.contains("Esc Cancel") && line.contains('│'))
 }

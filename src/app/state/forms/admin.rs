@@ -58,9 +58,7 @@ impl State {
     pub(crate) fn may_last(&self, plan: &LivePlan) -> bool {
         is_temporary(plan)
             && plan.topic().is_some()
-            && self
-                .emergency_settings()
-                .all(|it| it.plan.keep_request() != plan.keep_request())
+            && self.emergency_settings().all(|it| it.plan.keep_request() != plan.keep_request())
     }
 
     /// Checks whether `dialog` shows the result of a change that has yet to be kept or restored.
@@ -86,8 +84,7 @@ impl State {
         let mut brokers = freeing.map_or_else(Vec::new, |it| dialogs.results_of(it));
         if freeing.is_some_and(|it| it.stays.is_none()) {
             // The countdown stands for these brokers.
-            brokers
-                .retain(|it| it.pending.is_some() || it.reason != Some(NothingFreed::CheckPending));
+            brokers.retain(|it| it.pending.is_some() || it.reason != Some(NothingFreed::CheckPending));
         }
         let freeing = freeing.map(|it| (it, brokers.as_slice()));
         let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(&dialog.plan))];

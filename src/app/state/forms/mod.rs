@@ -126,10 +126,7 @@ pub struct PartitionDir {
 
 impl PartitionDir {
     pub(crate) fn of_row(logs: &Logs, row: &LogRow) -> Option<Self> {
-        Some(Self {
-            log_dir: logs.dir_of(row)?.path.clone(),
-            name: row.dir_name.clone(),
-        })
+        Some(Self { log_dir: logs.dir_of(row)?.path.clone(), name: row.dir_name.clone() })
     }
 }
 
@@ -218,10 +215,7 @@ pub enum FormReply {
     /// A plan for the running cluster was checked. The plan itself follows.
     Admin(AdminCheck),
     /// The checklist that answers this request, line by line.
-    Checklist(
-        crate::present::mirror::failover::ChecklistRequest,
-        Vec<String>,
-    ),
+    Checklist(crate::present::mirror::failover::ChecklistRequest, Vec<String>),
     /// The plan of an election was made.
     Cluster(Arc<ClusterReview>),
     /// The results of the brokers, for the [`Event::Freed`](crate::app::Event::Freed) that follows.

@@ -51,9 +51,6 @@ impl RepairChoice {
 
 impl PartitionDir {
     pub(crate) fn of(repairs: &PartitionRepairs) -> Self {
-        Self {
-            log_dir: repairs.log_dir.clone(),
-            name: repairs.dir_name.clone(),
-        }
+        Self { log_dir: repairs.log_dir.clone(), name: repairs.dir_name.clone() }
     }
 }

@@ -4,9 +4,7 @@ use crate::app::state::{Prompt, State, Work};
 use crate::app::verdict::{HostVerdict, is_before_serving};
 use crate::plan::preflight::Problem;
 use crate::present::confirm::Phrase;
-use crate::present::service::{
-    ServiceAction, ServiceOffer, ServiceOrder, start_phrase, stop_phrase,
-};
+use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder, start_phrase, stop_phrase};
 
 pub(crate) const START_KEY: char = 'B';
 pub(crate) const STOP_KEY: char = 'H';
@@ -52,26 +50,16 @@ impl State {
 impl ServiceForm {
     pub(crate) fn refusal(&self, state: &State) -> Option<String> {
         // A plan that is at the gate has neither a job nor a lock yet.
-        let has_job =
-            state.world.logs.is_at_gate() || state.world.running().is_some_and(Work::is_apply);
+        let has_job = state.world.logs.is_at_gate() || state.world.running().is_some_and(Work::is_apply);
         if has_job && self.action == ServiceAction::Start {
             return Some("A job is changing the log dirs. Wait for its end.".to_owned());
         }
-        self.offer
-            .as_ref()?
-            .refusal
-            .clone()
-            .or_else(|| state.session.refusal())
+        self.offer.as_ref()?.refusal.clone().or_else(|| state.session.refusal())
     }
 
     /// Returns the order and what confirms it now, or `None` while it is refused or being prepared.
     pub(crate) fn order(&self, state: &State) -> Option<(ServiceOrder, Phrase)> {
-        let command = self
-            .offer
-            .as_ref()?
-            .command
-            .clone()
-            .filter(|_| self.refusal(state).is_none())?;
+        let command = self.offer.as_ref()?.command.clone().filter(|_| self.refusal(state).is_none())?;
         let (action, host) = (self.action, HostVerdict::of(state));
         let risk = state.world.logs.report().and_then(|it| it.start_risk);
         let (verdict, phrase) = match action {
@@ -83,13 +71,6 @@ impl ServiceForm {
                 (check.headline.clone(), stop_phrase(&check.problems))
             }
         };
-        Some((
-            ServiceOrder {
-                action,
-                command,
-                verdict,
-            },
-            phrase,
-        ))
+        Some((ServiceOrder { action, command, verdict }, phrase))
     }
 }

@@ -63,9 +63,8 @@ impl TruncateForm {
         let typed = self.partition.value().trim();
         self.log = command::find_log(typed, state);
         let names = state.world.logs.rows().map(|row| row.dir_name.as_str());
-        let mut names: Vec<_> = names
-            .filter(|name| name.contains(typed) && !name.starts_with("__cluster_metadata"))
-            .collect();
+        let mut names: Vec<_> =
+            names.filter(|name| name.contains(typed) && !name.starts_with("__cluster_metadata")).collect();
         // The exact name comes first, then the names that start with it. Kafka's own topics come last.
         names.order_by_key(|&name| {
             let rank = (name != typed, !name.starts_with(typed));
@@ -102,9 +101,7 @@ impl TruncateForm {
         };
         if offset < range.start {
             let start = text::offset(range.start);
-            return Err(format!(
-                "The offset must be at least {start}, the log start offset."
-            ));
+            return Err(format!("The offset must be at least {start}, the log start offset."));
         }
         if offset >= range.end {
             let end = text::offset(range.end);
@@ -113,9 +110,7 @@ impl TruncateForm {
                     "{name} is damaged at offset {end}. To truncate there or later, repair it first: press Esc, then R."
                 ));
             }
-            return Err(format!(
-                "Nothing would be deleted. The offset must be below {end}, the log end offset."
-            ));
+            return Err(format!("Nothing would be deleted. The offset must be below {end}, the log end offset."));
         }
         Ok(Some(target))
     }
@@ -126,9 +121,7 @@ impl TruncateEffect {
     pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount) -> Self {
         let mut all = plan.partitions();
         let Some(log) = all.find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
-            return Self::Invalid(
-                "This directory is not a partition that can be truncated.".to_owned(),
-            );
+            return Self::Invalid("This directory is not a partition that can be truncated.".to_owned());
         };
         let finding = |code| log.findings.iter().find(|finding| finding.code == code);
         match &log.verdict {
@@ -139,18 +132,12 @@ impl TruncateEffect {
             }
             _ => {
                 let reason = finding(FindingCode::NoEffect).map(|finding| finding.text.clone());
-                return Self::Invalid(
-                    reason.unwrap_or_else(|| "Nothing would be deleted.".to_owned()),
-                );
+                return Self::Invalid(reason.unwrap_or_else(|| "Nothing would be deleted.".to_owned()));
             }
         }
         let mut lines = account::record_lines(loss);
         // The preview does not ask the other brokers, so the plan may say the opposite.
-        if loss
-            .entries
-            .iter()
-            .any(|it| it.other_copies == Copies::Unknown)
-        {
+        if loss.entries.iter().any(|it| it.other_copies == Copies::Unknown) {
             for line in lines.iter_mut().filter(|it| it.label == "Replicas") {
                 "The plan shows whether another replica has them.".clone_into(&mut line.text);
                 line.tone = Tone::Plain;

@@ -26,9 +26,7 @@ impl VersionForm {
         match self.version.value().trim().parse::<KafkaVersion>() {
             Ok(version) if version.is_compared() => Ok(version),
             Ok(version) => Err(format!("krescue was not tested with Kafka {version}.")),
-            Err(_) => {
-                Err("Type a version such as 3.9.1, or 7.9.1-ccs for Confluent Platform.".to_owned())
-            }
+            Err(_) => Err("Type a version such as 3.9.1, or 7.9.1-ccs for Confluent Platform.".to_owned()),
         }
     }
 }

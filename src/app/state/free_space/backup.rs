@@ -18,11 +18,7 @@ impl BackupRoom {
 
     /// Proposes a backup only if the plan can have one, as the next step does.
     pub(crate) fn proposal(self) -> Copies {
-        if self.fits() {
-            Copies::Kept
-        } else {
-            Copies::None
-        }
+        if self.fits() { Copies::Kept } else { Copies::None }
     }
 
     /// Returns the value of the field, and what it means.

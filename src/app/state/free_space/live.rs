@@ -41,57 +41,32 @@ pub(super) fn files_of(way: &LiveWay) -> Option<&Way> {
 /// Checks whether the next step names this row. Their amounts differ while the volume grows.
 fn is_named_by(way: &LiveWay, step: &AdminRequest) -> bool {
     match (&way.action, step) {
-        (
-            LiveStep::Retention { topic, .. },
-            AdminRequest::Configs {
-                topic: named, set, ..
-            },
-        ) => topic == named && set.iter().any(|(key, _)| key == "retention.bytes"),
-        (
-            LiveStep::DeleteRecords { partition, .. },
-            AdminRequest::DeleteRecords {
-                partition: named, ..
-            },
-        ) => partition == named,
+        (LiveStep::Retention { topic, .. }, AdminRequest::Configs { topic: named, set, .. }) => {
+            topic == named && set.iter().any(|(key, _)| key == "retention.bytes")
+        }
+        (LiveStep::DeleteRecords { partition, .. }, AdminRequest::DeleteRecords { partition: named, .. }) => {
+            partition == named
+        }
         _ => false,
     }
 }
 
 impl FreeDialog {
     /// Shows the ways of a running broker. `amount` is the one that was asked for, and `step` is the next step.
-    pub(crate) fn show_live(
-        &mut self,
-        all: LiveWays,
-        amount: Option<u64>,
-        step: Option<&AdminRequest>,
-    ) {
+    pub(crate) fn show_live(&mut self, all: LiveWays, amount: Option<u64>, step: Option<&AdminRequest>) {
         self.stage = FreeStage::Asking;
         if !self.fields.is_given {
             self.propose(Some(all.target).filter(|it| *it > 0));
         }
-        let amount = if self.fields.is_given {
-            amount
-        } else {
-            self.fields.target
-        };
+        let amount = if self.fields.is_given { amount } else { self.fields.target };
         let step = step.filter(|_| !self.fields.is_given);
-        let may_select =
-            |way: &LiveWay| way.is_harmless() || step.is_some_and(|it| is_named_by(way, it));
-        let mut list = LiveList {
-            all,
-            marked: BTreeSet::new(),
-            amount,
-        };
+        let may_select = |way: &LiveWay| way.is_harmless() || step.is_some_and(|it| is_named_by(way, it));
+        let mut list = LiveList { all, marked: BTreeSet::new(), amount };
         let marks = &self.fields.marks;
-        let rows = list
-            .all
-            .ways
-            .iter()
-            .enumerate()
-            .filter(|(at, way)| match marks.as_slice() {
-                [] => list.all.best == Some(*at) && may_select(way),
-                marks => marks.iter().any(|mark| self.is_live_way_in(mark, way)),
-            });
+        let rows = list.all.ways.iter().enumerate().filter(|(at, way)| match marks.as_slice() {
+            [] => list.all.best == Some(*at) && may_select(way),
+            marks => marks.iter().any(|mark| self.is_live_way_in(mark, way)),
+        });
         // Of the rows that exclude each other, the one with the least loss comes last and stays.
         for at in rows.map(|it| it.0).rev().collect::<Vec<_>>() {
             list.toggle(at);
@@ -117,10 +92,9 @@ impl FreeDialog {
             (LiveStep::DeleteRecords { partition, .. }, Some(UsageKey::Log(name))) => {
                 mark.topic().is_some() && partition.to_string() == *name
             }
-            (
-                LiveStep::Retention { topic, .. } | LiveStep::LocalRetention { topic, .. },
-                Some(UsageKey::Topic(_)),
-            ) => mark.topic() == Some(topic),
+            (LiveStep::Retention { topic, .. } | LiveStep::LocalRetention { topic, .. }, Some(UsageKey::Topic(_))) => {
+                mark.topic() == Some(topic)
+            }
             _ => false,
         }
     }

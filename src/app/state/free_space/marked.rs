@@ -19,11 +19,7 @@ impl FreeDialog {
     /// Returns the rows inside the marks, up to a given amount, and notes the marks that contain no row.
     pub(super) fn rows_of_marks(&mut self, list: &Candidates<'_>) -> Marks {
         let mut used = BTreeSet::new();
-        let mut missing = self
-            .fields
-            .target
-            .filter(|_| self.fields.is_given)
-            .unwrap_or(u64::MAX);
+        let mut missing = self.fields.target.filter(|_| self.fields.is_given).unwrap_or(u64::MAX);
         let mut take = |contains: &dyn Fn(&Mark) -> bool, freed: u64| {
             let marks = self.fields.marks.iter().enumerate();
             let found: Vec<_> = marks.filter(|it| contains(it.1)).map(|it| it.0).collect();
@@ -38,17 +34,10 @@ impl FreeDialog {
         let ways = ways.filter(|way| take(&|mark| self.is_way_in(mark, way), way.freed));
         let names: Vec<_> = ways.map(Way::name).collect();
         let mut rows = list.marks(&names).unwrap_or_default();
-        let mut take_path =
-            |dir: &Path, path: &[UsageKey], freed| take(&|mark| mark.contains(dir, path), freed);
+        let mut take_path = |dir: &Path, path: &[UsageKey], freed| take(&|mark| mark.contains(dir, path), freed);
         for (at, it) in list.stale.iter().enumerate() {
             let is_offered = it.proof == StaleProof::Proved && it.kind != UsageKind::StrayDirs;
-            if is_offered
-                && take_path(
-                    &it.log_dir,
-                    &path_of_dir(it.kind, &it.dir_name),
-                    it.allocated,
-                )
-            {
+            if is_offered && take_path(&it.log_dir, &path_of_dir(it.kind, &it.dir_name), it.allocated) {
                 rows.stale.insert(at);
             }
         }
@@ -78,9 +67,7 @@ impl FreeDialog {
                 UsageKey::Entry(_) | UsageKey::Kind(UsageKind::Foreign) => {
                     "krescue offers only large, closed files that no program seems to need."
                 }
-                _ if self.fields.live.is_some() => {
-                    "A running broker takes one of these rows at a time."
-                }
+                _ if self.fields.live.is_some() => "A running broker takes one of these rows at a time.",
                 UsageKey::Segment(_) => "A closed segment can be deleted only with all older ones.",
                 _ => "No row deletes exactly that.",
             };

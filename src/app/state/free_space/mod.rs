@@ -232,9 +232,8 @@ impl FreeDialog {
 
     /// Selects for the target only among the lines that `is_wanted` accepts, if there are any.
     pub fn prefer(&mut self, is_wanted: impl Fn(&FreeLine) -> bool) {
-        let wanted: Vec<usize> = (0..self.lines.len())
-            .filter(|at| self.lines.get(*at).is_some_and(&is_wanted))
-            .collect();
+        let wanted: Vec<usize> =
+            (0..self.lines.len()).filter(|at| self.lines.get(*at).is_some_and(&is_wanted)).collect();
         if wanted.is_empty() {
             return;
         }
@@ -277,11 +276,7 @@ impl FreeDialog {
         for way in &mut self.fields.ways {
             way.is_marked &= wanted == 0 || !way.takes(&line.log_dir, &line.dir_name);
         }
-        for other in self
-            .lines
-            .iter_mut()
-            .filter(|other| other.is_same_partition(&line))
-        {
+        for other in self.lines.iter_mut().filter(|other| other.is_same_partition(&line)) {
             match (line.cost, other.cost) {
                 (DeletionCost::Records, DeletionCost::PastRetention) if wanted > 0 => {
                     other.marked = other.pieces.len();
@@ -302,11 +297,7 @@ impl FreeDialog {
             Some(offer) if self.is_automatic() => CleanupAsk::Free(offer.target),
             _ => CleanupAsk::Marked(self.choices()),
         };
-        CleanupRequest {
-            ask,
-            on: Some(self.dir.clone()),
-            copies: self.copies,
-        }
+        CleanupRequest { ask, on: Some(self.dir.clone()), copies: self.copies }
     }
 
     fn choices(&self) -> Vec<FreeChoice> {
@@ -316,30 +307,16 @@ impl FreeDialog {
                 DeletionCost::Leftover(kind) => FreeWhat::Leftover(kind),
                 _ => FreeWhat::Segments(line.marked),
             };
-            let is_same = |choice: &&mut FreeChoice| {
-                choice.log_dir == line.log_dir && choice.dir_name == line.dir_name
-            };
+            let is_same = |choice: &&mut FreeChoice| choice.log_dir == line.log_dir && choice.dir_name == line.dir_name;
             // The two lines of a partition form one prefix.
-            if let (
-                FreeWhat::Segments(more),
-                Some(FreeChoice {
-                    what: FreeWhat::Segments(count),
-                    ..
-                }),
-            ) = (
+            if let (FreeWhat::Segments(more), Some(FreeChoice { what: FreeWhat::Segments(count), .. })) = (
                 what,
-                choices
-                    .iter_mut()
-                    .find(|choice| is_same(choice) && matches!(choice.what, FreeWhat::Segments(_))),
+                choices.iter_mut().find(|choice| is_same(choice) && matches!(choice.what, FreeWhat::Segments(_))),
             ) {
                 *count += more;
                 continue;
             }
-            choices.push(FreeChoice {
-                log_dir: line.log_dir.clone(),
-                dir_name: line.dir_name.clone(),
-                what,
-            });
+            choices.push(FreeChoice { log_dir: line.log_dir.clone(), dir_name: line.dir_name.clone(), what });
         }
         choices
     }
@@ -350,8 +327,7 @@ mod tests {
     use super::*;
     use crate::log::UsageKind;
     use crate::plan::cleanup::{
-        CleanupGoal, FreeableLog, FreeableSegment, GroupCommits, StaleFiles, StaleProof,
-        plan_cleanup,
+        CleanupGoal, FreeableLog, FreeableSegment, GroupCommits, StaleFiles, StaleProof, plan_cleanup,
     };
     use crate::present::cleanup::offer::free_lines;
     use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -395,17 +371,9 @@ mod tests {
 
     fn dialog(target: u64) -> FreeDialog {
         let leftovers = [leftover()];
-        let logs = [
-            log("a", &[(1, true), (2, false), (9, false)]),
-            log("b", &[(5, false), (6, false)]),
-        ];
+        let logs = [log("a", &[(1, true), (2, false), (9, false)]), log("b", &[(5, false), (6, false)])];
         let chosen = plan_cleanup(CleanupGoal::Free(target), &leftovers, &logs);
-        let lines = free_lines(
-            &leftovers,
-            &logs,
-            (&chosen, &GroupCommits::default()),
-            |_| None,
-        );
+        let lines = free_lines(&leftovers, &logs, (&chosen, &GroupCommits::default()), |_| None);
         let mut dialog = FreeDialog::new("/d1".into(), "");
         dialog.lines.clone_from(&lines);
         dialog.stage = FreeStage::Ranked(Arc::new(FreeOffer {
@@ -429,16 +397,7 @@ mod tests {
     fn marks(dialog: &FreeDialog) -> Vec<(String, usize)> {
         let lines = dialog.lines.iter();
         lines
-            .map(|line| {
-                (
-                    format!(
-                        "{} {}",
-                        line.dir_name,
-                        crate::present::cleanup::contents(line)
-                    ),
-                    line.marked,
-                )
-            })
+            .map(|line| (format!("{} {}", line.dir_name, crate::present::cleanup::contents(line)), line.marked))
             .collect()
     }
 
@@ -475,9 +434,7 @@ mod tests {
         dialog.cursor = 2;
         dialog.mark_by(1);
         let choices = dialog.request().ask;
-        let CleanupAsk::Marked(choices) = choices else {
-            panic!("{choices:?}")
-        };
+        let CleanupAsk::Marked(choices) = choices else { panic!("{choices:?}") };
         assert_eq!(choices[0].what, FreeWhat::Leftover(UsageKind::DeleteDirs));
         assert_eq!(choices[1].what, FreeWhat::Segments(3));
         // Keeping the expired segments also keeps the records after them.

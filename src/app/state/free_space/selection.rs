@@ -19,11 +19,8 @@ impl FreeDialog {
         self.is_changed = false;
         self.stage = FreeStage::Ranked(offer);
         self.fields.choices = Choices::all(true);
-        let Some(all) = self
-            .fields
-            .candidates
-            .clone()
-            .filter(|_| !self.fields.is_given && self.fields.marks.is_empty())
+        let Some(all) =
+            self.fields.candidates.clone().filter(|_| !self.fields.is_given && self.fields.marks.is_empty())
         else {
             return;
         };
@@ -31,9 +28,7 @@ impl FreeDialog {
             self.fields.choices.also.clear();
             return self.propose(all.safe_amount());
         }
-        let proposal = all
-            .list()
-            .propose(all.missing, all.headroom, &Choices::all(true));
+        let proposal = all.list().propose(all.missing, all.headroom, &Choices::all(true));
         self.propose(Some(proposal.target));
         self.fields.choices = proposal.choices;
         let mut ways = all.others.ways.iter();
@@ -47,9 +42,7 @@ impl FreeDialog {
         let all = self.fields.candidates.as_ref();
         let choices = &mut self.fields.choices;
         (choices.also, choices.is_lossless) = (Also::ALL.into(), !is_allowed);
-        choices.topic = all
-            .and_then(|it| it.others.inflow.growing_topic())
-            .map(str::to_owned);
+        choices.topic = all.and_then(|it| it.others.inflow.growing_topic()).map(str::to_owned);
     }
 
     /// Checks whether valid records could make up what the selection lacks.
@@ -62,12 +55,7 @@ impl FreeDialog {
 
     /// Selects what is marked in the Volumes pane, or else rows for the amount, without reading the files again.
     pub(crate) fn reselect(&mut self) {
-        let Some(all) = self
-            .fields
-            .candidates
-            .clone()
-            .filter(|_| self.offer().is_some())
-        else {
+        let Some(all) = self.fields.candidates.clone().filter(|_| self.offer().is_some()) else {
             return;
         };
         let (list, choices) = (all.list(), self.fields.choices.clone());
@@ -137,8 +125,7 @@ impl FreeDialog {
 
     /// Checks whether `cleanup --free` selects the same. It reads the consumer groups before it ranks valid records.
     pub(super) fn is_automatic(&self) -> bool {
-        let is_unranked =
-            |it: &FreeLine| it.cost == DeletionCost::Records && it.marked > 0 && it.groups_unasked;
+        let is_unranked = |it: &FreeLine| it.cost == DeletionCost::Records && it.marked > 0 && it.groups_unasked;
         !self.is_changed
             && self.marked_ways().next().is_none()
             && (self.fields.choices.topic.is_none() || self.lost() == 0)
@@ -148,16 +135,12 @@ impl FreeDialog {
     /// Checks whether the selection deletes something that a backup would hold.
     pub(crate) fn has_backup(&self) -> bool {
         let mut ways = self.marked_ways();
-        self.class() > Some(Class::A)
-            || ways.any(|it| matches!(it.also(), None | Some(Also::Replicas)))
+        self.class() > Some(Class::A) || ways.any(|it| matches!(it.also(), None | Some(Also::Replicas)))
     }
 
     pub(crate) fn backup_room(&self) -> BackupRoom {
         let is_here = self.offer().is_some_and(|it| it.copies_here);
-        BackupRoom {
-            bytes: self.freed(),
-            space: is_here.then_some(0).or(self.fields.backup_space),
-        }
+        BackupRoom { bytes: self.freed(), space: is_here.then_some(0).or(self.fields.backup_space) }
     }
 
     /// Sets the backup for the selection, unless the operator has chosen one.
@@ -169,15 +152,7 @@ impl FreeDialog {
     /// Returns the topic of the row that has the focus.
     pub(crate) fn focused_topic(&self) -> Option<String> {
         match self.fields.focus {
-            FreeFocus::Way(at) => self
-                .fields
-                .live
-                .as_ref()?
-                .all
-                .ways
-                .get(at)?
-                .topic()
-                .map(str::to_owned),
+            FreeFocus::Way(at) => self.fields.live.as_ref()?.all.ways.get(at)?.topic().map(str::to_owned),
             FreeFocus::Lines => {
                 let line = self.lines.get(self.cursor)?;
                 Some(parse_partition(&line.dir_name).ok()?.topic)
@@ -188,11 +163,7 @@ impl FreeDialog {
 
     /// Returns why the selection cannot be planned with the chosen backup.
     pub(crate) fn backup_obstacle(&self) -> Option<&'static str> {
-        let has_quarantine = self
-            .fields
-            .candidates
-            .as_ref()
-            .is_none_or(|it| it.quarantine.is_some());
+        let has_quarantine = self.fields.candidates.as_ref().is_none_or(|it| it.quarantine.is_some());
         if self.copies == Copies::None || !has_quarantine {
             return None;
         }

@@ -179,13 +179,7 @@ impl LogRow {
 
     /// Returns the first of its most severe findings.
     pub fn worst(&self) -> Option<&Finding> {
-        self.findings.iter().reduce(|worst, finding| {
-            if finding.severity > worst.severity {
-                finding
-            } else {
-                worst
-            }
-        })
+        self.findings.iter().reduce(|worst, finding| if finding.severity > worst.severity { finding } else { worst })
     }
 
     /// Returns the severity of its worst finding.
@@ -202,9 +196,7 @@ impl LogRow {
     /// Returns the decision that it needs, if any.
     pub fn open_ask(&self) -> Option<&crate::plan::LossDecision> {
         match &self.verdict {
-            Some(Verdict::Ask(ask)) if !ask.accepted && self.state != Some(LogState::Done) => {
-                Some(ask)
-            }
+            Some(Verdict::Ask(ask)) if !ask.accepted && self.state != Some(LogState::Done) => Some(ask),
             _ => None,
         }
     }
@@ -305,8 +297,7 @@ impl Logs {
                     row.place = Place::Listed;
                     // A listing skips the metadata log and what Kafka cannot load, so its zeros are not sizes.
                     let is_fatal = |it: &Finding| it.severity == Severity::Fatal;
-                    let is_skipped =
-                        row.is_metadata_log() || partition.findings.iter().any(is_fatal);
+                    let is_skipped = row.is_metadata_log() || partition.findings.iter().any(is_fatal);
                     let is_counted = partition.segments > 0 || !is_skipped;
                     row.segments = is_counted.then_some(partition.segments);
                     row.bytes = is_counted.then_some(partition.bytes);
@@ -358,23 +349,13 @@ impl Logs {
     /// Takes one event of a scan or of a job, and returns whether the order of the rows may have changed.
     pub fn on_event(&mut self, event: &JobEvent) -> bool {
         match event {
-            JobEvent::Log {
-                log_dir,
-                dir_name,
-                state,
-                verdict,
-            } => {
+            JobEvent::Log { log_dir, dir_name, state, verdict } => {
                 if let Some(id) = self.find_or_add(log_dir, dir_name).map(|row| row.id) {
                     self.on_state(id, *state, verdict.as_ref());
                 }
                 true
             }
-            JobEvent::Segment {
-                log_dir,
-                dir_name,
-                bytes,
-                ..
-            } => {
+            JobEvent::Segment { log_dir, dir_name, bytes, .. } => {
                 if let Some(row) = self.find_or_add(log_dir, dir_name)
                     && !matches!(row.state, Some(LogState::Planned | LogState::Left))
                 {
@@ -383,11 +364,7 @@ impl Logs {
                 }
                 false
             }
-            JobEvent::Finding {
-                log_dir,
-                dir_name,
-                finding,
-            } => {
+            JobEvent::Finding { log_dir, dir_name, finding } => {
                 match dir_name {
                     Some(name) => {
                         if let Some(id) = self.find_or_add(log_dir, name).map(|row| row.id) {
@@ -413,10 +390,7 @@ impl Logs {
     /// Takes the counters of a scan or job.
     pub fn on_progress(&mut self, dirs: &[DirProgress]) {
         for progress in dirs {
-            if let Some(dir) = self
-                .dir_at(&progress.log_dir)
-                .and_then(|at| self.dirs.get_mut(at))
-            {
+            if let Some(dir) = self.dir_at(&progress.log_dir).and_then(|at| self.dirs.get_mut(at)) {
                 dir.progress = Some(progress.clone());
             }
         }
@@ -476,9 +450,10 @@ impl Logs {
             dir.label = (1..=longest)
                 .map(|parts| ends(&dir.path, parts))
                 .find(|label| {
-                    paths.iter().enumerate().all(|(other, path)| {
-                        other == index || ends(path, label.split('/').count()) != *label
-                    })
+                    paths
+                        .iter()
+                        .enumerate()
+                        .all(|(other, path)| other == index || ends(path, label.split('/').count()) != *label)
                 })
                 .unwrap_or_else(|| dir.path.display().to_string());
         }

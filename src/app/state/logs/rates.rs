@@ -59,11 +59,7 @@ struct Job {
 impl Rates {
     /// Forgets the previous scan or startup.
     pub(crate) fn restart(&mut self) {
-        *self = Self {
-            job: self.job.take(),
-            deleted: self.deleted,
-            ..Self::default()
-        };
+        *self = Self { job: self.job.take(), deleted: self.deleted, ..Self::default() };
     }
 
     /// Returns the mean bytes per second of a partition in progress; `None` until it has advanced.
@@ -102,9 +98,7 @@ impl Rates {
 
     /// Returns the name and the size of each partition that a job moved to the quarantine.
     pub(crate) fn quarantined(&self, job: &str) -> &[(String, u64)] {
-        self.job(job)
-            .map(|it| it.quarantined.as_slice())
-            .unwrap_or_default()
+        self.job(job).map(|it| it.quarantined.as_slice()).unwrap_or_default()
     }
 
     fn job(&self, id: &str) -> Option<&Job> {
@@ -143,11 +137,8 @@ impl Logs {
             WorkKind::Apply { job, .. } => {
                 let known = self.rates.job.take().filter(|it| it.id == *job);
                 let quarantined = known.map_or_else(|| self.to_quarantine(), |it| it.quarantined);
-                self.rates.job = Some(Job {
-                    id: job.clone(),
-                    elapsed_ms: work.at.0.saturating_sub(work.started.0),
-                    quarantined,
-                });
+                self.rates.job =
+                    Some(Job { id: job.clone(), elapsed_ms: work.at.0.saturating_sub(work.started.0), quarantined });
             }
             WorkKind::Scan | WorkKind::Verify => {
                 if self.rates.scan_started != Some(work.started) {

@@ -72,10 +72,7 @@ impl ReplicaColumn {
 
     /// Returns whether the column sorts in descending order by default.
     pub fn descends(self) -> bool {
-        matches!(
-            self,
-            Self::LagRecords | Self::LagBytes | Self::Rate | Self::InSyncIn | Self::Note
-        )
+        matches!(self, Self::LagRecords | Self::LagBytes | Self::Rate | Self::InSyncIn | Self::Note)
     }
 
     /// Returns the column whose name starts with `name`, ignoring case.

@@ -64,9 +64,7 @@ impl Estimator {
         let left_ms = match (is_stalled, lag) {
             (true, _) => None,
             (false, 0) => Some(0),
-            (false, _) => {
-                (u128::from(lag) * u128::from(interval_ms)).checked_div(u128::from(progress))
-            }
+            (false, _) => (u128::from(lag) * u128::from(interval_ms)).checked_div(u128::from(progress)),
         };
         let seconds = |ms: u128| u64::try_from(ms.div_ceil(1000)).unwrap_or(u64::MAX);
         let measured = left_ms.map_or(InSyncIn::Never, |ms| InSyncIn::Seconds(seconds(ms)));
@@ -110,11 +108,7 @@ mod tests {
     #[test]
     fn the_pauses_between_bursts_never_read_as_never() {
         let all = estimates(200, |s| 100_000 + 50 * s - 3_000 * (s / 11));
-        assert!(
-            all[11..]
-                .iter()
-                .all(|it| matches!(it, InSyncIn::Seconds(_)))
-        );
+        assert!(all[11..].iter().all(|it| matches!(it, InSyncIn::Seconds(_))));
     }
 
     #[test]

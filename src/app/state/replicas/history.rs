@@ -158,9 +158,7 @@ impl History {
 
     /// Gives each row its track, in case partitions were added, deleted or reassigned.
     fn align(&mut self, rows: &[ReplicaRow]) {
-        let is_same = |(row, track): (&ReplicaRow, &Track)| {
-            row.broker == track.key.1 && row.partition == track.key.0
-        };
+        let is_same = |(row, track): (&ReplicaRow, &Track)| row.broker == track.key.1 && row.partition == track.key.0;
         if rows.len() == self.tracks.len() && rows.iter().zip(&self.tracks).all(is_same) {
             return;
         }
@@ -179,9 +177,7 @@ impl History {
             let of_broker = self.brokers.get(&row.broker).and_then(|it| it.eta);
             track.eta = match (track.eta, of_broker) {
                 _ if track.estimator.is_none() => track.eta,
-                (InSyncIn::Seconds(own), Some(InSyncIn::Seconds(all))) => {
-                    InSyncIn::Seconds(own.min(all))
-                }
+                (InSyncIn::Seconds(own), Some(InSyncIn::Seconds(all))) => InSyncIn::Seconds(own.min(all)),
                 (_, Some(all @ InSyncIn::Seconds(_))) => all,
                 (own, _) => own,
             };
@@ -224,25 +220,14 @@ fn push_bounded<T>(values: &mut VecDeque<T>, value: T) {
 }
 
 fn is_stalled(row: &ReplicaRow) -> bool {
-    let stalls = |it: &Cause| {
-        matches!(
-            it,
-            Cause::StandsStill { .. } | Cause::NotTakenIn { .. } | Cause::LeaderCorrupt { .. }
-        )
-    };
+    let stalls =
+        |it: &Cause| matches!(it, Cause::StandsStill { .. } | Cause::NotTakenIn { .. } | Cause::LeaderCorrupt { .. });
     row.causes.iter().any(stalls)
 }
 
 impl Track {
     fn new(key: ReplicaKey) -> Self {
-        Self {
-            key,
-            last_end: None,
-            series: Series::default(),
-            estimator: None,
-            lag: None,
-            eta: InSyncIn::Unknown,
-        }
+        Self { key, last_end: None, series: Series::default(), estimator: None, lag: None, eta: InSyncIn::Unknown }
     }
 
     fn update(&mut self, facts: &ClusterFacts, row: &ReplicaRow, leader: Option<&ReplicaRow>) {
@@ -260,11 +245,7 @@ impl Track {
         });
         let (Some(records), false) = (row.lag_records, row.is_in_sync()) else {
             self.estimator = None;
-            self.eta = if row.is_in_sync() {
-                InSyncIn::Now
-            } else {
-                InSyncIn::Unknown
-            };
+            self.eta = if row.is_in_sync() { InSyncIn::Now } else { InSyncIn::Unknown };
             return;
         };
         let initial = match row.in_sync_in {
@@ -287,12 +268,7 @@ fn infer_lag(leader: &ReplicaRow, end: Offset, source: LagSource) -> Option<Lag>
         let scaled = u128::from(leader.bytes?) * u128::from(records);
         u64::try_from(scaled.checked_div(after(leader.log_start?)?.into())?).ok()
     };
-    Some(Lag {
-        records,
-        bytes: if records == 0 { Some(0) } else { bytes() },
-        has_exact_bytes: false,
-        source,
-    })
+    Some(Lag { records, bytes: if records == 0 { Some(0) } else { bytes() }, has_exact_bytes: false, source })
 }
 
 impl Backlog {
@@ -353,9 +329,6 @@ mod tests {
             series.push(lag);
         }
         let times = [1, 2, 3, 4].map(Timestamp).into();
-        assert_eq!(
-            series.points(&times),
-            [(Timestamp(2), 0), (Timestamp(4), 7)]
-        );
+        assert_eq!(series.points(&times), [(Timestamp(2), 0), (Timestamp(4), 7)]);
     }
 }

@@ -112,11 +112,7 @@ mod tests {
     #[test]
     fn the_selection_stays_on_its_replica_when_rows_move() {
         let all = [1, 2, 3];
-        let mut cluster = view(vec![
-            row("a", 0, 1, &all),
-            row("a", 0, 2, &all),
-            row("b", 0, 2, &all),
-        ]);
+        let mut cluster = view(vec![row("a", 0, 1, &all), row("a", 0, 2, &all), row("b", 0, 2, &all)]);
         let mut table = ReplicaTable::default();
         table.open_list();
         table.refresh(&cluster);
@@ -151,16 +147,9 @@ mod tests {
 
     #[test]
     fn sums_count_partitions_once() {
-        let cluster = view(vec![
-            row("a", 0, 1, &[2]),
-            row("a", 0, 2, &[2]),
-            row("a", 0, 3, &[2]),
-        ]);
+        let cluster = view(vec![row("a", 0, 1, &[2]), row("a", 0, 2, &[2]), row("a", 0, 3, &[2])]);
         let sums = cluster.facts.unwrap().sums();
         assert_eq!((sums.partitions, sums.out_of_sync), (1, 2));
-        assert_eq!(
-            (sums.under_min_isr, sums.only_here, sums.in_sync_in),
-            (1, 1, None)
-        );
+        assert_eq!((sums.under_min_isr, sums.only_here, sums.in_sync_in), (1, 1, None));
     }
 }

@@ -52,12 +52,7 @@ impl StoredReplicas {
 }
 
 /// Returns a replica with its assignment and without measurements.
-fn row(
-    partition: TopicPartition,
-    broker: i32,
-    image: &PartitionImage,
-    min_isr: Option<usize>,
-) -> ReplicaRow {
+fn row(partition: TopicPartition, broker: i32, image: &PartitionImage, min_isr: Option<usize>) -> ReplicaRow {
     ReplicaRow {
         partition,
         broker,

@@ -45,13 +45,7 @@ pub(crate) struct TotalLag {
 
 impl Default for TotalLag {
     fn default() -> Self {
-        Self {
-            records: 0,
-            bytes: Some(0),
-            has_exact_bytes: true,
-            source: LagSource::Answer,
-            unknown: 0,
-        }
+        Self { records: 0, bytes: Some(0), has_exact_bytes: true, source: LagSource::Answer, unknown: 0 }
     }
 }
 

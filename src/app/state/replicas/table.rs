@@ -223,9 +223,7 @@ impl ReplicaTable {
         let shown = all.clone().filter(|(_, it)| match page {
             ReplicaPage::Brokers => true,
             ReplicaPage::Broker(id) => it.row.broker == id && self.matches_filter(it.row),
-            ReplicaPage::List => {
-                self.scope.contains(it.row, facts.node_id) && self.matches_filter(it.row)
-            }
+            ReplicaPage::List => self.scope.contains(it.row, facts.node_id) && self.matches_filter(it.row),
         });
         let order = sorted(shown.collect(), self.sort, self.direction);
         let problems = all.filter(|(_, it)| is_behind(it.row));
@@ -236,10 +234,7 @@ impl ReplicaTable {
         if page == ReplicaPage::Brokers {
             for &index in &self.order {
                 if let Some(row) = facts.rows.get(index) {
-                    self.orders_by_broker
-                        .entry(row.broker)
-                        .or_default()
-                        .push(index);
+                    self.orders_by_broker.entry(row.broker).or_default().push(index);
                 }
             }
             self.show_selected_broker();
@@ -287,27 +282,14 @@ impl ReplicaTable {
     }
 
     /// Selects a row of the overview or of a broker's preview: the replica of the partition `name`, or else a broker.
-    pub(crate) fn select_listed(
-        &mut self,
-        cluster: &ClusterView,
-        is_overview: bool,
-        index: usize,
-        name: &str,
-    ) {
-        let listed = if is_overview {
-            &self.worst
-        } else {
-            &self.order
-        };
+    pub(crate) fn select_listed(&mut self, cluster: &ClusterView, is_overview: bool, index: usize, name: &str) {
+        let listed = if is_overview { &self.worst } else { &self.order };
         // A newer sample may have moved the row.
         let indexes = listed.get(index).into_iter().chain(listed);
         let mut rows = indexes.filter_map(|it| self.facts(cluster)?.rows.get(*it));
         let row = rows.find(|it| it.partition.to_string() == name);
         self.pinned = row.map(|it| (it.partition.clone(), it.broker));
-        let id = || {
-            name.split_whitespace()
-                .find_map(|it| it.parse::<i32>().ok())
-        };
+        let id = || name.split_whitespace().find_map(|it| it.parse::<i32>().ok());
         (self.page, self.pinned_broker) = match self.pinned {
             Some((_, broker)) => (ReplicaPage::Broker(broker), Some(broker)),
             None => (ReplicaPage::Brokers, id().or(self.pinned_broker)),
@@ -328,8 +310,7 @@ impl ReplicaTable {
 
     /// Moves the cursor by `rows`, and stops at both ends.
     pub fn move_by(&mut self, cluster: &ClusterView, rows: isize) {
-        let moved =
-            |place: usize, len: usize| place.saturating_add_signed(rows).min(len.saturating_sub(1));
+        let moved = |place: usize, len: usize| place.saturating_add_signed(rows).min(len.saturating_sub(1));
         if self.page() == ReplicaPage::Brokers {
             let brokers = &self.summary.brokers;
             let place = self.selected_broker().map_or(0, |(place, _)| place);

@@ -52,10 +52,7 @@ impl CurrentLimit {
         // A negative value means "no limit", which is looser than any other.
         let looseness = |value: &&i64| u64::try_from(**value).unwrap_or(u64::MAX);
         let (tightest, loosest) = (values.iter(), values.iter());
-        match (
-            tightest.min_by_key(looseness),
-            loosest.max_by_key(looseness),
-        ) {
+        match (tightest.min_by_key(looseness), loosest.max_by_key(looseness)) {
             (Some(min), Some(max)) if min == max => Self::Same(*min),
             (Some(min), Some(max)) => Self::Between(*min, *max),
             _ => Self::Unknown,
@@ -100,11 +97,7 @@ pub(crate) struct RetentionForm {
 
 impl RetentionForm {
     /// Opens the form on `scope`. It never opens on all topics: then [`Self::propose`] chooses one.
-    pub(crate) fn new(
-        scope: WhatIfScope,
-        anchor: Option<TopicPartition>,
-        opened_from: PaneId,
-    ) -> Self {
+    pub(crate) fn new(scope: WhatIfScope, anchor: Option<TopicPartition>, opened_from: PaneId) -> Self {
         let scope = match scope {
             WhatIfScope::Host => WhatIfScope::Topic(String::new()),
             narrow => narrow,
@@ -133,24 +126,14 @@ impl RetentionForm {
         let mut sizes = std::collections::BTreeMap::<&str, u64>::new();
         for log in &host.logs {
             let size = sizes.entry(&log.facts.topic_partition.topic).or_default();
-            *size = log
-                .facts
-                .segments
-                .iter()
-                .fold(*size, |sum, it| sum.saturating_add(it.bytes));
+            *size = log.facts.segments.iter().fold(*size, |sum, it| sum.saturating_add(it.bytes));
         }
         let largest = host.logs.iter().rev().max_by_key(|log| {
             let topic = log.facts.topic_partition.topic.as_str();
-            (
-                !topic.starts_with("__"),
-                log.limits.deletes(),
-                sizes.get(topic).copied(),
-            )
+            (!topic.starts_with("__"), log.limits.deletes(), sizes.get(topic).copied())
         });
         self.anchor = largest.map(|log| log.facts.topic_partition.clone());
-        self.scope_error = largest
-            .is_none()
-            .then(|| "This broker has no topic.".to_owned());
+        self.scope_error = largest.is_none().then(|| "This broker has no topic.".to_owned());
         if let Some(anchor) = &self.anchor {
             self.scope = WhatIfScope::Topic(anchor.topic.clone());
             self.scope_name = Field::proposed(scope_name(&self.scope));
@@ -191,11 +174,7 @@ impl RetentionForm {
     /// Returns the typed limits. A proposed value is the current setting, so it is not tried.
     pub(crate) fn typed(&self) -> WhatIfEdit {
         let input = |field: &Field| {
-            if field.is_proposed() {
-                Input::default()
-            } else {
-                Input::new(field.value().to_owned())
-            }
+            if field.is_proposed() { Input::default() } else { Input::new(field.value().to_owned()) }
         };
         WhatIfEdit {
             ms: input(&self.time),
@@ -223,22 +202,14 @@ impl RetentionForm {
 
     /// Moves the focus to another row. Tab wraps around, and the arrows stop at both ends.
     pub(crate) fn step_focus(&mut self, action: &Action, has_backup: bool) {
-        let all = [
-            FormRow::Scope,
-            FormRow::Time,
-            FormRow::Size,
-            FormRow::Backup,
-        ];
+        let all = [FormRow::Scope, FormRow::Time, FormRow::Size, FormRow::Backup];
         let len = (all.len() - usize::from(!has_backup)).cast_signed();
         let next = match *action {
             Action::Complete(step) => (self.focus as isize + step).rem_euclid(len),
             Action::MoveBy(step) => (self.focus as isize + step).clamp(0, len - 1),
             _ => return,
         };
-        self.focus = all
-            .get(next.cast_unsigned())
-            .copied()
-            .unwrap_or(FormRow::Time);
+        self.focus = all.get(next.cast_unsigned()).copied().unwrap_or(FormRow::Time);
         if self.scope_error.is_none() {
             self.scope_name = Field::proposed(scope_name(&self.scope));
         }
@@ -282,10 +253,7 @@ impl RetentionForm {
             FormRow::Scope => {
                 let before = self.scope_name.value().to_owned();
                 let completes = step == Some(1) && self.scope_error.is_some();
-                match host
-                    .filter(|_| completes)
-                    .and_then(|it| similar_topic(it, before.trim()))
-                {
+                match host.filter(|_| completes).and_then(|it| similar_topic(it, before.trim())) {
                     // The name counts as typed, so a second press does not widen the scope.
                     Some(topic) => {
                         self.scope_name = Field::default();
@@ -337,14 +305,8 @@ impl RetentionForm {
 
 /// Returns the first topic that starts with `part`, or else the first that contains it.
 fn similar_topic<'a>(host: &'a HostRetention, part: &str) -> Option<&'a str> {
-    let topics = || {
-        host.logs
-            .iter()
-            .map(|log| log.facts.topic_partition.topic.as_str())
-    };
-    topics()
-        .find(|it| it.starts_with(part))
-        .or_else(|| topics().find(|it| it.contains(part)))
+    let topics = || host.logs.iter().map(|log| log.facts.topic_partition.topic.as_str());
+    topics().find(|it| it.starts_with(part)).or_else(|| topics().find(|it| it.contains(part)))
 }
 
 /// Returns the name of the topic or partition, or "all topics".

@@ -48,12 +48,7 @@ pub(crate) struct Impact {
 }
 
 impl Impact {
-    pub(super) fn new(
-        host: &HostRetention,
-        scope: &WhatIfScope,
-        actual: &Outlook,
-        tried: &Outlook,
-    ) -> Self {
+    pub(super) fn new(host: &HostRetention, scope: &WhatIfScope, actual: &Outlook, tried: &Outlook) -> Self {
         let mut impact = Self::default();
         let verdicts = actual.judged.logs.iter().zip(&tried.judged.logs);
         for (number, (log, (before, after))) in host.logs.iter().zip(verdicts).enumerate() {

@@ -28,13 +28,7 @@ impl SegmentMap {
     ///
     /// If the width allows, every segment gets a column and a border, and only the remaining columns follow the scale.
     /// Otherwise small segments share a column. The last segment always has a column of its own.
-    pub(crate) fn new(
-        log: &LogFacts,
-        judged: &LogRetention,
-        scale: MapScale,
-        now: Timestamp,
-        width: u16,
-    ) -> Self {
+    pub(crate) fn new(log: &LogFacts, judged: &LogRetention, scale: MapScale, now: Timestamp, width: u16) -> Self {
         let count = log.segments.len();
         let Some(last_column) = width.checked_sub(1) else {
             return Self::default();
@@ -70,11 +64,7 @@ impl SegmentMap {
                     if let Some(before) = before {
                         before.columns.end = start - border;
                     }
-                    blocks.push(Block {
-                        segments: index..index + 1,
-                        columns: start..width,
-                        fate,
-                    });
+                    blocks.push(Block { segments: index..index + 1, columns: start..width, fate });
                 }
             }
             fixed = fixed.saturating_add(least);

@@ -8,9 +8,7 @@ mod route;
 mod values;
 mod what_if;
 
-pub(crate) use form::{
-    CurrentLimit, FormRow, FormStatus, RetentionForm, parse_partition, scope_name,
-};
+pub(crate) use form::{CurrentLimit, FormRow, FormStatus, RetentionForm, parse_partition, scope_name};
 pub(crate) use impact::{Deletion, Impact};
 pub(crate) use map::SegmentMap;
 pub(crate) use outlook::Outlook;
@@ -24,8 +22,8 @@ use std::sync::Arc;
 use super::World;
 use crate::cluster::SettingsTable;
 use crate::plan::retention::{
-    FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, RetentionVerdict,
-    StaleSegmentKind, TopicRetention, WhatIf, WhatIfScope,
+    FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, RetentionVerdict, StaleSegmentKind,
+    TopicRetention, WhatIf, WhatIfScope,
 };
 use crate::present::facts::Presence;
 use crate::terms::{Offset, Timestamp};
@@ -132,10 +130,7 @@ pub(crate) struct LastRead {
 
 /// The state of the Segments pane.
 #[derive(Debug, Clone, Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "a running read and stale rows are independent"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "a running read and stale rows are independent")]
 pub struct SegmentsView {
     /// The open partition. `None` shows the host map.
     pub open: Option<LogKey>,
@@ -204,16 +199,12 @@ impl SegmentsView {
             self.tried = Some(tried);
         }
         let topics = &self.actual.judged.topics;
-        self.unfolded
-            .take_if(|name| topics.iter().all(|it| it.topic != *name));
+        self.unfolded.take_if(|name| topics.iter().all(|it| it.topic != *name));
         self.rows = self.list_rows(facts);
         if self.form.is_none() && self.host_cursor(facts).is_none() {
             // The cursor stays with its topic when the level changes.
             let topic = self.topic(facts);
-            let same = self
-                .rows
-                .iter()
-                .find(|it| self.outlook().topic(&facts.host, it) == topic.as_deref());
+            let same = self.rows.iter().find(|it| self.outlook().topic(&facts.host, it) == topic.as_deref());
             let row = same.or(self.rows.first());
             self.host_selected = row.and_then(|row| self.key_of(facts, row));
         }
@@ -252,8 +243,7 @@ impl SegmentsView {
             listed.map(HostRow::Log).collect()
         };
         let topic = self.listed_topic();
-        let is_of_topic =
-            |log: &RetainedLog| topic.is_none_or(|it| it == log.facts.topic_partition.topic);
+        let is_of_topic = |log: &RetainedLog| topic.is_none_or(|it| it == log.facts.topic_partition.topic);
         // A form shows everything in its scope, so the filter must not hide any of it.
         if self.form.is_none() && self.filter.is_active() {
             logs_where(&|log| {
@@ -281,9 +271,7 @@ impl SegmentsView {
     pub(crate) fn select(&mut self, facts: &RetentionFacts, key: HostKey) {
         (self.open, self.host_selected) = (None, Some(key));
         if !self.filter.is_active() {
-            let name = self
-                .selected_log(facts)
-                .map(|it| &it.facts.topic_partition.topic);
+            let name = self.selected_log(facts).map(|it| &it.facts.topic_partition.topic);
             let mut topics = self.judged().topics.iter();
             let has_level = topics.any(|it| Some(&it.topic) == name && it.logs.len() > 1);
             self.unfolded = name.filter(|_| has_level).cloned();
@@ -314,17 +302,9 @@ impl SegmentsView {
         if let Some(form) = self.form.as_ref().or(self.submitted.as_ref()) {
             return form.scope.clone();
         }
-        match (
-            self.what_if.reach,
-            self.selected_log(facts),
-            self.topic(facts),
-        ) {
-            (WhatIfExtent::Partition, Some(log), _) => {
-                WhatIfScope::Partition(log.facts.topic_partition.clone())
-            }
-            (WhatIfExtent::Partition | WhatIfExtent::Topic, _, Some(topic)) => {
-                WhatIfScope::Topic(topic)
-            }
+        match (self.what_if.reach, self.selected_log(facts), self.topic(facts)) {
+            (WhatIfExtent::Partition, Some(log), _) => WhatIfScope::Partition(log.facts.topic_partition.clone()),
+            (WhatIfExtent::Partition | WhatIfExtent::Topic, _, Some(topic)) => WhatIfScope::Topic(topic),
             _ => WhatIfScope::Host,
         }
     }
@@ -369,10 +349,7 @@ impl SegmentsView {
         };
         let mut cells = Vec::new();
         for block in SegmentMap::new(&log.facts, judged, self.scale, facts.host.now, width).blocks {
-            let verdict = judged
-                .segments
-                .get(block.segments.start)
-                .map(|it| it.verdict);
+            let verdict = judged.segments.get(block.segments.start).map(|it| it.verdict);
             let cell = match block.fate {
                 Fate::Soon => MapCell::NextDay,
                 _ => verdict.map_or(MapCell::Nothing, MapCell::Of),
@@ -393,9 +370,7 @@ pub(crate) fn torn_bytes(world: &World, log: &RetainedLog) -> u64 {
     if facts.recovered_from.is_none() || world.presence() != Some(&Presence::Down) {
         return 0;
     }
-    let id = logs
-        .dir_at(&facts.log_dir)
-        .and_then(|dir| logs.id(dir, &facts.dir_name));
+    let id = logs.dir_at(&facts.log_dir).and_then(|dir| logs.id(dir, &facts.dir_name));
     let listed = id.and_then(|id| logs.row(id)).and_then(|row| row.bytes);
     listed.map_or(0, |bytes| bytes.saturating_sub(facts.bytes()))
 }

@@ -42,11 +42,7 @@ impl Outlook {
             outlook.logs.push(tally);
             outlook.longest_name = outlook.longest_name.max(log.facts.dir_name.chars().count());
             let is_tried = scope.contains(&log.facts.topic_partition);
-            outlook.limits.push(log.limits.what_if(if is_tried {
-                limits
-            } else {
-                WhatIf::default()
-            }));
+            outlook.limits.push(log.limits.what_if(if is_tried { limits } else { WhatIf::default() }));
             let dirty = judged.dirty.map_or(0, |dirty| dirty.dirty_bytes);
             outlook.compaction_backlog = outlook.compaction_backlog.saturating_add(dirty);
         }

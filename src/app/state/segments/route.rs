@@ -33,8 +33,7 @@ impl RetentionForm {
     /// Returns the action of Enter: a cleanup if the broker is stopped, a change of the topic's config if it is running.
     pub(crate) fn route(&self, state: &State) -> Result<Operation, Obstacle> {
         let (limits, error) = state.view.segments.what_if.wish();
-        let (Some(facts), Some(presence)) = (&state.shown().retention, state.world.presence())
-        else {
+        let (Some(facts), Some(presence)) = (&state.shown().retention, state.world.presence()) else {
             return Err(Obstacle::StillReading);
         };
         if error.is_some() || self.scope_error.is_some() {
@@ -44,20 +43,14 @@ impl RetentionForm {
             return Err(Obstacle::NothingTyped);
         }
         let name = scope_name(&self.scope);
-        let mut topics = facts
-            .host
-            .logs
-            .iter()
-            .map(|it| &it.facts.topic_partition.topic);
+        let mut topics = facts.host.logs.iter().map(|it| &it.facts.topic_partition.topic);
         let act = match (presence, &self.scope) {
             (Presence::Unknown { why }, _) => Err(Obstacle::BrokerStateUnknown(why.clone())),
             (Presence::Running { .. }, WhatIfScope::Topic(_)) => Ok(config_change(name, limits)),
             (Presence::Running { .. }, _) => Err(Obstacle::NeedsTopic),
             _ if self.impact.partitions == 0 => Err(Obstacle::EmptyScope),
             _ if self.impact.offline.segments == 0 => Err(Obstacle::NothingToDelete),
-            (_, WhatIfScope::Partition(_)) if topics.any(|topic| *topic == name) => {
-                Err(Obstacle::AmbiguousName)
-            }
+            (_, WhatIfScope::Partition(_)) if topics.any(|topic| *topic == name) => Err(Obstacle::AmbiguousName),
             (Presence::Down, scope) => Ok(Operation::CleanUp(CleanupAsk::Shorten(Shorten {
                 names: Vec::from_iter((*scope != WhatIfScope::Host).then_some(name)),
                 limits,
@@ -69,10 +62,7 @@ impl RetentionForm {
 }
 
 fn config_change(topic: String, limits: WhatIf) -> Operation {
-    let values = [
-        ("retention.ms", limits.retention_ms),
-        ("retention.bytes", limits.retention_bytes),
-    ];
+    let values = [("retention.ms", limits.retention_ms), ("retention.bytes", limits.retention_bytes)];
     let setting = |(key, value): (&str, Option<i64>)| Some((key.to_owned(), value?.to_string()));
     Operation::Live(AdminRequest::Configs {
         topic,

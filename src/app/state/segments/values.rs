@@ -12,8 +12,7 @@ const MIN_BARE_NUMBER: i64 = 1000;
 pub(super) fn parse_time_limit(text: &str) -> Result<i64, String> {
     let add_unit = |n| format!("Add a unit, as in {n}d or {n}h.");
     without_unit(&text.to_ascii_lowercase(), add_unit).unwrap_or_else(|| {
-        parse_duration_ms(text)
-            .map_err(|_| "Not a time. Try 1d, 36h, 90 min or unlimited.".to_owned())
+        parse_duration_ms(text).map_err(|_| "Not a time. Try 1d, 36h, 90 min or unlimited.".to_owned())
     })
 }
 
@@ -22,8 +21,7 @@ pub(super) fn parse_size_limit(text: &str) -> Result<i64, String> {
     let text = text.to_ascii_lowercase();
     let add_unit = |n| format!("Add a unit, as in {n}MiB or {n}GiB.");
     without_unit(&text, add_unit).unwrap_or_else(|| {
-        parse_retention_bytes(&text)
-            .map_err(|_| "Not a size. Try 500MiB, 20 GiB or unlimited.".to_owned())
+        parse_retention_bytes(&text).map_err(|_| "Not a size. Try 500MiB, 20 GiB or unlimited.".to_owned())
     })
 }
 
@@ -45,32 +43,14 @@ mod tests {
 
     #[test]
     fn ordinary_spellings_of_a_time_are_understood() {
-        for text in [
-            "1d",
-            "24h",
-            "1 day",
-            "1 Day",
-            "1440 min",
-            "86400000",
-            "0.5d 12 hrs",
-        ] {
+        for text in ["1d", "24h", "1 day", "1 Day", "1440 min", "86400000", "0.5d 12 hrs"] {
             assert_eq!(parse_time_limit(text), Ok(86_400_000), "{text}");
         }
         assert_eq!(parse_time_limit("5m"), Ok(300_000));
         assert_eq!(parse_time_limit("5ms"), Ok(5));
         assert_eq!(parse_time_limit("2w"), Ok(1_209_600_000));
         assert_eq!(parse_time_limit("unlimited"), Ok(-1));
-        for text in [
-            "7",
-            "d",
-            "-2",
-            "-1d",
-            "1 month",
-            "1d 5",
-            "1.2.3h",
-            "日",
-            "99999999999999w",
-        ] {
+        for text in ["7", "d", "-2", "-1d", "1 month", "1d 5", "1.2.3h", "日", "99999999999999w"] {
             assert!(parse_time_limit(text).is_err(), "{text}");
         }
     }
@@ -87,16 +67,7 @@ mod tests {
 
     #[test]
     fn a_proposed_limit_parses_to_the_same_value() {
-        for value in [
-            -1,
-            0,
-            7,
-            1500,
-            3_600_000,
-            734_003_200,
-            86_400_000_000,
-            i64::MAX,
-        ] {
+        for value in [-1, 0, 7, 1500, 3_600_000, 734_003_200, 86_400_000_000, i64::MAX] {
             assert_eq!(parse_time_limit(&time_limit_text(value)), Ok(value));
             assert_eq!(parse_size_limit(&size_limit_text(value)), Ok(value));
         }

@@ -23,15 +23,8 @@ pub enum LogColumn {
 
 impl LogColumn {
     /// All columns, from left to right.
-    pub const ALL: [Self; 7] = [
-        Self::Partition,
-        Self::Dir,
-        Self::State,
-        Self::Segments,
-        Self::Bytes,
-        Self::Offsets,
-        Self::Finding,
-    ];
+    pub const ALL: [Self; 7] =
+        [Self::Partition, Self::Dir, Self::State, Self::Segments, Self::Bytes, Self::Offsets, Self::Finding];
 
     /// Returns the column's name for `:sort`.
     pub fn title(self) -> &'static str {
@@ -48,10 +41,7 @@ impl LogColumn {
 
     /// Checks whether the natural order is descending: large numbers and severe findings come first.
     pub fn descends(self) -> bool {
-        matches!(
-            self,
-            Self::Segments | Self::Bytes | Self::Offsets | Self::Finding
-        )
+        matches!(self, Self::Segments | Self::Bytes | Self::Offsets | Self::Finding)
     }
 
     /// Returns the column whose name or title on screen starts with `name`, ignoring case.
@@ -62,9 +52,7 @@ impl LogColumn {
             "LOSS" => "OFFSETS",
             other => other,
         };
-        (!name.is_empty())
-            .then(|| Self::ALL.into_iter().find(|c| c.title().starts_with(name)))
-            .flatten()
+        (!name.is_empty()).then(|| Self::ALL.into_iter().find(|c| c.title().starts_with(name))).flatten()
     }
 
     /// Returns the column `step` places to the right, wrapping around.

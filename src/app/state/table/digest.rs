@@ -103,10 +103,7 @@ impl Digest {
 
     /// Sums up `rows`, which are all listed rows in the order of their names.
     pub(super) fn of_rows(logs: &Logs, rows: &[&LogRow]) -> Self {
-        let mut digest = Self {
-            dirs: vec![Tally::default(); logs.dirs.len()],
-            ..Self::default()
-        };
+        let mut digest = Self { dirs: vec![Tally::default(); logs.dirs.len()], ..Self::default() };
         let (mut notable, mut unread) = (Vec::new(), Vec::new());
         for &row in rows {
             let status = row.status();
@@ -162,11 +159,7 @@ pub(super) fn with_findings(logs: &Logs, rows: &[&LogRow], is_by_urgency: bool) 
     for (severity, before, range) in [
         (Severity::Fatal, Status::NeedsDecision, 0..usize::MAX),
         (Severity::Loss, Status::InProgress, 0..MAX_ABOVE_PROGRESS),
-        (
-            Severity::Loss,
-            Status::ToTrim,
-            MAX_ABOVE_PROGRESS..usize::MAX,
-        ),
+        (Severity::Loss, Status::ToTrim, MAX_ABOVE_PROGRESS..usize::MAX),
         (Severity::Warning, Status::Ok, 0..usize::MAX),
     ] {
         while let Some(row) = rest.next_if(|row| !is_by_urgency || row.status() < before) {

@@ -20,19 +20,11 @@ impl Filter {
             Some(rest) => (true, rest),
             None => (false, text),
         };
-        let mut filter = Self {
-            text: text.to_owned(),
-            inverted,
-            ..Self::default()
-        };
+        let mut filter = Self { text: text.to_owned(), inverted, ..Self::default() };
         if pattern.is_empty() {
             return filter;
         }
-        match regex::RegexBuilder::new(pattern)
-            .case_insensitive(true)
-            .size_limit(1 << 20)
-            .build()
-        {
+        match regex::RegexBuilder::new(pattern).case_insensitive(true).size_limit(1 << 20).build() {
             Ok(regex) => filter.regex = Some(regex),
             Err(error) => {
                 let text = error.to_string();
@@ -60,9 +52,7 @@ impl Filter {
 
     /// Checks whether a row with these texts is shown.
     pub fn lets_pass<'a>(&self, mut texts: impl Iterator<Item = &'a str>) -> bool {
-        self.regex
-            .as_ref()
-            .is_none_or(|regex| texts.any(|text| regex.is_match(text)) != self.inverted)
+        self.regex.as_ref().is_none_or(|regex| texts.any(|text| regex.is_match(text)) != self.inverted)
     }
 }
 

@@ -217,9 +217,7 @@ impl LogTable {
                 // A partition never disappears from under the cursor, and neither does a mark.
                 let pinned = self.selected().filter(|_| self.anchor == Anchor::Row);
                 entries.retain(|entry| match *entry {
-                    Entry::Partition(id)
-                        if is_healthy(entry) && pinned != Some(id) && !self.marks.contains(&id) =>
-                    {
+                    Entry::Partition(id) if is_healthy(entry) && pinned != Some(id) && !self.marks.contains(&id) => {
                         self.folded.push(id);
                         false
                     }

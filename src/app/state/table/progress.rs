@@ -49,9 +49,7 @@ impl Meter {
 
     fn of_startup(progress: Option<BootProgress>, items: Option<Fraction>) -> Self {
         // The estimate is about bytes, and a clean startup reads none.
-        let left = progress
-            .filter(|it| it.bytes_total > 0)
-            .and_then(|it| u64::try_from(it.left?.likely_ms).ok());
+        let left = progress.filter(|it| it.bytes_total > 0).and_then(|it| u64::try_from(it.left?.likely_ms).ok());
         Self {
             bytes: progress.and_then(|it| Fraction::of(it.bytes_done, Some(it.bytes_total))),
             items,
@@ -143,11 +141,7 @@ pub(crate) fn of_partition(world: &World, row: &LogRow) -> Option<Meter> {
     let left = bytes.zip(rate);
     let left = left.and_then(|(bytes, rate)| seconds(bytes.total - bytes.done, rate));
     // The estimate of the log dir has more samples, and no partition ends after its log dir.
-    let of_dir = || {
-        Activity::of(world)?
-            .dir(world.logs.dir_of(row)?)?
-            .seconds_left
-    };
+    let of_dir = || Activity::of(world)?.dir(world.logs.dir_of(row)?)?.seconds_left;
     Some(Meter {
         bytes,
         items: Fraction::of(row.segments_read, segments),

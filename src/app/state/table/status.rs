@@ -56,50 +56,31 @@ impl Logs {
         if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
             return own;
         }
-        let entries = self
-            .report()
-            .map(|it| it.loss.entries.as_slice())
-            .unwrap_or_default();
+        let entries = self.report().map(|it| it.loss.entries.as_slice()).unwrap_or_default();
         let key = (Cause::StartupRecovery, &row.dir_name);
-        let rest = entries
-            .iter()
-            .skip(entries.partition_point(|it| (it.cause, &it.partition) < key));
+        let rest = entries.iter().skip(entries.partition_point(|it| (it.cause, &it.partition) < key));
         let cuts = rest.take_while(|it| (it.cause, &it.partition) == key);
         match Count::total(cuts.clone()).number() {
-            records @ (None | Some(1..)) if is_open => Loss {
-                records,
-                bytes: cuts.map(|it| it.bytes).sum(),
-            },
+            records @ (None | Some(1..)) if is_open => Loss { records, bytes: cuts.map(|it| it.bytes).sum() },
             _ if self.is_judged_by_rows() || is_open && !self.awaits_verdict() => own,
             // The row counts only valid records, so its number would differ from the account's.
             _ => {
                 let cuts = row.findings.iter().filter(|it| it.is_cut());
-                Loss {
-                    records: None,
-                    bytes: own.bytes.max(cuts.map(|it| it.lost_bytes).sum()),
-                }
+                Loss { records: None, bytes: own.bytes.max(cuts.map(|it| it.lost_bytes).sum()) }
             }
         }
     }
 
     /// Returns what Kafka would cut from `rows`, or the records without a proved copy if the verdict counts any.
     pub(crate) fn at_risk(&self, rows: &[LogId]) -> Option<Loss> {
-        let losses = rows
-            .iter()
-            .filter_map(|id| Some(self.loss_of(self.row(*id)?)));
+        let losses = rows.iter().filter_map(|id| Some(self.loss_of(self.row(*id)?)));
         let sum = losses.reduce(|sum, loss| Loss {
             records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
             bytes: sum.bytes.saturating_add(loss.bytes),
         })?;
-        let cuts = self
-            .report()
-            .into_iter()
-            .flat_map(|it| it.loss.of_cause(Cause::StartupRecovery));
+        let cuts = self.report().into_iter().flat_map(|it| it.loss.of_cause(Cause::StartupRecovery));
         let lost = Count::total(cuts.filter(|it| it.is_data_loss())).number();
-        Some(Loss {
-            records: lost.filter(|it| *it > 0).or(sum.records),
-            ..sum
-        })
+        Some(Loss { records: lost.filter(|it| *it > 0).or(sum.records), ..sum })
     }
 }
 
@@ -147,9 +128,7 @@ impl LogRow {
             (_, Some(Verdict::Refused { .. })) => Status::CannotLoad,
             (_, Some(Verdict::Unreadable { .. })) => Status::Unreadable,
             (_, Some(Verdict::Recover)) => match by_findings(Status::Ok) {
-                Status::Damaged if self.findings.iter().any(Finding::survives_startup) => {
-                    Status::Damaged
-                }
+                Status::Damaged if self.findings.iter().any(Finding::survives_startup) => Status::Damaged,
                 _ if self.cuts => Status::ToTrim,
                 status => status,
             },

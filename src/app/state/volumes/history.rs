@@ -41,11 +41,7 @@ impl Samples {
     /// Returns all samples in the form that growth rates are computed from.
     pub(crate) fn to_vec(&self) -> Vec<UsedSample> {
         let of_volume = |(volume, points): (&String, &Vec<(Timestamp, u64)>)| {
-            let sample = |&(at, used): &(Timestamp, u64)| UsedSample {
-                at,
-                volume: volume.clone(),
-                used,
-            };
+            let sample = |&(at, used): &(Timestamp, u64)| UsedSample { at, volume: volume.clone(), used };
             points.iter().map(sample).collect::<Vec<_>>()
         };
         self.by_volume.iter().flat_map(of_volume).collect()
@@ -75,25 +71,15 @@ struct Fill {
 
 impl Writes {
     /// Covers the last day, or all segments if none was written in that time. Returns `None` without segments.
-    pub(super) fn of<'a>(
-        logs: impl Iterator<Item = &'a LogFacts> + Clone,
-        now: Timestamp,
-    ) -> Option<Self> {
+    pub(super) fn of<'a>(logs: impl Iterator<Item = &'a LogFacts> + Clone, now: Timestamp) -> Option<Self> {
         let all = || logs.clone().flat_map(|log| fills(log, now));
         let age = |time: i64| now.0.saturating_sub(time);
         let oldest = age(all().map(|fill| fill.start).min()?);
         let is_recent = all().any(|fill| age(fill.end) < DAY_MS);
-        let span = if is_recent {
-            oldest.min(DAY_MS)
-        } else {
-            oldest
-        };
+        let span = if is_recent { oldest.min(DAY_MS) } else { oldest };
         let step = span.max(MIN_SPAN_MS).saturating_add(POINTS - 1) / POINTS;
-        let mut writes = Self {
-            from: now.0.saturating_sub(step.saturating_mul(POINTS)),
-            step,
-            by_dir: BTreeMap::new(),
-        };
+        let mut writes =
+            Self { from: now.0.saturating_sub(step.saturating_mul(POINTS)), step, by_dir: BTreeMap::new() };
         for log in logs {
             let mut buckets = writes.by_dir.remove(&log.log_dir).unwrap_or_default();
             buckets.resize(usize::try_from(POINTS).unwrap_or(0), 0);
@@ -124,14 +110,11 @@ impl Writes {
     /// Returns the bytes that were written to `dirs` after `time`.
     fn after(&self, dirs: &[&Path], time: i64) -> u64 {
         let of_bucket = |(index, &bytes): (i64, &u64)| {
-            let end = self
-                .from
-                .saturating_add((index + 1).saturating_mul(self.step));
+            let end = self.from.saturating_add((index + 1).saturating_mul(self.step));
             share(bytes, end.saturating_sub(time), self.step)
         };
         let dirs = dirs.iter().filter_map(|dir| self.by_dir.get(*dir));
-        dirs.flat_map(|buckets| (0..).zip(buckets).map(of_bucket))
-            .fold(0, u64::saturating_add)
+        dirs.flat_map(|buckets| (0..).zip(buckets).map(of_bucket)).fold(0, u64::saturating_add)
     }
 }
 
@@ -254,11 +237,7 @@ fn interpolate(samples: &[(i64, u64)], time: i64) -> u64 {
         (Some(&(start, from)), Some(&(end, to))) => {
             let (elapsed, length) = (time.saturating_sub(start), end.saturating_sub(start));
             let moved = share(from.abs_diff(to), elapsed, length);
-            if to > from {
-                from + moved
-            } else {
-                from - moved
-            }
+            if to > from { from + moved } else { from - moved }
         }
         (Some(only), None) | (None, Some(only)) => only.1,
         (None, None) => 0,
@@ -305,13 +284,8 @@ mod tests {
 
     fn history(log: &LogFacts, samples: &[(Timestamp, u64)]) -> Option<History> {
         let writes = Writes::of(std::iter::once(log), NOW);
-        let sources = Sources {
-            dirs: &[Path::new("/d1")],
-            writes: writes.as_ref(),
-            samples,
-            now: NOW,
-            current: 10_000,
-        };
+        let sources =
+            Sources { dirs: &[Path::new("/d1")], writes: writes.as_ref(), samples, now: NOW, current: 10_000 };
         History::of(Measure::Volume, sources)
     }
 
@@ -343,11 +317,7 @@ mod tests {
     fn samples_are_thinned_and_the_newest_stays() {
         let mut samples = Samples::default();
         for second in (0..=70).step_by(5) {
-            samples.extend([UsedSample {
-                at: Timestamp(second * 1000),
-                volume: "v".to_owned(),
-                used: 1,
-            }]);
+            samples.extend([UsedSample { at: Timestamp(second * 1000), volume: "v".to_owned(), used: 1 }]);
         }
         let times: Vec<i64> = samples.of("v").iter().map(|it| it.0.0 / 1000).collect();
         assert_eq!(times, [0, 30, 60, 70]);

@@ -29,30 +29,21 @@ impl Sampled {
         let walked = known.map(|it| it.forecast(free));
         if known.is_some_and(|it| it.copy_rate() > 0) {
             // Samples cannot tell a copy from writes that go on.
-            *self = Self {
-                forecast: walked,
-                ..Self::default()
-            };
+            *self = Self { forecast: walked, ..Self::default() };
             return false;
         }
         let expected = || known.map_or_else(Vec::new, |it| it.deletions.clone());
         let sampled = self.meter.forecast(free, expected);
         let is_unexplained = sampled.is_some_and(|now| {
-            now.is_soon()
-                && walked.is_none_or(|it| !it.is_soon() || now.bytes_per_s / 2 > it.bytes_per_s)
+            now.is_soon() && walked.is_none_or(|it| !it.is_soon() || now.bytes_per_s / 2 > it.bytes_per_s)
         });
         let before = self.unexplained_since;
         self.unexplained_since = is_unexplained.then(|| before.unwrap_or(at));
         let trusts_walk = self.unexplained_since.is_some_and(|since| {
             at.0 - since.0 < EXPLANATION_MS || known.is_some_and(|it| it.absorbs(&self.meter, free))
         });
-        let is_paused = known.is_some_and(Pressure::fills_under_quota)
-            && !sampled.is_some_and(Forecast::is_soon);
-        self.forecast = if trusts_walk || is_paused {
-            walked
-        } else {
-            sampled
-        };
+        let is_paused = known.is_some_and(Pressure::fills_under_quota) && !sampled.is_some_and(Forecast::is_soon);
+        self.forecast = if trusts_walk || is_paused { walked } else { sampled };
         is_unexplained && before.is_none() && known.is_some()
     }
 }
@@ -68,9 +59,7 @@ pub(crate) struct Loads {
 
 impl Loads {
     pub(crate) fn on_pressures(&mut self, pressures: Vec<Pressure>) {
-        self.needs_walk = pressures
-            .iter()
-            .any(|it| it.copy_rate() > 0 || it.fills_under_quota());
+        self.needs_walk = pressures.iter().any(|it| it.copy_rate() > 0 || it.fills_under_quota());
         for sampled in self.by_volume.values_mut() {
             self.needs_walk |= sampled.judge(&pressures);
         }
@@ -109,10 +98,7 @@ impl Loads {
     pub(crate) fn pressure(&self, row: &VolumeRow) -> Option<Pressure> {
         let (dir, space) = (&row.facts.dir, row.facts.space?);
         Some(match self.pressures.iter().find(|it| it.holds(dir)) {
-            Some(known) => Pressure {
-                space,
-                ..without_old_rates(known, self.of(row).filter(|_| !row.is_full()))
-            },
+            Some(known) => Pressure { space, ..without_old_rates(known, self.of(row).filter(|_| !row.is_full())) },
             None => Pressure::of(vec![dir.clone()], space, &[], None),
         })
     }
@@ -139,20 +125,11 @@ mod tests {
 
     /// Returns a walk that found a topic which grows by 3 KiB/s up to `limit`.
     fn walk(limit: Option<u64>) -> Vec<Pressure> {
-        let space = SpaceFacts {
-            total: FREE,
-            free: FREE,
-            free_root: FREE,
-            inodes: None,
-            free_inodes: None,
-        };
+        let space = SpaceFacts { total: FREE, free: FREE, free_root: FREE, inodes: None, free_inodes: None };
         let replica = ReplicaLoad {
             bytes: 1,
             bytes_per_s: 3 << 10,
-            limits: Some(SizeLimits {
-                bytes: limit,
-                ..SizeLimits::default()
-            }),
+            limits: Some(SizeLimits { bytes: limit, ..SizeLimits::default() }),
             ..ReplicaLoad::new(Cause::Topic("bulk".to_owned()))
         };
         vec![Pressure::of(vec!["/d".into()], space, &[replica], Some(0))]
@@ -174,10 +151,7 @@ mod tests {
     #[test]
     fn a_rate_that_contradicts_the_time_left_is_dropped() {
         for (bytes_per_s, shown) in [(2 << 10, Some(3 << 10)), (100, None)] {
-            let now = Forecast {
-                bytes_per_s,
-                full_in: Some(3600),
-            };
+            let now = Forecast { bytes_per_s, full_in: Some(3600) };
             let pressure = without_old_rates(&walk(None)[0], Some(now));
             assert_eq!(pressure.fastest().map(|it| it.bytes_per_s), shown);
         }

@@ -21,11 +21,7 @@ impl Mark {
     /// Returns the topic that the item is, or is a part of.
     pub(crate) fn topic(&self) -> Option<&str> {
         match self.path.as_slice() {
-            [
-                UsageKey::Kind(UsageKind::Topics | UsageKind::Internal),
-                UsageKey::Topic(topic),
-                ..,
-            ] => Some(topic),
+            [UsageKey::Kind(UsageKind::Topics | UsageKind::Internal), UsageKey::Topic(topic), ..] => Some(topic),
             _ => None,
         }
     }
@@ -40,9 +36,7 @@ impl Mark {
         let path = match &way.action {
             WayAction::Backup { dir, .. } => dir.clone(),
             WayAction::Files { dir, names, .. } => match names.as_slice() {
-                [name] if matches!(way.name(), RowName::File(_)) || dir == real_dir => {
-                    dir.join(name)
-                }
+                [name] if matches!(way.name(), RowName::File(_)) || dir == real_dir => dir.join(name),
                 _ => dir.join(ROTATED_LOGS),
             },
             _ => return false,
@@ -51,8 +45,7 @@ impl Mark {
             Some(UsageKey::Entry(name)) => {
                 let marked = real_dir.join(name);
                 // A directory above the log dir is shown without it.
-                path.starts_with(&marked)
-                    && path.starts_with(real_dir) == marked.starts_with(real_dir)
+                path.starts_with(&marked) && path.starts_with(real_dir) == marked.starts_with(real_dir)
             }
             last => last == Some(&OTHER_FILES),
         }
@@ -62,20 +55,14 @@ impl Mark {
 /// Returns the path to the files of one kind in a partition dir.
 pub(crate) fn path_of_dir(kind: UsageKind, dir_name: &str) -> Vec<UsageKey> {
     let topic = LogUsage::topic_of_dir(dir_name).unwrap_or_else(|| dir_name.to_owned());
-    vec![
-        UsageKey::Kind(kind),
-        UsageKey::Topic(topic),
-        UsageKey::Log(dir_name.to_owned()),
-    ]
+    vec![UsageKey::Kind(kind), UsageKey::Topic(topic), UsageKey::Log(dir_name.to_owned())]
 }
 
 fn path_of_line(line: &FreeLine) -> Vec<UsageKey> {
     let kind = match line.cost {
         DeletionCost::Leftover(kind) => kind,
         DeletionCost::Stray => UsageKind::StrayDirs,
-        DeletionCost::Uploaded | DeletionCost::PastRetention | DeletionCost::Records => {
-            UsageKind::Topics
-        }
+        DeletionCost::Uploaded | DeletionCost::PastRetention | DeletionCost::Records => UsageKind::Topics,
     };
     path_of_dir(kind, &line.dir_name)
 }
@@ -96,8 +83,7 @@ impl VolumesView {
         };
         if self.marks.remove(&mark).is_none() {
             // A mark covers everything inside it.
-            self.marks
-                .retain(|(dir, path), _| *dir != mark.0 || !path.starts_with(&mark.1));
+            self.marks.retain(|(dir, path), _| *dir != mark.0 || !path.starts_with(&mark.1));
             self.marks.insert(mark, bytes);
         }
         self.move_by(report, 1);
@@ -116,27 +102,20 @@ impl VolumesView {
 
     /// Returns whether a line of the free-space form is inside something that is marked.
     pub fn covers(&self, report: &VolumeReport, line: &FreeLine) -> bool {
-        let mut logs = row_of(report, &line.log_dir)
-            .into_iter()
-            .flat_map(|row| &row.facts.usage.logs);
-        logs.any(|log| log.name == line.dir_name)
-            && self.has_mark_over(&line.log_dir, &path_of_line(line))
+        let mut logs = row_of(report, &line.log_dir).into_iter().flat_map(|row| &row.facts.usage.logs);
+        logs.any(|log| log.name == line.dir_name) && self.has_mark_over(&line.log_dir, &path_of_line(line))
     }
 
     /// Returns the marks in the log dirs that `is_wanted` accepts.
     pub(crate) fn marks_in(&self, is_wanted: impl Fn(&Path) -> bool) -> Vec<Mark> {
         let marks = self.marks.keys().filter(|(dir, _)| is_wanted(dir)).cloned();
-        marks
-            .map(|(log_dir, path)| Mark { log_dir, path })
-            .collect()
+        marks.map(|(log_dir, path)| Mark { log_dir, path }).collect()
     }
 
     /// Returns the topic under the cursor, unless the cursor is on one of its partitions.
     pub(crate) fn selected_topic(&self) -> Option<&str> {
         match &self.items.get(self.item_cursor()?)?.key {
-            UsageKey::Topic(topic) if self.path == [UsageKey::Kind(UsageKind::Topics)] => {
-                Some(topic)
-            }
+            UsageKey::Topic(topic) if self.path == [UsageKey::Kind(UsageKind::Topics)] => Some(topic),
             _ => None,
         }
     }
@@ -158,9 +137,7 @@ impl VolumesView {
             !self.has_mark_over(dir, parent.unwrap_or_default())
         };
         let outermost = self.marks.iter().filter(is_outermost);
-        let bytes = outermost
-            .map(|(_, bytes)| *bytes)
-            .fold(0, u64::saturating_add);
+        let bytes = outermost.map(|(_, bytes)| *bytes).fold(0, u64::saturating_add);
         (self.marks.len() as u64, bytes)
     }
 }

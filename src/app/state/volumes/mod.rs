@@ -116,8 +116,7 @@ pub struct VolumesView {
 
 impl Default for VolumesView {
     fn default() -> Self {
-        let [of_dirs, of_items] =
-            [VolumeColumn::Name, VolumeColumn::Bytes].map(VolumeSort::natural);
+        let [of_dirs, of_items] = [VolumeColumn::Name, VolumeColumn::Bytes].map(VolumeSort::natural);
         Self {
             open: None,
             path: Vec::new(),
@@ -169,9 +168,8 @@ impl VolumesView {
             return;
         }
         self.retention = retention.cloned();
-        self.writes = retention.and_then(|facts| {
-            Writes::of(facts.host.logs.iter().map(|log| &log.facts), facts.host.now)
-        });
+        self.writes =
+            retention.and_then(|facts| Writes::of(facts.host.logs.iter().map(|log| &log.facts), facts.host.now));
         self.touch_space();
     }
 
@@ -215,29 +213,17 @@ impl VolumesView {
 
     /// Returns the order of the rows on screen.
     pub fn sort(&self) -> VolumeSort {
-        if self.open.is_some() {
-            self.of_items
-        } else {
-            self.of_dirs
-        }
+        if self.open.is_some() { self.of_items } else { self.of_dirs }
     }
 
     /// Returns the order of the rows on screen, for changing it.
     pub fn sort_mut(&mut self) -> &mut VolumeSort {
-        if self.open.is_some() {
-            &mut self.of_items
-        } else {
-            &mut self.of_dirs
-        }
+        if self.open.is_some() { &mut self.of_items } else { &mut self.of_dirs }
     }
 
     /// Returns the columns that the rows on screen can be sorted by.
     pub fn columns(&self) -> &'static [VolumeColumn] {
-        if self.open.is_some() {
-            &VolumeColumn::OF_ITEMS
-        } else {
-            &VolumeColumn::OF_DIRS
-        }
+        if self.open.is_some() { &VolumeColumn::OF_ITEMS } else { &VolumeColumn::OF_DIRS }
     }
 
     /// Sorts by the column that is `step` places to the right.
@@ -269,9 +255,7 @@ impl VolumesView {
         }
         for volume in &mut self.volumes {
             volume.update(report, &self.samples, self.writes.as_ref());
-            let counted = volume
-                .dirs(report)
-                .find_map(|row| self.counted.get(&row.facts.dir));
+            let counted = volume.dirs(report).find_map(|row| self.counted.get(&row.facts.dir));
             volume.has_shrunk = volume.space.zip(counted).is_some_and(|(space, counted)| {
                 counted.saturating_sub(space.used()) > space.total / Self::RECOUNT_SHARE
             });
@@ -313,9 +297,8 @@ impl VolumesView {
 
     /// Returns the position of the cursor among the log dirs on screen.
     pub fn dir_cursor(&self, report: &VolumeReport) -> Option<usize> {
-        let is_selected = |index: &usize| {
-            report.rows.get(*index).map(|row| &row.facts.dir) == self.dir_selected.as_ref()
-        };
+        let is_selected =
+            |index: &usize| report.rows.get(*index).map(|row| &row.facts.dir) == self.dir_selected.as_ref();
         let at = self.dirs.iter().position(is_selected);
         at.or((!self.dirs.is_empty()).then_some(0))
     }
@@ -360,9 +343,7 @@ impl VolumesView {
             let item = self.items.get(moved(self.item_cursor(), self.items.len()));
             self.selected = item.map(|item| item.key.clone());
         } else {
-            let index = self
-                .dirs
-                .get(moved(self.dir_cursor(report), self.dirs.len()));
+            let index = self.dirs.get(moved(self.dir_cursor(report), self.dirs.len()));
             let row = index.and_then(|index| report.rows.get(*index));
             self.dir_selected = row.map(|row| row.facts.dir.clone());
         }
@@ -455,11 +436,7 @@ mod tests {
 
     fn log(name: &str, kind: UsageKind, allocated: u64) -> LogUsage {
         let mut usage = UsageByKind::default();
-        let used = Usage {
-            files: 3,
-            len: allocated,
-            allocated,
-        };
+        let used = Usage { files: 3, len: allocated, allocated };
         usage.add(kind, used);
         LogUsage {
             name: name.to_owned(),
@@ -486,16 +463,8 @@ mod tests {
                 log("b-0", UsageKind::Topics, 900),
                 log("x-0.1-stray", UsageKind::StrayDirs, 50),
             ],
-            own: Usage {
-                files: 4,
-                len: 8,
-                allocated: 16,
-            },
-            foreign: vec![ForeignEntry {
-                name: "lost+found".to_owned(),
-                usage: Usage::default(),
-                stops_boot: true,
-            }],
+            own: Usage { files: 4, len: 8, allocated: 16 },
+            foreign: vec![ForeignEntry { name: "lost+found".to_owned(), usage: Usage::default(), stops_boot: true }],
             is_whole: true,
         };
         let of_dir = VolumeFacts {
@@ -531,10 +500,7 @@ mod tests {
         let mut view = VolumesView::default();
         view.refresh(Some(&facts));
         view.enter(report);
-        assert_eq!(
-            names(&mut view, &facts),
-            ["topics", "stray partitions (-stray)", "checkpoints"]
-        );
+        assert_eq!(names(&mut view, &facts), ["topics", "stray partitions (-stray)", "checkpoints"]);
         view.enter(report);
         assert_eq!(names(&mut view, &facts), ["b", "a"]);
         view.move_by(report, 1);

@@ -56,10 +56,7 @@ impl DirNotes {
     pub(super) fn of(report: &VolumeReport, row: &VolumeRow) -> Self {
         let mut findings = report.findings(row);
         findings.order_by_key(|finding| Reverse(finding.severity));
-        Self {
-            findings,
-            has_unreadable_parts: row.has_unreadable_parts(),
-        }
+        Self { findings, has_unreadable_parts: row.has_unreadable_parts() }
     }
 }
 
@@ -103,12 +100,7 @@ impl Volume {
     }
 
     /// Updates what changes between two walks: the space and the history.
-    pub(super) fn update(
-        &mut self,
-        report: &VolumeReport,
-        samples: &Samples,
-        writes: Option<&Writes>,
-    ) {
+    pub(super) fn update(&mut self, report: &VolumeReport, samples: &Samples, writes: Option<&Writes>) {
         let dirs: Vec<&Path> = self.dirs(report).map(|row| &*row.facts.dir).collect();
         let Some(head) = self.dirs(report).next() else {
             return;
@@ -118,21 +110,14 @@ impl Volume {
             self.history = None;
             return;
         };
-        let is_minor = self.other.is_some()
-            && self.kafka() < space.used() / MIN_KAFKA_SHARE
-            && space.used_percent() < NEARLY_FULL;
+        let is_minor =
+            self.other.is_some() && self.kafka() < space.used() / MIN_KAFKA_SHARE && space.used_percent() < NEARLY_FULL;
         let (measure, current, samples) = match &head.facts.volume {
             _ if is_minor && writes.is_some() => (Measure::Kafka, self.topics, &[][..]),
             Some(volume) => (Measure::Volume, space.used(), samples.of(volume)),
             None => (Measure::Volume, space.used(), &[][..]),
         };
-        let sources = Sources {
-            dirs: &dirs,
-            writes,
-            samples,
-            now: report.at,
-            current,
-        };
+        let sources = Sources { dirs: &dirs, writes, samples, now: report.at, current };
         self.history = History::of(measure, sources);
     }
 }
@@ -147,11 +132,7 @@ fn largest(dirs: &[&VolumeRow]) -> Vec<TopicUsage> {
             sums.1 = sums.1.saturating_add(log.written.day);
         }
     }
-    let usage = |(name, (allocated, written))| TopicUsage {
-        name,
-        allocated,
-        written,
-    };
+    let usage = |(name, (allocated, written))| TopicUsage { name, allocated, written };
     let mut topics: Vec<TopicUsage> = topics.into_iter().map(usage).collect();
     topics.order_by_key(|topic| Reverse(topic.allocated));
     topics.truncate(MAX_LARGEST);

@@ -14,21 +14,14 @@ impl VolumesView {
     /// Returns the directory outside the log dirs whose entries are on screen.
     pub(crate) fn outside_dir(&self, row: &VolumeRow) -> Option<String> {
         match self.path.as_slice() {
-            [UsageKey::Kind(UsageKind::Foreign)] => {
-                row.facts.mount_point.as_deref().map(outside_name)
-            }
+            [UsageKey::Kind(UsageKind::Foreign)] => row.facts.mount_point.as_deref().map(outside_name),
             [.., UsageKey::Entry(dir)] => Some(dir.clone()),
             _ => None,
         }
     }
 
     /// Adds the rest of the volume to the `entries` of the log dir, so that they add up to the used space.
-    pub(super) fn add_outside(
-        &self,
-        report: &VolumeReport,
-        row: &VolumeRow,
-        entries: &mut Vec<Entry>,
-    ) {
+    pub(super) fn add_outside(&self, report: &VolumeReport, row: &VolumeRow, entries: &mut Vec<Entry>) {
         let other_bytes = row.foreign.unwrap_or(0);
         if self.path.is_empty() {
             if other_bytes > 0 && entries.iter().all(|it| it.item.key != OTHER_FILES) {
@@ -49,18 +42,15 @@ impl VolumesView {
             entries.push(entry);
         }
         let counted = entries.iter().map(|it| it.item.usage.allocated).sum();
-        let rest = if self.path.len() == 1 {
-            other_bytes.saturating_sub(counted)
-        } else {
-            0
-        };
+        let rest = if self.path.len() == 1 { other_bytes.saturating_sub(counted) } else { 0 };
         let (name, note) = match listed {
             None => ("(counting)", format!("Counting the files in {dir}")),
             Some(Err(cause)) => ("(not listed)", format!("Cannot list {dir}: {cause}")),
             Some(Ok(_)) if rest == 0 => return,
             Some(Ok(_)) => (
                 "(not listed)",
-                "Deleted files that are still open, snapshots, unreadable directories, or the file system's tables.".to_owned(),
+                "Deleted files that are still open, snapshots, unreadable directories, or the file system's tables."
+                    .to_owned(),
             ),
         };
         entries.push(summary(name, rest, note));
@@ -69,8 +59,7 @@ impl VolumesView {
 
 fn other_log_dirs(report: &VolumeReport, row: &VolumeRow) -> Option<Entry> {
     let volume = row.facts.volume.as_ref()?;
-    let is_other =
-        |it: &&VolumeRow| it.facts.volume.as_ref() == Some(volume) && it.facts.dir != row.facts.dir;
+    let is_other = |it: &&VolumeRow| it.facts.volume.as_ref() == Some(volume) && it.facts.dir != row.facts.dir;
     let others = report.rows.iter().filter(is_other);
     let bytes = others.map(VolumeRow::kafka).reduce(u64::saturating_add)?;
     let note = "They share this volume. Press Esc to open one of them.";

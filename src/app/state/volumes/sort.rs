@@ -52,13 +52,7 @@ impl VolumeColumn {
         Self::FullIn,
     ];
     /// The columns of the contents of a log dir.
-    pub const OF_ITEMS: [Self; 5] = [
-        Self::Name,
-        Self::Bytes,
-        Self::Length,
-        Self::Files,
-        Self::Written,
-    ];
+    pub const OF_ITEMS: [Self; 5] = [Self::Name, Self::Bytes, Self::Length, Self::Files, Self::Written];
 
     /// Returns the name that `:sort` accepts.
     pub fn title(self) -> &'static str {
@@ -96,10 +90,7 @@ pub struct VolumeSort {
 
 impl VolumeSort {
     pub(super) fn natural(column: VolumeColumn) -> Self {
-        Self {
-            column,
-            direction: Direction::Natural,
-        }
+        Self { column, direction: Direction::Natural }
     }
 
     fn directed(self, order: Ordering) -> Ordering {

@@ -8,8 +8,7 @@ use crate::app::event::Level;
 use crate::app::operation::{Operation, Target};
 use crate::app::state::forms::OpenForm;
 use crate::app::state::{
-    BrokerActivity, Choice, CommandLine, HandOverChoice, LogId, Overlay, Pending, ShownPlan, State,
-    WorkKind,
+    BrokerActivity, Choice, CommandLine, HandOverChoice, LogId, Overlay, Pending, ShownPlan, State, WorkKind,
 };
 use crate::app::{Effects, command, live_actions, operation};
 use crate::plan::balance::DEFAULT_TOLERANCE;
@@ -84,17 +83,10 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
         Operation::Arm => review::enable_by_command(state, effects),
         Operation::Disarm => {
             state.session.disarm();
-            notify(
-                state,
-                effects,
-                Level::Note,
-                "This session is read-only again.",
-            );
+            notify(state, effects, Level::Note, "This session is read-only again.");
         }
         Operation::ReadOnly => {
-            state
-                .session
-                .forbid("this session was locked with :read-only");
+            state.session.forbid("this session was locked with :read-only");
             let text = "This session stays read-only until you quit krescue.";
             notify(state, effects, Level::Note, text);
         }
@@ -102,11 +94,7 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
 }
 
 fn request_without_hand_over(scope: Scope) -> PlanRequest {
-    PlanRequest {
-        scope,
-        hand_over: HandOver::None,
-        ..PlanRequest::default()
-    }
+    PlanRequest { scope, hand_over: HandOver::None, ..PlanRequest::default() }
 }
 
 /// Plans a balance. A running broker moves the replicas itself, and krescue moves those of a stopped one.
@@ -115,12 +103,7 @@ fn balance(state: &mut State, effects: &mut Effects) {
         return plan(state, request_without_hand_over(Scope::Balance), effects);
     }
     let Some(broker) = state.world.broker.as_ref().and_then(|it| it.node_id) else {
-        return notify(
-            state,
-            effects,
-            Level::Warn,
-            "The id of this broker is unknown.",
-        );
+        return notify(state, effects, Level::Warn, "The id of this broker is unknown.");
     };
     let tolerance = DEFAULT_TOLERANCE;
     let request = AdminRequest::Balance { broker, tolerance };
@@ -130,9 +113,7 @@ fn balance(state: &mut State, effects: &mut Effects) {
 /// Plans a cleanup. The form that asked for it stays open below the plan.
 pub(super) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut Effects) {
     state.view.pending = Pending::ShowPlan;
-    state
-        .view
-        .tell(Level::Note, "Preparing the plan…", state.now);
+    state.view.tell(Level::Note, "Preparing the plan…", state.now);
     let request = request_without_hand_over(Scope::Cleanup(request));
     effects.push(Effect::Plan(request));
 }
@@ -155,10 +136,7 @@ fn run_command(state: &mut State, line: String, effects: &mut Effects) {
 fn postpone(state: &mut State, id: LogId, effects: &mut Effects) {
     if let Some(row) = state.world.logs.row_mut(id) {
         row.choice = Choice::Leave;
-        let text = format!(
-            "{} stays undecided. Kafka would still delete records from it at startup.",
-            row.dir_name
-        );
+        let text = format!("{} stays undecided. Kafka would still delete records from it at startup.", row.dir_name);
         notify(state, effects, Level::Note, &text);
     }
     state.view.table.touch();
@@ -180,10 +158,7 @@ fn scope(state: &mut State, target: &Target, effects: &mut Effects) -> Option<Sc
 
 fn verify(state: &mut State, target: &Target, effects: &mut Effects) {
     if let Some(scope) = scope(state, target, effects) {
-        let request = PlanRequest {
-            verifies: true,
-            ..request_without_hand_over(scope)
-        };
+        let request = PlanRequest { verifies: true, ..request_without_hand_over(scope) };
         scan(state, request, effects);
     }
 }
@@ -206,19 +181,12 @@ fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Ef
 
 /// Plans the undo of an applied plan.
 fn undo(state: &mut State, hash: String, effects: &mut Effects) {
-    let request = PlanRequest {
-        undoes: Some(hash),
-        ..request_without_hand_over(Scope::All)
-    };
+    let request = PlanRequest { undoes: Some(hash), ..request_without_hand_over(Scope::All) };
     plan(state, request, effects);
 }
 
 /// Shows the applied plans, unless another dialog was opened in the meantime.
-pub(super) fn show_applied_plans(
-    state: &mut State,
-    mut items: Vec<BackupFacts>,
-    effects: &mut Effects,
-) {
+pub(super) fn show_applied_plans(state: &mut State, mut items: Vec<BackupFacts>, effects: &mut Effects) {
     if state.view.pending != Pending::ShowKept {
         return;
     }
@@ -235,34 +203,23 @@ pub(super) fn show_applied_plans(
         return;
     }
     let newest = items.iter().position(|item| item.why_not.is_none());
-    state.view.overlays.push(Overlay::Kept {
-        items,
-        cursor: newest.unwrap_or(0),
-        refused: None,
-    });
+    state.view.overlays.push(Overlay::Kept { items, cursor: newest.unwrap_or(0), refused: None });
     effects.push(Effect::DrainInput);
 }
 
 /// Chooses the state in which a recovery leaves the log dirs, and plans the newest recovery again.
 pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Effects) {
     state.view.hand_over = HandOverChoice(hand_over);
-    let is_recovery =
-        |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
+    let is_recovery = |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
     let Some(shown) = state.world.plan.as_ref().filter(is_recovery).cloned() else {
         let text = format!("Set for the next recovery. {}", startup_text(hand_over));
         notify(state, effects, Level::Note, &text);
         return;
     };
     let refusal = if shown.request.undoes.is_some() {
-        Some(
-            "An undo restores the checkpoints as they were, so there is nothing to choose."
-                .to_owned(),
-        )
+        Some("An undo restores the checkpoints as they were, so there is nothing to choose.".to_owned())
     } else if hand_over == HandOver::Clean && shown.request.scope != Scope::All {
-        Some(
-            "Only a recovery of the whole broker can mark a clean shutdown. Type :recover for that."
-                .to_owned(),
-        )
+        Some("Only a recovery of the whole broker can mark a clean shutdown. Type :recover for that.".to_owned())
     } else {
         operation::refusal(state, &Operation::Recover(Target::All))
     };
@@ -271,10 +228,7 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
     } else if let Some(request) = state.view.dialogs.request_of(&shown.hash).cloned() {
         forms::plan_choices_again(state, request, effects);
     } else {
-        let request = PlanRequest {
-            hand_over,
-            ..shown.request
-        };
+        let request = PlanRequest { hand_over, ..shown.request };
         plan(state, request, effects);
     }
 }
@@ -328,12 +282,7 @@ pub(super) fn plan(state: &mut State, request: PlanRequest, effects: &mut Effect
 }
 
 /// Requests a plan, and shows `form` until the plan is ready.
-pub(super) fn plan_for_form(
-    state: &mut State,
-    form: OpenForm,
-    request: PlanRequest,
-    effects: &mut Effects,
-) {
+pub(super) fn plan_for_form(state: &mut State, form: OpenForm, request: PlanRequest, effects: &mut Effects) {
     state.view.pending = Pending::ShowPlan;
     state.view.dialogs.progress = None;
     forms::open(state, form);

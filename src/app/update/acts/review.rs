@@ -47,20 +47,14 @@ pub(in crate::app::update) fn open_offline(state: &mut State, effects: &mut Effe
 }
 
 /// Opens a plan dialog in place of any other plan dialog or waiting form.
-pub(in crate::app::update) fn open(
-    state: &mut State,
-    dialog: Overlay,
-    review: Review,
-    effects: &mut Effects,
-) {
+pub(in crate::app::update) fn open(state: &mut State, dialog: Overlay, review: Review, effects: &mut Effects) {
     forget(state);
     let view = &mut state.view;
     if let Some(viewer) = &mut view.dialogs.viewer {
         // Only one plan is open at a time.
         (viewer.covered, viewer.plan_loss) = (Vec::new(), None);
     }
-    view.overlays
-        .retain(|overlay| !overlay.is_plan() && !matches!(overlay, Overlay::Form(_)));
+    view.overlays.retain(|overlay| !overlay.is_plan() && !matches!(overlay, Overlay::Form(_)));
     view.overlays.push(dialog);
     view.dialogs.review = Some(review);
     view.notice.take_if(|notice| notice.level == Level::Note);
@@ -106,12 +100,7 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
         }
         Action::Choose('d') => toggle_details(state),
         Action::Choose('c') if !is_applied => {
-            let command = state
-                .view
-                .dialogs
-                .review
-                .iter()
-                .map(|it| it.command.clone());
+            let command = state.view.dialogs.review.iter().map(|it| it.command.clone());
             let lines = std::iter::once("# Apply this plan".to_owned()).chain(command);
             forms::open_commands(state, lines.collect(), effects);
         }
@@ -142,8 +131,7 @@ fn scroll(state: &mut State, action: &Action) {
 }
 
 fn toggle_details(state: &mut State) {
-    let is_offline =
-        matches!(state.view.top(), Some(Overlay::Plan(_))) && leaders::shown(state).is_none();
+    let is_offline = matches!(state.view.top(), Some(Overlay::Plan(_))) && leaders::shown(state).is_none();
     let Some(review) = &mut state.view.dialogs.review else {
         return;
     };
@@ -234,9 +222,7 @@ fn obstacle(state: &State) -> Option<String> {
     }
     match (state.view.top(), &state.world.plan) {
         (Some(Overlay::Live(dialog)), _) => live::obstacle(state, dialog),
-        (Some(Overlay::Plan(dialog)), Some(shown)) if shown.hash == dialog.hash => {
-            offline_obstacle(state, shown)
-        }
+        (Some(Overlay::Plan(dialog)), Some(shown)) if shown.hash == dialog.hash => offline_obstacle(state, shown),
         _ => Some("A newer plan replaced this one. Type :plan to review it.".to_owned()),
     }
 }
@@ -246,24 +232,14 @@ fn offline_obstacle(state: &State, shown: &ShownPlan) -> Option<String> {
     let cannot = |why: &String| with_period(&format!("This plan cannot be applied: {why}"));
     let because = |holds: bool, text: &str| holds.then(|| text.to_owned());
     // A cleanup of an offline log dir does not need the broker stopped.
-    let operation = if shown.plan.beside_broker {
-        Operation::AskFree
-    } else {
-        Operation::Recover(Target::All)
-    };
+    let operation = if shown.plan.beside_broker { Operation::AskFree } else { Operation::Recover(Target::All) };
     let gate = || match &state.view.dialogs.facts_of(shown).gate {
         Some(answer) => answer.as_ref().err().map(Refused::text),
         None if shown.beside == BrokerActivity::LiveBroker => {
             Some("The broker was running when this plan was made. Make a new plan.".to_owned())
         }
         None if !shown.plan.needs_kafka_version() => None,
-        None => state
-            .world
-            .broker
-            .as_ref()?
-            .act_refused
-            .as_ref()
-            .map(cannot),
+        None => state.world.broker.as_ref()?.act_refused.as_ref().map(cannot),
     };
     because(shown.applied, "This plan was already applied.")
         .or_else(|| because(shown.changes_nothing(), "There is nothing to apply."))
@@ -300,11 +276,7 @@ fn on_prompt(state: &mut State, action: &Action, effects: &mut Effects) {
         Answer::Typing => {}
         Answer::No => {
             *controls.prompt = None;
-            if review
-                .write_mode
-                .take_if(|by| *by == EnabledBy::Key)
-                .is_some()
-            {
+            if review.write_mode.take_if(|by| *by == EnabledBy::Key).is_some() {
                 state.session.disarm();
             }
         }
@@ -319,9 +291,7 @@ fn on_prompt(state: &mut State, action: &Action, effects: &mut Effects) {
 fn answer(prompt: &mut Prompt, confirmation: &Confirmation, action: &Action) -> Answer {
     let typed = prompt.input.value().to_owned();
     match (&prompt.phrase, action) {
-        (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) if typed.is_empty() => {
-            Answer::Yes
-        }
+        (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) if typed.is_empty() => Answer::Yes,
         (Phrase::Yes, Action::Edit(request @ InputRequest::InsertChar(letter)))
             if confirmation.begins_with(&format!("{typed}{letter}")) =>
         {
@@ -329,8 +299,9 @@ fn answer(prompt: &mut Prompt, confirmation: &Confirmation, action: &Action) -> 
             Answer::Typing
         }
         (_, Action::Enter) if confirmation.accepts(&typed) => Answer::Yes,
-        (_, Action::Back | Action::Quit)
-        | (Phrase::Yes, Action::Edit(InputRequest::InsertChar(_)) | Action::Enter) => Answer::No,
+        (_, Action::Back | Action::Quit) | (Phrase::Yes, Action::Edit(InputRequest::InsertChar(_)) | Action::Enter) => {
+            Answer::No
+        }
         (Phrase::Exactly(_), Action::Enter) => {
             prompt.wrong = true;
             Answer::Typing

@@ -10,11 +10,7 @@ use crate::app::{Action, Effects, State};
 /// Shows the commands and copies the first. A line that starts with `#` is a heading.
 ///
 /// Only one is copied at a time, because some of them change the host.
-pub(in crate::app::update) fn open_commands(
-    state: &mut State,
-    lines: Vec<String>,
-    effects: &mut Effects,
-) {
+pub(in crate::app::update) fn open_commands(state: &mut State, lines: Vec<String>, effects: &mut Effects) {
     let (mut heading, mut commands) = (None, Vec::new());
     for line in lines {
         if line.starts_with('#') {
@@ -23,10 +19,7 @@ pub(in crate::app::update) fn open_commands(
             commands.push((heading.take(), line));
         }
     }
-    let page = CommandsPage {
-        commands,
-        selected: 0,
-    };
+    let page = CommandsPage { commands, selected: 0 };
     copy(&page, effects);
     push(state, OpenForm::Commands(page), &mut Effects::default());
 }
@@ -37,12 +30,7 @@ fn copy(page: &CommandsPage, effects: &mut Effects) {
     }
 }
 
-pub(super) fn on_action(
-    state: &mut State,
-    mut page: CommandsPage,
-    action: &Action,
-    effects: &mut Effects,
-) {
+pub(super) fn on_action(state: &mut State, mut page: CommandsPage, action: &Action, effects: &mut Effects) {
     match action {
         Action::Enter | Action::Choose('c') => close(state),
         Action::OpenCommand => keys::open_command(state),

@@ -11,9 +11,7 @@ use crate::app::operation::Operation;
 use crate::app::state::advice::Refused;
 use crate::app::state::forms::recover::Step;
 use crate::app::state::forms::version::Resume;
-use crate::app::state::forms::{
-    CleanupSelection, Form, FormAnswer, FormReply, FormRequest, OpenForm,
-};
+use crate::app::state::forms::{CleanupSelection, Form, FormAnswer, FormReply, FormRequest, OpenForm};
 use crate::app::state::{Overlay, Pending};
 use crate::app::verdict::sentence;
 use crate::app::{Action, Effect, Effects, State};
@@ -22,9 +20,7 @@ use super::acts::{self, review};
 use super::{notify, segments};
 
 pub(super) use commands::open_commands;
-pub(super) use next_step::{
-    after_refusal, on_advised, open_accept_loss, open_evacuation, open_recover,
-};
+pub(super) use next_step::{after_refusal, on_advised, open_accept_loss, open_evacuation, open_recover};
 pub(super) use recover::{on_scanned, plan, plan_choices_again};
 pub(super) use service::{on_service, open_service};
 pub(super) use truncate::open_truncate;
@@ -47,10 +43,7 @@ pub(super) fn open(state: &mut State, form: OpenForm) {
 /// Opens a form over the open dialog, to which Esc returns.
 fn push(state: &mut State, form: OpenForm, effects: &mut Effects) {
     close(state);
-    state
-        .view
-        .overlays
-        .push(Overlay::Form(Box::new(Form(form))));
+    state.view.overlays.push(Overlay::Form(Box::new(Form(form))));
     effects.push(Effect::DrainInput);
 }
 
@@ -93,11 +86,7 @@ fn close(state: &mut State) {
 
 /// Explains in a dialog why a form cannot be opened.
 fn explain(state: &mut State, title: &str, lines: Vec<String>) {
-    state.view.overlays.push(Overlay::Lines {
-        title: title.to_owned(),
-        lines,
-        scroll: 0,
-    });
+    state.view.overlays.push(Overlay::Lines { title: title.to_owned(), lines, scroll: 0 });
 }
 
 fn request(state: &mut State, request: FormRequest, effects: &mut Effects) {
@@ -162,9 +151,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
 pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Effects) {
     let dialogs = &mut state.view.dialogs;
     let (request, answer) = match reply {
-        FormReply::Answer(request, answer) if dialogs.request.as_ref() == Some(&request) => {
-            (request, answer)
-        }
+        FormReply::Answer(request, answer) if dialogs.request.as_ref() == Some(&request) => (request, answer),
         _ => return,
     };
     if let FormAnswer::Progress { done, total } = answer {

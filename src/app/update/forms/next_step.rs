@@ -12,16 +12,8 @@ use crate::app::{Action, AppEffect, Effect, Effects, PaneId, State, operation};
 use super::{current, explain, push, recover, replace};
 
 /// Opens the verdict's next step, or else the recovery form. `first` is the dir name of the selected partition.
-pub(in crate::app::update) fn open_recover(
-    state: &mut State,
-    first: Option<String>,
-    effects: &mut Effects,
-) {
-    let form = RecoverForm {
-        first,
-        follows_advice: true,
-        ..RecoverForm::default()
-    };
+pub(in crate::app::update) fn open_recover(state: &mut State, first: Option<String>, effects: &mut Effects) {
+    let form = RecoverForm { first, follows_advice: true, ..RecoverForm::default() };
     if operation::cleanup_refusal(state).is_some() || !follow_advice(state, &form, effects) {
         recover::start(state, form, effects);
     }
@@ -82,11 +74,7 @@ pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects:
         Offer::Cluster { request, .. } => leaders::plan(state, request, effects),
         Offer::Admin { request, .. } => live::plan(state, Effect::PlanLive(request), effects),
         Offer::Version => {
-            let form = VersionForm {
-                version: Field::default(),
-                error: None,
-                then,
-            };
+            let form = VersionForm { version: Field::default(), error: None, then };
             push(state, OpenForm::Version(form), effects);
         }
     }
@@ -104,10 +92,7 @@ pub(in crate::app::update) fn open_evacuation(state: &mut State, effects: &mut E
     let volumes = state.shown().volumes.as_ref();
     let selected = volumes.and_then(|it| state.view.volumes.dir(&it.report));
     let selected = selected.filter(|_| state.view.pane == PaneId::Volumes);
-    let why = match (
-        operation::refusal(state, &Operation::Recover(Target::All)),
-        selected,
-    ) {
+    let why = match (operation::refusal(state, &Operation::Recover(Target::All)), selected) {
         (Some(why), _) => why,
         (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),
         (None, Some(row)) => {
@@ -119,12 +104,7 @@ pub(in crate::app::update) fn open_evacuation(state: &mut State, effects: &mut E
 }
 
 /// Handles a key of the form that asks for the Kafka version.
-pub(super) fn on_version_action(
-    state: &mut State,
-    mut form: VersionForm,
-    action: &Action,
-    effects: &mut Effects,
-) {
+pub(super) fn on_version_action(state: &mut State, mut form: VersionForm, action: &Action, effects: &mut Effects) {
     match (action, form.parsed()) {
         (Action::Edit(edit), _) => {
             form.version.edit(*edit);

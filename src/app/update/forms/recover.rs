@@ -42,11 +42,7 @@ pub(in crate::app::update) fn on_scanned(state: &mut State, effects: &mut Effect
             // The plan may answer an earlier request that was cancelled too late.
             let scan = acts::recovery_request(state, Scope::All);
             let newest = state.world.plan.as_ref();
-            let has_options = state
-                .world
-                .logs
-                .advice()
-                .is_some_and(|it| !it.repairs.is_empty());
+            let has_options = state.world.logs.advice().is_some_and(|it| !it.repairs.is_empty());
             if newest.is_some_and(|shown| shown.request == scan) && !has_options {
                 after_scan(state, form, effects);
             } else {
@@ -60,41 +56,24 @@ pub(in crate::app::update) fn on_scanned(state: &mut State, effects: &mut Effect
 
 fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Effects) {
     let damaged = state.world.plan.iter().flat_map(|it| damaged(&it.plan));
-    let partitions: Vec<_> = damaged
-        .map(|(dir, log, _)| PartitionDir {
-            log_dir: dir.to_owned(),
-            name: log.dir_name.clone(),
-        })
-        .collect();
+    let partitions: Vec<_> =
+        damaged.map(|(dir, log, _)| PartitionDir { log_dir: dir.to_owned(), name: log.dir_name.clone() }).collect();
     if partitions.is_empty() {
         return review::open_offline(state, effects);
     }
     request_options(state, form, partitions, effects);
 }
 
-fn request_options(
-    state: &mut State,
-    mut form: RecoverForm,
-    partitions: Vec<PartitionDir>,
-    effects: &mut Effects,
-) {
+fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<PartitionDir>, effects: &mut Effects) {
     form.step = Step::Comparing;
     open(state, OpenForm::Recover(form));
     let hand_over = state.view.hand_over.unless_clean();
-    let repairs = FormRequest::Repairs {
-        partitions,
-        hand_over,
-    };
+    let repairs = FormRequest::Repairs { partitions, hand_over };
     request(state, repairs, effects);
 }
 
 /// Shows the options that the check has compared.
-pub(super) fn choose_advised(
-    state: &mut State,
-    form: RecoverForm,
-    advice: &Advice,
-    effects: &mut Effects,
-) {
+pub(super) fn choose_advised(state: &mut State, form: RecoverForm, advice: &Advice, effects: &mut Effects) {
     let mut options = advice.repairs.iter().flat_map(|it| &it.options);
     let can_refetch = options.any(|it| it.decision == OnLoss::SetAside && it.outcome.is_ok());
     if can_refetch && state.now.0.saturating_sub(advice.at.0) > MAX_EVIDENCE_AGE_MS {
@@ -104,33 +83,20 @@ pub(super) fn choose_advised(
     choose(state, form, advice.repairs.clone(), effects);
 }
 
-fn choose(
-    state: &mut State,
-    mut form: RecoverForm,
-    mut repairs: Vec<PartitionRepairs>,
-    effects: &mut Effects,
-) {
+fn choose(state: &mut State, mut form: RecoverForm, mut repairs: Vec<PartitionRepairs>, effects: &mut Effects) {
     if repairs.is_empty() {
         return plan_recovery(state, Vec::new(), effects);
     }
     state.frozen = None;
     repairs.order_by_key(|it| Some(&it.dir_name) != form.first.as_ref());
-    let choice = |repairs| RepairChoice {
-        repairs,
-        selected: 0,
-    };
+    let choice = |repairs| RepairChoice { repairs, selected: 0 };
     form.choices = repairs.into_iter().map(choice).collect();
     form.step = Step::Choosing(0);
     open(state, OpenForm::Recover(form));
     effects.push(Effect::DrainInput);
 }
 
-pub(super) fn on_action(
-    state: &mut State,
-    mut form: RecoverForm,
-    action: &Action,
-    effects: &mut Effects,
-) {
+pub(super) fn on_action(state: &mut State, mut form: RecoverForm, action: &Action, effects: &mut Effects) {
     let (Step::Choosing(index), count) = (&mut form.step, form.choices.len()) else {
         return;
     };
@@ -162,11 +128,7 @@ pub(super) fn on_action(
 }
 
 /// Plans a form's request again, with the hand-over that is selected now.
-pub(in crate::app::update) fn plan_choices_again(
-    state: &mut State,
-    earlier: FormRequest,
-    effects: &mut Effects,
-) {
+pub(in crate::app::update) fn plan_choices_again(state: &mut State, earlier: FormRequest, effects: &mut Effects) {
     match earlier {
         FormRequest::Recovery { decisions, .. } => plan_recovery(state, decisions, effects),
         step => plan(state, step, effects),
@@ -174,19 +136,13 @@ pub(in crate::app::update) fn plan_choices_again(
 }
 
 fn plan_recovery(state: &mut State, decisions: Vec<(PartitionDir, OnLoss)>, effects: &mut Effects) {
-    let recovery = FormRequest::Recovery {
-        decisions,
-        hand_over: state.view.hand_over.0,
-    };
+    let recovery = FormRequest::Recovery { decisions, hand_over: state.view.hand_over.0 };
     plan(state, recovery, effects);
 }
 
 /// Waits for the plan that answers `wanted`.
 pub(in crate::app::update) fn plan(state: &mut State, wanted: FormRequest, effects: &mut Effects) {
-    let form = RecoverForm {
-        step: Step::Planning,
-        ..RecoverForm::default()
-    };
+    let form = RecoverForm { step: Step::Planning, ..RecoverForm::default() };
     open(state, OpenForm::Recover(form));
     request(state, wanted, effects);
 }
@@ -208,11 +164,7 @@ pub(super) fn on_answer(
             choose(state, form, repairs, effects);
         }
         // The rows and the verdict do not change until the plan is applied.
-        FormAnswer::Recovery {
-            plan,
-            hash,
-            unstored,
-        } => {
+        FormAnswer::Recovery { plan, hash, unstored } => {
             state.view.dialogs.chosen_plan = Some((hash.clone(), request));
             state.world.plan = Some(ShownPlan {
                 sum: PlanSummary::of(&plan),

@@ -12,17 +12,9 @@ use crate::app::{Action, AppEffect, Effect, Effects, Level, State};
 use crate::present::confirm::Phrase;
 use crate::present::service::{ServiceAction, ServiceOrder};
 
-pub(in crate::app::update) fn open_service(
-    state: &mut State,
-    action: ServiceAction,
-    effects: &mut Effects,
-) {
+pub(in crate::app::update) fn open_service(state: &mut State, action: ServiceAction, effects: &mut Effects) {
     if state.setup.subject == Subject::Recording {
-        return explain(
-            state,
-            action.title(),
-            vec!["A recording has no broker to start or stop.".to_owned()],
-        );
+        return explain(state, action.title(), vec!["A recording has no broker to start or stop.".to_owned()]);
     }
     // The confirmation depends on the verdict as it is now.
     if state.frozen.is_some() {
@@ -31,25 +23,12 @@ pub(in crate::app::update) fn open_service(
     state.view.dialogs.last_service_form += 1;
     let id = state.view.dialogs.last_service_form;
     let was_armed = state.session.is_armed();
-    let form = ServiceForm {
-        id,
-        action,
-        offer: None,
-        stop_check: None,
-        prompt: None,
-        was_armed,
-        scroll: 0,
-    };
+    let form = ServiceForm { id, action, offer: None, stop_check: None, prompt: None, was_armed, scroll: 0 };
     push(state, OpenForm::Service(Box::new(form)), effects);
     effects.push(AppEffect::Ask(Question::OfferService(id, action)));
 }
 
-pub(super) fn on_action(
-    state: &mut State,
-    mut form: ServiceForm,
-    action: &Action,
-    effects: &mut Effects,
-) {
+pub(super) fn on_action(state: &mut State, mut form: ServiceForm, action: &Action, effects: &mut Effects) {
     match (form.prompt.as_mut(), action) {
         (_, Action::Back) => return cancel(state, &form),
         (_, Action::MoveBy(_)) => overlays::shift(&mut form.scroll, action, usize::MAX),
@@ -96,29 +75,18 @@ fn cancel(state: &mut State, form: &ServiceForm) {
 
 /// Runs the command, or asks again if the verdict has changed so that `given` is not enough.
 fn confirm(state: &mut State, mut form: ServiceForm, given: &Phrase, effects: &mut Effects) {
-    let confirmed = form
-        .order(state)
-        .filter(|(_, needed)| needed == given || *needed == Phrase::Yes);
+    let confirmed = form.order(state).filter(|(_, needed)| needed == given || *needed == Phrase::Yes);
     let Some((order, _)) = confirmed.filter(|_| state.session.is_armed()) else {
         ask(state, &mut form, effects);
         return replace(state, OpenForm::Service(Box::new(form)));
     };
     state.session.disarm();
     close(state);
-    notify(
-        state,
-        effects,
-        Level::Note,
-        &format!("Running {}", order.command),
-    );
+    notify(state, effects, Level::Note, &format!("Running {}", order.command));
     effects.push(AppEffect::Ask(Question::RunService(order)));
 }
 
-pub(in crate::app::update) fn on_service(
-    state: &mut State,
-    event: ServiceEvent,
-    effects: &mut Effects,
-) {
+pub(in crate::app::update) fn on_service(state: &mut State, event: ServiceEvent, effects: &mut Effects) {
     match (event, current(state)) {
         (ServiceEvent::Offered(id, offer), Some(OpenForm::Service(form))) if form.id == id => {
             form.offer = Some(offer);
@@ -142,12 +110,7 @@ fn on_replayed(state: &mut State) {
     state.view.dialogs.hint_after_job = Some(hint.to_owned());
 }
 
-fn on_ended(
-    state: &mut State,
-    order: &ServiceOrder,
-    result: Result<String, String>,
-    effects: &mut Effects,
-) {
+fn on_ended(state: &mut State, order: &ServiceOrder, result: Result<String, String>, effects: &mut Effects) {
     // The polls notice a broker that starts. A check before that would only compete with it for the disk.
     let has_started = order.action == ServiceAction::Start && result.is_ok();
     if !has_started && state.world.running().is_none() {

@@ -16,11 +16,7 @@ use crate::present::facts::Presence;
 use super::{cancel_request, close, explain, leave, open, replace, request};
 
 /// Opens the truncation form. `partition` is a dir name or its start. The offset is that of the selected segment or record.
-pub(in crate::app::update) fn open_truncate(
-    state: &mut State,
-    partition: Option<String>,
-    effects: &mut Effects,
-) {
+pub(in crate::app::update) fn open_truncate(state: &mut State, partition: Option<String>, effects: &mut Effects) {
     if let Some(why) = operation::refusal(state, &Operation::Recover(Target::All)) {
         let mut lines = vec![why];
         if matches!(state.world.presence(), Some(Presence::Running { .. })) {
@@ -29,10 +25,8 @@ pub(in crate::app::update) fn open_truncate(
         }
         return explain(state, "Cannot truncate now", lines);
     }
-    let mut form = TruncateForm {
-        partition: Field::proposed(partition.unwrap_or_default()),
-        ..TruncateForm::default()
-    };
+    let mut form =
+        TruncateForm { partition: Field::proposed(partition.unwrap_or_default()), ..TruncateForm::default() };
     form.find_partition(state);
     if form.log.is_some() {
         form.focus = TruncateField::Offset;
@@ -59,21 +53,14 @@ fn alternatives(partition: &str) -> [String; 6] {
     ]
 }
 
-pub(super) fn on_action(
-    state: &mut State,
-    mut form: TruncateForm,
-    action: &Action,
-    effects: &mut Effects,
-) {
+pub(super) fn on_action(state: &mut State, mut form: TruncateForm, action: &Action, effects: &mut Effects) {
     // The offset is the row below the last name.
     let goes_on = matches!(action, Action::Enter | Action::Complete(_))
         || *action == Action::MoveBy(1) && form.selected + 1 == form.matches.len();
     match (form.focus, action) {
         (TruncateField::Partition, Action::Edit(edit)) => {
             // A number continues a proposed topic, and does not replace it.
-            if form.log.is_none()
-                && form.partition.is_proposed()
-                && matches!(edit, InputRequest::InsertChar('0'..='9'))
+            if form.log.is_none() && form.partition.is_proposed() && matches!(edit, InputRequest::InsertChar('0'..='9'))
             {
                 form.partition.edit(InputRequest::GoToEnd);
             }
@@ -113,8 +100,7 @@ pub(super) fn on_action(
             }
             (_, Err(why)) => form.effect = TruncateEffect::Invalid(why),
             (_, Ok(_)) => {
-                form.effect =
-                    TruncateEffect::Invalid("Type the first offset to delete.".to_owned());
+                form.effect = TruncateEffect::Invalid("Type the first offset to delete.".to_owned());
             }
         },
         (TruncateField::Offset, _) => {}
@@ -125,16 +111,10 @@ pub(super) fn on_action(
 /// Checks the fields, and requests the preview if they are valid.
 fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
     let logs = &state.world.logs;
-    let partition = form
-        .log
-        .and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
+    let partition = form.log.and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
     form.effect = match (partition, form.target(state)) {
         (Some(partition), Ok(Some(target))) => {
-            request(
-                state,
-                FormRequest::Truncation { partition, target },
-                effects,
-            );
+            request(state, FormRequest::Truncation { partition, target }, effects);
             TruncateEffect::Reading
         }
         (_, result) => {
@@ -147,9 +127,7 @@ fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
 pub(super) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormAnswer) {
     form.effect = match answer {
         FormAnswer::Preview(plan, facts) => TruncateEffect::of(&plan, &facts.loss),
-        FormAnswer::Truncation(plan) => {
-            TruncateEffect::of(&plan, &PlanFacts::of_plan("", &plan).loss)
-        }
+        FormAnswer::Truncation(plan) => TruncateEffect::of(&plan, &PlanFacts::of_plan("", &plan).loss),
         FormAnswer::Failed(cause) => TruncateEffect::Invalid(sentence(&cause)),
         _ => return,
     };

@@ -34,19 +34,14 @@ pub(in crate::app::update) fn open_form(
     }
     let selected = partition.and_then(|name| partition_named(&name, facts.as_deref()));
     let topic = topic.or_else(|| proposed_topic(state, selected.is_some()));
-    let mut partitions = facts
-        .iter()
-        .flat_map(|it| &it.host.logs)
-        .map(|log| &log.facts.topic_partition);
+    let mut partitions = facts.iter().flat_map(|it| &it.host.logs).map(|log| &log.facts.topic_partition);
     let of_topic = partitions.find(|it| Some(&it.topic) == topic.as_ref());
     let selected = of_topic.cloned().or(selected);
     let scope = match topic {
         Some(topic) => WhatIfScope::Topic(topic),
         None => proposed_scope(state, selected.clone(), facts.as_deref()),
     };
-    let of_map = facts
-        .as_ref()
-        .and_then(|it| super::selected_or_first(state, it));
+    let of_map = facts.as_ref().and_then(|it| super::selected_or_first(state, it));
     let anchor = selected.or(of_map.map(|log| log.facts.topic_partition.clone()));
     let mut form = RetentionForm::new(scope, anchor, state.view.pane);
     if let Some(facts) = &facts {
@@ -75,9 +70,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     }
     let world = state.shown();
     let selected = operation::selected_volume(state);
-    let dir = selected
-        .as_deref()
-        .or_else(|| volume_pane::fullest_dir(world))?;
+    let dir = selected.as_deref().or_else(|| volume_pane::fullest_dir(world))?;
     let rows = &world.volumes.as_ref()?.report.rows;
     let (index, row) = rows.iter().enumerate().find(|it| it.1.facts.dir == dir)?;
     let pressure = volume_pane::pressure(state, row)?;
@@ -86,11 +79,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
         _ => None,
     });
     // The sizes are known before the rates.
-    let largest = view
-        .volume_of(index)?
-        .largest
-        .iter()
-        .map(|it| it.name.as_str());
+    let largest = view.volume_of(index)?.largest.iter().map(|it| it.name.as_str());
     let fastest = fastest.chain(largest).find(|it| !it.starts_with("__"));
     // Only a stopped broker can apply a limit to all topics. Its verdict blames a topic only if the space lasts under an hour.
     let is_urgent = pressure.is_nearly_full() || pressure.full_in.is_some_and(|it| it < 3_600);
@@ -108,11 +97,7 @@ fn partition_named(dir_name: &str, facts: Option<&RetentionFacts>) -> Option<Top
 }
 
 /// Proposes the selected row. A running broker can change only a whole topic, so then it proposes the row's topic.
-fn proposed_scope(
-    state: &State,
-    selected: Option<TopicPartition>,
-    facts: Option<&RetentionFacts>,
-) -> WhatIfScope {
+fn proposed_scope(state: &State, selected: Option<TopicPartition>, facts: Option<&RetentionFacts>) -> WhatIfScope {
     let is_running = matches!(state.world.presence(), Some(Presence::Running { .. }));
     let is_topic_row = state.view.pane == PaneId::Segments
         && facts.is_some_and(|facts| state.view.segments.selected_log(facts).is_none());
@@ -124,11 +109,7 @@ fn proposed_scope(
 }
 
 /// Handles every action while the form is open.
-pub(in crate::app::update) fn on_form_action(
-    state: &mut State,
-    action: &Action,
-    effects: &mut Effects,
-) {
+pub(in crate::app::update) fn on_form_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let facts = state.shown().retention.clone();
     let host = facts.as_ref().map(|facts| &facts.host);
     let is_stopped = state.world.presence() == Some(&Presence::Down);
@@ -146,10 +127,7 @@ pub(in crate::app::update) fn on_form_action(
     match *action {
         Action::Enter => return submit(state, effects),
         Action::MoveBy(step) if step.abs() > 1 => {
-            form.scroll = form
-                .scroll
-                .saturating_add_signed(step.signum())
-                .min(MAX_SCROLL);
+            form.scroll = form.scroll.saturating_add_signed(step.signum()).min(MAX_SCROLL);
             return;
         }
         Action::MoveBy(_) | Action::Complete(_) => form.step_focus(action, is_stopped),

@@ -9,9 +9,7 @@ pub(super) use reading::{on_listed, on_read, read, read_if_missing};
 use crate::app::Effects;
 use crate::app::action::Action;
 use crate::app::retention_pane::advice;
-use crate::app::state::{
-    Filter, HostKey, LogKey, Overlay, RetentionFacts, State, log_key, segment_keys,
-};
+use crate::app::state::{Filter, HostKey, LogKey, Overlay, RetentionFacts, State, log_key, segment_keys};
 use crate::plan::retention::RetainedLog;
 use crate::present::retention;
 use crate::terms::Timestamp;
@@ -138,11 +136,7 @@ fn show_settings(state: &mut State, topic: &str) {
     lines.extend(log.map(|it| retention::sources(it, &facts.sources, state.now)));
     lines.push(String::new());
     lines.extend(facts.settings.of(topic).iter().map(retention::setting));
-    state.view.overlays.push(Overlay::Lines {
-        title: format!("Settings of {topic}"),
-        lines,
-        scroll: 0,
-    });
+    state.view.overlays.push(Overlay::Lines { title: format!("Settings of {topic}"), lines, scroll: 0 });
 }
 
 /// Returns the dir name of the selected partition, or of the first partition of the selected topic.

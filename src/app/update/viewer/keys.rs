@@ -20,11 +20,7 @@ use crate::terms::{Offset, Timestamp};
 const MARGIN: usize = 60;
 
 /// Handles an action while the viewer is open and no dialog covers it. Returns `false` to leave it to the shared keys.
-pub(in crate::app::update) fn on_action(
-    state: &mut State,
-    action: &Action,
-    effects: &mut Effects,
-) -> bool {
+pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
     let Some(viewer) = &mut state.view.dialogs.viewer else {
         return false;
     };
@@ -35,17 +31,12 @@ pub(in crate::app::update) fn on_action(
         on_input(state, action, effects);
         return true;
     }
-    let (here, grain) = (
-        viewer.selected().map_or(Offset::ZERO, |it| it.first),
-        viewer.grain(),
-    );
-    let mut go =
-        |state: &mut State, offset, purpose| read(state, Anchor::Offset(offset), purpose, effects);
+    let (here, grain) = (viewer.selected().map_or(Offset::ZERO, |it| it.first), viewer.grain());
+    let mut go = |state: &mut State, offset, purpose| read(state, Anchor::Offset(offset), purpose, effects);
     match (action, &mut viewer.record) {
         (Action::MoveBy(lines), Some(scroll)) => *scroll = scroll.saturating_add_signed(*lines),
         (Action::Back, record @ Some(_)) => *record = None,
-        (Action::Enter | Action::Choose('d' | 'b'), Some(_))
-        | (Action::ToggleMark | Action::Choose('V'), _) => {}
+        (Action::Enter | Action::Choose('d' | 'b'), Some(_)) | (Action::ToggleMark | Action::Choose('V'), _) => {}
         (Action::MoveBy(rows), None) => {
             if let Some(offset) = move_by(viewer, *rows) {
                 go(state, offset, Purpose::Scroll(grain));
@@ -111,11 +102,7 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ef
         }
         Action::Choose(']') => {
             let next = viewer.loss_index + 1;
-            let loss = viewer
-                .plan_loss
-                .as_ref()
-                .or(state.world.logs.start_loss())
-                .cloned();
+            let loss = viewer.plan_loss.as_ref().or(state.world.logs.start_loss()).cloned();
             if !loss.is_some_and(|it| open_loss(state, &it, next, effects)) {
                 state.view.tell(
                     Level::Note,
@@ -180,17 +167,11 @@ fn on_input(state: &mut State, action: &Action, effects: &mut Effects) {
             return search(state, here, effects);
         }
         (Action::Enter, InputKind::Export) => {
-            ask(
-                Question::Export(viewer.partition.clone(), here, text.trim().into()),
-                effects,
-            );
+            ask(Question::Export(viewer.partition.clone(), here, text.trim().into()), effects);
             return state.view.tell(Level::Note, "Exporting…", state.now);
         }
         (Action::Enter, InputKind::GoTo) => {
-            let day = viewer
-                .selected()
-                .and_then(Entry::timestamp)
-                .unwrap_or(state.now);
+            let day = viewer.selected().and_then(Entry::timestamp).unwrap_or(state.now);
             match parse_place(text.trim(), day, &state.setup.zone) {
                 Ok(anchor) => {
                     viewer.record = None;
@@ -220,13 +201,7 @@ pub(super) fn parse_place(text: &str, day: Timestamp, zone: &TimeZone) -> Result
     };
     let local = || {
         let civil = text.parse::<DateTime>().ok().or_else(of_day)?;
-        Some(Timestamp(
-            civil
-                .to_zoned(zone.clone())
-                .ok()?
-                .timestamp()
-                .as_millisecond(),
-        ))
+        Some(Timestamp(civil.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()))
     };
     let time = parse_time(text).ok().or_else(local);
     let error = "Type an offset such as 1660, or a time such as 09:41 or 2026-11-30 09:41:07.";

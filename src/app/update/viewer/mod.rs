@@ -26,9 +26,7 @@ pub(super) fn open(
     effects: &mut Effects,
 ) {
     if state.setup.subject == Subject::Recording {
-        return state
-            .view
-            .tell(Level::Warn, "A recording holds no records.", state.now);
+        return state.view.tell(Level::Warn, "A recording holds no records.", state.now);
     }
     let view = &mut state.view;
     let (mut covered, plan_loss) = match view.dialogs.viewer.take() {
@@ -59,21 +57,9 @@ pub(super) fn open(
 }
 
 /// Opens the viewer at a typed offset or time. Without one, it opens at the partition's loss, or else at its start.
-pub(super) fn open_at(
-    state: &mut State,
-    partition: PartitionDir,
-    place: &str,
-    effects: &mut Effects,
-) {
-    let losses = state
-        .world
-        .logs
-        .start_loss()
-        .map(ranked)
-        .unwrap_or_default();
-    let loss = losses
-        .iter()
-        .position(|it| it.partition == partition.name && it.state != RecordState::Expired);
+pub(super) fn open_at(state: &mut State, partition: PartitionDir, place: &str, effects: &mut Effects) {
+    let losses = state.world.logs.start_loss().map(ranked).unwrap_or_default();
+    let loss = losses.iter().position(|it| it.partition == partition.name && it.state != RecordState::Expired);
     let first = loss.and_then(|it| losses.get(it)?.first_offset);
     let anchor = match place {
         "" => Ok(Anchor::Offset(first.unwrap_or(Offset::ZERO))),
@@ -89,19 +75,9 @@ pub(super) fn open_at(
 }
 
 /// Opens the viewer at an offset, and asks for the file to export to.
-pub(super) fn open_export(
-    state: &mut State,
-    partition: PartitionDir,
-    from: Offset,
-    effects: &mut Effects,
-) {
+pub(super) fn open_export(state: &mut State, partition: PartitionDir, from: Offset, effects: &mut Effects) {
     let file = Field::proposed(format!("{}.jsonl", partition.name));
-    open(
-        state,
-        partition,
-        (Anchor::Offset(from), Grain::Records),
-        effects,
-    );
+    open(state, partition, (Anchor::Offset(from), Grain::Records), effects);
     if let Some(viewer) = &mut state.view.dialogs.viewer {
         viewer.sought = (from > Offset::ZERO).then_some(Sought::Typed(from));
         viewer.input = Some((InputKind::Export, file));
@@ -117,15 +93,8 @@ pub(super) fn open_selected(state: &mut State, effects: &mut Effects) {
     if let Some(partition) = row.and_then(|row| PartitionDir::of_row(&state.shown().logs, row)) {
         return open_at(state, partition, "", effects);
     }
-    let loss = state
-        .world
-        .logs
-        .start_loss()
-        .filter(|_| state.view.pane == PaneId::Overview);
-    if !loss
-        .cloned()
-        .is_some_and(|it| open_loss(state, &it, 0, effects))
-    {
+    let loss = state.world.logs.start_loss().filter(|_| state.view.pane == PaneId::Overview);
+    if !loss.cloned().is_some_and(|it| open_loss(state, &it, 0, effects)) {
         let text = "Select a partition of this broker first, or type :records PARTITION.";
         state.view.tell(Level::Note, text, state.now);
     }
@@ -137,40 +106,21 @@ pub(super) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) ->
     let place = || {
         let row = menu::selected_partition(state)?;
         let (offset, grain) = match (view.pane, &view.detail) {
-            (PaneId::Recovery, Some(detail)) => {
-                match *Detail::items(world, row).get(detail.cursor)? {
-                    DetailItem::Finding(index) => {
-                        let finding = row.findings.get(index)?;
-                        let base = || {
-                            finding
-                                .file
-                                .as_ref()?
-                                .split('.')
-                                .next()?
-                                .parse()
-                                .ok()
-                                .map(Offset)
-                        };
-                        (
-                            finding.offset.or_else(base).unwrap_or_default(),
-                            Grain::Records,
-                        )
-                    }
-                    DetailItem::Segment(_) => (menu::selected_offset(state)?, rows),
+            (PaneId::Recovery, Some(detail)) => match *Detail::items(world, row).get(detail.cursor)? {
+                DetailItem::Finding(index) => {
+                    let finding = row.findings.get(index)?;
+                    let base = || finding.file.as_ref()?.split('.').next()?.parse().ok().map(Offset);
+                    (finding.offset.or_else(base).unwrap_or_default(), Grain::Records)
                 }
-            }
+                DetailItem::Segment(_) => (menu::selected_offset(state)?, rows),
+            },
             (PaneId::Volumes, _) => (menu::selected_offset(state)?, Grain::Records),
             _ => (menu::selected_offset(state)?, rows),
         };
-        Some((
-            PartitionDir::of_row(&world.logs, row)?,
-            (Anchor::Offset(offset), grain),
-        ))
+        Some((PartitionDir::of_row(&world.logs, row)?, (Anchor::Offset(offset), grain)))
     };
     let place = place();
-    place
-        .map(|(partition, place)| open(state, partition, place, effects))
-        .is_some()
+    place.map(|(partition, place)| open(state, partition, place, effects)).is_some()
 }
 
 /// Returns the losses whose offsets are known: the plan's own first, and larger ones before smaller ones.
@@ -179,11 +129,7 @@ fn ranked(account: &LossAccount) -> Vec<&LossEntry> {
     let mut losses: Vec<_> = account.entries.iter().filter(is_shown).collect();
     losses.order_by_key(|it| {
         let is_expired = it.state == RecordState::Expired;
-        (
-            it.cause != Cause::Plan,
-            is_expired,
-            Reverse(it.count.number()),
-        )
+        (it.cause != Cause::Plan, is_expired, Reverse(it.count.number()))
     });
     losses
 }
@@ -191,12 +137,7 @@ fn ranked(account: &LossAccount) -> Vec<&LossEntry> {
 /// Opens the viewer at a loss on this host, from the one with the index `from` on. Returns `false` if there is none.
 fn open_loss(state: &mut State, account: &LossAccount, from: usize, effects: &mut Effects) -> bool {
     let (losses, logs) = (ranked(account), &state.world.logs);
-    let mut all = losses
-        .iter()
-        .enumerate()
-        .cycle()
-        .skip(from)
-        .take(losses.len());
+    let mut all = losses.iter().enumerate().cycle().skip(from).take(losses.len());
     let found = all.find_map(|(index, loss)| {
         let row = logs.row(command::find_log(&loss.partition, state)?)?;
         Some((index, PartitionDir::of_row(logs, row)?, loss.first_offset?))
@@ -204,12 +145,7 @@ fn open_loss(state: &mut State, account: &LossAccount, from: usize, effects: &mu
     let Some((index, partition, first)) = found else {
         return false;
     };
-    open(
-        state,
-        partition,
-        (Anchor::Offset(first), Grain::Records),
-        effects,
-    );
+    open(state, partition, (Anchor::Offset(first), Grain::Records), effects);
     if let Some(viewer) = &mut state.view.dialogs.viewer {
         (viewer.loss_index, viewer.sought) = (index, Some(Sought::Loss(first)));
     }
@@ -256,25 +192,17 @@ pub(super) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
     match window {
         Ok(Some(window)) => {
             // The cursor may have moved on while the window was read.
-            let stays = viewer
-                .selected()
-                .filter(|_| matches!(purpose, Purpose::Scroll(_)));
+            let stays = viewer.selected().filter(|_| matches!(purpose, Purpose::Scroll(_)));
             let cursor = stays.and_then(|row| {
                 let mut entries = window.entries.iter();
-                entries.position(|it| {
-                    it.first == row.first && it.batch().is_some() == row.batch().is_some()
-                })
+                entries.position(|it| it.first == row.first && it.batch().is_some() == row.batch().is_some())
             });
             viewer.cursor = cursor.unwrap_or(window.at);
             let missed = sought.zip(window.entries.get(window.at));
             if let Some(message) = missed.and_then(|(sought, found)| sought.miss_text(found)) {
                 viewer.message = Some(message);
             }
-            viewer.page = Some(Page {
-                id,
-                purpose,
-                window,
-            });
+            viewer.page = Some(Page { id, purpose, window });
         }
         Ok(None) if purpose == Purpose::Search => {
             viewer.message = Some(format!(

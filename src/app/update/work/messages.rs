@@ -30,9 +30,7 @@ pub(super) fn job_ended(
 ) -> (Level, String) {
     let done = || applied.map_or_else(|| "The job finished.".to_owned(), |it| changes(it, freed));
     let undo = match applied {
-        Some((shown, _)) if can_undo(shown) && shown.plan.beside_broker => {
-            " An undo needs a stopped broker."
-        }
+        Some((shown, _)) if can_undo(shown) && shown.plan.beside_broker => " An undo needs a stopped broker.",
         Some((shown, _)) if can_undo(shown) => " Press U to undo.",
         _ => "",
     };
@@ -46,30 +44,20 @@ pub(super) fn job_ended(
             let left = plural(*left, "partition was", "partitions were");
             (Level::Warn, format!("{} {left} skipped.{undo}", done()))
         }
-        JobOutcome::Refused { cause } => (
-            Level::Warn,
-            format!(
-                "The job was refused and changed nothing. {}",
-                sentence(cause)
-            ),
-        ),
-        JobOutcome::Stopped => (
-            Level::Warn,
-            "The job was stopped before it finished.".to_owned(),
-        ),
-        JobOutcome::Failed { cause } => (
-            Level::Error,
-            format!("The job failed before it finished. {}", sentence(cause)),
-        ),
+        JobOutcome::Refused { cause } => {
+            (Level::Warn, format!("The job was refused and changed nothing. {}", sentence(cause)))
+        }
+        JobOutcome::Stopped => (Level::Warn, "The job was stopped before it finished.".to_owned()),
+        JobOutcome::Failed { cause } => {
+            (Level::Error, format!("The job failed before it finished. {}", sentence(cause)))
+        }
     }
 }
 
 /// Describes what an applied plan changed.
 fn changes((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -> String {
     let (plan, sum) = (&shown.plan, &shown.sum);
-    let mut changed = plan
-        .partitions()
-        .filter(|log| log.verdict.is_applied() && !log.steps.is_empty());
+    let mut changed = plan.partitions().filter(|log| log.verdict.is_applied() && !log.steps.is_empty());
     let subject = match (changed.next(), changed.next()) {
         (Some(only), None) => only.dir_name.clone(),
         _ => partitions(sum.changed),
@@ -102,17 +90,14 @@ fn partition_outcome(log: &PartitionPlan) -> Option<String> {
     let name = &log.dir_name;
     let is_truncated = matches!(log.verdict, Verdict::Truncate(_));
     match decision(log) {
-        Some(OnLoss::SetAside) => Some(format!(
-            "Kafka will refetch {name}, so start this broker while the others are up."
-        )),
+        Some(OnLoss::SetAside) => {
+            Some(format!("Kafka will refetch {name}, so start this broker while the others are up."))
+        }
         Some(OnLoss::Leave) => Some(format!("{name} stays damaged.")),
         Some(OnLoss::CutHere) => Some(format!("{name} has a gap in its offsets.")),
         Some(OnLoss::Salvage) => Some(format!("{name} is salvaged.")),
         None if !is_truncated => None,
-        _ => Some(format!(
-            "The log end offset of {name} is now {}.",
-            offset(log.log_end_offset?)
-        )),
+        _ => Some(format!("The log end offset of {name} is now {}.", offset(log.log_end_offset?))),
     }
 }
 
@@ -126,40 +111,20 @@ fn can_undo(shown: &ShownPlan) -> bool {
 /// Returns the log line of an event. Routine steps and findings that the rows already have get none.
 pub(super) fn log_line(logs: &Logs, event: &JobEvent) -> Option<Effect> {
     let (target, level, text) = match event {
-        JobEvent::Finding {
-            log_dir,
-            dir_name,
-            finding,
-        } => {
+        JobEvent::Finding { log_dir, dir_name, finding } => {
             let (level, text) = finding_line(logs, log_dir, dir_name.as_deref(), finding)?;
             (Target::Finding, level, text)
         }
-        JobEvent::Step {
-            dir_name,
-            file,
-            reason,
-            ..
-        } if is_log(file) => (
-            Target::Job,
-            Level::Note,
-            format!("{dir_name}: {reason} ({file})"),
-        ),
+        JobEvent::Step { dir_name, file, reason, .. } if is_log(file) => {
+            (Target::Job, Level::Note, format!("{dir_name}: {reason} ({file})"))
+        }
         JobEvent::Note { text } => (Target::Job, Level::Note, sentence(text)),
         _ => return None,
     };
-    Some(Effect::Log {
-        target,
-        level,
-        text,
-    })
+    Some(Effect::Log { target, level, text })
 }
 
-fn finding_line(
-    logs: &Logs,
-    log_dir: &Path,
-    dir_name: Option<&str>,
-    finding: &Finding,
-) -> Option<(Level, String)> {
+fn finding_line(logs: &Logs, log_dir: &Path, dir_name: Option<&str>, finding: &Finding) -> Option<(Level, String)> {
     let level = match finding.severity {
         // The finding that causes the deletion of later segments has its own line.
         _ if finding.code == FindingCode::SegmentDropped => return None,
@@ -170,10 +135,7 @@ fn finding_line(
     let index = logs.dir_at(log_dir)?;
     let dir = logs.dirs.get(index)?;
     let known = match dir_name {
-        Some(name) => logs
-            .id(index, name)
-            .and_then(|id| logs.row(id))
-            .map(|row| &row.findings),
+        Some(name) => logs.id(index, name).and_then(|id| logs.row(id)).map(|row| &row.findings),
         None => Some(&dir.findings),
     };
     // A partition gets a line for each damaged place or worse problem, and none for the consequences.
@@ -189,11 +151,7 @@ fn finding_line(
 }
 
 pub(super) fn verified(verified: Verified) -> (Level, String) {
-    let read = format!(
-        "Verified {} ({})",
-        partitions(verified.logs),
-        bytes(verified.bytes)
-    );
+    let read = format!("Verified {} ({})", partitions(verified.logs), bytes(verified.bytes));
     match verified.bad {
         0 => (Level::Note, format!("{read}: no problems found.")),
         bad => {
@@ -210,25 +168,15 @@ pub(super) fn preflight([fatal, loss, warnings]: [u64; 3]) -> (Level, String) {
         (warnings, "warning", "warnings"),
     ];
     let found = kinds.into_iter().filter(|(count, ..)| *count > 0);
-    let found: Vec<String> = found
-        .map(|(count, one, many)| plural(count, one, many))
-        .collect();
+    let found: Vec<String> = found.map(|(count, one, many)| plural(count, one, many)).collect();
     if found.is_empty() {
-        let text =
-            "Preflight found no problems in the configuration, metadata log and small files.";
+        let text = "Preflight found no problems in the configuration, metadata log and small files.";
         return (Level::Note, text.to_owned());
     }
-    let level = if fatal + loss > 0 {
-        Level::Error
-    } else {
-        Level::Warn
-    };
+    let level = if fatal + loss > 0 { Level::Error } else { Level::Warn };
     (level, format!("Preflight found {}.", found.join(", ")))
 }
 
 pub(super) fn planned(hash: &str, sum: &PlanSummary) -> String {
-    format!(
-        "Plan {hash} is ready. It would change {}.",
-        partitions(sum.changed)
-    )
+    format!("Plan {hash} is ready. It would change {}.", partitions(sum.changed))
 }

@@ -8,9 +8,7 @@ use crate::app::Effects;
 use crate::app::action::PaneId;
 use crate::app::effect::{Effect, PlanRequest, Scope, Target};
 use crate::app::event::{Event, Level};
-use crate::app::state::{
-    BrokerActivity, FinishedJob, Overlay, Pending, ShownPlan, State, Work, WorkKind,
-};
+use crate::app::state::{BrokerActivity, FinishedJob, Overlay, Pending, ShownPlan, State, Work, WorkKind};
 use crate::app::verdict::sentence;
 use crate::engine::{JobEvent, JobOutcome};
 use crate::plan::loss::Count;
@@ -27,20 +25,12 @@ use super::{acts, notify, segments, volumes};
 pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
     match event {
         Event::WorkStarted { kind, at } => on_started(state, kind, at),
-        Event::JobFound {
-            kind,
-            plan,
-            hash,
-            at,
-        } => {
+        Event::JobFound { kind, plan, hash, at } => {
             adopt_plan(state, plan, hash, at);
             on_started(state, kind, at);
         }
         Event::JobKilled(killed) => {
-            let text = format!(
-                "Job {} was killed before it finished. Run krescue jobs for details.",
-                killed.job
-            );
+            let text = format!("Job {} was killed before it finished. Run krescue jobs for details.", killed.job);
             notify(state, effects, Level::Warn, &text);
             state.world.killed = Some(killed);
         }
@@ -52,13 +42,7 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
             }
         }
         Event::Work(event) => on_job_event(state, &event, effects),
-        Event::Planned {
-            plan,
-            hash,
-            request,
-            unstored,
-            at,
-        } => {
+        Event::Planned { plan, hash, request, unstored, at } => {
             let shown = ShownPlan {
                 sum: PlanSummary::of(&plan),
                 plan,
@@ -112,11 +96,7 @@ fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
     finish_request(state);
     let logs = &mut state.world.logs;
     if shown.request.scope == Scope::All {
-        logs.on_full_scan(
-            &shown.plan,
-            shown.made,
-            shown.beside == BrokerActivity::Nobody,
-        );
+        logs.on_full_scan(&shown.plan, shown.made, shown.beside == BrokerActivity::Nobody);
     } else {
         logs.on_preview(&shown.plan);
     }
@@ -125,12 +105,8 @@ fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
         level: Level::Note,
         text: messages::planned(short_hash(&shown.hash), &shown.sum),
     });
-    let is_other_plan =
-        |overlay: &Overlay| matches!(overlay, Overlay::Plan(dialog) if dialog.hash != shown.hash);
-    state
-        .view
-        .overlays
-        .retain(|overlay| !is_other_plan(overlay));
+    let is_other_plan = |overlay: &Overlay| matches!(overlay, Overlay::Plan(dialog) if dialog.hash != shown.hash);
+    state.view.overlays.retain(|overlay| !is_other_plan(overlay));
     state.world.plan = Some(shown);
     state.view.table.touch();
     if state.view.pending == Pending::ShowPlan {
@@ -145,11 +121,7 @@ fn adopt_plan(state: &mut State, plan: Arc<RecoveryPlan>, hash: String, at: Time
         PlanKind::CleanUp => PaneId::Volumes,
         _ => PaneId::Recovery,
     };
-    let request = PlanRequest {
-        hand_over: plan.hand_over,
-        undoes: plan.undoes.clone(),
-        ..PlanRequest::default()
-    };
+    let request = PlanRequest { hand_over: plan.hand_over, undoes: plan.undoes.clone(), ..PlanRequest::default() };
     state.world.plan = Some(ShownPlan {
         sum: PlanSummary::of(&plan),
         plan,
@@ -228,16 +200,9 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     work.at = state.now;
     let applied = state.world.plan.as_ref().filter(|shown| shown.hash == plan);
     let facts = applied.map(|shown| state.view.dialogs.facts_of(shown));
-    let (level, text) = messages::job_ended(
-        outcome,
-        applied.zip(facts.as_ref().map(|it| &it.loss)),
-        work.freed,
-    );
+    let (level, text) = messages::job_ended(outcome, applied.zip(facts.as_ref().map(|it| &it.loss)), work.freed);
     // The summary of a plan counts only valid records, and every screen gives the account's number.
-    let lost = facts
-        .as_ref()
-        .map(|it| Count::total(it.loss.deleted_by_plan()))
-        .filter(|it| it.number() > Some(0));
+    let lost = facts.as_ref().map(|it| Count::total(it.loss.deleted_by_plan())).filter(|it| it.number() > Some(0));
     state.world.logs.rates.deleted = lost;
     let did = applied.map(|shown| PlanSummary {
         lost_records: lost.and_then(Count::number).or(shown.sum.lost_records),

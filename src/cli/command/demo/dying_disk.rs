@@ -16,12 +16,10 @@ const READING_TIME: Duration = Duration::from_secs(6);
 
 pub(super) fn write(folder: &Path) -> Result<(DemoTree, FullVolume), OpError> {
     write_dying_disk(folder).map_err(failed)?.map_err(|error| {
-        OpError::refused("cannot mount the read-only volume of this demo")
-            .because(&error)
-            .hint(rights::by_user(
-                "Run it as root, or on a host that allows user namespaces.",
-                "Run it on a host that allows mounts.",
-            ))
+        OpError::refused("cannot mount the read-only volume of this demo").because(&error).hint(rights::by_user(
+            "Run it as root, or on a host that allows user namespaces.",
+            "Run it on a host that allows mounts.",
+        ))
     })
 }
 

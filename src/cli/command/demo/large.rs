@@ -19,20 +19,14 @@ pub(super) fn write(folder: &Path, size: Option<u64>) -> Result<DemoTree, OpErro
     let cancel = Arc::new(AtomicBool::new(false));
     let (path, cancelled) = (folder.to_owned(), Arc::clone(&cancel));
     let writer = std::thread::spawn(move || {
-        let spec = LargeSpec {
-            size: size.unwrap_or(DEFAULT_SIZE),
-            cancel: &cancelled,
-        };
+        let spec = LargeSpec { size: size.unwrap_or(DEFAULT_SIZE), cancel: &cancelled };
         let tree = write_with_progress(&path, spec)?;
         register_partitions(&tree).map(|()| tree)
     });
     wait(&writer, &cancel)?;
     match writer.join() {
         Ok(tree) => tree.map_err(failed),
-        Err(_) => {
-            Err(OpError::failed("the thread that writes the demo panicked")
-                .code(ErrorCode::Internal))
-        }
+        Err(_) => Err(OpError::failed("the thread that writes the demo panicked").code(ErrorCode::Internal)),
     }
 }
 
@@ -59,12 +53,8 @@ fn write_with_progress(folder: &Path, spec: LargeSpec<'_>) -> Result<DemoTree, D
 /// Waits for the writer, and cancels it on SIGINT or SIGTERM.
 fn wait<T>(writer: &std::thread::JoinHandle<T>, cancel: &AtomicBool) -> Result<(), OpError> {
     use tokio::signal::unix::{SignalKind, signal};
-    let no_signals =
-        |error: std::io::Error| OpError::failed("cannot handle signals").because(&error);
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(no_signals)?;
+    let no_signals = |error: std::io::Error| OpError::failed("cannot handle signals").because(&error);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_signals)?;
     runtime.block_on(async {
         let mut interrupt = signal(SignalKind::interrupt()).map_err(no_signals)?;
         let mut terminate = signal(SignalKind::terminate()).map_err(no_signals)?;

@@ -13,8 +13,8 @@ use crate::cli::args::GlobalArgs;
 use crate::cli::args::demo::{DemoArgs, Scenario};
 use crate::dashboard::Show;
 use crate::demo::{
-    DemoError, DemoTree, FullVolume, Marker, fill_disk, write_lost_metadata, write_mirror,
-    write_no_leader, write_only_copy, write_size_limited,
+    DemoError, DemoTree, FullVolume, Marker, fill_disk, write_lost_metadata, write_mirror, write_no_leader,
+    write_only_copy, write_size_limited,
 };
 use crate::ops::context::{demo_folder, story};
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
@@ -36,8 +36,7 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     demo_folder::disable_network();
     if args.scenario != Scenario::Large && args.size.is_some() {
         return Err(
-            OpError::usage("--size applies only to the scenario \"large\"")
-                .hint("krescue demo large --size 8GiB"),
+            OpError::usage("--size applies only to the scenario \"large\"").hint("krescue demo large --size 8GiB")
         );
     }
     if !has_terminal() {
@@ -48,11 +47,7 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
         return open_recording(recording, 1, start, global);
     }
     let (folder, _lock) = folder::create(scenario)?;
-    let Written {
-        tree,
-        volume,
-        mirror,
-    } = write(scenario, args.size, folder.path())?;
+    let Written { tree, volume, mirror } = write(scenario, args.size, folder.path())?;
     if scenario == Scenario::Crashed {
         story::begin(folder.path());
     }
@@ -77,10 +72,7 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if folder::has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);
         let kept = folder.keep();
-        report(&format!(
-            "a job is still running, so the demo's folder was kept: {}",
-            kept.display()
-        ));
+        report(&format!("a job is still running, so the demo's folder was kept: {}", kept.display()));
     }
     Ok(exit)
 }
@@ -89,9 +81,7 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
     Marker::default().write(folder).map_err(failed)?;
     let (mut volume, mut mirror) = (None, MirrorSources::default());
     let tree = match scenario {
-        Scenario::Crashed | Scenario::Boot | Scenario::Cluster => {
-            write_only_copy(folder).map_err(failed)?
-        }
+        Scenario::Crashed | Scenario::Boot | Scenario::Cluster => write_only_copy(folder).map_err(failed)?,
         Scenario::NoLeader => write_no_leader(folder).map_err(failed)?,
         Scenario::DyingDisk => {
             let (tree, mounted) = dying_disk::write(folder)?;
@@ -108,20 +98,13 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
         Scenario::Mirror => {
             let demo = write_mirror(folder).map_err(failed)?;
             mirror.mm2 = Some(demo.mm2);
-            let place = |(alias, dirs)| ClusterSource {
-                alias,
-                at: ClusterLocation::LogDirs(dirs),
-            };
+            let place = |(alias, dirs)| ClusterSource { alias, at: ClusterLocation::LogDirs(dirs) };
             mirror.cluster = demo.clusters.into_iter().map(place).collect();
             demo.tree
         }
         Scenario::Large => large::write(folder, size)?,
     };
-    Ok(Written {
-        tree,
-        volume,
-        mirror,
-    })
+    Ok(Written { tree, volume, mirror })
 }
 
 /// Starts the demo's clock and returns the context that points at its files.
@@ -160,9 +143,7 @@ fn failed(error: DemoError) -> OpError {
             .code(ErrorCode::NotEnoughSpace)
             .because(&error)
             .hint("Set TMPDIR to a larger volume, or choose a smaller --size."),
-        error => OpError::failed("cannot write the demo")
-            .code(ErrorCode::FileUnwritable)
-            .because(&error),
+        error => OpError::failed("cannot write the demo").code(ErrorCode::FileUnwritable).because(&error),
     }
 }
 

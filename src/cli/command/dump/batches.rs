@@ -22,16 +22,7 @@ pub(super) fn dump_batches(
     depth: DumpDepth,
     report: &mut Report<'_>,
 ) -> Result<Row, OpError> {
-    let mut walk = Walk {
-        source,
-        report,
-        kind,
-        depth,
-        position: 0,
-        next_offset: base_offset,
-        batches: 0,
-        records: 0,
-    };
+    let mut walk = Walk { source, report, kind, depth, position: 0, next_offset: base_offset, batches: 0, records: 0 };
     walk.run()?;
     Ok(Row::new("summary")
         .with("batches", walk.batches)
@@ -82,10 +73,7 @@ impl Walk<'_, '_> {
     fn batch(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
         let header = BatchHeader::decode(bytes);
         let Some(header) = header.filter(|_| framed.size >= HEADER_LEN as u64) else {
-            let text = format!(
-                "The batch has {} bytes, less than the 61 bytes of a header.",
-                framed.size
-            );
+            let text = format!("The batch has {} bytes, less than the 61 bytes of a header.", framed.size);
             return self.finding("length_too_small", Severity::Loss, text);
         };
         let computed = self.checksum(framed, bytes)?;
@@ -101,10 +89,7 @@ impl Walk<'_, '_> {
                 .with("crc_ok", header.crc == computed)
                 .with("leader_epoch", header.partition_leader_epoch)
                 .with("codec", codec_name(header.attributes.compression()))
-                .with(
-                    "timestamp_type",
-                    timestamp_type_name(header.attributes.timestamp_type()),
-                )
+                .with("timestamp_type", timestamp_type_name(header.attributes.timestamp_type()))
                 .with("base_timestamp", header.base_timestamp)
                 .with("max_timestamp", header.max_timestamp)
                 .with("producer_id", header.producer_id.0)
@@ -115,12 +100,7 @@ impl Walk<'_, '_> {
                 .with("control", header.attributes.is_control())
                 .with("delete_horizon", header.attributes.has_delete_horizon()),
         )?;
-        self.check(
-            header.crc,
-            computed,
-            header.base_offset,
-            header.last_offset(),
-        )?;
+        self.check(header.crc, computed, header.base_offset, header.last_offset())?;
         self.records += u64::try_from(header.records_count).unwrap_or(0);
         if bytes.len() as u64 != framed.size {
             return self.too_long(framed);
@@ -155,10 +135,7 @@ impl Walk<'_, '_> {
                 .with("crc", format!("{:#010x}", header.crc))
                 .with("crc_ok", header.crc == computed)
                 .with("codec", codec_name(header.compression()))
-                .with(
-                    "timestamp_type",
-                    header.timestamp_type().map(timestamp_type_name),
-                )
+                .with("timestamp_type", header.timestamp_type().map(timestamp_type_name))
                 .with("timestamp", header.timestamp),
         )?;
         self.check(header.crc, computed, header.offset, header.offset)?;
@@ -185,11 +162,7 @@ impl Walk<'_, '_> {
     /// Computes the checksum of a batch.
     fn checksum(&self, framed: Frame, bytes: &[u8]) -> Result<u32, OpError> {
         let append = |sum, bytes: &[u8]| {
-            if framed.is_legacy() {
-                crc32_append(sum, bytes)
-            } else {
-                crc32c_append(sum, bytes)
-            }
+            if framed.is_legacy() { crc32_append(sum, bytes) } else { crc32c_append(sum, bytes) }
         };
         let from = if framed.is_legacy() { 16 } else { 21 };
         if bytes.len() as u64 == framed.size {
@@ -211,13 +184,7 @@ impl Walk<'_, '_> {
     }
 
     /// Checks the checksum and the offsets of the current batch.
-    fn check(
-        &mut self,
-        stored: u32,
-        computed: u32,
-        first: Offset,
-        last: Offset,
-    ) -> Result<(), OpError> {
+    fn check(&mut self, stored: u32, computed: u32, first: Offset, last: Offset) -> Result<(), OpError> {
         if stored != computed {
             let text = format!(
                 "The batch is corrupt: its stored CRC is {stored:#010x}, but its bytes give \
@@ -250,20 +217,15 @@ impl Walk<'_, '_> {
         }
         let (code, severity, text) = match end {
             FrameEnd::EndOfLog if left <= HEADER_UP_TO_MAGIC as u64 => {
-                let text =
-                    format!("The {left} bytes after the last batch are too few for a batch.");
+                let text = format!("The {left} bytes after the last batch are too few for a batch.");
                 ("torn_tail", Severity::Warning, text)
             }
             FrameEnd::EndOfLog => {
-                let text = format!(
-                    "The last batch is incomplete: the file ends after {left} of its bytes."
-                );
+                let text = format!("The last batch is incomplete: the file ends after {left} of its bytes.");
                 ("torn_tail", Severity::Warning, text)
             }
             FrameEnd::TooSmall { size } => {
-                let text = format!(
-                    "The batch length {size} is invalid. The last {left} bytes cannot be decoded."
-                );
+                let text = format!("The batch length {size} is invalid. The last {left} bytes cannot be decoded.");
                 ("length_too_small", Severity::Loss, text)
             }
         };
@@ -279,12 +241,7 @@ impl Walk<'_, '_> {
         self.finding("batch_too_long", Severity::Warning, text)
     }
 
-    fn finding(
-        &mut self,
-        code: &'static str,
-        severity: Severity,
-        text: String,
-    ) -> Result<(), OpError> {
+    fn finding(&mut self, code: &'static str, severity: Severity, text: String) -> Result<(), OpError> {
         self.report.finding(code, severity, self.position, text)?;
         Ok(())
     }

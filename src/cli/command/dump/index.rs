@@ -9,8 +9,7 @@ use crate::terms::Offset;
 
 /// How many entries are read at once.
 const ENTRIES_AT_ONCE: usize = 1 << 15;
-const NOT_INCREASING: &str =
-    "This entry is not greater than the previous one. It is stale, or the index is damaged.";
+const NOT_INCREASING: &str = "This entry is not greater than the previous one. It is stale, or the index is damaged.";
 
 /// Reports the offset index of the segment that begins at `base_offset`.
 pub(super) fn offset_index(
@@ -19,31 +18,25 @@ pub(super) fn offset_index(
     report: &mut Report<'_>,
 ) -> Result<Row, OpError> {
     let mut last: Option<offset_index::OffsetEntry> = None;
-    let entries = each_entry(
-        source,
-        offset_index::ENTRY_LEN,
-        report,
-        |at, bytes, report| {
-            let Some(entry) = offset_index::decode(bytes).next() else {
-                return Ok(());
-            };
-            report.row(
-                &Row::new("index_entry")
-                    .with("position", at)
-                    .with("offset", absolute(base_offset, entry.relative_offset))
-                    .with("relative_offset", entry.relative_offset)
-                    .with("log_position", entry.position),
-            )?;
-            let rises = last.is_none_or(|last| {
-                entry.relative_offset > last.relative_offset && entry.position > last.position
-            });
-            if !rises || entry.relative_offset < 0 || entry.position < 0 {
-                report.finding("index_not_rising", Severity::Warning, at, NOT_INCREASING)?;
-            }
-            last = Some(entry);
-            Ok(())
-        },
-    )?;
+    let entries = each_entry(source, offset_index::ENTRY_LEN, report, |at, bytes, report| {
+        let Some(entry) = offset_index::decode(bytes).next() else {
+            return Ok(());
+        };
+        report.row(
+            &Row::new("index_entry")
+                .with("position", at)
+                .with("offset", absolute(base_offset, entry.relative_offset))
+                .with("relative_offset", entry.relative_offset)
+                .with("log_position", entry.position),
+        )?;
+        let rises =
+            last.is_none_or(|last| entry.relative_offset > last.relative_offset && entry.position > last.position);
+        if !rises || entry.relative_offset < 0 || entry.position < 0 {
+            report.finding("index_not_rising", Severity::Warning, at, NOT_INCREASING)?;
+        }
+        last = Some(entry);
+        Ok(())
+    })?;
     Ok(Row::new("summary").with("entries", entries))
 }
 
@@ -54,32 +47,26 @@ pub(super) fn time_index(
     report: &mut Report<'_>,
 ) -> Result<Row, OpError> {
     let mut last: Option<time_index::TimeEntry> = None;
-    let entries = each_entry(
-        source,
-        time_index::ENTRY_LEN,
-        report,
-        |at, bytes, report| {
-            let Some(entry) = time_index::decode(bytes).next() else {
-                return Ok(());
-            };
-            report.row(
-                &Row::new("time_index_entry")
-                    .with("position", at)
-                    .with("timestamp", entry.timestamp)
-                    .with("timestamp_ms", entry.timestamp.0)
-                    .with("offset", absolute(base_offset, entry.relative_offset))
-                    .with("relative_offset", entry.relative_offset),
-            )?;
-            let rises = last.is_none_or(|last| {
-                entry.timestamp > last.timestamp && entry.relative_offset >= last.relative_offset
-            });
-            if !rises || entry.relative_offset < 0 {
-                report.finding("index_not_rising", Severity::Warning, at, NOT_INCREASING)?;
-            }
-            last = Some(entry);
-            Ok(())
-        },
-    )?;
+    let entries = each_entry(source, time_index::ENTRY_LEN, report, |at, bytes, report| {
+        let Some(entry) = time_index::decode(bytes).next() else {
+            return Ok(());
+        };
+        report.row(
+            &Row::new("time_index_entry")
+                .with("position", at)
+                .with("timestamp", entry.timestamp)
+                .with("timestamp_ms", entry.timestamp.0)
+                .with("offset", absolute(base_offset, entry.relative_offset))
+                .with("relative_offset", entry.relative_offset),
+        )?;
+        let rises =
+            last.is_none_or(|last| entry.timestamp > last.timestamp && entry.relative_offset >= last.relative_offset);
+        if !rises || entry.relative_offset < 0 {
+            report.finding("index_not_rising", Severity::Warning, at, NOT_INCREASING)?;
+        }
+        last = Some(entry);
+        Ok(())
+    })?;
     Ok(Row::new("summary").with("entries", entries))
 }
 
@@ -100,10 +87,7 @@ pub(super) fn txn_index(source: &Source, report: &mut Report<'_>) -> Result<Row,
                 .with("last_stable_offset", txn.last_stable_offset),
         )?;
         if txn.version != txn_index::VERSION {
-            let text = format!(
-                "The entry has the unknown version {}. Kafka 4.4 would fail to start.",
-                txn.version
-            );
+            let text = format!("The entry has the unknown version {}. Kafka 4.4 would fail to start.", txn.version);
             report.finding("txn_index_corrupt", Severity::Fatal, at, text)?;
         } else if last.is_some_and(|last| txn.last_offset <= last) {
             let text = "The last offset is not greater than that of the previous entry.";
@@ -153,10 +137,7 @@ fn each_entry(
         }
     }
     if whole < source.len() {
-        let text = format!(
-            "The file ends with an incomplete entry of {} bytes.",
-            source.len() - whole
-        );
+        let text = format!("The file ends with an incomplete entry of {} bytes.", source.len() - whole);
         report.finding("partial_entry", Severity::Warning, whole, text)?;
     }
     Ok(entries)

@@ -34,9 +34,7 @@ enum Field<'a> {
 
 impl<'a> Field<'a> {
     fn of(bytes: Option<&'a [u8]>, hex_prefix: &'static str) -> Self {
-        bytes.map_or(Self::Null, |bytes| {
-            str::from_utf8(bytes).map_or(Self::Hex(hex_prefix, bytes), Self::Text)
-        })
+        bytes.map_or(Self::Null, |bytes| str::from_utf8(bytes).map_or(Self::Hex(hex_prefix, bytes), Self::Text))
     }
 
     fn of_header((name, value): Header<'a>) -> [Self; 2] {
@@ -95,13 +93,7 @@ impl<'a, H> RecordRow<'a, H> {
                 head.append(fields);
             }
         }
-        Self {
-            head,
-            key,
-            value,
-            is_decoded,
-            headers,
-        }
+        Self { head, key, value, is_decoded, headers }
     }
 
     /// Returns the key and the value. One that is not UTF-8 has a name that ends in `_hex`.
@@ -110,10 +102,7 @@ impl<'a, H> RecordRow<'a, H> {
             field @ Field::Hex(..) => (hex, field),
             field => (text, field),
         };
-        [
-            named("key", "key_hex", self.key),
-            named("value", "value_hex", self.value),
-        ]
+        [named("key", "key_hex", self.key), named("value", "value_hex", self.value)]
     }
 }
 

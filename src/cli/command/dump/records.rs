@@ -48,13 +48,7 @@ pub(super) fn dump_records(
             Ok(record) if !is_control && kind != RecordKind::Metadata => {
                 let head = base_row("record", &record).with("sequence", record.sequence);
                 let headers = Some(Headers(|| record.headers()));
-                report.row(&RecordRow::new(
-                    head,
-                    record.key,
-                    record.value,
-                    headers,
-                    kind,
-                ))?;
+                report.row(&RecordRow::new(head, record.key, record.value, headers, kind))?;
                 continue;
             }
             // The decoded fields take many times the size of the record.
@@ -78,20 +72,8 @@ pub(super) fn dump_records(
 }
 
 /// Reports a message of magic 0 or 1.
-pub(super) fn dump_message(
-    message: MessageRef<'_>,
-    kind: RecordKind,
-    report: &mut Report<'_>,
-) -> Result<(), OpError> {
-    let head = Row::new("record")
-        .with("offset", message.offset)
-        .with("timestamp", message.timestamp);
+pub(super) fn dump_message(message: MessageRef<'_>, kind: RecordKind, report: &mut Report<'_>) -> Result<(), OpError> {
+    let head = Row::new("record").with("offset", message.offset).with("timestamp", message.timestamp);
     let headers = None::<Headers<fn() -> std::iter::Empty<_>>>;
-    Ok(report.row(&RecordRow::new(
-        head,
-        message.key,
-        message.value,
-        headers,
-        kind,
-    ))?)
+    Ok(report.row(&RecordRow::new(head, message.key, message.value, headers, kind))?)
 }

@@ -42,12 +42,7 @@ pub(super) struct Report<'a> {
 impl<'a> Report<'a> {
     /// Returns a report on the file called `file`.
     pub(super) fn new(out: &'a mut dyn Write, is_json: bool, file: String) -> Self {
-        Self {
-            out,
-            is_json,
-            file,
-            findings: 0,
-        }
+        Self { out, is_json, file, findings: 0 }
     }
 
     pub(super) fn findings(&self) -> u64 {
@@ -63,11 +58,7 @@ impl<'a> Report<'a> {
             out.into_inner()?;
             return Ok(());
         }
-        let mut pieces = Pieces {
-            out: self.out,
-            text: String::new(),
-            written: Ok(()),
-        };
+        let mut pieces = Pieces { out: self.out, text: String::new(), written: Ok(()) };
         let _ = write!(pieces, "{row}");
         pieces.written?;
         writeln!(pieces.out, "{}", pieces.text)

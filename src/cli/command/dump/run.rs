@@ -9,9 +9,8 @@ use super::report::Report;
 use super::source::Source;
 use super::{index, small_file};
 use crate::format::file_name::{
-    CLEAN_SHUTDOWN_MARKER, CLEANED_SUFFIX, DELETED_SUFFIX, DirName, FileKind,
-    LEADER_EPOCH_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE, SWAP_SUFFIX,
-    leading_offset,
+    CLEAN_SHUTDOWN_MARKER, CLEANED_SUFFIX, DELETED_SUFFIX, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, META_PROPERTIES,
+    PARTITION_METADATA, QUORUM_STATE, SWAP_SUFFIX, leading_offset,
 };
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::present::dump::Row;
@@ -72,15 +71,12 @@ impl Content {
             Self::OffsetCheckpoint => Some(limits::OFFSET_CHECKPOINT),
             Self::LeaderEpochs => Some(limits::LEADER_EPOCHS),
             Self::Properties => Some(limits::PROPERTIES_FILE),
-            Self::MetaProperties
-            | Self::PartitionMetadata
-            | Self::CleanShutdown
-            | Self::QuorumState => Some(limits::SMALL_FILE),
-            Self::Segment { .. }
-            | Self::Metadata
-            | Self::Index { .. }
-            | Self::TimeIndex { .. }
-            | Self::TxnIndex => None,
+            Self::MetaProperties | Self::PartitionMetadata | Self::CleanShutdown | Self::QuorumState => {
+                Some(limits::SMALL_FILE)
+            }
+            Self::Segment { .. } | Self::Metadata | Self::Index { .. } | Self::TimeIndex { .. } | Self::TxnIndex => {
+                None
+            }
         }
     }
 
@@ -89,16 +85,11 @@ impl Content {
         let Some(max) = self.limit().filter(|max| len > max.bytes()) else {
             return Ok(());
         };
-        let text = format!(
-            "cannot dump {}: it has {len} bytes, and the limit for this kind of file is {max}",
-            path.display()
-        );
+        let text =
+            format!("cannot dump {}: it has {len} bytes, and the limit for this kind of file is {max}", path.display());
         Err(OpError::usage(text)
             .code(ErrorCode::FileInvalid)
-            .hint(format!(
-                "The file is probably damaged. Show its start with: od -c -N 512 {}",
-                shell::quote(path)
-            )))
+            .hint(format!("The file is probably damaged. Show its start with: od -c -N 512 {}", shell::quote(path))))
     }
 
     /// Determines the kind from the file's name and the name of its directory.
@@ -118,9 +109,7 @@ impl Content {
             _ if stem.ends_with("-offset-checkpoint") => Self::OffsetCheckpoint,
             _ if stem.ends_with(".checkpoint") => Self::Metadata,
             _ if stem.ends_with(".properties") => Self::Properties,
-            _ if is(FileKind::Log) && DirName::parse(dir_name).is_cluster_metadata() => {
-                Self::Metadata
-            }
+            _ if is(FileKind::Log) && DirName::parse(dir_name).is_cluster_metadata() => Self::Metadata,
             _ if is(FileKind::Log) => Self::Segment { base_offset },
             _ if is(FileKind::TimeIndex) => Self::TimeIndex { base_offset },
             _ if is(FileKind::TxnIndex) => Self::TxnIndex,
@@ -139,16 +128,9 @@ impl Content {
 /// # Errors
 ///
 /// The name is not one of Kafka's, or the file cannot be read.
-pub fn dump(
-    path: &Path,
-    depth: DumpDepth,
-    json: bool,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
-    let text = |part: Option<&std::ffi::OsStr>| {
-        part.map(|part| part.to_string_lossy().into_owned())
-            .unwrap_or_default()
-    };
+pub fn dump(path: &Path, depth: DumpDepth, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let text =
+        |part: Option<&std::ffi::OsStr>| part.map(|part| part.to_string_lossy().into_owned()).unwrap_or_default();
     let name = text(path.file_name());
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let dir_name = text(absolute.parent().and_then(Path::file_name));
@@ -187,11 +169,7 @@ pub fn dump(
         Content::QuorumState => small_file::quorum_state(&source, &mut report),
     }?;
     let findings = report.findings();
-    let exit = if findings == 0 {
-        Exit::Ok
-    } else {
-        Exit::Findings
-    };
+    let exit = if findings == 0 { Exit::Ok } else { Exit::Findings };
     report.row(&summary.with("findings", findings).with("exit", exit.code()))?;
     Ok(exit)
 }
@@ -210,17 +188,11 @@ mod tests {
             ("00000000000000000042.index.cleaned", Some("offset_index")),
             ("00000000000000000042.txnindex", Some("transaction_index")),
             ("00000000000000000042.snapshot", Some("producer_snapshot")),
-            (
-                "recovery-point-offset-checkpoint",
-                Some("offset_checkpoint"),
-            ),
+            ("recovery-point-offset-checkpoint", Some("offset_checkpoint")),
             ("cleaner-offset-checkpoint.tmp", Some("offset_checkpoint")),
             ("leader-epoch-checkpoint", Some("leader_epochs")),
             ("bootstrap.checkpoint", Some("metadata")),
-            (
-                "00000000000000000166-0000000001.checkpoint.deleted",
-                Some("metadata"),
-            ),
+            ("00000000000000000166-0000000001.checkpoint.deleted", Some("metadata")),
             ("server.properties", Some("properties")),
             ("meta.properties", Some("meta_properties")),
             ("partition.metadata", Some("partition_metadata")),
@@ -232,9 +204,6 @@ mod tests {
             assert_eq!(of(name), content, "{name}");
         }
         let log = "00000000000000000000.log";
-        assert_eq!(
-            Content::of(log, "__cluster_metadata-0"),
-            Some(Content::Metadata)
-        );
+        assert_eq!(Content::of(log, "__cluster_metadata-0"), Some(Content::Metadata));
     }
 }

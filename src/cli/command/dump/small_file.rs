@@ -20,10 +20,7 @@ pub(super) fn producer_snapshot(source: &Source, report: &mut Report<'_>) -> Res
     let entries = match producer_snapshot::decode(&source.read_all()?) {
         Ok(entries) => entries,
         Err(error) => {
-            let text = format!(
-                "{}. Kafka would delete this snapshot and use an older one.",
-                error.kafka_text()
-            );
+            let text = format!("{}. Kafka would delete this snapshot and use an older one.", error.kafka_text());
             report.finding("snapshot_corrupt", Severity::Warning, 0, text)?;
             vec![]
         }
@@ -44,18 +41,12 @@ pub(super) fn producer_snapshot(source: &Source, report: &mut Report<'_>) -> Res
     Ok(Row::new("summary").with("producers", entries.len()))
 }
 
-pub(super) fn offset_checkpoint(
-    source: &Source,
-    path: &Path,
-    report: &mut Report<'_>,
-) -> Result<Row, OpError> {
+pub(super) fn offset_checkpoint(source: &Source, path: &Path, report: &mut Report<'_>) -> Result<Row, OpError> {
     let checkpoint = match OffsetCheckpoint::parse(&source.read_all()?) {
         Ok(checkpoint) => checkpoint,
         Err(error) => {
             let effect = match error.failure() {
-                CheckpointFailure::Io => {
-                    "Kafka would ignore every entry and take the log dir offline"
-                }
+                CheckpointFailure::Io => "Kafka would ignore every entry and take the log dir offline",
                 CheckpointFailure::IllegalArgument => "Kafka would ignore every entry",
             };
             malformed(&error, path, effect, report)?;
@@ -73,11 +64,7 @@ pub(super) fn offset_checkpoint(
     Ok(Row::new("summary").with("entries", checkpoint.entries().len()))
 }
 
-pub(super) fn leader_epochs(
-    source: &Source,
-    path: &Path,
-    report: &mut Report<'_>,
-) -> Result<Row, OpError> {
+pub(super) fn leader_epochs(source: &Source, path: &Path, report: &mut Report<'_>) -> Result<Row, OpError> {
     let entries = match leader_epoch_checkpoint::parse(&source.read_all()?) {
         Ok(entries) => entries,
         Err(error) => {
@@ -90,32 +77,18 @@ pub(super) fn leader_epochs(
         }
     };
     for entry in &entries {
-        report.row(
-            &Row::new("epoch")
-                .with("epoch", entry.epoch)
-                .with("start_offset", entry.start_offset),
-        )?;
+        report.row(&Row::new("epoch").with("epoch", entry.epoch).with("start_offset", entry.start_offset))?;
     }
     Ok(Row::new("summary").with("entries", entries.len()))
 }
 
-fn malformed(
-    error: &CheckpointError,
-    path: &Path,
-    effect: &str,
-    report: &mut Report<'_>,
-) -> Result<(), OpError> {
+fn malformed(error: &CheckpointError, path: &Path, effect: &str, report: &mut Report<'_>) -> Result<(), OpError> {
     let text = error.kafka_text(&path.to_string_lossy());
     let severity = match error.failure() {
         CheckpointFailure::Io => Severity::Fatal,
         CheckpointFailure::IllegalArgument => Severity::Warning,
     };
-    report.finding(
-        "checkpoint_malformed",
-        severity,
-        0,
-        format!("{}. {effect}.", text.trim_end_matches('.')),
-    )?;
+    report.finding("checkpoint_malformed", severity, 0, format!("{}. {effect}.", text.trim_end_matches('.')))?;
     Ok(())
 }
 
@@ -152,12 +125,7 @@ pub(super) fn properties(source: &Source, report: &mut Report<'_>) -> Result<Row
     };
     for property in &properties.entries {
         let (key, value) = shown_setting(&property.key, &property.value);
-        report.row(
-            &Row::new("property")
-                .with("line", property.line)
-                .with("key", key)
-                .with("value", value),
-        )?;
+        report.row(&Row::new("property").with("line", property.line).with("key", key).with("value", value))?;
     }
     Ok(Row::new("summary").with("entries", properties.entries.len()))
 }
@@ -170,11 +138,8 @@ pub(super) fn partition_metadata(source: &Source, report: &mut Report<'_>) -> Re
                 .with("topic_id", metadata.topic_id.to_string()),
         )?,
         Err(error) => {
-            let effect = if error.is_fatal() {
-                "Kafka would fail to start"
-            } else {
-                "Kafka would take the log dir offline"
-            };
+            let effect =
+                if error.is_fatal() { "Kafka would fail to start" } else { "Kafka would take the log dir offline" };
             let text = format!("{error}. {effect}.");
             report.finding("partition_metadata", Severity::Fatal, 0, text)?;
         }
@@ -196,10 +161,7 @@ pub(super) fn quorum_state(source: &Source, report: &mut Report<'_>) -> Result<R
                 .with("leader_id", state.leader_id)
                 .with("leader_epoch", state.leader_epoch)
                 .with("voted_id", state.voted_id)
-                .with(
-                    "voted_directory_id",
-                    state.voted_directory_id.map(|id| id.to_string()),
-                )
+                .with("voted_directory_id", state.voted_directory_id.map(|id| id.to_string()))
                 .with("current_voters", state.current_voters),
         )?,
         Err(error) => {

@@ -17,21 +17,12 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) fn open(path: &Path) -> Result<Self, OpError> {
-        let cannot = |error: &DiskError| {
-            OpError::failed("cannot dump the file")
-                .code(ErrorCode::FileUnreadable)
-                .because(error)
-        };
+        let cannot =
+            |error: &DiskError| OpError::failed("cannot dump the file").code(ErrorCode::FileUnreadable).because(error);
         let file = RealStorage.open(path).map_err(|error| cannot(&error))?;
-        let len = file
-            .file_len()
-            .map_err(|error| cannot(&DiskError::new(DiskAction::Stat, path, error)))?;
+        let len = file.file_len().map_err(|error| cannot(&DiskError::new(DiskAction::Stat, path, error)))?;
         file.advise_sequential();
-        Ok(Self {
-            path: path.to_owned(),
-            file,
-            len,
-        })
+        Ok(Self { path: path.to_owned(), file, len })
     }
 
     pub(super) fn len(&self) -> u64 {
@@ -44,9 +35,7 @@ impl Source {
         let mut bytes = vec![0; usize::try_from(left).unwrap_or(count).min(count)];
         let done = self.file.fill(&mut bytes, position).map_err(|error| {
             let error = DiskError::new(DiskAction::Read, &self.path, error).at(position);
-            OpError::failed("cannot read the file")
-                .code(ErrorCode::FileUnreadable)
-                .because(&error)
+            OpError::failed("cannot read the file").code(ErrorCode::FileUnreadable).because(&error)
         })?;
         bytes.truncate(done);
         Ok(bytes)
@@ -82,12 +71,7 @@ pub(super) struct Window {
 
 impl Window {
     /// Returns `count` bytes at `position`, or fewer at the end of the file.
-    pub(super) fn get(
-        &mut self,
-        source: &Source,
-        position: u64,
-        count: usize,
-    ) -> Result<&[u8], OpError> {
+    pub(super) fn get(&mut self, source: &Source, position: u64, count: usize) -> Result<&[u8], OpError> {
         let left = source.len().saturating_sub(position);
         let count = usize::try_from(left).unwrap_or(count).min(count);
         let at = position.checked_sub(self.start).map(usize::try_from);

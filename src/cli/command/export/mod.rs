@@ -11,8 +11,7 @@ use crate::cli::args::{ExportArgs, GlobalArgs};
 use crate::cli::report::ProgressReport;
 use crate::disk::{ReadRateLimiter, Storage};
 use crate::engine::{
-    DirProgress, ExportFilter, ExportSink, ExportSource, ExportedRecord, Phase, Progress,
-    RecordLines, Skipped,
+    DirProgress, ExportFilter, ExportSink, ExportSource, ExportedRecord, Phase, Progress, RecordLines, Skipped,
 };
 use crate::ops::export::{ExportFrom, ExportSelection};
 use crate::ops::offline::location_options;
@@ -21,10 +20,7 @@ use crate::settings::Flags;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<Exit, OpError> {
-    let flags = Flags {
-        rate: args.rate,
-        ..Flags::default()
-    };
+    let flags = Flags { rate: args.rate, ..Flags::default() };
     let context = Context::read(global, flags)?;
     let filter = filter(args)?;
     let from = match (&args.from, &args.plan) {
@@ -36,11 +32,7 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
     for source in &mut selection.sources {
         source.keeps_ambiguous = args.keep_ambiguous;
     }
-    let exit = if selection.may_lack_partitions {
-        Exit::Findings
-    } else {
-        Exit::Ok
-    };
+    let exit = if selection.may_lack_partitions { Exit::Findings } else { Exit::Ok };
     let mut report = Report::new(args.json, location_options(&context), exit);
     for warning in &selection.warnings {
         report.warn(warning);
@@ -51,11 +43,7 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
     // The other commands' writer hides a closed pipe, and would make `export | head` read everything.
     let out = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let total = DirProgress {
-        bytes_total: selection
-            .sources
-            .iter()
-            .map(|it| it.bytes_to_read(&filter))
-            .sum(),
+        bytes_total: selection.sources.iter().map(|it| it.bytes_to_read(&filter)).sum(),
         logs_total: selection.sources.len() as u64,
         ..DirProgress::default()
     };
@@ -68,8 +56,8 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
         done: total,
     };
     let limiter = ReadRateLimiter::limited(selection.rate);
-    let result = (selection.sources.iter())
-        .try_for_each(|source| sink.export(source, &selection.disk, &limiter, &filter));
+    let result =
+        (selection.sources.iter()).try_for_each(|source| sink.export(source, &selection.disk, &limiter, &filter));
     match result {
         Ok(()) => Ok(sink.report.end()),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Stopped),
@@ -81,24 +69,15 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
 }
 
 fn filter(args: &ExportArgs) -> Result<ExportFilter, OpError> {
-    let offsets =
-        Offset(args.from_offset.unwrap_or(i64::MIN))..Offset(args.to_offset.unwrap_or(i64::MAX));
-    let times =
-        args.from_time.unwrap_or(Timestamp(i64::MIN))..args.to_time.unwrap_or(Timestamp(i64::MAX));
+    let offsets = Offset(args.from_offset.unwrap_or(i64::MIN))..Offset(args.to_offset.unwrap_or(i64::MAX));
+    let times = args.from_time.unwrap_or(Timestamp(i64::MIN))..args.to_time.unwrap_or(Timestamp(i64::MAX));
     for (is_empty, unit) in [(offsets.is_empty(), "offset"), (times.is_empty(), "time")] {
         if is_empty {
-            return Err(
-                OpError::usage(format!("--to-{unit} must be greater than --from-{unit}"))
-                    .hint(format!("The range ends before --to-{unit}.")),
-            );
+            return Err(OpError::usage(format!("--to-{unit} must be greater than --from-{unit}"))
+                .hint(format!("The range ends before --to-{unit}.")));
         }
     }
-    Ok(ExportFilter {
-        offsets,
-        times,
-        isolation: args.isolation_level,
-        below_log_start: args.below_log_start,
-    })
+    Ok(ExportFilter { offsets, times, isolation: args.isolation_level, below_log_start: args.below_log_start })
 }
 
 struct Sink {
@@ -141,11 +120,7 @@ impl ExportSink for Sink {
     fn progress(&mut self, bytes: u64) {
         self.done.bytes_done = (self.done.bytes_done + bytes).min(self.done.bytes_total);
         if let Some(bar) = &mut self.bar {
-            bar.tick(&Progress {
-                phase: Phase::Scanning,
-                dirs: vec![self.done.clone()],
-                ..Progress::default()
-            });
+            bar.tick(&Progress { phase: Phase::Scanning, dirs: vec![self.done.clone()], ..Progress::default() });
         }
     }
 }

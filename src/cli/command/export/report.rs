@@ -107,11 +107,7 @@ impl Report {
         *total.above_high_watermark.get_or_insert(0) += counts.above_high_watermark.unwrap_or(0);
         if self.is_json {
             let (partition, dir) = (&source.partition, &*source.dir.to_string_lossy());
-            write_json(&Line::Exported {
-                partition,
-                dir,
-                counts,
-            });
+            write_json(&Line::Exported { partition, dir, counts });
         }
     }
 
@@ -133,15 +129,8 @@ impl Report {
         let total = &self.total;
         let records = |number| plural(number, "record", "records");
         let partitions = plural(self.partitions, "partition", "partitions");
-        let ending = if self.exit == Exit::Ok {
-            ""
-        } else {
-            " Some data could not be exported."
-        };
-        let mut lines = vec![format!(
-            "Exported {} from {partitions}.{ending}",
-            records(total.records)
-        )];
+        let ending = if self.exit == Exit::Ok { "" } else { " Some data could not be exported." };
+        let mut lines = vec![format!("Exported {} from {partitions}.{ending}", records(total.records))];
         if let Some(above @ 1..) = total.above_high_watermark {
             lines.push(format!(
                 "This includes {} above the checkpointed high watermark, which other replicas may not have.",
@@ -150,28 +139,13 @@ impl Report {
         }
         let uncommitted = "--isolation-level read_uncommitted";
         for (number, what, option) in [
-            (
-                total.aborted_records,
-                "of aborted transactions",
-                uncommitted,
-            ),
+            (total.aborted_records, "of aborted transactions", uncommitted),
             (total.open_records, "of open transactions", uncommitted),
-            (
-                total.unknown_records,
-                "of transactions with an unknown outcome",
-                uncommitted,
-            ),
-            (
-                total.below_log_start,
-                "below the log start offset",
-                "--below-log-start",
-            ),
+            (total.unknown_records, "of transactions with an unknown outcome", uncommitted),
+            (total.below_log_start, "below the log start offset", "--below-log-start"),
         ] {
             if number > 0 {
-                lines.push(format!(
-                    "Left out {} {what}. To include them, pass {option}.",
-                    records(number)
-                ));
+                lines.push(format!("Left out {} {what}. To include them, pass {option}.", records(number)));
             }
         }
         if self.ambiguous > 0 {
@@ -189,7 +163,8 @@ impl Report {
         if let Some(partition) = &self.corrupt {
             let partition = shell::quote_display(partition);
             lines.push(format!(
-                "In a log dir, corrupt batches can often be repaired: krescue{} salvage {partition}", self.location
+                "In a log dir, corrupt batches can often be repaired: krescue{} salvage {partition}",
+                self.location
             ));
         }
         lines
@@ -204,10 +179,7 @@ fn write_json(line: &Line<'_>) {
 }
 
 fn skipped_text(skipped: &Skipped) -> String {
-    let offsets = match (
-        skipped.first_offset,
-        skipped.next_offset.map(|next| next.plus(-1)),
-    ) {
+    let offsets = match (skipped.first_offset, skipped.next_offset.map(|next| next.plus(-1))) {
         (Some(first), Some(last)) if first > last => "no offsets".to_owned(),
         (Some(first), Some(last)) if first == last => format!("offset {first}"),
         (Some(first), Some(last)) => format!("offsets {first} to {last}"),

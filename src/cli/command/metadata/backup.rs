@@ -23,17 +23,9 @@ pub(super) fn save(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let saved = save_backup(context, dir, keep)?;
-    let exit = if saved.warnings.is_empty() {
-        Exit::Ok
-    } else {
-        Exit::Findings
-    };
+    let exit = if saved.warnings.is_empty() { Exit::Ok } else { Exit::Findings };
     if json {
-        let deleted: Vec<String> = saved
-            .deleted
-            .iter()
-            .map(|it| it.display().to_string())
-            .collect();
+        let deleted: Vec<String> = saved.deleted.iter().map(|it| it.display().to_string()).collect();
         let run = json!({
             "written": saved.is_written,
             "deleted": deleted,
@@ -62,11 +54,7 @@ pub(super) fn save(
         let count = plural(saved.deleted.len() as u64, "older backup", "older backups");
         output::paragraph(out, 0, format!("Deleted {count}."))?;
     }
-    output::paragraph(
-        out,
-        0,
-        "The file holds credentials. Keep a copy on another host, and keep it private.",
-    )?;
+    output::paragraph(out, 0, "The file holds credentials. Keep a copy on another host, and keep it private.")?;
     Ok(exit)
 }
 
@@ -82,12 +70,7 @@ pub(super) fn verify(path: &Path, json: bool, out: &mut dyn Write) -> Result<Exi
 }
 
 /// Prints the line of a backup with the fields of `run`, and the summary.
-fn write_lines(
-    out: &mut dyn Write,
-    (backup, path): (&Backup, &Path),
-    run: Value,
-    exit: Exit,
-) -> io::Result<()> {
+fn write_lines(out: &mut dyn Write, (backup, path): (&Backup, &Path), run: Value, exit: Exit) -> io::Result<()> {
     let (origin, records) = (&backup.origin, &backup.records);
     let [acls, scram_credentials, delegation_tokens, quotas] = access_counts(records);
     let mut line = json!({
@@ -112,10 +95,7 @@ fn write_lines(
         line.extend(run);
     }
     write_json(out, &line)?;
-    JsonReport::new(out).end(&Summary {
-        exit,
-        ..Summary::empty()
-    })
+    JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })
 }
 
 fn write_contents(out: &mut dyn Write, backup: &Backup) -> io::Result<()> {

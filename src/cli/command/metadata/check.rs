@@ -6,9 +6,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::write_json;
-use crate::cli::command::findings::{
-    layout, worst_style, write_answer, write_findings, write_next, write_provenance,
-};
+use crate::cli::command::findings::{layout, worst_style, write_answer, write_findings, write_next, write_provenance};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::Reading;
@@ -28,29 +26,19 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
     let problems = metadata_log_problems(&node.startup, &node.log);
     let interrupted = interrupted_repair(context, &node);
     let is_checked = node.diagnosis.obstacle.is_none() && interrupted.is_none();
-    let advice = if is_checked {
-        advise(&node)
-    } else {
-        Advice::None
-    };
+    let advice = if is_checked { advise(&node) } else { Advice::None };
     let found = better_backup(context, &node, advice);
     let backup = found.as_ref().ok().and_then(Option::as_deref);
     let advice = backup.map_or(advice, |_| Advice::Rebuild);
     let is_fine = advice == Advice::None && node.diagnosis.startup == MetadataStartup::Starts;
-    let exit = if is_fine {
-        exit_of(&problems)
-    } else {
-        Exit::Findings
-    };
+    let exit = if is_fine { exit_of(&problems) } else { Exit::Findings };
     let headline = headline(&node, advice, exit == Exit::Ok);
     let run = inspection.run_line(context, "metadata check", Reading::Everything);
     if json {
         JsonReport::new(out).run(&run)?;
         write_json(out, &log_line(&node, advice, backup, interrupted.is_some()))?;
         let mut report = JsonReport::new(out);
-        problems
-            .iter()
-            .try_for_each(|problem| report.problem(problem))?;
+        problems.iter().try_for_each(|problem| report.problem(problem))?;
         report.end_with_headline(exit, headline)?;
         return Ok(exit);
     }
@@ -80,18 +68,13 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
     Ok(exit)
 }
 
-fn log_line(
-    node: &LocalNode,
-    advice: Advice,
-    backup: Option<&Path>,
-    is_interrupted: bool,
-) -> serde_json::Value {
+fn log_line(node: &LocalNode, advice: Advice, backup: Option<&Path>, is_interrupted: bool) -> serde_json::Value {
     let log = node.inspection();
     let segments = log.iter().flat_map(|log| &log.segments);
-    let segments = segments
-        .map(|it| json!({"file": it.name, "base_offset": it.base_offset, "bytes": it.bytes}));
+    let segments = segments.map(|it| json!({"file": it.name, "base_offset": it.base_offset, "bytes": it.bytes}));
     let snapshots = log.iter().flat_map(|log| &log.snapshots);
-    let snapshots = snapshots.map(|it| json!({"file": it.name, "end_offset": it.end_offset, "epoch": it.epoch, "bytes": it.bytes}));
+    let snapshots =
+        snapshots.map(|it| json!({"file": it.name, "end_offset": it.end_offset, "epoch": it.epoch, "bytes": it.bytes}));
     let end = Some(node.records.end).filter(|_| node.diagnosis.has_records);
     json!({
         "kind": "metadata_log",

@@ -16,11 +16,7 @@ use crate::ops::metadata::{Sources, export};
 use crate::ops::offline::request::{MetadataAction, Request};
 use crate::ops::{Context, Exit, OpError};
 
-pub(in crate::cli) fn metadata(
-    context: &Context,
-    args: &MetadataArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let json = args.json;
     let (action, plan) = match &args.command {
         MetadataCommand::Check => return check::check(context, json, out),
@@ -33,20 +29,17 @@ pub(in crate::cli) fn metadata(
             return match (to, verify) {
                 (Some(dir), _) => backup::save(context, (dir, *keep), json, out),
                 (None, Some(file)) => backup::verify(file, json, out),
-                (None, None) => Err(OpError::usage(
-                    "name a directory with --to, or a backup with --verify",
-                )),
+                (None, None) => Err(OpError::usage("name a directory with --to, or a backup with --verify")),
             };
         }
-        MetadataCommand::Repair { refetch, plan } => {
-            (MetadataAction::Repair { refetch: *refetch }, plan)
-        }
+        MetadataCommand::Repair { refetch, plan } => (MetadataAction::Repair { refetch: *refetch }, plan),
         MetadataCommand::Rebuild(plan) => (MetadataAction::Rebuild, plan),
         MetadataCommand::Quorum(plan) => (MetadataAction::SingleVoter, plan),
     };
     if plan.backup.is_some() && action != MetadataAction::Rebuild {
-        return Err(OpError::usage("only a rebuild restores a backup")
-            .hint("Run: krescue metadata rebuild --backup FILE"));
+        return Err(
+            OpError::usage("only a rebuild restores a backup").hint("Run: krescue metadata rebuild --backup FILE")
+        );
     }
     let sources = Sources {
         from: plan.from.clone(),
@@ -57,13 +50,7 @@ pub(in crate::cli) fn metadata(
         assume_stopped: plan.assume_stopped,
         trust_settings: plan.trust_settings,
     };
-    PlanRun::new(
-        context,
-        Request::Metadata(action, sources),
-        (&plan.answers, json),
-        out,
-    )
-    .run()
+    PlanRun::new(context, Request::Metadata(action, sources), (&plan.answers, json), out).run()
 }
 
 fn write_json(out: &mut dyn Write, line: &impl Serialize) -> io::Result<()> {

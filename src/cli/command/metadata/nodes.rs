@@ -10,11 +10,7 @@ use crate::plan::metadata::NodeFacts;
 use crate::present::text;
 
 /// Prints the nodes' logs, which are sorted with the newest first.
-pub(in crate::cli) fn write_nodes(
-    out: &mut dyn Write,
-    nodes: &[&NodeFacts],
-    json: bool,
-) -> io::Result<()> {
+pub(in crate::cli) fn write_nodes(out: &mut dyn Write, nodes: &[&NodeFacts], json: bool) -> io::Result<()> {
     if json {
         return nodes.iter().enumerate().try_for_each(|(rank, node)| {
             let line = json!({
@@ -31,10 +27,7 @@ pub(in crate::cli) fn write_nodes(
         });
     }
     if let Some(newest) = nodes.first() {
-        let answer = format!(
-            "Node {} on {} has the newest metadata log.",
-            newest.node_id, newest.host
-        );
+        let answer = format!("Node {} on {} has the newest metadata log.", newest.node_id, newest.host);
         output::paragraph(out, 0, output::heading(answer))?;
     }
     let mut table = Table::new(&[
@@ -53,12 +46,7 @@ pub(in crate::cli) fn write_nodes(
             node.roles.join(","),
             node.log.end.epoch.to_string(),
             text::offset(node.log.end.offset),
-            if node.log.is_intact {
-                "intact"
-            } else {
-                "damaged or lost"
-            }
-            .to_owned(),
+            if node.log.is_intact { "intact" } else { "damaged or lost" }.to_owned(),
         ]);
     }
     table.write(out)?;

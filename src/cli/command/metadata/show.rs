@@ -23,28 +23,15 @@ pub(super) fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result
     let node = read_node(context, &inspection, Ports::Leave)?;
     let records = &node.records;
     if records.applied == 0 {
-        return Err(
-            OpError::failed("the metadata log is missing, empty or unreadable")
-                .hint("See why, and what repairs it: krescue metadata check"),
-        );
+        return Err(OpError::failed("the metadata log is missing, empty or unreadable")
+            .hint("See why, and what repairs it: krescue metadata check"));
     }
     let is_complete = records.losses.is_empty() && records.unknown_record.is_none();
-    let exit = if is_complete {
-        Exit::Ok
-    } else {
-        Exit::Findings
-    };
+    let exit = if is_complete { Exit::Ok } else { Exit::Findings };
     if json {
-        JsonReport::new(out).run(&inspection.run_line(
-            context,
-            "metadata show",
-            Reading::Everything,
-        ))?;
+        JsonReport::new(out).run(&inspection.run_line(context, "metadata show", Reading::Everything))?;
         write_lines(out, &node, is_complete)?;
-        JsonReport::new(out).end(&Summary {
-            exit,
-            ..Summary::empty()
-        })?;
+        JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })?;
         return Ok(exit);
     }
     let answer = format!(
@@ -69,15 +56,12 @@ pub(super) fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result
 fn broker_configs(node: &LocalNode) -> Vec<(Option<i32>, BTreeMap<&str, &str>)> {
     let mut ids: BTreeSet<Option<i32>> = node.other_brokers().into_iter().map(Some).collect();
     ids.extend([None, Some(node.id())]);
-    let configs = ids
-        .into_iter()
-        .map(|id| (id, shown_configs(node.records.image.broker_configs(id))));
+    let configs = ids.into_iter().map(|id| (id, shown_configs(node.records.image.broker_configs(id))));
     configs.filter(|(_, configs)| !configs.is_empty()).collect()
 }
 
 /// The labels of [`access_counts`].
-pub(super) const ACCESS_LABELS: [&str; 4] =
-    ["ACLs", "SCRAM credentials", "Delegation tokens", "Quotas"];
+pub(super) const ACCESS_LABELS: [&str; 4] = ["ACLs", "SCRAM credentials", "Delegation tokens", "Quotas"];
 
 pub(super) fn access_counts(records: &ReadableRecords) -> [u64; 4] {
     [
@@ -91,9 +75,7 @@ pub(super) fn access_counts(records: &ReadableRecords) -> [u64; 4] {
 fn write_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::Result<()> {
     let (records, image) = (&node.records, &node.records.image);
     let [acls, scram_credentials, delegation_tokens, quotas] = access_counts(records);
-    let configs = broker_configs(node)
-        .into_iter()
-        .map(|(id, configs)| json!({"broker": id, "configs": configs}));
+    let configs = broker_configs(node).into_iter().map(|(id, configs)| json!({"broker": id, "configs": configs}));
     let line = json!({
         "kind": "metadata_image",
         "epoch": records.end.epoch,
@@ -137,10 +119,7 @@ fn write_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::
 }
 
 fn configs_text(configs: &BTreeMap<&str, &str>) -> String {
-    let pairs: Vec<String> = configs
-        .iter()
-        .map(|(key, value)| format!("{key}={value}"))
-        .collect();
+    let pairs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
     pairs.join(", ")
 }
 
@@ -148,31 +127,19 @@ fn write_cluster(out: &mut dyn Write, node: &LocalNode) -> io::Result<()> {
     let records = &node.records;
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
     let mut row = |label: &str, value: String| table.row(vec![label.to_owned(), value]);
-    row(
-        "Features",
-        crate::present::metadata::features(&features(&records.image)),
-    );
+    row("Features", crate::present::metadata::features(&features(&records.image)));
     match &records.voters {
         Some(voters) => {
             for voter in voters {
                 row("Voter", voter.to_string());
             }
         }
-        None => row(
-            "Voters",
-            format!(
-                "{} (from controller.quorum.voters)",
-                ids_text(&node.voters())
-            ),
-        ),
+        None => row("Voters", format!("{} (from controller.quorum.voters)", ids_text(&node.voters()))),
     }
     let brokers: Vec<i32> = records.image.brokers().map(|(id, _)| id).collect();
     row("Brokers", ids_text(&brokers));
     for (id, configs) in broker_configs(node) {
-        let label = id.map_or_else(
-            || "Configs of all brokers".to_owned(),
-            |id| format!("Configs of broker {id}"),
-        );
+        let label = id.map_or_else(|| "Configs of all brokers".to_owned(), |id| format!("Configs of broker {id}"));
         row(&label, configs_text(&configs));
     }
     for (label, count) in ACCESS_LABELS.into_iter().zip(access_counts(records)) {
@@ -189,11 +156,7 @@ fn write_topics(out: &mut dyn Write, image: &MetadataImage) -> io::Result<()> {
         ("Brokers", Align::Left),
     ]);
     for (name, topic) in image.topics() {
-        let brokers: BTreeSet<i32> = topic
-            .partitions
-            .values()
-            .flat_map(|it| it.replicas.iter().copied())
-            .collect();
+        let brokers: BTreeSet<i32> = topic.partitions.values().flat_map(|it| it.replicas.iter().copied()).collect();
         table.row(vec![
             name.to_owned(),
             topic.topic_id.to_string(),
@@ -204,15 +167,8 @@ fn write_topics(out: &mut dyn Write, image: &MetadataImage) -> io::Result<()> {
         if !configs.is_empty() {
             table.under(format!("  {}", configs_text(&configs)));
         }
-        for (number, partition) in topic
-            .partitions
-            .numbered()
-            .iter()
-            .filter(|_| output::verbose())
-        {
-            let leader = partition
-                .leader
-                .map_or_else(|| "no leader".to_owned(), |id| format!("leader {id}"));
+        for (number, partition) in topic.partitions.numbered().iter().filter(|_| output::verbose()) {
+            let leader = partition.leader.map_or_else(|| "no leader".to_owned(), |id| format!("leader {id}"));
             table.under(format!(
                 "  Partition {number}: {leader} in epoch {}; replicas {}; ISR {}",
                 partition.leader_epoch,

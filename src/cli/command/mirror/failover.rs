@@ -58,12 +58,7 @@ pub(super) fn failover(mut report: MirrorReport<'_>, args: &FailoverArgs) -> Res
 
 fn json_lines(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> Result<(), OpError> {
     let flow = failover.flow;
-    let line = FlowLine::new(
-        flow,
-        &failover.status,
-        None,
-        report.known.version_source(flow),
-    );
+    let line = FlowLine::new(flow, &failover.status, None, report.known.version_source(flow));
     report.line(&MirrorLine::Flow(Box::new(line)))?;
     for lag in &failover.status.partitions {
         let line = MirroredPartitionLine::new(flow.name.to_string(), lag);
@@ -83,11 +78,7 @@ fn headline(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Resul
         Loss::Unknown => Style::Warning,
         Loss::Exactly(_) | Loss::AtLeast(_) => Style::Danger,
     };
-    output::paragraph(
-        report.out,
-        0,
-        style.paint(summary::failover_headline(flow, status)),
-    )?;
+    output::paragraph(report.out, 0, style.paint(summary::failover_headline(flow, status)))?;
     let source = &flow.name.source;
     if !report.known.facts.clusters.contains_key(source) {
         let text = format!(
@@ -106,9 +97,7 @@ fn headline(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Resul
 fn uncopied(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Result<()> {
     let (flow, status, now) = (failover.flow, &failover.status, report.context.now);
     let lags = status.partitions.iter();
-    let records = lags
-        .clone()
-        .filter(|it| !flow.policy.is_heartbeats(&it.topic));
+    let records = lags.clone().filter(|it| !flow.policy.is_heartbeats(&it.topic));
     let newest = records.filter_map(|it| it.newest_copied).max();
     let mut fields = vec![("Newest copied record", age_or_unknown(newest, now))];
     fields.extend(summary::last_activity(status, now));
@@ -155,24 +144,16 @@ fn resume_offsets(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io:
         let mut cells = vec![
             it.group.clone(),
             format!("{}-{}", it.remote_topic, it.partition),
-            it.position
-                .map_or_else(|| output::warning("none").to_string(), offset),
+            it.position.map_or_else(|| output::warning("none").to_string(), offset),
             summary::replayed(it.read_again),
             summary::offset_or_unknown(it.upstream),
         ];
         if output::verbose() {
-            cells.push(
-                it.source
-                    .map(|source| source.to_string())
-                    .unwrap_or_default(),
-            );
+            cells.push(it.source.map(|source| source.to_string()).unwrap_or_default());
         }
         table.row(cells);
         for note in &it.notes {
-            table.under(format!(
-                "  {}",
-                output::warning(sentence(&note.to_string()))
-            ));
+            table.under(format!("  {}", output::warning(sentence(&note.to_string()))));
         }
     }
     report.section(format!("Resume offsets on {}", failover.flow.name.target))?;
@@ -192,33 +173,18 @@ fn reset_commands(
 ) -> io::Result<()> {
     let written = plural(files.len() as u64, "CSV file", "CSV files");
     writeln!(report.out, "\nWrote {written}.")?;
-    output::next(
-        report.out,
-        "Stop MirrorMaker 2 and the groups' consumers, then set the offsets:",
-    )?;
+    output::next(report.out, "Stop MirrorMaker 2 and the groups' consumers, then set the offsets:")?;
     for (group, file) in files {
         let how = shell::quote_option("--from-file", file.display());
-        writeln!(
-            report.out,
-            "      {}",
-            output::command(failover.reset_command(group, &how))
-        )?;
+        writeln!(report.out, "      {}", output::command(failover.reset_command(group, &how)))?;
     }
     Ok(())
 }
 
-fn suggest_next(
-    report: &mut MirrorReport<'_>,
-    failover: &Failover<'_>,
-    args: &FailoverArgs,
-) -> io::Result<()> {
+fn suggest_next(report: &mut MirrorReport<'_>, failover: &Failover<'_>, args: &FailoverArgs) -> io::Result<()> {
     let flow = args.flow.to_string();
     let mut subcommand = vec!["failover", flow.as_str()];
-    subcommand.extend(
-        args.group
-            .iter()
-            .flat_map(|group| ["--group", group.as_str()]),
-    );
+    subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
     let text = if failover.target_address().is_some() {
         subcommand.push("--set");
         "Stop MirrorMaker 2 and the groups' consumers, then plan to set the offsets:"

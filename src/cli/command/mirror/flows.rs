@@ -6,9 +6,7 @@ use super::report::MirrorReport;
 use crate::cli::output::{self, Align, Style, Table, name_some};
 use crate::cli::report::{FlowLine, MirrorLine, MirroredPartitionLine, MirroredTopicLine};
 use crate::mirror::rate::FlowRate;
-use crate::mirror::{
-    ConfigOrigin, Flow, FlowState, FlowStatus, PartitionLag, VersionSource, flow_status,
-};
+use crate::mirror::{ConfigOrigin, Flow, FlowState, FlowStatus, PartitionLag, VersionSource, flow_status};
 use crate::ops::mirror::left_out::unknown_topics_finding;
 use crate::ops::{Exit, OpError};
 use crate::present::mirror::Loss;
@@ -21,16 +19,9 @@ use crate::terms::Offset;
 pub(super) fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Result<Exit, OpError> {
     let known = report.known;
     let flows = known.flows.iter();
-    let all: Vec<_> = flows
-        .map(|flow| (flow, flow_status(&known.facts, flow)))
-        .collect();
+    let all: Vec<_> = flows.map(|flow| (flow, flow_status(&known.facts, flow))).collect();
     let rates = known.measure_rates();
-    let rate = |flow: &Flow| {
-        rates
-            .iter()
-            .find(|it| it.0.name == flow.name)
-            .map(|it| it.1)
-    };
+    let rate = |flow: &Flow| rates.iter().find(|it| it.0.name == flow.name).map(|it| it.1);
     report.begin("mirror flows")?;
     if report.json {
         for (flow, status) in &all {
@@ -45,10 +36,7 @@ pub(super) fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Resul
         }
         if all.is_empty() {
             writeln!(report.out, "No MirrorMaker 2 flows were found.")?;
-            output::next(
-                report.out,
-                "Pass the configuration with --mm2 FILE, and both clusters with --cluster.",
-            )?;
+            output::next(report.out, "Pass the configuration with --mm2 FILE, and both clusters with --cluster.")?;
         }
         for (flow, status) in all.iter().filter(|(it, _)| it.state == FlowState::Active) {
             report.section(&flow.name)?;
@@ -57,9 +45,7 @@ pub(super) fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Resul
             partitions(&mut report, status, all_partitions)?;
         }
     }
-    let findings = all
-        .iter()
-        .filter_map(|(flow, status)| unknown_topics_finding(flow, status));
+    let findings = all.iter().filter_map(|(flow, status)| unknown_topics_finding(flow, status));
     report.findings_and_sources(findings.collect())?;
     if !all.is_empty() {
         report.suggest("Check the configuration for problems:", &["lint"])?;
@@ -102,11 +88,7 @@ fn headline(report: &mut MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> 
         FlowState::Active if Loss::of_flow(status) == Loss::Exactly(0) => Style::Good,
         FlowState::Active => Style::Warning,
     };
-    output::paragraph(
-        report.out,
-        0,
-        style.paint(summary::flow_headline(flow, status)),
-    )?;
+    output::paragraph(report.out, 0, style.paint(summary::flow_headline(flow, status)))?;
     if let Some(text) = summary::purged_text(flow, status) {
         output::paragraph(report.out, 2, output::danger(text))?;
     }
@@ -114,11 +96,7 @@ fn headline(report: &mut MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> 
 }
 
 /// Returns the labelled facts of an active flow. Its version and settings are included if they are assumed.
-fn fields(
-    report: &MirrorReport<'_>,
-    flow: &Flow,
-    status: &FlowStatus,
-) -> Vec<(&'static str, String)> {
+fn fields(report: &MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> Vec<(&'static str, String)> {
     let copied = format!(
         "{} with {}",
         plural(status.copied_topics() as u64, "topic", "topics"),
@@ -126,52 +104,29 @@ fn fields(
     );
     let mut fields = vec![("Copies", copied)];
     for (label, is_copied) in [("Does not copy", Some(false)), ("May not copy", None)] {
-        let topics = status
-            .topics
-            .iter()
-            .filter(|(_, it)| it.is_copied() == is_copied);
+        let topics = status.topics.iter().filter(|(_, it)| it.is_copied() == is_copied);
         let topics = name_some(topics.map(|(topic, why)| format!("{topic} ({why})")), 5);
         if !topics.is_empty() {
             fields.push((label, topics));
         }
     }
-    let state = status
-        .task_state()
-        .map_or(UNKNOWN, |task| task.state.as_str());
-    let max = flow
-        .number("tasks.max", 1)
-        .map(|max| format!(" (tasks.max={max})"));
-    let caveat = if state == "RUNNING" {
-        ". May be stale: a killed worker leaves it unchanged."
-    } else {
-        ""
-    };
-    fields.push((
-        "Last task state",
-        format!("{state}{}{caveat}", max.unwrap_or_default()),
-    ));
+    let state = status.task_state().map_or(UNKNOWN, |task| task.state.as_str());
+    let max = flow.number("tasks.max", 1).map(|max| format!(" (tasks.max={max})"));
+    let caveat = if state == "RUNNING" { ". May be stale: a killed worker leaves it unchanged." } else { "" };
+    fields.push(("Last task state", format!("{state}{}{caveat}", max.unwrap_or_default())));
     for task in status.tasks.iter().filter(|task| task.state == "FAILED") {
-        let number = task
-            .task
-            .map(|it| format!(" task {it}"))
-            .unwrap_or_default();
+        let number = task.task.map(|it| format!(" task {it}")).unwrap_or_default();
         let cause = task.cause.as_deref().unwrap_or("no cause was reported");
         fields.push(("Failed", format!("{}{number}: {cause}", task.connector)));
     }
     fields.extend(summary::last_activity(status, report.context.now));
     if output::verbose() && !status.hops.is_empty() {
         let hops = status.hops.iter();
-        let hops =
-            hops.map(|(alias, it)| format!("{alias} ({})", plural(u64::from(*it), "hop", "hops")));
+        let hops = hops.map(|(alias, it)| format!("{alias} ({})", plural(u64::from(*it), "hop", "hops")));
         fields.push(("Heartbeats from", hops.collect::<Vec<_>>().join(", ")));
     }
     let source = report.known.version_source(flow);
-    if output::verbose()
-        || matches!(
-            source,
-            VersionSource::Assumed | VersionSource::StatusWithout
-        )
-    {
+    if output::verbose() || matches!(source, VersionSource::Assumed | VersionSource::StatusWithout) {
         let basis = summary::version_basis(source);
         fields.push(("Version", format!("{} ({basis})", flow.version)));
     }

@@ -20,10 +20,8 @@ pub(super) fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     if report.json {
         report.findings(findings)?;
         for skipped in &found.silent {
-            report.line(&MirrorLine::Silent(SkippedCheckLine {
-                code: skipped.code,
-                missing: skipped.missing.clone(),
-            }))?;
+            report
+                .line(&MirrorLine::Silent(SkippedCheckLine { code: skipped.code, missing: skipped.missing.clone() }))?;
         }
         report.findings_and_sources(vec![])?;
         return report.end();
@@ -54,30 +52,17 @@ pub(super) fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     report.end()
 }
 
-fn headline(
-    report: &mut MirrorReport<'_>,
-    findings: &[MirrorFinding],
-    skipped: u64,
-) -> io::Result<()> {
+fn headline(report: &mut MirrorReport<'_>, findings: &[MirrorFinding], skipped: u64) -> io::Result<()> {
     let count = |level| findings.iter().filter(|it| it.severity == level).count() as u64;
     let (errors, warnings) = (count(FindingLevel::Error), count(FindingLevel::Warning));
     let warnings_text = plural(warnings, "warning", "warnings");
     let (style, text) = match (errors, warnings, skipped) {
         (0, 0, 0) => (Style::Good, "No problems found.".to_owned()),
-        (0, 0, _) => (
-            Style::Plain,
-            "No problems found by the checks that could run.".to_owned(),
-        ),
-        (0, ..) => (
-            Style::Warning,
-            format!("Found no errors and {warnings_text}."),
-        ),
+        (0, 0, _) => (Style::Plain, "No problems found by the checks that could run.".to_owned()),
+        (0, ..) => (Style::Warning, format!("Found no errors and {warnings_text}.")),
         _ => {
             let errors = plural(errors, "error", "errors");
-            (
-                Style::Danger,
-                format!("Found {errors} and {warnings_text}."),
-            )
+            (Style::Danger, format!("Found {errors} and {warnings_text}."))
         }
     };
     writeln!(report.out, "{}", style.paint(text))?;

@@ -15,21 +15,15 @@ pub(super) fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Resul
     let (context, known) = (report.context, report.known);
     let flow = known.flow(&args.flow)?;
     let name = flow.name.to_string();
-    let write_offsets = report
-        .sources
-        .command(context, &["failover", &name, "--csv", "DIR"]);
+    let write_offsets = report.sources.command(context, &["failover", &name, "--csv", "DIR"]);
     let set_offsets = vec![write_offsets, RESET_FROM_FILE.to_owned()];
     let steps = checklist(&known.facts, flow, context.now, set_offsets);
     report.begin("mirror promote")?;
     if !report.json {
         let (source, target) = (&flow.name.source, &flow.name.target);
-        let text =
-            format!("Follow these steps in order to switch clients from {source} to {target}.");
+        let text = format!("Follow these steps in order to switch clients from {source} to {target}.");
         output::paragraph(report.out, 0, output::heading(text))?;
-        writeln!(
-            report.out,
-            "This command only lists them and changes nothing."
-        )?;
+        writeln!(report.out, "This command only lists them and changes nothing.")?;
     }
     for (number, step) in (1..).zip(steps) {
         if report.json {
@@ -45,10 +39,8 @@ pub(super) fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Resul
             print_step(&mut report, number, &step)?;
         }
     }
-    let findings = [
-        unknown_topics_finding(flow, &flow_status(&known.facts, flow)),
-        unknown_groups_finding(known, flow),
-    ];
+    let findings =
+        [unknown_topics_finding(flow, &flow_status(&known.facts, flow)), unknown_groups_finding(known, flow)];
     report.findings_and_sources(findings.into_iter().flatten().collect())?;
     report.end()
 }

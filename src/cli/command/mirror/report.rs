@@ -4,9 +4,7 @@ use std::io::{self, Write};
 
 use crate::cli::args::MirrorArgs;
 use crate::cli::output::{self, Align, Style, Table, dim, group_by, name_some};
-use crate::cli::report::{
-    ClusterLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, SourceLine, time,
-};
+use crate::cli::report::{ClusterLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, SourceLine, time};
 use crate::mirror::ClusterFacts;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::mirror::sources::MirrorInspection;
@@ -39,15 +37,7 @@ impl<'a> MirrorReport<'a> {
         known: &'a MirrorInspection,
         out: &'a mut dyn Write,
     ) -> Self {
-        Self {
-            context,
-            sources: &args.sources,
-            known,
-            json: args.json,
-            out,
-            problems: 0,
-            lines: 0,
-        }
+        Self { context, sources: &args.sources, known, json: args.json, out, problems: 0, lines: 0 }
     }
 
     /// Prints the first JSON line. Text output has none.
@@ -64,9 +54,7 @@ impl<'a> MirrorReport<'a> {
             now: self.context.now.rfc3339(),
             host: self.context.host.clone(),
             mm2: facts.properties.as_ref().map(|it| it.file.clone()),
-            clusters: clusters
-                .map(|(alias, it)| cluster_line(alias, it))
-                .collect(),
+            clusters: clusters.map(|(alias, it)| cluster_line(alias, it)).collect(),
         }))
     }
 
@@ -134,27 +122,17 @@ impl<'a> MirrorReport<'a> {
             } else {
                 format!("{places}: {}", finding_sentence(text))
             };
-            output::hanging(
-                self.out,
-                "  - ",
-                format!("{text} {}", dim(format!("[{code}]"))),
-            )?;
+            output::hanging(self.out, "  - ", format!("{text} {}", dim(format!("[{code}]"))))?;
         }
         if hidden > 0 {
-            let text = format!(
-                "{} more like this. Show them with --verbose.",
-                count(hidden)
-            );
+            let text = format!("{} more like this. Show them with --verbose.", count(hidden));
             output::hanging(self.out, "  - ", dim(text))?;
         }
         Ok(())
     }
 
     /// Prints `findings`, the problems with reading the clusters, and the sources.
-    pub(super) fn findings_and_sources(
-        &mut self,
-        mut findings: Vec<MirrorFinding>,
-    ) -> Result<(), OpError> {
+    pub(super) fn findings_and_sources(&mut self, mut findings: Vec<MirrorFinding>) -> Result<(), OpError> {
         findings.extend(read_problems(&self.known.facts));
         self.findings(findings)?;
         Ok(self.print_sources()?)
@@ -169,12 +147,7 @@ impl<'a> MirrorReport<'a> {
             return Ok(());
         }
         let mut fields = vec![];
-        fields.extend(
-            facts
-                .properties
-                .iter()
-                .map(|it| ("configuration", it.file.clone())),
-        );
+        fields.extend(facts.properties.iter().map(|it| ("configuration", it.file.clone())));
         for (alias, cluster) in &facts.clusters {
             for source in &cluster.sources {
                 let broker = source.node_id.map(|id| format!(" (broker {id})"));
@@ -204,18 +177,10 @@ impl<'a> MirrorReport<'a> {
 
     /// Prints the last JSON line and returns the exit code.
     pub(super) fn end(mut self) -> Result<Exit, OpError> {
-        let exit = if self.problems > 0 {
-            Exit::Findings
-        } else {
-            Exit::Ok
-        };
+        let exit = if self.problems > 0 { Exit::Findings } else { Exit::Ok };
         if self.json {
-            let summary = MirrorSummaryLine {
-                exit: exit.code(),
-                findings: self.problems,
-                lines: self.lines,
-                cause: None,
-            };
+            let summary =
+                MirrorSummaryLine { exit: exit.code(), findings: self.problems, lines: self.lines, cause: None };
             self.line(&MirrorLine::Summary(summary))?;
         }
         Ok(exit)
@@ -230,9 +195,5 @@ fn cluster_line(alias: &str, cluster: &ClusterFacts) -> ClusterLine {
         read_at: time(source.read_at),
         live: source.live,
     });
-    ClusterLine {
-        alias: alias.to_owned(),
-        cluster_id: cluster.cluster_id.clone(),
-        sources: sources.collect(),
-    }
+    ClusterLine { alias: alias.to_owned(), cluster_id: cluster.cluster_id.clone(), sources: sources.collect() }
 }

@@ -10,11 +10,7 @@ use crate::cli::command::dashboard;
 use crate::ops::mirror::sources::{self, FactsObject};
 use crate::ops::{Context, Exit, OpError};
 
-pub(in crate::cli) fn mirror(
-    context: &Context,
-    args: &MirrorArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn mirror(context: &Context, args: &MirrorArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     #[cfg(feature = "tui")]
     if args.command.is_none() && !args.json && dashboard::has_terminal() {
         return dashboard::show_mirror(context.clone(), args.sources.clone());
@@ -32,8 +28,7 @@ pub(in crate::cli) fn mirror(
         Some(MirrorCommand::Lint) => lint::lint(report),
         Some(MirrorCommand::Promote(args)) => promote::promote(report, args),
         Some(MirrorCommand::Facts) => {
-            serde_json::to_writer(&mut *out, &FactsObject::new(known.facts))
-                .map_err(std::io::Error::from)?;
+            serde_json::to_writer(&mut *out, &FactsObject::new(known.facts)).map_err(std::io::Error::from)?;
             writeln!(out)?;
             Ok(Exit::Ok)
         }

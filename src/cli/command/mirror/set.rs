@@ -18,11 +18,7 @@ pub(super) fn set_offsets(
     let live = failover.connect()?;
     let flow = args.flow.to_string();
     let mut subcommand = vec!["failover", flow.as_str()];
-    subcommand.extend(
-        args.group
-            .iter()
-            .flat_map(|group| ["--group", group.as_str()]),
-    );
+    subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
     subcommand.push(if args.restore { "--restore" } else { "--set" });
     let json = report.json;
     let mut run = AdminRun {
@@ -40,16 +36,11 @@ pub(super) fn set_offsets(
     } else {
         args.set.then(|| FailoverAction::Set(args.group.clone()))
     };
-    let stored =
-        run.apply_stored(|plan| plan_matches(plan, failover.flow, request.as_ref(), &args.group))?;
+    let stored = run.apply_stored(|plan| plan_matches(plan, failover.flow, request.as_ref(), &args.group))?;
     if stored.is_some() {
         return Ok(stored);
     }
-    let plan = if args.restore {
-        failover.plan_restore()?
-    } else {
-        failover.plan_set()?
-    };
+    let plan = if args.restore { failover.plan_restore()? } else { failover.plan_set()? };
     let Some(plan) = plan else {
         if !json {
             writeln!(run.out, "{}", sentence(NOTHING_TO_SET))?;

@@ -12,10 +12,7 @@ use crate::ops::{Exit, OpError};
 use crate::present::mirror::summary::{self, UNKNOWN};
 use crate::present::text::{count, offset, plural};
 
-pub(super) fn translate(
-    mut report: MirrorReport<'_>,
-    args: &TranslateArgs,
-) -> Result<Exit, OpError> {
+pub(super) fn translate(mut report: MirrorReport<'_>, args: &TranslateArgs) -> Result<Exit, OpError> {
     let result = ops::translate(report.known, args.flow.as_ref(), args.group.as_deref())?;
     report.begin("mirror translate")?;
     let mut findings = vec![];
@@ -39,22 +36,14 @@ pub(super) fn translate(
         }
     }
     if !report.json && first_flow.is_none() {
-        writeln!(
-            report.out,
-            "{}",
-            output::warning("No offsets were translated.")
-        )?;
+        writeln!(report.out, "{}", output::warning("No offsets were translated."))?;
     }
     findings.extend(result.group_findings);
     report.findings_and_sources(findings)?;
     if let Some(flow) = first_flow {
         let name = flow.name.to_string();
         let mut subcommand = vec!["failover", name.as_str()];
-        subcommand.extend(
-            args.group
-                .iter()
-                .flat_map(|group| ["--group", group.as_str()]),
-        );
+        subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
         report.suggest("See the best resume offsets for a failover:", &subcommand)?;
     }
     report.end()
@@ -103,8 +92,5 @@ fn table(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Translation]) -> io:
             "Where RESUME AT is none, krescue mirror failover may still find an offset. Otherwise, reset the group on the target by time.",
         ),
     ];
-    legend
-        .into_iter()
-        .flatten()
-        .try_for_each(|line| output::paragraph(report.out, 2, dim(line)))
+    legend.into_iter().flatten().try_for_each(|line| output::paragraph(report.out, 2, dim(line)))
 }

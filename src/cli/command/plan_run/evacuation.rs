@@ -14,24 +14,15 @@ impl PlanRun<'_> {
     /// Once the plan is applied or has nothing to do, sets the sequel or names the change to the configuration.
     ///
     /// Returns whether there is a sequel. That prints the summary, and the exit code is then that of the copy alone.
-    pub(super) fn end_evacuation(
-        &mut self,
-        shown: Shown<'_>,
-        summary: &mut Summary,
-    ) -> Result<bool, OpError> {
-        let (Request::Evacuate(request), Some(change)) =
-            (&self.request, shown.plan.config_change())
-        else {
+    pub(super) fn end_evacuation(&mut self, shown: Shown<'_>, summary: &mut Summary) -> Result<bool, OpError> {
+        let (Request::Evacuate(request), Some(change)) = (&self.request, shown.plan.config_change()) else {
             return Ok(false);
         };
         let is_applied = summary.job.is_some() && summary.cause.is_none();
         if !is_applied && has_work(shown.plan) {
             return Ok(false);
         }
-        let context = shown
-            .plan
-            .evacuation()
-            .and_then(|_| request.salvage_context(self.context, shown.inspection));
+        let context = shown.plan.evacuation().and_then(|_| request.salvage_context(self.context, shown.inspection));
         self.sequel = context.map(|it| (it, shown.inspection.candidate.clone()));
         let is_partial = shown.plan.partitions().any(|it| it.verdict.is_unresolved());
         if self.sequel.is_some() {
@@ -40,9 +31,9 @@ impl PlanRun<'_> {
             return Ok(true);
         }
         let text = match (is_partial, shown.plan.evacuation()) {
-            (true, Some(_)) => format!(
-                "Keep the old disk, because some partitions have no copy. To go on without them: {change}"
-            ),
+            (true, Some(_)) => {
+                format!("Keep the old disk, because some partitions have no copy. To go on without them: {change}")
+            }
             _ => change.to_owned(),
         };
         let next = NextStep::outside(Some(&code_name(FindingCode::DuplicatePartition)), text);

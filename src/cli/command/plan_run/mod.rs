@@ -92,17 +92,15 @@ impl<'a> PlanRun<'a> {
             return Ok(exit);
         }
         let mut inspection = prepare::inspect(self.context, &self.request)?;
-        let completed =
-            prepare::complete(self.context, &mut inspection, &self.request, self.purpose());
+        let completed = prepare::complete(self.context, &mut inspection, &self.request, self.purpose());
         if let Err(error) = completed {
             return self.refuse(&inspection, None, error.into());
         }
         let reading = match self.request {
             Request::Salvage(..) => Reading::Everything,
-            Request::Cleanup { .. }
-            | Request::Move { .. }
-            | Request::Balance { .. }
-            | Request::Evacuate(_) => Reading::Structure,
+            Request::Cleanup { .. } | Request::Move { .. } | Request::Balance { .. } | Request::Evacuate(_) => {
+                Reading::Structure
+            }
             _ => Reading::AsBoot,
         };
         let line = inspection.run_line(self.context, self.request.command(), reading);
@@ -136,12 +134,7 @@ impl<'a> PlanRun<'a> {
             hash: &stored.hash,
             loss: &PlanStore::new(&context.state_dir()?.value).loss_of(&stored),
         };
-        if let Err(error) = check_best(
-            context,
-            &self.request,
-            &stored,
-            &mut ScanProgress(|_| Ok(())),
-        ) {
+        if let Err(error) = check_best(context, &self.request, &stored, &mut ScanProgress(|_| Ok(()))) {
             return self.refuse(shown.inspection, None, error.into()).map(Some);
         }
         self.print_run(shown.inspection, shown.plan)?;
@@ -150,32 +143,19 @@ impl<'a> PlanRun<'a> {
     }
 
     fn purpose(&self) -> Purpose {
-        if self.answers.apply {
-            Purpose::Apply
-        } else {
-            Purpose::Review
-        }
+        if self.answers.apply { Purpose::Apply } else { Purpose::Review }
     }
 
     /// Plans the request, prints the plan, and applies it if `--apply` was given.
     pub(super) fn plan_and_show(&mut self, inspection: &Inspection) -> Result<Exit, OpError> {
         let (context, request, purpose) = (self.context, self.request.clone(), self.purpose());
         let mut printer = Printer::new(self, inspection);
-        let mut planner = Planner {
-            context,
-            inspection,
-            purpose,
-            earlier: None,
-            observer: &mut printer,
-        };
+        let mut planner = Planner { context, inspection, purpose, earlier: None, observer: &mut printer };
         inspection.take_snapshot();
         let prepared = planner.prepare(&request);
         match (prepared, printer.balance) {
             (Ok(Some(prepared)), _) if self.hides_plan() => {
-                write_next_step(
-                    self.out,
-                    &self.live_step.take().unwrap_or(NextStep::NOTHING),
-                )?;
+                write_next_step(self.out, &self.live_step.take().unwrap_or(NextStep::NOTHING))?;
                 Ok(if self.unfixed_problems > 0 {
                     Exit::Findings
                 } else {
@@ -190,22 +170,10 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Prints a plan, and applies it if `--apply` was given.
-    #[expect(
-        clippy::redundant_closure_for_method_calls,
-        reason = "the method is not generic over the lifetime"
-    )]
-    pub(super) fn show(
-        &mut self,
-        inspection: &Inspection,
-        prepared: &Prepared,
-    ) -> Result<Exit, OpError> {
+    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
+    pub(super) fn show(&mut self, inspection: &Inspection, prepared: &Prepared) -> Result<Exit, OpError> {
         let (kept, plan) = (&prepared.kept, prepared.kept.plan());
-        let shown = Shown {
-            inspection,
-            plan,
-            hash: kept.hash(),
-            loss: &prepared.loss,
-        };
+        let shown = Shown { inspection, plan, hash: kept.hash(), loss: &prepared.loss };
         self.print_plan(shown)?;
         // With open decisions, the next step is that command.
         if start_warning(plan, &inspection.holders()).is_none() {
@@ -232,19 +200,12 @@ impl<'a> PlanRun<'a> {
                 next
             }
         };
-        let summary = Summary {
-            stored: is_stored,
-            exit,
-            ..Summary::empty()
-        };
+        let summary = Summary { stored: is_stored, exit, ..Summary::empty() };
         self.end(shown, summary, &next)
     }
 
     /// Asks the gate about a plan that is only shown. Prints the command that applies it, or the refusal.
-    #[expect(
-        clippy::redundant_closure_for_method_calls,
-        reason = "the method is not generic over the lifetime"
-    )]
+    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
     fn offer(&mut self, shown: Shown<'_>, is_stored: bool) -> Result<NextStep, OpError> {
         match gate::check_plan(self.context, shown.inspection, shown.plan, false) {
             Ok(()) if is_stored => {
@@ -273,39 +234,24 @@ impl<'a> PlanRun<'a> {
     }
 
     /// If the plan leaves decisions open, prints their options and returns the step that makes them.
-    fn open_decisions(
-        &mut self,
-        shown: Shown<'_>,
-        is_applied: bool,
-    ) -> Result<Option<NextStep>, OpError> {
-        let (Request::Recover(recovery), Some(warning)) = (
-            &self.request,
-            start_warning(shown.plan, &shown.inspection.holders()),
-        ) else {
+    fn open_decisions(&mut self, shown: Shown<'_>, is_applied: bool) -> Result<Option<NextStep>, OpError> {
+        let (Request::Recover(recovery), Some(warning)) =
+            (&self.request, start_warning(shown.plan, &shown.inspection.holders()))
+        else {
             return Ok(None);
         };
         let is_open = |partition| {
             let mut logs = shown.plan.partitions();
-            logs.any(|log| {
-                log.topic_partition.as_ref() == Some(partition) && log.verdict.is_unresolved()
-            })
+            logs.any(|log| log.topic_partition.as_ref() == Some(partition) && log.verdict.is_unresolved())
         };
-        let decided = recovery
-            .decisions
-            .iter()
-            .filter(|(it, _)| !is_applied && !is_open(it));
-        let base = Recovery {
-            decisions: decided.cloned().collect(),
-            ..recovery.clone()
-        };
+        let decided = recovery.decisions.iter().filter(|(it, _)| !is_applied && !is_open(it));
+        let base = Recovery { decisions: decided.cloned().collect(), ..recovery.clone() };
         // The gate has dropped the snapshot before a job, and the trials must share what they read.
         shown.inspection.take_snapshot();
         let scan = (!is_applied).then(|| Arc::new(shown.plan.clone()));
         let mut progress = ScanProgress(|_| Ok(()));
         let mut advisor = Advisor::new(self.context, shown.inspection, scan, &mut progress);
-        let next = advisor
-            .repair(base)
-            .map_or(NextStep::NOTHING, |it| it.shown);
+        let next = advisor.repair(base).map_or(NextStep::NOTHING, |it| it.shown);
         // The text of a plan that is only shown has opened with the warning.
         let repeats_warning = self.json || self.answers.apply;
         let can_apply_rest = !is_applied && has_work(shown.plan);
@@ -330,12 +276,7 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Reports a refusal with the step that leads on from it. Any other error is passed on.
-    fn refuse(
-        &mut self,
-        inspection: &Inspection,
-        shown: Option<Shown<'_>>,
-        refusal: Refusal,
-    ) -> Result<Exit, OpError> {
+    fn refuse(&mut self, inspection: &Inspection, shown: Option<Shown<'_>>, refusal: Refusal) -> Result<Exit, OpError> {
         if refusal.error.exit != Exit::Refused {
             return Err(refusal.error);
         }
@@ -351,9 +292,7 @@ impl<'a> PlanRun<'a> {
             JsonReport::new(self.out).end_with_refusal(&error, shown.map(|it| it.plan), summary)?;
         }
         match (next.text(), next.command()) {
-            (Some(text), Some(command)) => error
-                .hints
-                .push(format!("{}: {command}", text.trim_end_matches('.'))),
+            (Some(text), Some(command)) => error.hints.push(format!("{}: {command}", text.trim_end_matches('.'))),
             (Some(text), None) if next.code.as_deref() != Some(error.code.name()) => {
                 error.hints.push(text);
             }
@@ -367,14 +306,7 @@ impl<'a> PlanRun<'a> {
     /// Asks the gate, and then the operator.
     fn confirm(&mut self, shown: Shown<'_>) -> Result<(Token, Confirmed), Refusal> {
         let (context, answers) = (self.context, self.answers);
-        let pass = || {
-            gate::pass(
-                context,
-                shown.inspection,
-                (shown.plan, shown.hash),
-                answers.yes_to_all,
-            )
-        };
+        let pass = || gate::pass(context, shown.inspection, (shown.plan, shown.hash), answers.yes_to_all);
         let token = pass()?;
         if answers.yes_to_all {
             return Ok((token, Confirmed::YesToAll));
@@ -409,9 +341,7 @@ impl<'a> PlanRun<'a> {
             stored: true,
             // The job does not know about log dirs that could not be inspected.
             exit: match applied.exit {
-                Exit::Ok if !shown.inspection.broken.is_empty() || loses_records(plan) => {
-                    Exit::Findings
-                }
+                Exit::Ok if !shown.inspection.broken.is_empty() || loses_records(plan) => Exit::Findings,
                 exit => exit,
             },
             job: Some(applied.job),
@@ -433,12 +363,7 @@ impl<'a> PlanRun<'a> {
         })
     }
 
-    fn end(
-        &mut self,
-        shown: Shown<'_>,
-        mut summary: Summary,
-        next: &NextStep,
-    ) -> Result<Exit, OpError> {
+    fn end(&mut self, shown: Shown<'_>, mut summary: Summary, next: &NextStep) -> Result<Exit, OpError> {
         summary.plan = Some(shown.hash.to_owned());
         summary.advice = Advice::of(next, Some(shown.loss));
         summary.advice.skipped_bytes = shown.inspection.skipped_by_plans().try_into().ok();

@@ -36,14 +36,9 @@ impl PlanRun<'_> {
         self.with_report(|report| Ok(report.run(&run)?))
     }
 
-    #[expect(
-        clippy::redundant_closure_for_method_calls,
-        reason = "the method is not generic over the lifetime"
-    )]
+    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
     pub(super) fn print_plan(&mut self, shown: Shown<'_>) -> Result<(), OpError> {
-        let Shown {
-            inspection, plan, ..
-        } = shown;
+        let Shown { inspection, plan, .. } = shown;
         // These two start with their own answer.
         let has_answer = matches!(self.request, Request::Cleanup { .. })
             || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
@@ -51,38 +46,26 @@ impl PlanRun<'_> {
             let is_preview = !self.answers.apply;
             self.with_text(shown, |text| text.headline(is_preview))?;
         }
-        let parts = if self.answers.apply && self.json {
-            Parts::Steps
-        } else {
-            Parts::All(Detail::Steps)
-        };
+        let parts = if self.answers.apply && self.json { Parts::Steps } else { Parts::All(Detail::Steps) };
         let mut findings = inspection.findings();
         // The notes about the version and the topic settings do not affect an undo, a move or a metadata repair.
-        if !self.json
-            && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_)))
-        {
+        if !self.json && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_))) {
             findings.retain(|(_, finding)| finding.severity > Severity::Routine);
         }
         self.with_report(|report| {
             for (dir, finding) in findings {
                 report.finding(dir.as_deref(), None, &finding)?;
             }
-            Ok(write_plan(report, plan, parts, &|_, _| {
-                PartitionState::Planned
-            })?)
+            Ok(write_plan(report, plan, parts, &|_, _| PartitionState::Planned)?)
         })?;
         if !self.json {
             self.with_text(shown, |text| text.review())?;
         }
         self.print_skipped(inspection.skipped_by_plans())?;
         let unit = inspection.candidate.unit.as_ref();
-        if let Some(unit) =
-            unit.filter(|_| has_work(plan) && !plan.beside_broker && !is_unattended())
-        {
+        if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker && !is_unattended()) {
             let hold = UnitCommands::of(unit).hold;
-            self.note(&format!(
-                "Warning: systemd could start the broker during the apply. Prevent that: {hold}"
-            ))?;
+            self.note(&format!("Warning: systemd could start the broker during the apply. Prevent that: {hold}"))?;
         }
         let state_dir = self.context.settings.state_dir.as_ref();
         if let Some(warning) = state_dir.and_then(|dir| state_dir_warning(&dir.value)) {
@@ -145,15 +128,10 @@ impl PlanRun<'_> {
             return Ok(());
         };
         let (text, command) = (format!("Another way loses less. {text}"), better.command());
-        self.note(&output::lines(
-            ["", &text].into_iter().chain(command.as_deref()),
-        ))
+        self.note(&output::lines(["", &text].into_iter().chain(command.as_deref())))
     }
 
-    pub(in crate::cli::command) fn progress_line(
-        &mut self,
-        line: ProgressLine,
-    ) -> Result<(), OpError> {
+    pub(in crate::cli::command) fn progress_line(&mut self, line: ProgressLine) -> Result<(), OpError> {
         if self.json {
             JsonReport::new(self.out).line(&Line::Progress(line))?;
         }

@@ -8,8 +8,7 @@ use crate::cli::args::{ReassignmentArgs, ReplicasArgs};
 use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::output;
 use crate::cli::report::{
-    BrokerLine, CatchUpLine, JsonReport, Line, LiveRunLine, QuorumLine, ReplicaLine,
-    ReplicasSummaryLine,
+    BrokerLine, CatchUpLine, JsonReport, Line, LiveRunLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::names::scope_of;
@@ -40,10 +39,7 @@ pub(in crate::cli) fn replicas(
         return run_cluster_request(context, &request, (&more.answers, args.json), out);
     }
     let live = BlockingClient::new(context)?;
-    let mut scope = ReplicaScope {
-        broker: args.broker,
-        ..live.run(scope_of(&live.client, &args.topic))
-    };
+    let mut scope = ReplicaScope { broker: args.broker, ..live.run(scope_of(&live.client, &args.topic)) };
     let mut report = if let Some(seconds) = args.wait_in_sync {
         scope.broker = Some(live.broker(args.broker)?);
         wait(context, &live, &scope, seconds, args.json, out)?
@@ -52,8 +48,7 @@ pub(in crate::cli) fn replicas(
     };
     report.flapping = flapping_in_sample(context, &report);
     // A wait has succeeded once the replicas are in sync.
-    let exit = if report.has_findings() || report.flapping.is_some() && args.wait_in_sync.is_none()
-    {
+    let exit = if report.has_findings() || report.flapping.is_some() && args.wait_in_sync.is_none() {
         Exit::Findings
     } else {
         Exit::Ok
@@ -92,13 +87,7 @@ fn wait(
         Ok(out.flush()?)
     };
     let timeout = Duration::from_secs(seconds);
-    let report = live.run(wait_until_in_sync(
-        context,
-        live,
-        scope,
-        timeout,
-        on_progress,
-    ))?;
+    let report = live.run(wait_until_in_sync(context, live, scope, timeout, on_progress))?;
     if !json && report.totals().out_of_sync > 0 {
         writeln!(out, "Stopped waiting after {}.", duration(seconds))?;
     }

@@ -25,16 +25,12 @@ type Cell = fn(&ReplicaRow) -> String;
 const COLUMNS: [(&str, Align, Cell); 10] = [
     ("PARTITION", Align::Left, |row| row.partition.to_string()),
     ("BROKER", Align::Right, |row| row.broker.to_string()),
-    ("LEADER", Align::Right, |row| {
-        replicas::ids(row.leader.as_slice())
-    }),
+    ("LEADER", Align::Right, |row| replicas::ids(row.leader.as_slice())),
     ("ISR", Align::Left, |row| replicas::ids(&row.isr)),
     // Without a leader there is no lag, and only the ends compare the replicas.
-    ("LOG END", Align::Right, |row| {
-        match (row.leader, row.log_end) {
-            (Some(_), _) => "-".to_owned(),
-            (None, end) => end.map_or_else(|| UNKNOWN.to_owned(), offset),
-        }
+    ("LOG END", Align::Right, |row| match (row.leader, row.log_end) {
+        (Some(_), _) => "-".to_owned(),
+        (None, end) => end.map_or_else(|| UNKNOWN.to_owned(), offset),
     }),
     ("LAG", Align::Right, replicas::lag_records),
     ("LAG BYTES", Align::Right, replicas::lag_bytes),
@@ -44,17 +40,8 @@ const COLUMNS: [(&str, Align, Cell); 10] = [
 ];
 
 /// Writes the report. The table has the replicas that need attention, or every replica if `all` is set.
-pub(super) fn write_report(
-    report: &ReplicaReport,
-    next: &NextStep,
-    all: bool,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let rows: Vec<&ReplicaRow> = if all {
-        report.rows.iter().collect()
-    } else {
-        report.rows_needing_attention()
-    };
+pub(super) fn write_report(report: &ReplicaReport, next: &NextStep, all: bool, out: &mut dyn Write) -> io::Result<()> {
+    let rows: Vec<&ReplicaRow> = if all { report.rows.iter().collect() } else { report.rows_needing_attention() };
     let is_complete = all || output::verbose();
     let limit = |max| if is_complete { usize::MAX } else { max };
     write_verdict(report, out)?;
@@ -128,12 +115,7 @@ fn write_table(rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::R
 }
 
 /// Writes each cause once for each broker, with the partitions that it affects. A remedy is written only once.
-fn write_causes(
-    report: &ReplicaReport,
-    rows: &[&ReplicaRow],
-    limit: usize,
-    out: &mut dyn Write,
-) -> io::Result<()> {
+fn write_causes(report: &ReplicaReport, rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::Result<()> {
     let notes = rows.iter().flat_map(|row| {
         let notes = report.notes(row).into_iter();
         notes.map(move |note| (*row, note))

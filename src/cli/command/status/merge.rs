@@ -52,11 +52,7 @@ fn write_json(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
             let partitions = cluster.partitions.iter().map(ColdStartLine::NewestLog);
             let quorum = cluster.quorum.iter().map(ColdStartLine::QuorumOutlook);
             let order = cluster.order.iter().map(ColdStartLine::BootPlace);
-            for line in partitions
-                .chain(quorum)
-                .chain([ColdStartLine::ColdStart(steps)])
-                .chain(order)
-            {
+            for line in partitions.chain(quorum).chain([ColdStartLine::ColdStart(steps)]).chain(order) {
                 write_json_line(out, &line)?;
             }
         }
@@ -112,11 +108,7 @@ fn write_replicas(cluster: &ColdStartPlan, out: &mut dyn Write) -> io::Result<()
         return Ok(());
     }
     writeln!(out, "\n{}", output::heading("Replicas that differ"))?;
-    let max = if output::verbose() {
-        usize::MAX
-    } else {
-        MAX_PARTITIONS
-    };
+    let max = if output::verbose() { usize::MAX } else { MAX_PARTITIONS };
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
     for newest in differing.by_ref().take(max) {
         table.row(vec![
@@ -147,11 +139,7 @@ fn write_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write)
     for (host, refills) in output::group_by(&steps.refills, |it| it.host.clone()) {
         writeln!(out, "  On {}:", printable(&host))?;
         for refill in refills {
-            writeln!(
-                out,
-                "    {}",
-                output::command(cold_start::refill_command(refill))
-            )?;
+            writeln!(out, "    {}", output::command(cold_start::refill_command(refill)))?;
         }
     }
     writeln!(out)?;
@@ -159,9 +147,7 @@ fn write_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write)
     for (index, place) in cluster.order.iter().enumerate() {
         let broker = printable(&cold_start::broker_text(place));
         writeln!(out, "{:>3}. {broker}", index + 1)?;
-        if let Some(risk) =
-            cold_start::risk_text(place).filter(|_| steps.method == StartMethod::Order)
-        {
+        if let Some(risk) = cold_start::risk_text(place).filter(|_| steps.method == StartMethod::Order) {
             output::paragraph(out, 5, output::warning(printable(&risk)))?;
         }
     }

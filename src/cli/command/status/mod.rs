@@ -32,26 +32,15 @@ struct StatusLine<'a> {
     advice: Advice,
 }
 
-pub(in crate::cli) fn status(
-    context: &Context,
-    args: &StatusArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if let Some(input) = &args.merge {
         return merge::merge(input, args.json, out);
     }
     let candidate = only_candidate_with_notes(find_candidates(context)?)?;
-    let mut inspection =
-        Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
-    let log_ends = if args.json {
-        LogEnds::Read
-    } else {
-        LogEnds::Skip
-    };
+    let mut inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
+    let log_ends = if args.json { LogEnds::Read } else { LogEnds::Skip };
     // A timer that only writes the metrics must not start a trial plan.
-    let mut progress = CheckProgress {
-        wants_step: args.prometheus.is_none() || args.json,
-    };
+    let mut progress = CheckProgress { wants_step: args.prometheus.is_none() || args.json };
     let report = inspect(context, &mut inspection, log_ends, &mut progress)?;
     if let Some(path) = &args.prometheus {
         write_metrics(context, &inspection, &report, path)?;
@@ -59,12 +48,8 @@ pub(in crate::cli) fn status(
     let run = inspection.run_line(context, "status", Reading::Structure);
     let next = report.host.next_step();
     if args.json {
-        let line = StatusLine {
-            kind: "status",
-            run: &run,
-            status: &report.status,
-            advice: Advice::of_report(&report.host),
-        };
+        let line =
+            StatusLine { kind: "status", run: &run, status: &report.status, advice: Advice::of_report(&report.host) };
         write_json_line(out, &line)?;
     } else {
         text::write_status(out, &inspection, &report, &run)?;

@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use crate::cli::command::findings::{
-    headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume,
-    write_findings, write_last_stop, write_provenance,
+    headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume, write_findings,
+    write_last_stop, write_provenance,
 };
 use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table};
@@ -80,16 +80,11 @@ pub(in crate::cli::command) fn write_log_dirs(
             ShutdownState::Unclean => output::warning("unclean"),
         };
         let (partitions, size) = dir.shown;
-        let totals = [
-            dir.logs.map(|_| count(partitions)),
-            dir.bytes.map(|_| bytes(size)),
-            dir.scan_bytes.map(bytes),
-        ];
+        let totals = [dir.logs.map(|_| count(partitions)), dir.bytes.map(|_| bytes(size)), dir.scan_bytes.map(bytes)];
         let mut cells = vec![printable(&dir.dir), state.to_string()];
         cells.extend(totals.map(|total| total.unwrap_or_else(|| "unknown".to_owned())));
         table.row(cells);
-        let is_failed =
-            matches!(dir.state, ShutdownState::Unreadable) || presence.is_offline(dir.dir.as_ref());
+        let is_failed = matches!(dir.state, ShutdownState::Unreadable) || presence.is_offline(dir.dir.as_ref());
         table.fold(Fold::Item(if is_failed { 0 } else { 3 }));
     }
     writeln!(out)?;

@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use crate::cli::report::{
-    BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine,
-    JsonReport, Line, Report as _, time,
+    BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine, JsonReport, Line, Report as _,
+    time,
 };
 use crate::log::Severity;
 use crate::observe::server_log::{BootEvent, BootProblem};
@@ -48,21 +48,16 @@ impl StartupJson {
                 line.advice = self.stop.clone().or(line.advice);
                 JsonReport::new(out).line(&Line::Boot(Box::new(line)))
             }
-            Update::LastStop(stop) => {
-                JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
-                    code: "last_stop",
-                    severity: stop
-                        .problem
-                        .as_ref()
-                        .map_or(Severity::Routine, |it| it.finding.severity),
-                    dir: None,
-                    partition: None,
-                    base_offset: None,
-                    lost_bytes: None,
-                    text: &stop.text,
-                    next: stop.next.as_deref().unwrap_or_default(),
-                }))
-            }
+            Update::LastStop(stop) => JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
+                code: "last_stop",
+                severity: stop.problem.as_ref().map_or(Severity::Routine, |it| it.finding.severity),
+                dir: None,
+                partition: None,
+                base_offset: None,
+                lost_bytes: None,
+                text: &stop.text,
+                next: stop.next.as_deref().unwrap_or_default(),
+            })),
             Update::Verdict { text, stop } => {
                 self.stop = stop.map(str::to_owned);
                 JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
@@ -76,10 +71,7 @@ impl StartupJson {
                     next: stop.unwrap_or("Wait."),
                 }))
             }
-            Update::WaitingForProcess
-            | Update::WaitingForLog
-            | Update::UnknownLayout
-            | Update::WithoutLog(_) => Ok(()),
+            Update::WaitingForProcess | Update::WaitingForLog | Update::UnknownLayout | Update::WithoutLog(_) => Ok(()),
         }
     }
 }
@@ -92,11 +84,7 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
     for found in &outcome.diagnoses {
         JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
             code: found.code,
-            severity: if found.harm == Harm::Note {
-                Severity::Routine
-            } else {
-                Severity::Warning
-            },
+            severity: if found.harm == Harm::Note { Severity::Routine } else { Severity::Warning },
             dir: None,
             partition: None,
             base_offset: None,
@@ -119,11 +107,7 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
     }))
 }
 
-fn boot_line<'a>(
-    report: &'a BootReport,
-    history: Option<&'a History>,
-    foresight: Forecast,
-) -> BootLine<'a> {
+fn boot_line<'a>(report: &'a BootReport, history: Option<&'a History>, foresight: Forecast) -> BootLine<'a> {
     let killed_at = foresight.killed.as_ref().and_then(|kill| time(kill.at));
     let kill = foresight.killed.or(foresight.limit);
     let (logs_done, logs_total) = report.logs();
@@ -162,16 +146,8 @@ fn boot_line<'a>(
             // Until the broker registers, the ISRs in the metadata log are those of its previous run.
             seen.fenced.map(|_| seen.not_in_sync)
         }),
-        retention_segments: report
-            .first_pass
-            .as_ref()
-            .filter(|pass| pass.is_complete())
-            .map(|pass| pass.segments),
-        retention_bytes: report
-            .first_pass
-            .as_ref()
-            .filter(|pass| pass.is_complete())
-            .map(|pass| pass.bytes),
+        retention_segments: report.first_pass.as_ref().filter(|pass| pass.is_complete()).map(|pass| pass.segments),
+        retention_bytes: report.first_pass.as_ref().filter(|pass| pass.is_complete()).map(|pass| pass.bytes),
         advice: foresight.advice,
         dirs: report
             .dirs
@@ -186,9 +162,7 @@ fn boot_line<'a>(
                 logs_done: dir.logs_done,
                 logs_total: dir.logs_total,
                 logs_source: dir.logs_by.map(BootSource::name),
-                left_ms: dir
-                    .progress
-                    .and_then(|progress| Some(progress.left?.likely_ms)),
+                left_ms: dir.progress.and_then(|progress| Some(progress.left?.likely_ms)),
             })
             .collect(),
         threads: report
@@ -223,11 +197,7 @@ fn boot_line<'a>(
 fn finding<'a>(trouble: &BootProblem, event: &'a TroubleText) -> BootFindingLine<'a> {
     BootFindingLine {
         code: event.code,
-        severity: if trouble.is_loss() {
-            Severity::Loss
-        } else {
-            Severity::Routine
-        },
+        severity: if trouble.is_loss() { Severity::Loss } else { Severity::Routine },
         dir: event.dir.as_deref(),
         partition: event.partition.as_deref(),
         base_offset: match trouble.event {

@@ -56,11 +56,7 @@ impl StartupText {
         }
     }
 
-    pub(in crate::cli::command) fn update(
-        &mut self,
-        out: &mut dyn Write,
-        update: Update<'_>,
-    ) -> io::Result<()> {
+    pub(in crate::cli::command) fn update(&mut self, out: &mut dyn Write, update: Update<'_>) -> io::Result<()> {
         match update {
             Update::LastStop(stop) => {
                 labelled(out, "Last stop", printable(&stop.text))?;
@@ -106,8 +102,7 @@ impl StartupText {
             for what in &history.supervision.unseen {
                 // This matters only if there is an earlier kill to explain.
                 if output::verbose() || !history.failed.is_empty() {
-                    let text =
-                        format!("Could not read {what}, so the cause of earlier kills is unknown.");
+                    let text = format!("Could not read {what}, so the cause of earlier kills is unknown.");
                     labelled(out, "Note", text)?;
                 }
             }
@@ -123,9 +118,7 @@ impl StartupText {
 
     fn troubles(&mut self, out: &mut dyn Write, troubles: &[BootProblem]) -> io::Result<()> {
         let losses = troubles.iter().filter(|it| it.is_loss());
-        let damaged: HashSet<_> = losses
-            .filter_map(|it| TroubleText::of(it).partition)
-            .collect();
+        let damaged: HashSet<_> = losses.filter_map(|it| TroubleText::of(it).partition).collect();
         let mut harmless: BTreeMap<&str, u64> = BTreeMap::new();
         for trouble in troubles {
             let event = TroubleText::of(trouble);
@@ -136,10 +129,7 @@ impl StartupText {
                 (false, _) => ("Note", Style::Plain),
             };
             let urgent = remedy::urgent(trouble);
-            let explains_loss = event
-                .partition
-                .as_ref()
-                .is_some_and(|it| damaged.contains(it));
+            let explains_loss = event.partition.as_ref().is_some_and(|it| damaged.contains(it));
             if style == Style::Plain && !explains_loss && urgent.is_none() && !output::verbose() {
                 let count = harmless.entry(event.code).or_default();
                 *count += 1;
@@ -147,33 +137,18 @@ impl StartupText {
                     continue;
                 }
             }
-            let partition = event
-                .partition
-                .map(|name| format!("{name}: "))
-                .unwrap_or_default();
+            let partition = event.partition.map(|name| format!("{name}: ")).unwrap_or_default();
             let code = dim(format!("[{}]", event.code));
-            labelled(
-                out,
-                style.paint(label),
-                format!("{partition}{} {code}", sentence(&event.text)),
-            )?;
+            labelled(out, style.paint(label), format!("{partition}{} {code}", sentence(&event.text)))?;
             let is_due = (trouble.is_loss() || urgent.is_some()) && !event.next.is_empty();
             if is_due && self.next_steps.insert(event.next) {
                 labelled(out, "Next", sentence(event.next))?;
             }
         }
         for (code, count) in harmless.into_iter().filter(|(_, it)| *it > MAX_SIMILAR) {
-            let events = plural(
-                count - MAX_SIMILAR,
-                "similar event is",
-                "similar events are",
-            );
+            let events = plural(count - MAX_SIMILAR, "similar event is", "similar events are");
             let code = dim(format!("[{code}]"));
-            labelled(
-                out,
-                "Note",
-                format!("{events} hidden. Use --verbose to see all. {code}"),
-            )?;
+            labelled(out, "Note", format!("{events} hidden. Use --verbose to see all. {code}"))?;
         }
         Ok(())
     }
@@ -181,19 +156,14 @@ impl StartupText {
     /// Prints the crash loop, the predicted kill and the advice when they first appear or change.
     fn forecast(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
         let history = self.history.as_ref();
-        let now = history
-            .map(|it| forecast_report(report, it, None))
-            .unwrap_or_default();
+        let now = history.map(|it| forecast_report(report, it, None)).unwrap_or_default();
         let before = &self.forecast;
         if let (Some(text), None, None) = (&now.crash_loop, &before.crash_loop, self.must_stop) {
             labelled(out, output::danger("Warning"), sentence(text))?;
         }
         if let (Some(kill), None) = (&now.killed, &before.killed) {
             let at = clock(kill.at, &self.zone);
-            let text = format!(
-                "This startup WILL BE KILLED at {at} by {}. Raise {}.",
-                kill.who, kill.raise
-            );
+            let text = format!("This startup WILL BE KILLED at {at} by {}. Raise {}.", kill.who, kill.raise);
             labelled(out, output::danger("Warning"), text)?;
         }
         if let (Some(limit), None) = (&now.limit, &before.limit) {
@@ -247,10 +217,7 @@ impl StartupText {
         cells.extend(progress::figures(report));
         labelled(out, dim(clock(report.at, &self.zone)), cells.join("  "))?;
         let since = |at: Timestamp| report.at.0.saturating_sub(at.0);
-        let is_due = output::verbose()
-            || self
-                .details_at
-                .is_none_or(|at| since(at) >= DETAILS_INTERVAL_MS);
+        let is_due = output::verbose() || self.details_at.is_none_or(|at| since(at) >= DETAILS_INTERVAL_MS);
         let details = progress::details(report, &self.zone);
         if is_due && !details.is_empty() {
             self.details_at = Some(report.at);
@@ -287,11 +254,7 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
         output::paragraph(out, 0, sentence(&caveat))?;
     }
     if !outcome.problems.is_empty() {
-        writeln!(
-            out,
-            "\n{}",
-            output::heading("These problems block the next startup:")
-        )?;
+        writeln!(out, "\n{}", output::heading("These problems block the next startup:"))?;
         for problem in &outcome.problems {
             TextReport::new(out).problem(problem)?;
         }
@@ -302,12 +265,7 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
         output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
         output::next(out, printable(&found.step_text()))?;
     }
-    match (
-        outcome.remedy,
-        outcome
-            .general_advice()
-            .filter(|_| outcome.diagnoses.is_empty()),
-    ) {
+    match (outcome.remedy, outcome.general_advice().filter(|_| outcome.diagnoses.is_empty())) {
         (Some(remedy), _) => output::next(out, sentence(remedy)),
         (None, Some((text, command))) => output::next_command(out, text, command),
         (None, None) => Ok(()),

@@ -16,10 +16,7 @@ use crate::plan::evacuation::Evacuation;
 use crate::plan::{LogDirPlan, StepAction};
 
 /// Checks that every target can be written, and has space for the files that are not there yet.
-pub(in crate::engine::apply) fn check_targets(
-    storage: &dyn Storage,
-    plan: Evacuation<'_>,
-) -> Result<(), Obstacle> {
+pub(in crate::engine::apply) fn check_targets(storage: &dyn Storage, plan: Evacuation<'_>) -> Result<(), Obstacle> {
     let source = storage.stat(&plan.source.path).map_err(|it| it.message())?;
     let mut needs: BTreeMap<u64, (&Path, u64)> = BTreeMap::new();
     for dir in plan.others {
@@ -37,11 +34,7 @@ pub(in crate::engine::apply) fn check_targets(
                     StepAction::CopyOut { allocated, .. } => wanted += allocated,
                     StepAction::MoveDir { from, to } => {
                         let files = [from, to].map(|it| list_log(storage, it).unwrap_or_default());
-                        there += files
-                            .iter()
-                            .flatten()
-                            .map(|it| it.stat.allocated)
-                            .sum::<u64>();
+                        there += files.iter().flatten().map(|it| it.stat.allocated).sum::<u64>();
                     }
                     _ => {}
                 }
@@ -82,26 +75,15 @@ pub(in crate::engine::apply) fn lock_targets(
     plan.others.iter().try_for_each(unchanged)?;
     let owner = Ownership::of_dir(&plan.source.path).map_err(|it| it.message())?;
     let is_used = |dir: &&LogDirPlan| !dir.mends.is_empty();
-    for dir in plan
-        .others
-        .iter()
-        .filter(|it| it.stamps.is_empty())
-        .filter(is_used)
-    {
+    for dir in plan.others.iter().filter(|it| it.stamps.is_empty()).filter(is_used) {
         let created = storage.create_dir(&dir.path);
         let created = created.and_then(|()| storage.set_owner(&dir.path, &owner));
         created.map_err(|it| it.message())?;
     }
-    let changed = plan
-        .others
-        .iter()
-        .filter(|it| !it.stamps.is_empty() || is_used(it));
+    let changed = plan.others.iter().filter(|it| !it.stamps.is_empty() || is_used(it));
     let changed: Vec<PathBuf> = changed.map(|it| real_path(&it.path)).collect();
     let mut locks = Vec::new();
-    for dir in all
-        .iter()
-        .filter(|it| real_path(it) != real_path(&plan.source.path))
-    {
+    for dir in all.iter().filter(|it| real_path(it) != real_path(&plan.source.path)) {
         match LogDirLock::acquire(storage, dir) {
             Ok(lock) => locks.push(lock),
             Err(LockError::Disk(_)) if !changed.contains(&real_path(dir)) => {}

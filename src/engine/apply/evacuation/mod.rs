@@ -40,11 +40,7 @@ const BATCH_PARTITIONS: usize = 512;
 const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
 
 /// Runs an evacuation, and returns the number of partitions whose copy lacks bytes of a segment.
-pub(super) fn evacuate(
-    shared: &ApplyShared<'_>,
-    audit: &Audit<'_>,
-    plan: Evacuation<'_>,
-) -> Result<u64, ApplyFailure> {
+pub(super) fn evacuate(shared: &ApplyShared<'_>, audit: &Audit<'_>, plan: Evacuation<'_>) -> Result<u64, ApplyFailure> {
     watch_failing_dir(&plan.source.path);
     let unknown = AtomicU64::new(0);
     let counters = shared.context.dir(0);
@@ -65,21 +61,15 @@ pub(super) fn evacuate(
     if let Some(counters) = counters {
         let bytes = logs.iter().map(|log| copied_bytes(log)).sum();
         counters.bytes_total.store(bytes, Ordering::Relaxed);
-        counters
-            .logs_total
-            .store(logs.len() as u64, Ordering::Relaxed);
+        counters.logs_total.store(logs.len() as u64, Ordering::Relaxed);
     }
-    shared
-        .context
-        .set_steps_total(logs.iter().map(|it| it.steps.len() as u64).sum());
+    shared.context.set_steps_total(logs.iter().map(|it| it.steps.len() as u64).sum());
     shared.context.enter(Phase::Applying);
     job.prepare_targets()?;
-    let copied = logs
-        .chunk_by(|a, b| rank(a) == rank(b))
-        .try_for_each(|group| {
-            group.iter().try_for_each(|log| job.first_pass(log))?;
-            job.settle()
-        });
+    let copied = logs.chunk_by(|a, b| rank(a) == rank(b)).try_for_each(|group| {
+        group.iter().try_for_each(|log| job.first_pass(log))?;
+        job.settle()
+    });
     if matches!(copied, Err(ApplyFailure::Stopped)) {
         job.settle()?;
     }
@@ -130,8 +120,7 @@ impl<'a> Job<'a> {
     fn prepare_targets(&self) -> Result<(), ApplyFailure> {
         let (storage, source) = (self.shared.storage, &self.plan.source.path);
         let used: BTreeSet<&Path> = self.plan.copies().map(|(_, to)| to).collect();
-        let owner_of =
-            |name: &str| unless_hung(&source.join(name), |it| Ownership::of(it).ok()).flatten();
+        let owner_of = |name: &str| unless_hung(&source.join(name), |it| Ownership::of(it).ok()).flatten();
         for dir in self.plan.others {
             if dir.mends.is_empty() && !used.contains(dir.path.as_path()) {
                 continue;
@@ -139,10 +128,7 @@ impl<'a> Job<'a> {
             finish_log_dir(storage, self.shared.journal, dir)?;
             for written in dir.mends.iter().filter(|_| dir.stamps.is_empty()) {
                 if let Some(owner) = owner_of(written.name()) {
-                    let owner = Ownership {
-                        mode: owner.mode,
-                        ..new_owner(&dir.path, &dir.path.join(written.name()))?
-                    };
+                    let owner = Ownership { mode: owner.mode, ..new_owner(&dir.path, &dir.path.join(written.name()))? };
                     storage.set_owner(&dir.path.join(written.name()), &owner)?;
                 }
             }
@@ -155,11 +141,7 @@ impl<'a> Job<'a> {
         let mut copies = self.plan.copies();
         if let Some((_, to)) = copies.find(|(log, _)| rank(log) == 0)
             && storage.stat(&to.join(BOOTSTRAP_FILE)).is_err()
-            && let Ok(bytes) = read_whole(
-                storage,
-                &source.join(BOOTSTRAP_FILE),
-                limits::SMALL_FILE.bytes(),
-            )
+            && let Ok(bytes) = read_whole(storage, &source.join(BOOTSTRAP_FILE), limits::SMALL_FILE.bytes())
             && let Some(owner) = owner_of(BOOTSTRAP_FILE)
         {
             write_owned(storage, to, BOOTSTRAP_FILE, &bytes, &owner)?;
@@ -200,11 +182,7 @@ impl<'a> Job<'a> {
             };
             let len = file.stamp.len;
             if file.is_copied {
-                let open = file
-                    .map
-                    .gaps()
-                    .iter()
-                    .filter(|it| it.state != GapState::Bad);
+                let open = file.map.gaps().iter().filter(|it| it.state != GapState::Bad);
                 let open: u64 = open.map(|it| it.range.end - it.range.start).sum();
                 self.counter.fetch_add(len - open, Ordering::Relaxed);
                 continue;

@@ -46,11 +46,7 @@ impl Rescue<'_> {
                     self.on_hang(at..len, &error, GapState::Postponed);
                     return Ok(());
                 }
-                skip = if at > position {
-                    MIN_SKIP_BYTES
-                } else {
-                    MAX_SKIP_BYTES.min(2 * skip)
-                };
+                skip = if at > position { MIN_SKIP_BYTES } else { MAX_SKIP_BYTES.min(2 * skip) };
                 position = len.min(page_start(at) + skip);
                 self.map.add(at..position, GapState::Skipped);
             }
@@ -67,9 +63,7 @@ impl Rescue<'_> {
         }
         let bad = self.map.take(GapState::Bad);
         let given_up: u64 = bad.iter().map(|it| it.end - it.start).sum();
-        let _ = (self.counter).try_update(Ordering::Relaxed, Ordering::Relaxed, |it| {
-            it.checked_sub(given_up)
-        });
+        let _ = (self.counter).try_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(given_up));
         for range in bad.into_iter().chain(postponed) {
             self.scrape(range, GapState::Bad)?;
         }
@@ -118,11 +112,7 @@ impl Rescue<'_> {
                 return Err(ApplyFailure::Stopped);
             }
             let len = CHUNK_BYTES.min(range.end - from);
-            let piece = Piece {
-                from,
-                len,
-                to: from,
-            };
+            let piece = Piece { from, len, to: from };
             match self.storage.copy_into(self.source, piece, self.copy) {
                 Ok(()) => self.count(len),
                 Err(error) if error.path == self.source && error.is_disk_failure() => {
@@ -147,11 +137,7 @@ impl Rescue<'_> {
                 Ok(None) => return ranges,
                 Err(_) => break,
             };
-            end = file
-                .data_end(start)
-                .ok()
-                .filter(|it| *it > start)
-                .unwrap_or(len);
+            end = file.data_end(start).ok().filter(|it| *it > start).unwrap_or(len);
             ranges.push(start.min(len)..end.min(len));
         }
         ranges.push(end.min(len)..len);

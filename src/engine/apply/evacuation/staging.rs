@@ -54,11 +54,7 @@ impl<'a> Staging<'a> {
         log_dir: &Path,
         plan: &'a PartitionPlan,
     ) -> Result<Option<Self>, BeginError> {
-        let Some(StepAction::MoveDir {
-            from: dir,
-            to: home,
-        }) = plan.steps.last().map(|it| &it.action)
-        else {
+        let Some(StepAction::MoveDir { from: dir, to: home }) = plan.steps.last().map(|it| &it.action) else {
             return Ok(None);
         };
         let source = log_dir.join(&plan.dir_name);
@@ -75,9 +71,7 @@ impl<'a> Staging<'a> {
         }
         let of_source = |error: StampError| BeginError::Source(error.message());
         check_partition(storage, &source, &plan.stamps).map_err(of_source)?;
-        let stat = storage
-            .stat(&source)
-            .map_err(|it| of_source(StampError::Disk(it)))?;
+        let stat = storage.stat(&source).map_err(|it| of_source(StampError::Disk(it)))?;
         if is_home {
             // Kafka must not see a file while its gaps are being filled.
             storage.rename(home, dir)?;
@@ -86,37 +80,17 @@ impl<'a> Staging<'a> {
         storage.create_dir(dir)?;
         let owner = Ownership::of_dir(&source).map_err(|it| of_source(StampError::Disk(it)))?;
         storage.set_owner(dir, &owner)?;
-        let mut staging = Self {
-            plan,
-            dir,
-            home,
-            files: Vec::new(),
-        };
+        let mut staging = Self { plan, dir, home, files: Vec::new() };
         staging.find_files(storage, &source, &stat)?;
         Ok(Some(staging))
     }
 
-    fn find_files(
-        &mut self,
-        storage: &dyn Storage,
-        source: &Path,
-        dir: &FileStat,
-    ) -> Result<(), DiskError> {
+    fn find_files(&mut self, storage: &dyn Storage, source: &Path, dir: &FileStat) -> Result<(), DiskError> {
         let earlier = list_log(storage, self.dir)?;
-        let earlier: HashMap<&str, _> = earlier
-            .iter()
-            .map(|it| (it.name.as_str(), it.stat))
-            .collect();
-        let stamps: HashMap<&str, _> = self
-            .plan
-            .stamps
-            .iter()
-            .map(|it| (it.name.as_str(), it))
-            .collect();
+        let earlier: HashMap<&str, _> = earlier.iter().map(|it| (it.name.as_str(), it.stat)).collect();
+        let stamps: HashMap<&str, _> = self.plan.stamps.iter().map(|it| (it.name.as_str(), it)).collect();
         for step in &self.plan.steps {
-            let (StepAction::CopyOut { .. }, Some(&stamp)) =
-                (&step.action, stamps.get(step.file.as_str()))
-            else {
+            let (StepAction::CopyOut { .. }, Some(&stamp)) = (&step.action, stamps.get(step.file.as_str())) else {
                 continue;
             };
             let (source, copy) = (source.join(&stamp.name), self.dir.join(&stamp.name));
@@ -124,14 +98,10 @@ impl<'a> Staging<'a> {
             let map = earlier.get(format!("{}{MAP_SUFFIX}", stamp.name).as_str());
             let has_map = map.is_some_and(|it| it.mtime_ns == stamp.mtime_ns);
             // Filling a gap changes the time of the file, but its map stays true.
-            let is_copied = found.is_some_and(|it| {
-                it.len == stamp.len && (has_map || it.mtime_ns == stamp.mtime_ns)
-            });
+            let is_copied = found.is_some_and(|it| it.len == stamp.len && (has_map || it.mtime_ns == stamp.mtime_ns));
             let map = match map {
                 Some(_) if is_copied => read_gap_map(storage, &copy, stamp.len)?,
-                Some(_) => storage
-                    .remove(&with_suffix(&copy, MAP_SUFFIX))
-                    .map(|()| GapMap::default())?,
+                Some(_) => storage.remove(&with_suffix(&copy, MAP_SUFFIX)).map(|()| GapMap::default())?,
                 None => GapMap::default(),
             };
             let owner = unless_hung(&source, |it| Ownership::of(it).ok()).flatten();
@@ -146,10 +116,7 @@ impl<'a> Staging<'a> {
         }
         // The small files say whose records these are, and the newest records are the least likely to be anywhere else.
         self.files.order_by_key(|it| {
-            (
-                PartitionFile::parse(&it.stamp.name).is_log(),
-                std::cmp::Reverse(it.stamp.name.clone()),
-            )
+            (PartitionFile::parse(&it.stamp.name).is_log(), std::cmp::Reverse(it.stamp.name.clone()))
         });
         Ok(())
     }
@@ -161,8 +128,7 @@ impl<'a> Staging<'a> {
         use FileKind::{Index, Snapshot, TimeIndex, TxnIndex};
         let mut dropped = Vec::new();
         for file in self.files.iter().filter(|it| !it.map.is_empty()) {
-            let PartitionFile::Segment { offset, kind } = PartitionFile::parse(&file.stamp.name)
-            else {
+            let PartitionFile::Segment { offset, kind } = PartitionFile::parse(&file.stamp.name) else {
                 continue;
             };
             // Only a missing offset index makes Kafka rebuild the other two.
@@ -214,12 +180,7 @@ impl StagedFile<'_> {
 }
 
 fn owner_of(stat: &FileStat, mode: u32) -> Ownership {
-    Ownership {
-        uid: stat.uid,
-        gid: stat.gid,
-        mode,
-        attributes: Vec::new(),
-    }
+    Ownership { uid: stat.uid, gid: stat.gid, mode, attributes: Vec::new() }
 }
 
 fn remove_if_exists(storage: &dyn Storage, path: &Path) -> Result<(), DiskError> {

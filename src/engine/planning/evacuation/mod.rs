@@ -21,8 +21,8 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::evacuation::{Arrival, can_gain_bytes, fingerprint, is_copy, place, unsalvaged};
 use crate::plan::relocation::Relocation;
 use crate::plan::{
-    FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair,
-    Step, StepAction, Verdict,
+    FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair, Step, StepAction,
+    Verdict,
 };
 use crate::terms::{KafkaVersion, Order, Timestamp, TopicPartition};
 
@@ -80,10 +80,7 @@ struct Survey<'a> {
 /// # Errors
 ///
 /// The source or a target cannot be listed.
-pub(crate) fn plan_evacuation(
-    storage: &dyn Storage,
-    spec: &EvacuationSpec,
-) -> Result<EvacuationDraft, EngineError> {
+pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> Result<EvacuationDraft, EngineError> {
     watch_failing_dir(&spec.source);
     let source = DirFacts::read(storage, &spec.source)?;
     let mut survey = Survey::new(storage, spec, &source, read_others(storage, spec)?);
@@ -117,9 +114,7 @@ pub(crate) fn plan_evacuation(
         dir.renames.retain(|it| homes.contains_key(it.name()));
     }
     let path_of = |index: &usize| Some(dirs.get(*index)?.path().clone());
-    let mut metadata = homes
-        .iter()
-        .filter(|(name, _)| DirName::parse(name).is_cluster_metadata());
+    let mut metadata = homes.iter().filter(|(name, _)| DirName::parse(name).is_cluster_metadata());
     let metadata_dir = metadata.find_map(|(_, index)| path_of(index));
     let used = homes.values().filter_map(path_of).collect();
     partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
@@ -146,21 +141,12 @@ pub(crate) fn plan_evacuation(
         beside_broker: false,
         log_dirs,
     };
-    Ok(EvacuationDraft {
-        made: DraftPlan::of(plan),
-        used,
-        metadata_dir,
-    })
+    Ok(EvacuationDraft { made: DraftPlan::of(plan), used, metadata_dir })
 }
 
 /// Reports the checkpoints of the source whose entries cannot be carried over.
 fn checkpoint_findings(source: &DirFacts) -> Vec<Finding> {
-    let is_bad = |it: &&Finding| {
-        matches!(
-            it.code,
-            FindingCode::CheckpointMalformed | FindingCode::Unreadable
-        )
-    };
+    let is_bad = |it: &&Finding| matches!(it.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable);
     let files = source.findings.iter().filter(is_bad);
     let files = files.filter_map(|it| Some(format!("{} is unusable", it.file.as_ref()?)));
     let causes = files.chain(source.unreadable.clone());
@@ -175,12 +161,7 @@ fn checkpoint_findings(source: &DirFacts) -> Vec<Finding> {
 }
 
 impl<'a> Survey<'a> {
-    fn new(
-        storage: &'a dyn Storage,
-        spec: &'a EvacuationSpec,
-        source: &'a DirFacts,
-        dirs: Vec<OtherDir>,
-    ) -> Self {
+    fn new(storage: &'a dyn Storage, spec: &'a EvacuationSpec, source: &'a DirFacts, dirs: Vec<OtherDir>) -> Self {
         let (mut holders, mut futures) = (HashMap::<_, Vec<_>>::new(), HashMap::new());
         for (index, dir) in dirs.iter().enumerate() {
             for sub_dir in dir.facts.listing.sub_dirs() {
@@ -190,32 +171,15 @@ impl<'a> Survey<'a> {
                 holders.entry(sub_dir.name).or_default().push(index);
             }
         }
-        Self {
-            storage,
-            spec,
-            source,
-            dirs,
-            holders,
-            futures,
-            copied: HashMap::new(),
-        }
+        Self { storage, spec, source, dirs, holders, futures, copied: HashMap::new() }
     }
 
     /// Returns what a directory of the source needs, or its plan if it is not copied. It is `None` for other directories.
     fn inspect(&mut self, sub_dir: &SubDir) -> Option<Result<Wanted, Box<PartitionPlan>>> {
         let (name, partition) = (&sub_dir.name, sub_dir.parsed.partition()?.clone());
         let plan = PartitionPlan::of(name.clone(), Some(partition.clone()), Verdict::Nothing);
-        let settled = |verdict| {
-            Some(Err(Box::new(PartitionPlan {
-                verdict,
-                ..plan.clone()
-            })))
-        };
-        let skipped = |why: &str| {
-            settled(Verdict::Skipped {
-                why: why.to_owned(),
-            })
-        };
+        let settled = |verdict| Some(Err(Box::new(PartitionPlan { verdict, ..plan.clone() })));
+        let skipped = |why: &str| settled(Verdict::Skipped { why: why.to_owned() });
         match sub_dir.parsed {
             DirName::Delete(_) => return skipped("Kafka has deleted it"),
             DirName::Future(_) if self.has_current(&partition) => {
@@ -226,25 +190,18 @@ impl<'a> Survey<'a> {
         let mut files = match self.storage.list(&self.source.path.join(name)) {
             Ok(files) => files,
             Err(error) => {
-                return settled(Verdict::Unreadable {
-                    cause: error.message(),
-                });
+                return settled(Verdict::Unreadable { cause: error.message() });
             }
         };
         let stamps = stamps_of(&files);
         files.retain(|it| {
-            is_regular_file(it)
-                && !is_temp_file(it)
-                && PartitionFile::parse(&it.name) != PartitionFile::Deleted
+            is_regular_file(it) && !is_temp_file(it) && PartitionFile::parse(&it.name) != PartitionFile::Deleted
         });
         let staging = delete_dir_name(&partition, &fingerprint(name, &stamps));
         let replicas = (self.spec.replicas)(&partition);
         let mut log = Wanted {
             arrival: Arrival {
-                bytes: files
-                    .iter()
-                    .map(|it| it.stat.allocated.min(it.stat.len + PAGE_BYTES))
-                    .sum(),
+                bytes: files.iter().map(|it| it.stat.allocated.min(it.stat.len + PAGE_BYTES)).sum(),
                 is_sole: replicas.is_none_or(|it| it.others().next().is_none()),
                 allowed: Vec::new(),
             },
@@ -317,10 +274,7 @@ impl<'a> Survey<'a> {
                         .to_owned(),
                 );
             }
-            None => targets
-                .map(|(it, _)| it)
-                .filter(|it| Some(*it) != future)
-                .collect(),
+            None => targets.map(|(it, _)| it).filter(|it| Some(*it) != future).collect(),
         };
         if log.arrival.allowed.is_empty() {
             return refused(
@@ -358,10 +312,7 @@ impl<'a> Survey<'a> {
 
 impl Wanted {
     fn with(&self, verdict: Verdict) -> PartitionPlan {
-        PartitionPlan {
-            verdict,
-            ..self.plan.clone()
-        }
+        PartitionPlan { verdict, ..self.plan.clone() }
     }
 
     fn copy_to(&self, target: &OtherDir) -> PartitionPlan {
@@ -381,10 +332,7 @@ impl Wanted {
             };
             step(&file.name, action, "as far as it can be read")
         });
-        let rename = StepAction::MoveDir {
-            from: staging.clone(),
-            to: target.path().join(name),
-        };
+        let rename = StepAction::MoveDir { from: staging.clone(), to: target.path().join(name) };
         let relocation = Relocation {
             to: target.path().clone(),
             aside: self.staging.clone(),
@@ -394,9 +342,7 @@ impl Wanted {
             bytes: self.plan.segments.iter().map(|it| it.bytes).sum(),
         };
         PartitionPlan {
-            steps: copies
-                .chain([step(name, rename, "the copy is complete")])
-                .collect(),
+            steps: copies.chain([step(name, rename, "the copy is complete")]).collect(),
             ..self.with(Verdict::Move(relocation))
         }
     }

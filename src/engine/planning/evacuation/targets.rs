@@ -26,22 +26,13 @@ pub(super) struct OtherDir {
 }
 
 /// Reads the targets, followed by the other log dirs of the broker that can be listed.
-pub(super) fn read_others(
-    storage: &dyn Storage,
-    spec: &EvacuationSpec,
-) -> Result<Vec<OtherDir>, DiskError> {
+pub(super) fn read_others(storage: &dyn Storage, spec: &EvacuationSpec) -> Result<Vec<OtherDir>, DiskError> {
     let meta_of = |dir: &Path| {
-        let bytes = read_whole(
-            storage,
-            &dir.join(META_PROPERTIES),
-            limits::SMALL_FILE.bytes(),
-        );
+        let bytes = read_whole(storage, &dir.join(META_PROPERTIES), limits::SMALL_FILE.bytes());
         MetaProperties::parse(&bytes.ok()?).ok()
     };
     let source_id = spec.identity.as_ref().and_then(|it| it.directory_id);
-    let is_heir = |dir: &Path| {
-        source_id.is_some() && meta_of(dir).and_then(|it| it.directory_id) == source_id
-    };
+    let is_heir = |dir: &Path| source_id.is_some() && meta_of(dir).and_then(|it| it.directory_id) == source_id;
     let mut known = spec.targets.iter().chain(&spec.others);
     let mut has_heir = known.any(|dir| is_heir(dir));
     let mut dirs = Vec::new();
@@ -58,8 +49,7 @@ pub(super) fn read_others(
             is_target: true,
             is_heir: source_id.is_some() && inherits || is_heir(path),
             new_identity: new_identity.map(|it| MetaProperties {
-                directory_id: (it.directory_id)
-                    .map(|id| if inherits { id } else { new_id(id, path) }),
+                directory_id: (it.directory_id).map(|id| if inherits { id } else { new_id(id, path) }),
                 ..it
             }),
             renames: Vec::new(),
@@ -102,11 +92,7 @@ impl OtherDir {
     }
 
     /// Returns the changes to this log dir when it gets `arriving` from `source`; `None` if it has no part in the plan.
-    pub(super) fn plan(
-        self,
-        source: &DirFacts,
-        arriving: &[&TopicPartition],
-    ) -> Option<LogDirPlan> {
+    pub(super) fn plan(self, source: &DirFacts, arriving: &[&TopicPartition]) -> Option<LogDirPlan> {
         let write = |file: &str, text: &[u8], reason: &str| Repair::Write {
             file: file.to_owned(),
             text: String::from_utf8_lossy(text).into_owned(),
@@ -115,11 +101,7 @@ impl OtherDir {
         };
         let mut mends = self.renames;
         // A copy can stay short or missing, so no target keeps a broker epoch that vouches for it.
-        let own = self
-            .facts
-            .listing
-            .entry(CLEAN_SHUTDOWN_MARKER)
-            .map(|it| it.len);
+        let own = self.facts.listing.entry(CLEAN_SHUTDOWN_MARKER).map(|it| it.len);
         let needs_marker = self.new_identity.is_some() || own > Some(0);
         if needs_marker && source.stop == StopState::Clean && !arriving.is_empty() {
             mends.push(Repair::Write {
@@ -131,11 +113,7 @@ impl OtherDir {
         }
         if let Some(identity) = self.new_identity.filter(|_| !arriving.is_empty()) {
             let text = identity.encode("Written by krescue evacuate");
-            mends.push(write(
-                META_PROPERTIES,
-                &text,
-                "makes it a log dir of this broker",
-            ));
+            mends.push(write(META_PROPERTIES, &text, "makes it a log dir of this broker"));
         }
         let entries: Vec<_> = arriving.iter().map(|it| (*it, Some(source))).collect();
         let arrival = moved_checkpoints(&self.facts, &entries).unwrap_or_default();

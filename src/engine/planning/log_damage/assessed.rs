@@ -10,9 +10,7 @@ use crate::engine::planning::log_driver::LogDriver;
 use crate::engine::planning::plan_spec::Reading;
 use crate::engine::planning::salvage::{AssessedRange, assess, missing_start_finding};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
-use crate::log::{
-    Damage, DamageCause, DamagedPlace, Defect, Finding, FindingCode, OffsetGap, Severity,
-};
+use crate::log::{Damage, DamageCause, DamagedPlace, Defect, Finding, FindingCode, OffsetGap, Severity};
 use crate::plan::PartitionPlan;
 use crate::terms::{Offset, Position};
 
@@ -34,10 +32,7 @@ impl ScannedDamage {
         let start = is_thorough.then(|| missing_start_finding(reader.storage, target));
         let mut findings = Vec::from_iter(start.flatten());
         // A failing disk is not read twice.
-        let is_readable = !plan
-            .findings
-            .iter()
-            .any(|it| it.code == FindingCode::Unreadable);
+        let is_readable = !plan.findings.iter().any(|it| it.code == FindingCode::Unreadable);
         let is_suspect = is_thorough && (self.has_signs || has_signs(plan));
         let mut ranges = Vec::new();
         if is_readable && (self.has_odd_headers || is_suspect) {
@@ -47,11 +42,7 @@ impl ScannedDamage {
                     findings.extend(found.wrong_txn_indexes.into_iter().map(txn_index_finding));
                     ranges = found.ranges;
                 }
-                Err(cause) => findings.push(Finding::new(
-                    FindingCode::Unreadable,
-                    Severity::Fatal,
-                    cause,
-                )),
+                Err(cause) => findings.push(Finding::new(FindingCode::Unreadable, Severity::Fatal, cause)),
             }
         }
         if reader.is_live && !(findings.is_empty() && ranges.is_empty()) {
@@ -109,10 +100,7 @@ impl ScannedDamage {
         let in_segment = |base: &Offset| *base == found.segment;
         let is_inside = |it: &DamagedPlace| (start + 1..end).contains(&it.position.0);
         let covers = |it: &DamagedPlace| it.position.0 <= start && start < it.position.0 + it.len;
-        let known = self
-            .places
-            .iter_mut()
-            .find(|(base, it)| in_segment(base) && covers(it));
+        let known = self.places.iter_mut().find(|(base, it)| in_segment(base) && covers(it));
         match known.map(|(_, it)| it) {
             Some(place) if found.is_repairable || place.position.0 + place.len >= end => {
                 place.assumes_no_gaps = false;
@@ -121,31 +109,20 @@ impl ScannedDamage {
             Some(place) => {
                 (place.len, place.assumes_no_gaps) = (end - place.position.0, false);
                 place.damage.resume_offset = range.resume_offset;
-                place.damage.last_offset = range
-                    .resume_offset
-                    .and(damage.last_offset)
-                    .or(place.damage.last_offset);
+                place.damage.last_offset = range.resume_offset.and(damage.last_offset).or(place.damage.last_offset);
             }
             // Zeros after the last batch of a segment cover no offset.
             None if found.next_offset <= range.first_offset && range.defect == Defect::Invalid => {
                 return;
             }
             None => {
-                let place = DamagedPlace {
-                    cause,
-                    position: Position(start),
-                    len: range.len,
-                    damage,
-                    assumes_no_gaps: false,
-                };
+                let place =
+                    DamagedPlace { cause, position: Position(start), len: range.len, damage, assumes_no_gaps: false };
                 self.places.push((found.segment, place));
             }
         }
-        self.places
-            .retain(|(base, it)| !(in_segment(base) && is_inside(it)));
-        let readings = found
-            .doubt()
-            .map(|it| ((found.segment, start), it.readings()));
+        self.places.retain(|(base, it)| !(in_segment(base) && is_inside(it)));
+        let readings = found.doubt().map(|it| ((found.segment, start), it.readings()));
         self.readings.extend(readings);
     }
 }
@@ -153,27 +130,18 @@ impl ScannedDamage {
 /// Checks whether the findings or the ends of the segments give a reason for an assessment.
 fn has_signs(plan: &PartitionPlan) -> bool {
     let mut pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
-    plan.findings.iter().any(is_sign)
-        || pairs.any(|(it, next)| it.next_offset != Some(next.base_offset))
+    plan.findings.iter().any(is_sign) || pairs.any(|(it, next)| it.next_offset != Some(next.base_offset))
 }
 
 fn lost_segment_finding(found: &AssessedRange) -> Finding {
-    let gap = OffsetGap {
-        after: found.segment,
-        from: found.range.first_offset,
-        to: found.next_offset,
-    };
+    let gap = OffsetGap { after: found.segment, from: found.range.first_offset, to: found.next_offset };
     let text = format!(
         "Offsets {} to {} are in no segment, and compaction did not remove them. A segment was deleted or \
          truncated. Kafka loads the partition anyway, and consumers skip the gap without an error.",
         gap.from,
         gap.to.plus(-1)
     );
-    Finding {
-        text,
-        ..gap.finding()
-    }
-    .next(gap.next())
+    Finding { text, ..gap.finding() }.next(gap.next())
 }
 
 fn txn_index_finding(base: Offset) -> Finding {

@@ -5,8 +5,7 @@ use crate::terms::Offset;
 
 const NEXT: &str = "Stop the broker and run krescue preflight, which names the repair. Until then, move \
      consumers past the damage.";
-const NEXT_IF_TRUNCATED: &str =
-    "Run krescue recover to see what would be lost and choose a repair.";
+const NEXT_IF_TRUNCATED: &str = "Run krescue recover to see what would be lost and choose a repair.";
 
 /// What startup does with a corrupt batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,12 +19,7 @@ pub(super) enum Fate {
 }
 
 /// Returns the finding for a place. `known` is what recovery or verification has reported there, without offsets.
-pub(super) fn finding(
-    place: &DamagedPlace,
-    file: &str,
-    fate: Fate,
-    known: Option<Finding>,
-) -> Finding {
+pub(super) fn finding(place: &DamagedPlace, file: &str, fate: Fate, known: Option<Finding>) -> Finding {
     let (code, cause) = match place.cause {
         DamageCause::BaseOffset(stored) => return base_offset_finding(place, file, stored),
         DamageCause::Header => {
@@ -58,19 +52,13 @@ pub(super) fn finding(
     });
     // The corrupt batch held records too, so zero is never the number that is lost.
     finding.lost_records = finding.lost_records.filter(|records| *records > 0);
-    let damage = Damage {
-        survives_startup: fate == Fate::Unread,
-        ..place.damage
-    };
+    let damage = Damage { survives_startup: fate == Fate::Unread, ..place.damage };
     let outcome = match (fate, finding.lost_records) {
         (Fate::Truncated, Some(_)) => {
-            " Kafka would truncate the segment here and delete the valid records after it."
-                .to_owned()
+            " Kafka would truncate the segment here and delete the valid records after it.".to_owned()
         }
         (Fate::Truncated, None) => " Kafka would truncate the segment here.".to_owned(),
-        (Fate::Unread, _) => {
-            " Kafka does not check this segment at startup, and consumers fail here.".to_owned()
-        }
+        (Fate::Unread, _) => " Kafka does not check this segment at startup, and consumers fail here.".to_owned(),
         (Fate::NotReached, _) => String::new(),
     };
     let resume = match (damage.resume_offset, fate) {
@@ -78,10 +66,9 @@ pub(super) fn finding(
         (Some(offset), _) => {
             format!("Valid records resume at offset {offset}.")
         }
-        (None, Fate::Truncated) => format!(
-            "No valid batch was found after it, so new records will start at offset {}.",
-            damage.first_offset
-        ),
+        (None, Fate::Truncated) => {
+            format!("No valid batch was found after it, so new records will start at offset {}.", damage.first_offset)
+        }
         (None, _) => "No valid batch was found after it.".to_owned(),
     };
     let offsets = damage.offsets_text();
@@ -106,25 +93,17 @@ fn intact_finding(code: FindingCode, place: &DamagedPlace, file: &str, problem: 
 fn base_offset_finding(place: &DamagedPlace, file: &str, stored: Offset) -> Finding {
     let damage = place.damage;
     let outcome = match damage.resume_offset {
-        Some(resume) if damage.survives_startup => format!(
-            "Consumers can skip or repeat records here without an error. They can resume at offset {resume}."
-        ),
+        Some(resume) if damage.survives_startup => {
+            format!("Consumers can skip or repeat records here without an error. They can resume at offset {resume}.")
+        }
         _ => "Kafka may take a wrong log end offset from it.".to_owned(),
     };
-    let mut finding = located(FindingCode::BaseOffsetCorrupt, place, file)
-        .loses(0, None)
-        .next(NEXT);
-    finding.text = format!(
-        "The batch at {} has the corrupt base offset {stored}. {outcome}",
-        damage.offsets_text()
-    );
+    let mut finding = located(FindingCode::BaseOffsetCorrupt, place, file).loses(0, None).next(NEXT);
+    finding.text = format!("The batch at {} has the corrupt base offset {stored}. {outcome}", damage.offsets_text());
     finding.damage = Some(damage);
     finding
 }
 
 fn located(code: FindingCode, place: &DamagedPlace, file: &str) -> Finding {
-    Finding::new(code, Severity::Loss, "")
-        .file(file)
-        .at(place.position)
-        .offset(place.damage.first_offset)
+    Finding::new(code, Severity::Loss, "").file(file).at(place.position).offset(place.damage.first_offset)
 }

@@ -17,9 +17,7 @@ use crate::engine::read::log_reader::ReadFailure;
 use crate::engine::store::damage_store::{DamageRecord, DamageStore, DamageSubject};
 use crate::format::checksum::crc32c_append;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
-use crate::log::{
-    Damage, DamageCause, DamagedPlace, Finding, FindingCode, SegmentScan, Severity, Surroundings,
-};
+use crate::log::{Damage, DamageCause, DamagedPlace, Finding, FindingCode, SegmentScan, Severity, Surroundings};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::{FileStamp, PartitionPlan};
 use crate::terms::Offset;
@@ -28,11 +26,8 @@ use crate::terms::Offset;
 const MAX_CHECKSUMMED: u64 = 16 << 20;
 
 /// What a wrong base offset causes in its segment. `verify --fix` must not rebuild an index from the wrong offset.
-const BASE_OFFSET_SYMPTOMS: [FindingCode; 3] = [
-    FindingCode::IndexCorrupt,
-    FindingCode::LeaderEpochsChanged,
-    FindingCode::SegmentMissing,
-];
+const BASE_OFFSET_SYMPTOMS: [FindingCode; 3] =
+    [FindingCode::IndexCorrupt, FindingCode::LeaderEpochsChanged, FindingCode::SegmentMissing];
 
 /// Why a segment was read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,14 +62,9 @@ pub(in crate::engine) struct ScannedDamage {
 impl ScannedDamage {
     /// Starts with the segments in which earlier scans have recorded damage.
     pub(super) fn after(store: Option<&DamageStore>, target: &LogTarget) -> Self {
-        let records = store
-            .into_iter()
-            .flat_map(|it| it.records(&target.dir_name));
+        let records = store.into_iter().flat_map(|it| it.records(&target.dir_name));
         let files = records.filter_map(|it| target.entry(&it.file.name));
-        Self {
-            suspect: files.filter_map(|it| base_of(&it.stamp.name)).min(),
-            ..Self::default()
-        }
+        Self { suspect: files.filter_map(|it| base_of(&it.stamp.name)).min(), ..Self::default() }
     }
 
     /// Forgets the damaged places of these segments. Returns whether there were any.
@@ -91,15 +81,9 @@ impl ScannedDamage {
 
     /// Returns an offset in the first segment that shows a sign of damage.
     pub(super) fn first_suspect(&self, plan: &PartitionPlan) -> Option<Offset> {
-        let reported = plan
-            .findings
-            .iter()
-            .filter(|it| is_sign(it))
-            .filter_map(segment_of);
+        let reported = plan.findings.iter().filter(|it| is_sign(it)).filter_map(segment_of);
         let pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
-        let gaps = pairs.filter_map(|(it, next)| {
-            (it.next_offset? != next.base_offset).then_some(it.base_offset)
-        });
+        let gaps = pairs.filter_map(|(it, next)| (it.next_offset? != next.base_offset).then_some(it.base_offset));
         reported.chain(gaps).chain(self.suspect).min()
     }
 
@@ -159,19 +143,13 @@ pub(in crate::engine) struct DamageReport<'a> {
 
 impl DamageReport<'_> {
     /// Adds the damage to `plan`. An error means that it could not be saved for later runs.
-    pub(in crate::engine) fn add_to(
-        &self,
-        plan: &mut PartitionPlan,
-        scanned: &ScannedDamage,
-    ) -> Result<(), DiskError> {
+    pub(in crate::engine) fn add_to(&self, plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Result<(), DiskError> {
         if matches!(self.target.parsed, DirName::Delete(_)) {
             return Ok(());
         }
         let places = add_places(plan, scanned);
         let files = self.damaged_files(plan, scanned);
-        let known = self
-            .store
-            .map(|store| (store, self.add_known(plan, store, scanned)));
+        let known = self.store.map(|store| (store, self.add_known(plan, store, scanned)));
         offer_salvage(self.target, plan, &scanned.bad_sectors);
         let Some((store, mut records)) = known else {
             return Ok(());
@@ -187,11 +165,7 @@ impl DamageReport<'_> {
     }
 
     /// Returns records for verification's other findings about files, and marks their damage as surviving startup.
-    fn damaged_files(
-        &self,
-        plan: &mut PartitionPlan,
-        scanned: &ScannedDamage,
-    ) -> Vec<DamageRecord> {
+    fn damaged_files(&self, plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<DamageRecord> {
         let active = self.target.segments.last().map(|(base, _)| *base);
         let mut records = Vec::new();
         for finding in plan.findings.iter_mut().filter(|it| it.damage.is_none()) {
@@ -201,32 +175,22 @@ impl DamageReport<'_> {
             }
             match finding.offset {
                 Some(first_offset) if finding.severity == Severity::Loss && base != active => {
-                    finding.damage = Some(Damage {
-                        first_offset,
-                        last_offset: None,
-                        resume_offset: None,
-                        survives_startup: true,
-                    });
+                    finding.damage =
+                        Some(Damage { first_offset, last_offset: None, resume_offset: None, survives_startup: true });
                 }
                 _ if finding.code == FindingCode::IndexCorrupt => {}
                 _ => continue,
             }
             let file = finding.file.as_deref().and_then(|name| self.stamp(name));
-            records.extend(file.map(|file| DamageRecord {
-                file: file.clone(),
-                subject: DamageSubject::File(finding.clone()),
-            }));
+            records.extend(
+                file.map(|file| DamageRecord { file: file.clone(), subject: DamageSubject::File(finding.clone()) }),
+            );
         }
         records
     }
 
     /// Adds the damage that earlier scans found in segments that were not read now, and returns its records.
-    fn add_known(
-        &self,
-        plan: &mut PartitionPlan,
-        store: &DamageStore,
-        scanned: &ScannedDamage,
-    ) -> Vec<DamageRecord> {
+    fn add_known(&self, plan: &mut PartitionPlan, store: &DamageStore, scanned: &ScannedDamage) -> Vec<DamageRecord> {
         let mut records = Vec::new();
         let mut seen = BTreeSet::new();
         for record in store.records(&self.target.dir_name) {
@@ -279,11 +243,7 @@ impl DamageReport<'_> {
         let mut segments = plan.segments.iter();
         let is_unflushed = segments.any(|it| it.base_offset == base && it.scanned);
         let index = self.stamp(&segment_file_name(base, FileKind::Index));
-        if index.is_none() || is_unflushed && !self.is_live {
-            Fate::Truncated
-        } else {
-            Fate::Unread
-        }
+        if index.is_none() || is_unflushed && !self.is_live { Fate::Truncated } else { Fate::Unread }
     }
 
     fn stamp(&self, name: &str) -> Option<&FileStamp> {
@@ -307,20 +267,14 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
             continue;
         }
         let file = log_name(base);
-        let is_base_offset = matches!(
-            place.cause,
-            DamageCause::BaseOffset(_) | DamageCause::Foreign
-        );
+        let is_base_offset = matches!(place.cause, DamageCause::BaseOffset(_) | DamageCause::Foreign);
         if is_base_offset {
-            plan.findings.retain(|it| {
-                !(BASE_OFFSET_SYMPTOMS.contains(&it.code) && segment_of(it) == Some(base))
-            });
+            plan.findings.retain(|it| !(BASE_OFFSET_SYMPTOMS.contains(&it.code) && segment_of(it) == Some(base)));
         }
-        let known = plan.findings.iter_mut().find(|it| {
-            !is_base_offset
-                && it.file.as_ref() == Some(&file)
-                && it.position == Some(place.position)
-        });
+        let known = plan
+            .findings
+            .iter_mut()
+            .find(|it| !is_base_offset && it.file.as_ref() == Some(&file) && it.position == Some(place.position));
         let fate = match (scanned.read.get(&base), &known) {
             (Some(ReadFor::Verification), _) => Fate::Unread,
             // Recovery counts records where it truncates; verification does not.
@@ -330,14 +284,11 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
         match known {
             Some(known) if known.severity == Severity::Routine => continue,
             Some(known) => *known = message::finding(&place, &file, fate, Some(known.clone())),
-            None => plan
-                .findings
-                .push(message::finding(&place, &file, fate, None)),
+            None => plan.findings.push(message::finding(&place, &file, fate, None)),
         }
         if let Some(readings) = scanned.readings.get(&(base, place.position.0)) {
             let mut findings = plan.findings.iter_mut();
-            let finding = findings
-                .rfind(|it| it.file.as_ref() == Some(&file) && it.position == Some(place.position));
+            let finding = findings.rfind(|it| it.file.as_ref() == Some(&file) && it.position == Some(place.position));
             if let Some(finding) = finding {
                 finding.text = format!("{} Here, {readings}.", finding.text);
             }
@@ -350,10 +301,7 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
 /// Checks whether a finding can mean that batches are damaged. Operators delete the indexes of intact segments.
 fn is_sign(finding: &Finding) -> bool {
     finding.severity > Severity::Routine
-        && !matches!(
-            finding.code,
-            FindingCode::IndexMissing | FindingCode::TimeIndexMissing
-        )
+        && !matches!(finding.code, FindingCode::IndexMissing | FindingCode::TimeIndexMissing)
 }
 
 pub(super) fn not_recorded_finding(error: &DiskError) -> Finding {

@@ -6,14 +6,8 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PartitionPlan;
 use crate::terms::shell;
 
-pub(super) fn offer_salvage(
-    target: &LogTarget,
-    plan: &mut PartitionPlan,
-    bad_sectors: &[Option<String>],
-) {
-    if !matches!(target.parsed, DirName::Normal(_))
-        || plan.findings.iter().any(Finding::refuses_salvage)
-    {
+pub(super) fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan, bad_sectors: &[Option<String>]) {
+    if !matches!(target.parsed, DirName::Normal(_)) || plan.findings.iter().any(Finding::refuses_salvage) {
         return;
     }
     let inputs = &target.inputs;
@@ -21,23 +15,16 @@ pub(super) fn offer_salvage(
     let is_repairable = |finding: &&mut Finding| match (finding.code, finding.damage) {
         (FindingCode::BaseOffsetCorrupt, _) => true,
         // An end that was never checkpointed is a torn tail, which recovery trims.
-        (_, Some(damage)) => {
-            damage.resume_offset.is_some() || checkpointed > Some(damage.first_offset)
-        }
+        (_, Some(damage)) => damage.resume_offset.is_some() || checkpointed > Some(damage.first_offset),
         (FindingCode::LeaderEpochsChanged, None) => {
             finding.severity == Severity::Warning
-                && finding
-                    .file
-                    .as_deref()
-                    .is_some_and(|it| PartitionFile::parse(it).is_log())
+                && finding.file.as_deref().is_some_and(|it| PartitionFile::parse(it).is_log())
         }
         (FindingCode::Unreadable, None) => bad_sectors.contains(&finding.file),
         _ => false,
     };
     for finding in plan.findings.iter_mut().filter(is_repairable) {
         let name = shell::quote(&target.dir_name);
-        finding.next = format!(
-            "With the broker stopped, run krescue salvage {name} to repair only the damage."
-        );
+        finding.next = format!("With the broker stopped, run krescue salvage {name} to repair only the damage.");
     }
 }

@@ -49,11 +49,7 @@ pub(in crate::engine) fn assess(
     if let Some(known) = suspect.and_then(|it| cache.get(it, &inputs)) {
         return Ok(Ok(known));
     }
-    let source = Source {
-        dir: &dir,
-        counter: &AtomicU64::new(0),
-        abandoned: &AtomicBool::new(false),
-    };
+    let source = Source { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
     let mut found = Inspection::new(driver, &spec, false);
     let is_complete = match found.read_log(source, suspect) {
         Ok(()) => true,
@@ -69,10 +65,7 @@ pub(in crate::engine) fn assess(
     let mut wrong = Vec::new();
     if is_complete {
         let indexes = txn_indexes::read(reader.storage, target, &found);
-        let evidence = Evidence {
-            indexes: &indexes,
-            decisions: &spec.transactions,
-        };
+        let evidence = Evidence { indexes: &indexes, decisions: &spec.transactions };
         let markers = found.transactions.markers(&evidence).unwrap_or_default();
         found.aborts.restore(&markers);
         wrong = txn_indexes::corrected(target, &found, &indexes, |_| false);
@@ -81,10 +74,7 @@ pub(in crate::engine) fn assess(
     let gaps = &found.transactions.gaps;
     let wrong = wrong.into_iter().map(|(base, _)| base);
     let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |it| it.segment).is_err());
-    let assessment = Assessment {
-        wrong_txn_indexes: wrong.collect(),
-        ranges: found.assessed,
-    };
+    let assessment = Assessment { wrong_txn_indexes: wrong.collect(), ranges: found.assessed };
     if let Some(suspect) = suspect {
         let bytes = size_of_val(assessment.ranges.as_slice());
         cache.insert(suspect, inputs, &assessment, bytes);

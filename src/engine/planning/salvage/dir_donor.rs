@@ -13,12 +13,7 @@ use crate::terms::{Offset, Uuid, limits};
 
 /// Returns the topic id of a partition dir, if it has a valid one.
 pub(super) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
-    let bytes = read_whole(
-        storage,
-        &dir.join(PARTITION_METADATA),
-        limits::SMALL_FILE.bytes(),
-    )
-    .ok()?;
+    let bytes = read_whole(storage, &dir.join(PARTITION_METADATA), limits::SMALL_FILE.bytes()).ok()?;
     Some(PartitionMetadata::parse(&bytes).ok()?.topic_id)
 }
 
@@ -42,60 +37,35 @@ impl<'a> DirDonor<'a> {
     pub(super) fn open(storage: &'a dyn Storage, dir: &Path) -> Result<Self, DiskError> {
         let listed = storage.list(dir)?.into_iter();
         let segments = listed.filter_map(|entry| match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Log,
-            } => Some((offset, entry.stat.len)),
+            PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, entry.stat.len)),
             _ => None,
         });
-        Ok(Self {
-            storage,
-            dir: dir.to_owned(),
-            segments: segments.collect(),
-            last: None,
-        })
+        Ok(Self { storage, dir: dir.to_owned(), segments: segments.collect(), last: None })
     }
 
     /// Reads from the segment with the index `at`. The donor's own damage is skipped, so the result then lacks batches.
-    fn read_segment(
-        &mut self,
-        at: usize,
-        offset: Offset,
-        wanted: u64,
-    ) -> Result<Vec<u8>, DiskError> {
+    fn read_segment(&mut self, at: usize, offset: Offset, wanted: u64) -> Result<Vec<u8>, DiskError> {
         let segment = segment_context(
             self.storage,
             &self.dir,
             self.segments.get(at..).unwrap_or_default(),
             &SegmentContext::default(),
         );
-        let path = self
-            .dir
-            .join(segment_file_name(segment.base_offset, FileKind::Log));
+        let path = self.dir.join(segment_file_name(segment.base_offset, FileKind::Log));
         let mut file = SegmentFile::open(self.storage, &path, segment.len)?;
         let mut walk = BatchWalk::new(&segment);
         let is_before = |relative: i32| segment.base_offset.plus(i64::from(relative)) <= offset;
-        let entries = segment
-            .index
-            .iter()
-            .take_while(|it| is_before(it.relative_offset));
-        let indexed = entries
-            .last()
-            .map(|it| u64::from(it.position.unsigned_abs()));
-        let last = self
-            .last
-            .filter(|it| it.segment == segment.base_offset && it.base_offset <= offset);
+        let entries = segment.index.iter().take_while(|it| is_before(it.relative_offset));
+        let indexed = entries.last().map(|it| u64::from(it.position.unsigned_abs()));
+        let last = self.last.filter(|it| it.segment == segment.base_offset && it.base_offset <= offset);
         walk.seek(indexed.max(last.map(|it| it.position)).unwrap_or(0));
         let mut bytes = Vec::new();
         while (bytes.len() as u64) < wanted.max(1) {
             match walk.next(&mut file) {
                 Some(Found::Batch { position, header }) if header.last_offset() >= offset => {
                     bytes.extend_from_slice(file.read(position, header.size()));
-                    self.last = Some(BatchPlace {
-                        segment: segment.base_offset,
-                        base_offset: header.base_offset,
-                        position,
-                    });
+                    self.last =
+                        Some(BatchPlace { segment: segment.base_offset, base_offset: header.base_offset, position });
                 }
                 Some(_) => {}
                 None => break,
@@ -144,8 +114,7 @@ mod tests {
         let batches = crate::log::valid_batches(&bytes, Offset(0));
         let mut donor = DirDonor::open(&RealStorage, &dir).unwrap();
         for number in [3, 4, 4, 9, 1] {
-            let [start, end] =
-                [batches[number].start, batches[number].end].map(|it| usize::try_from(it).unwrap());
+            let [start, end] = [batches[number].start, batches[number].end].map(|it| usize::try_from(it).unwrap());
             let offset = BatchHeader::decode(&bytes[start..]).unwrap().base_offset;
             assert_eq!(donor.read(offset, 1).unwrap(), bytes[start..end]);
         }

@@ -43,18 +43,8 @@ pub(super) struct Donors<'a> {
 }
 
 impl<'a> Donors<'a> {
-    pub(super) fn new(
-        reader: &'a LogReader<'a>,
-        target: &'a LogTarget,
-        spec: &'a SalvageSpec,
-    ) -> Self {
-        Self {
-            reader,
-            target,
-            spec,
-            open: None,
-            notes: Vec::new(),
-        }
+    pub(super) fn new(reader: &'a LogReader<'a>, target: &'a LogTarget, spec: &'a SalvageSpec) -> Self {
+        Self { reader, target, spec, open: None, notes: Vec::new() }
     }
 
     pub(super) fn are_given(&self) -> bool {
@@ -62,16 +52,9 @@ impl<'a> Donors<'a> {
     }
 
     /// Returns the batches of a range; `None` if no donor can be asked.
-    pub(super) fn copy(
-        &mut self,
-        wanted: Wanted<'_>,
-        local: &mut SegmentFile,
-    ) -> Result<Option<Copied>, Refusal> {
+    pub(super) fn copy(&mut self, wanted: Wanted<'_>, local: &mut SegmentFile) -> Result<Option<Copied>, Refusal> {
         let mut errors = Vec::new();
-        let mut donors = self
-            .open
-            .take()
-            .unwrap_or_else(|| self.connect(&mut errors));
+        let mut donors = self.open.take().unwrap_or_else(|| self.connect(&mut errors));
         let mut copied = None;
         donors.retain_mut(|donor| {
             if copied.is_some() {
@@ -115,10 +98,7 @@ impl<'a> Donors<'a> {
             let dir = if is_log_dir { &inside } else { dir };
             match DirDonor::open(storage, dir) {
                 Ok(donor) => donors.push(Box::new(donor)),
-                Err(error) => errors.push((
-                    dir.display().to_string(),
-                    DonorError::Differs(error.message()),
-                )),
+                Err(error) => errors.push((dir.display().to_string(), DonorError::Differs(error.message()))),
             }
         } else if let Some(connect) = &self.spec.live_donors {
             match connect(&self.target.inputs.topic_partition) {
@@ -166,8 +146,7 @@ impl<'a> Donors<'a> {
             let (asked, mut rest, mut taken) = (offset, bytes.as_slice(), Vec::new());
             while !is_done && let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
                 let base = batch.header().base_offset;
-                let corrupt =
-                    |_| DonorError::Differs(format!("its batch at offset {base} is corrupt"));
+                let corrupt = |_| DonorError::Differs(format!("its batch at offset {base} is corrupt"));
                 let batch = batch.check_crc().map_err(corrupt)?;
                 match check.on_batch(local, batch).map_err(DonorError::Differs)? {
                     DonorBatch::Before => {}
@@ -225,9 +204,7 @@ mod tests {
     #[test]
     fn a_live_donor_is_asked_once_for_the_range_and_its_two_neighbors() {
         let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let [ours, theirs] = folders
-            .each_ref()
-            .map(|it| crate::demo::write_crashed(it.path()).unwrap());
+        let [ours, theirs] = folders.each_ref().map(|it| crate::demo::write_crashed(it.path()).unwrap());
         let name = "payments-1/00000000000000000000.log";
         let mut bytes = std::fs::read(ours.log_dirs[0].join(name)).unwrap();
         let batches = crate::log::valid_batches(&bytes, Offset(0));
@@ -242,28 +219,18 @@ mod tests {
         let requests = Arc::new(Mutex::new(Vec::new()));
         let (shared, dir) = (Arc::clone(&requests), theirs.log_dirs[0].join("payments-1"));
         let mut spec = PlanSpec::new(ours.log_dirs, ours.kafka_version, ours.now);
-        spec.decisions
-            .by_partition
-            .insert(TopicPartition::new("payments", 1), OnLoss::Salvage);
+        spec.decisions.by_partition.insert(TopicPartition::new("payments", 1), OnLoss::Salvage);
         spec.salvage.live_donors = Some(Arc::new(move |_: &TopicPartition| {
-            let donor: Box<dyn Donor> = Box::new(Recorded {
-                dir: DirDonor::open(&RealStorage, &dir).unwrap(),
-                requests: Arc::clone(&shared),
-            });
+            let donor: Box<dyn Donor> =
+                Box::new(Recorded { dir: DirDonor::open(&RealStorage, &dir).unwrap(), requests: Arc::clone(&shared) });
             Ok(vec![donor])
         }));
         let plan = plan_here(&RealStorage, &spec).unwrap().plan;
-        let salvage = plan
-            .partitions()
-            .find_map(|it| it.verdict.salvage())
-            .unwrap();
+        let salvage = plan.partitions().find_map(|it| it.verdict.salvage()).unwrap();
         assert_eq!(salvage.lost_records(), 0);
         // Later requests are for the demo's own flipped bit, in segment 282.
         let mut requests = requests.lock().unwrap().clone();
         requests.retain(|(offset, _)| offset.0 < 282);
-        assert_eq!(
-            requests,
-            [(before.base_offset, batches[5].end - batches[2].start)]
-        );
+        assert_eq!(requests, [(before.base_offset, batches[5].end - batches[2].start)]);
     }
 }

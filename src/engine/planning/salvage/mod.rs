@@ -28,9 +28,7 @@ use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::log::Finding;
 use crate::plan::salvage::{Part, Refusal, Salvage, append_recovery, steps};
-use crate::plan::{
-    DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict,
-};
+use crate::plan::{DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict};
 use crate::terms::{Offset, Order};
 
 /// An offset in the last segment of any log.
@@ -73,21 +71,12 @@ pub(super) fn plan_salvage(
 ) -> Result<PartitionPlan, EngineError> {
     let mut target = driver.target.clone();
     target.inputs.on_loss = OnLoss::Ask;
-    let driver = LogDriver {
-        target: &target,
-        ..*driver
-    };
-    let start = spec
-        .is_standalone
-        .then(|| missing_start_finding(driver.reader.storage, &target));
+    let driver = LogDriver { target: &target, ..*driver };
+    let start = spec.is_standalone.then(|| missing_start_finding(driver.reader.storage, &target));
     let is_trial = driver.reader.context.is_trial;
     let is_explicit = spec.is_standalone && !is_trial;
-    let scanned = (!is_explicit)
-        .then(|| driver.plan(damage, buffer))
-        .transpose()?;
-    let suspect = scanned
-        .as_ref()
-        .map(|it| damage.first_suspect(it).unwrap_or(LAST_SEGMENT));
+    let scanned = (!is_explicit).then(|| driver.plan(damage, buffer)).transpose()?;
+    let suspect = scanned.as_ref().map(|it| damage.first_suspect(it).unwrap_or(LAST_SEGMENT));
     let mut left = Vec::new();
     let mut salvaged = salvage(&driver, spec, suspect, &mut left, buffer);
     // The operator or a verification knows of damage that the scan does not see.
@@ -109,12 +98,7 @@ pub(super) fn plan_salvage(
     };
     let mut plan = match (scanned, refusals.first()) {
         (Some(plan), _) if !spec.is_standalone => plan,
-        (_, Some(first)) => with_segments(
-            &target,
-            Verdict::Refused {
-                cause: first.cause.clone(),
-            },
-        ),
+        (_, Some(first)) => with_segments(&target, Verdict::Refused { cause: first.cause.clone() }),
         (_, None) => with_segments(&target, Verdict::Nothing),
     };
     let others = spec.others_of(&target.inputs.topic_partition);
@@ -126,12 +110,7 @@ pub(super) fn plan_salvage(
 
 /// Estimates the bytes that [`plan_salvage`] reads: the scan, the pass, and the check of one repaired segment.
 pub(super) fn expected_bytes(target: &LogTarget, spec: &SalvageSpec) -> u64 {
-    let largest = target
-        .segments
-        .iter()
-        .map(|(_, len)| *len)
-        .max()
-        .unwrap_or(0);
+    let largest = target.segments.iter().map(|(_, len)| *len).max().unwrap_or(0);
     if spec.is_standalone || target.scan_estimate == 0 {
         target.log_bytes() + largest
     } else {
@@ -140,15 +119,9 @@ pub(super) fn expected_bytes(target: &LogTarget, spec: &SalvageSpec) -> u64 {
 }
 
 /// Reports the offsets that are lost before the first segment. No repair can bring them back.
-pub(in crate::engine) fn missing_start_finding(
-    storage: &dyn Storage,
-    target: &LogTarget,
-) -> Option<Finding> {
+pub(in crate::engine) fn missing_start_finding(storage: &dyn Storage, target: &LogTarget) -> Option<Finding> {
     let (first, _) = *target.segments.first().filter(|(base, _)| base.0 > 0)?;
-    let (log, log_start) = (
-        target.log_context(storage),
-        target.inputs.log_start_or_zero(),
-    );
+    let (log, log_start) = (target.log_context(storage), target.inputs.log_start_or_zero());
     let names = target.entries.iter().map(|it| it.stamp.name.as_str());
     let epochs_may_lag = target.is_tiered || is_deleting_before(names, first);
     let gap = missing_start(&log, first, log_start, epochs_may_lag)?;
@@ -158,13 +131,7 @@ pub(in crate::engine) fn missing_start_finding(
         gap.from,
         gap.to.plus(-1)
     );
-    Some(
-        Finding {
-            text,
-            ..gap.finding()
-        }
-        .next(gap.next()),
-    )
+    Some(Finding { text, ..gap.finding() }.next(gap.next()))
 }
 
 /// Returns a salvage in place of `plan`, if that plan would cut only damaged records below the high watermark and the
@@ -198,9 +165,7 @@ pub(super) fn keep_acknowledged(
 fn with_segments(target: &LogTarget, verdict: Verdict) -> PartitionPlan {
     let segments = target.segments.iter();
     PartitionPlan {
-        segments: segments
-            .map(|(base, len)| SegmentSummary::unread(*base, *len))
-            .collect(),
+        segments: segments.map(|(base, len)| SegmentSummary::unread(*base, *len)).collect(),
         ..target.untouched(verdict)
     }
 }
@@ -217,38 +182,20 @@ fn salvage(
         return Ok(None);
     }
     let mut names = target.entries.iter().map(|it| &it.stamp.name);
-    if let Some(name) =
-        names.find(|it| matches!(PartitionFile::parse(it), PartitionFile::Swap { .. }))
-    {
+    if let Some(name) = names.find(|it| matches!(PartitionFile::parse(it), PartitionFile::Swap { .. })) {
         let cause = format!("Kafka would replace segments with {name} at startup");
-        return Err(
-            Refusal::new(cause, "Finish that compaction with krescue recover first.").into(),
-        );
+        return Err(Refusal::new(cause, "Finish that compaction with krescue recover first.").into());
     }
     let (dir, unknown, abandoned) = (target.path(), AtomicU64::new(0), AtomicBool::new(false));
     let counters = reader.context.dir(target.dir_index);
-    let source = Source {
-        dir: &dir,
-        counter: counters.map_or(&unknown, |it| &it.bytes_done),
-        abandoned: &abandoned,
-    };
-    let planner = Planner {
-        driver,
-        target,
-        spec,
-        source,
-    };
+    let source = Source { dir: &dir, counter: counters.map_or(&unknown, |it| &it.bytes_done), abandoned: &abandoned };
+    let planner = Planner { driver, target, spec, source };
     let Some(repaired) = planner.plan(suspect, left, buffer)? else {
         return Ok(None);
     };
-    let stamps = target
-        .entries
-        .iter()
-        .map(|it| (it.stamp.name.as_str(), it.stamp.len));
+    let stamps = target.entries.iter().map(|it| (it.stamp.name.as_str(), it.stamp.len));
     let lens: HashMap<&str, u64> = stamps.collect();
-    let mut steps = steps(&repaired.salvage.rewrites, &repaired.files, |name| {
-        lens.get(name).copied()
-    });
+    let mut steps = steps(&repaired.salvage.rewrites, &repaired.files, |name| lens.get(name).copied());
     let unchanged = with_segments(target, Verdict::Nothing);
     let plan = if spec.is_standalone {
         PartitionPlan {
@@ -257,10 +204,7 @@ fn salvage(
             ..unchanged
         }
     } else {
-        PartitionPlan {
-            stamps: unchanged.stamps,
-            ..recover(driver, &planner, &repaired, &mut steps, buffer)?
-        }
+        PartitionPlan { stamps: unchanged.stamps, ..recover(driver, &planner, &repaired, &mut steps, buffer)? }
     };
     Ok(Some(PartitionPlan {
         verdict: Verdict::Salvage(Box::new(repaired.salvage)),
@@ -279,20 +223,10 @@ fn recover(
     buffer: &mut WindowBuffer,
 ) -> Result<PartitionPlan, Failure> {
     let storage = planner.patched(repaired.new_files());
-    let reader = LogReader {
-        storage: &storage,
-        scans: None,
-        ..*driver.reader
-    };
+    let reader = LogReader { storage: &storage, scans: None, ..*driver.reader };
     let target = repaired_target(driver.target, repaired);
     // Other workers would read the damaged files, so nothing is read ahead.
-    let driver = LogDriver {
-        reader: &reader,
-        target: &target,
-        ahead: 0,
-        salvaged: Some(&repaired.salvage),
-        ..*driver
-    };
+    let driver = LogDriver { reader: &reader, target: &target, ahead: 0, salvaged: Some(&repaired.salvage), ..*driver };
     let plan = driver.plan(&mut ScannedDamage::default(), buffer);
     let mut plan = plan.map_err(|_| ReadFailure::Cancelled)?;
     let cause = match &plan.verdict {
@@ -310,34 +244,20 @@ fn recover(
 /// Returns the partition with the listing that it has after its salvage.
 fn repaired_target(target: &LogTarget, repaired: &Repaired) -> LogTarget {
     let files = repaired.new_files();
-    let mut lens: BTreeMap<&str, u64> = files
-        .map(|(name, parts)| (name, parts.iter().map(Part::size).sum()))
-        .collect();
+    let mut lens: BTreeMap<&str, u64> = files.map(|(name, parts)| (name, parts.iter().map(Part::size).sum())).collect();
     let mut target = target.clone();
     // Choosing the salvage was the decision, and its loss account lists a tail that stays lost.
     target.protects_acknowledged = false;
     for (base, len) in &mut target.segments {
-        *len = lens
-            .get(segment_file_name(*base, FileKind::Log).as_str())
-            .copied()
-            .unwrap_or(*len);
+        *len = lens.get(segment_file_name(*base, FileKind::Log).as_str()).copied().unwrap_or(*len);
     }
     for DirEntry { stamp, .. } in &mut target.entries {
         stamp.len = lens.remove(stamp.name.as_str()).unwrap_or(stamp.len);
     }
-    target
-        .entries
-        .extend(lens.into_iter().map(|(name, len)| DirEntry {
-            kind: EntryKind::File,
-            stamp: FileStamp {
-                name: name.to_owned(),
-                inode: 0,
-                len,
-                mtime_ns: 0,
-            },
-        }));
-    target
-        .entries
-        .order_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
+    target.entries.extend(lens.into_iter().map(|(name, len)| DirEntry {
+        kind: EntryKind::File,
+        stamp: FileStamp { name: name.to_owned(), inode: 0, len, mtime_ns: 0 },
+    }));
+    target.entries.order_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
     target
 }

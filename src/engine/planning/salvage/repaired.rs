@@ -15,8 +15,8 @@ use crate::format::txn_index;
 use crate::log::{Finding, FindingCode, RebuiltIndex, ScanStop, Severity};
 use crate::plan::Content;
 use crate::plan::salvage::{
-    Effects, Evidence, Gap, Part, RangeRepair, Refusal, RestoredMarker, Rewrite, Salvage, SideFile,
-    check_drop, filling, findings, repaired_epochs,
+    Effects, Evidence, Gap, Part, RangeRepair, Refusal, RestoredMarker, Rewrite, Salvage, SideFile, check_drop,
+    filling, findings, repaired_epochs,
 };
 use crate::terms::Offset;
 
@@ -84,15 +84,11 @@ impl<'a> Planner<'a> {
         left: &mut Vec<Finding>,
         buffer: &mut WindowBuffer,
     ) -> Result<Option<Repaired>, Failure> {
-        let (cache, inputs) = (
-            &self.driver.cache.salvages,
-            SalvageInputs::of(self.target, self.spec),
-        );
+        let (cache, inputs) = (&self.driver.cache.salvages, SalvageInputs::of(self.target, self.spec));
         let start = suspect.unwrap_or(Offset::ZERO);
         // A donor can have changed, and an explicit salvage reads the disk.
         let has_donors = self.spec.from.is_some() || self.spec.live_donors.is_some();
-        let may_reuse =
-            self.driver.reader.context.is_trial || !(has_donors || self.spec.is_standalone);
+        let may_reuse = self.driver.reader.context.is_trial || !(has_donors || self.spec.is_standalone);
         let known = cache.get(start, &inputs).filter(|_| may_reuse);
         let result = known.unwrap_or_else(|| {
             let mut left = Vec::new();
@@ -134,36 +130,22 @@ impl<'a> Planner<'a> {
         }
         left.extend(self.missing_end(&found));
         left.extend(found.kept.iter().map(|(file, doubt)| {
-            let text = format!(
-                "Keeps ambiguous data, as you decided: {}.",
-                doubt.readings()
-            );
+            let text = format!("Keeps ambiguous data, as you decided: {}.", doubt.readings());
             Finding::new(FindingCode::SalvageEffect, Severity::Warning, text).file(file)
         }));
         let indexes = txn_indexes::read(self.driver.reader.storage, self.target, &found);
-        let has_wrong_index =
-            || !txn_indexes::corrected(self.target, &found, &indexes, |_| false).is_empty();
+        let has_wrong_index = || !txn_indexes::corrected(self.target, &found, &indexes, |_| false).is_empty();
         if found.segments.is_empty() && !(self.spec.is_standalone && has_wrong_index()) {
             return Ok(None);
         }
-        let evidence = Evidence {
-            indexes: &indexes,
-            decisions: &self.spec.transactions,
-        };
-        let markers = found
-            .transactions
-            .markers(&evidence)
-            .unwrap_or_else(|refusals| {
-                found.refusals.extend(refusals);
-                Markers::new()
-            });
+        let evidence = Evidence { indexes: &indexes, decisions: &self.spec.transactions };
+        let markers = found.transactions.markers(&evidence).unwrap_or_else(|refusals| {
+            found.refusals.extend(refusals);
+            Markers::new()
+        });
         let salvage = self.salvage(&mut found, &markers);
         if !is_only_copy {
-            found.refusals.extend(check_drop(
-                &salvage.lost_offsets(),
-                others.as_deref(),
-                inputs,
-            ));
+            found.refusals.extend(check_drop(&salvage.lost_offsets(), others.as_deref(), inputs));
         }
         let notes = found.donors.notes.iter().map(|note| {
             let text = format!("No batch was copied, because {note}.");
@@ -175,12 +157,7 @@ impl<'a> Planner<'a> {
         let mut findings = findings(&salvage, &self.effects(&found, others.as_deref()));
         findings.extend(notes);
         found.aborts.restore(&markers);
-        let is_rewritten = |base| {
-            found
-                .segments
-                .binary_search_by_key(&base, |it| it.base_offset)
-                .is_ok()
-        };
+        let is_rewritten = |base| found.segments.binary_search_by_key(&base, |it| it.base_offset).is_ok();
         let corrected = txn_indexes::corrected(self.target, &found, &indexes, is_rewritten);
         let txn_index = |(base, entries): (Offset, Vec<_>)| SideFile {
             name: segment_file_name(base, FileKind::TxnIndex),
@@ -195,42 +172,25 @@ impl<'a> Planner<'a> {
             name: LEADER_EPOCH_CHECKPOINT.to_owned(),
             content: Content::new(leader_epoch_checkpoint::encode(&entries)),
         }));
-        Ok(Some(Repaired {
-            salvage,
-            files,
-            findings,
-            log_end: found.end,
-        }))
+        Ok(Some(Repaired { salvage, files, findings, log_end: found.end }))
     }
 
     /// Reports the offsets that are still missing after the last batch. A recovery reports them by itself.
     fn missing_end(&self, found: &Inspection<'_>) -> Option<Finding> {
         let end = found.end.max(self.target.inputs.log_start_or_zero());
-        if !self.spec.is_standalone
-            || !found.log.continued_after(end)
-            || self.target.accepted_end == Some(end)
-        {
+        if !self.spec.is_standalone || !found.log.continued_after(end) || self.target.accepted_end == Some(end) {
             return None;
         }
         let text = format!(
             "No segment has the records from offset {end}, but a checkpoint or an index shows that this replica had some."
         );
         let finding = Finding::new(FindingCode::SegmentMissing, Severity::Warning, text);
-        Some(
-            finding
-                .offset(end)
-                .next("Restore the missing files, or run krescue preflight for the next step."),
-        )
+        Some(finding.offset(end).next("Restore the missing files, or run krescue preflight for the next step."))
     }
 
     /// Returns storage in which these files of the partition have their new contents.
-    pub(super) fn patched<'f>(
-        &self,
-        files: impl IntoIterator<Item = (&'f str, Vec<Part>)>,
-    ) -> PatchedStorage<'a> {
-        let files = files
-            .into_iter()
-            .map(|(name, parts)| (self.source.dir.join(name), parts));
+    pub(super) fn patched<'f>(&self, files: impl IntoIterator<Item = (&'f str, Vec<Part>)>) -> PatchedStorage<'a> {
+        let files = files.into_iter().map(|(name, parts)| (self.source.dir.join(name), parts));
         PatchedStorage {
             inner: self.driver.reader.storage,
             files: files.collect(),
@@ -241,9 +201,7 @@ impl<'a> Planner<'a> {
     fn salvage(&self, found: &mut Inspection<'_>, markers: &Markers) -> Salvage {
         let mut ranges = std::mem::take(&mut found.ranges);
         for range in &mut ranges {
-            if let (RangeRepair::Drop { markers: inside }, Some([first, last])) =
-                (&mut range.repair, range.offsets)
-            {
+            if let (RangeRepair::Drop { markers: inside }, Some([first, last])) = (&mut range.repair, range.offsets) {
                 inside.extend(markers.range(first..=last).map(|(_, it)| *it));
             }
         }
@@ -251,29 +209,18 @@ impl<'a> Planner<'a> {
         let first_base = self.target.segments.first().map(|(base, _)| *base);
         Salvage {
             ranges,
-            rewrites: found
-                .segments
-                .iter()
-                .map(|it| rewrite(it, found, markers))
-                .collect(),
-            log_start: self
-                .target
-                .inputs
-                .log_start_or_zero()
-                .max(first_base.unwrap_or_default()),
+            rewrites: found.segments.iter().map(|it| rewrite(it, found, markers)).collect(),
+            log_start: self.target.inputs.log_start_or_zero().max(first_base.unwrap_or_default()),
             is_exact: self.target.is_gapless
-                && (!transactions.exist()
-                    || transactions.gaps.iter().all(|it| it.only_batch.is_some())),
+                && (!transactions.exist() || transactions.gaps.iter().all(|it| it.only_batch.is_some())),
         }
     }
 
     fn effects<'e>(&'e self, found: &Inspection<'_>, others: Option<&'e [i32]>) -> Effects<'e> {
         let transactions = &found.transactions;
         let gaps = || transactions.gaps.iter();
-        let may_be_transactional = |gap: &Gap| {
-            gap.only_batch
-                .map_or(transactions.exist(), |it| it.attributes.is_transactional())
-        };
+        let may_be_transactional =
+            |gap: &Gap| gap.only_batch.map_or(transactions.exist(), |it| it.attributes.is_transactional());
         let may_lose_sequence = |gap: &Gap| {
             let is_idempotent = gap.only_batch.map_or(transactions.has_idempotent, |it| {
                 it.producer_id.is_some() && !it.attributes.is_transactional()
@@ -298,15 +245,8 @@ impl<'a> Planner<'a> {
         buffer: &mut WindowBuffer,
     ) -> Result<Vec<SideFile>, Failure> {
         let storage = self.patched([(rewrite.file.as_str(), rewrite.parts.clone())]);
-        let reader = LogReader {
-            storage: &storage,
-            scans: None,
-            ..*self.driver.reader
-        };
-        let driver = LogDriver {
-            reader: &reader,
-            ..*self.driver
-        };
+        let reader = LogReader { storage: &storage, scans: None, ..*self.driver.reader };
+        let driver = LogDriver { reader: &reader, ..*self.driver };
         let mut scan_to = |len| {
             let request = self.target.scan_of(segment.base_offset, len);
             driver.scan_repaired(self.source, &request, &rewrite.parts, buffer)
@@ -314,10 +254,7 @@ impl<'a> Planner<'a> {
         // The recovery needs the scan with the torn tail, so that one is tried first.
         let mut scan = scan_to(rewrite.valid_len + segment.tail)?;
         let stops_at_tail = scan.valid_up_to.0 == rewrite.valid_len
-            && matches!(
-                scan.stop,
-                ScanStop::Torn | ScanStop::LengthTooSmall { .. } | ScanStop::CrcMismatch { .. }
-            );
+            && matches!(scan.stop, ScanStop::Torn | ScanStop::LengthTooSmall { .. } | ScanStop::CrcMismatch { .. });
         if segment.tail > 0 && !stops_at_tail {
             scan = scan_to(rewrite.valid_len)?;
         }
@@ -325,34 +262,24 @@ impl<'a> Planner<'a> {
             _ if stops_at_tail => None,
             ScanStop::EndOfFile => None,
             ScanStop::Fatal { cause } | ScanStop::ControlInvalid { cause } => Some(cause.as_str()),
-            ScanStop::OffsetOverflow { .. } | ScanStop::OffsetsGoBack { .. } => {
-                Some("its offsets do not fit")
-            }
+            ScanStop::OffsetOverflow { .. } | ScanStop::OffsetsGoBack { .. } => Some("its offsets do not fit"),
             _ => Some("the disk returned other bytes on a second read"),
         };
         if let Some(why) = why {
-            let cause = format!(
-                "Kafka would not accept the repaired {} at byte {}: {why}",
-                rewrite.file, scan.valid_up_to
-            );
+            let cause =
+                format!("Kafka would not accept the repaired {} at byte {}: {why}", rewrite.file, scan.valid_up_to);
             return Err(Refusal::new(cause, "Choose another repair in krescue recover.").into());
         }
         if !segment.needs_indexes && scan.index_fault.is_none() {
             return Ok(Vec::new());
         }
-        let indexes = [
-            (FileKind::Index, scan.offset_index),
-            (FileKind::TimeIndex, scan.time_index),
-        ];
+        let indexes = [(FileKind::Index, scan.offset_index), (FileKind::TimeIndex, scan.time_index)];
         let files = indexes.into_iter().filter_map(|(kind, index)| {
             let RebuiltIndex::Bytes(bytes) = index else {
                 return None;
             };
             let content = reader.contents.keep_bytes(bytes);
-            Some(SideFile {
-                name: segment_file_name(segment.base_offset, kind),
-                content,
-            })
+            Some(SideFile { name: segment_file_name(segment.base_offset, kind), content })
         });
         Ok(files.collect())
     }
@@ -360,10 +287,7 @@ impl<'a> Planner<'a> {
 
 fn rewrite(segment: &DamagedSegment, found: &Inspection<'_>, markers: &Markers) -> Rewrite {
     let fill = |gap: &Gap| {
-        let markers: Vec<_> = markers
-            .range(gap.first..=gap.last)
-            .map(|(_, it)| *it)
-            .collect();
+        let markers: Vec<_> = markers.range(gap.first..=gap.last).map(|(_, it)| *it).collect();
         let producers = found.transactions.last_batches.range(gap.first..=gap.last);
         let producers: Vec<_> = producers.map(|(_, it)| *it).collect();
         Part::New(Content::new(filling(&found.log, gap, &markers, &producers)))

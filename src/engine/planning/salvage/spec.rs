@@ -59,8 +59,7 @@ pub(crate) enum AcknowledgedCut {
 pub(crate) type OtherReplicas = Arc<dyn Fn(&TopicPartition) -> Holders + Send + Sync>;
 
 /// Connects to the running replicas of a partition.
-pub(crate) type LiveDonors =
-    Arc<dyn Fn(&TopicPartition) -> Result<Vec<Box<dyn Donor>>, DonorError> + Send + Sync>;
+pub(crate) type LiveDonors = Arc<dyn Fn(&TopicPartition) -> Result<Vec<Box<dyn Donor>>, DonorError> + Send + Sync>;
 
 /// Another copy of a log. It is only read.
 pub(crate) trait Donor {

@@ -28,8 +28,7 @@ impl PassStart {
         let segments = &target.segments;
         let count = segments.partition_point(|(base, _)| *base <= suspect);
         (1..count).rev().find_map(|skipped| {
-            let (&(previous, len), &(base, _)) =
-                (segments.get(skipped - 1)?, segments.get(skipped)?);
+            let (&(previous, len), &(base, _)) = (segments.get(skipped - 1)?, segments.get(skipped)?);
             let producers = target.snapshot(storage, base)?;
             let (position, before) = last_batch(storage, target, previous, len)?;
             let end = before.next_offset();
@@ -44,20 +43,12 @@ impl PassStart {
 }
 
 /// Reads a segment from its last index entry, and returns its last batch with the position if all those are valid.
-fn last_batch(
-    storage: &dyn Storage,
-    target: &LogTarget,
-    base: Offset,
-    len: u64,
-) -> Option<(u64, BatchHeader)> {
+fn last_batch(storage: &dyn Storage, target: &LogTarget, base: Offset, len: u64) -> Option<(u64, BatchHeader)> {
     let path = |kind| target.path().join(segment_file_name(base, kind));
-    let index =
-        read_whole(storage, &path(FileKind::Index), limits::INDEX.bytes()).unwrap_or_default();
+    let index = read_whole(storage, &path(FileKind::Index), limits::INDEX.bytes()).unwrap_or_default();
     let entry = offset_index::decode(&index).rfind(|it| it.position > 0);
     let mut position = u64::try_from(entry.map_or(0, |it| it.position)).ok()?;
-    let mut file = SegmentFile::open(storage, &path(FileKind::Log), len)
-        .ok()?
-        .strict();
+    let mut file = SegmentFile::open(storage, &path(FileKind::Log), len).ok()?.strict();
     loop {
         let header = valid_at(&mut file, position, len)?;
         if position + header.size() == len {

@@ -16,11 +16,7 @@ pub(super) type TxnIndexes = BTreeMap<Offset, TxnIndex>;
 
 /// Checks whether neither a file nor a batch that was read shows an abort. A missing index then has no entries.
 pub(super) fn never_aborts(target: &LogTarget, found: &Inspection<'_>) -> bool {
-    let mut bases = target
-        .segments
-        .iter()
-        .map(|(base, _)| base)
-        .chain(&*found.log.leftovers);
+    let mut bases = target.segments.iter().map(|(base, _)| base).chain(&*found.log.leftovers);
     found.aborts.is_empty() && !bases.any(|base| target.has(*base, FileKind::TxnIndex))
 }
 
@@ -36,33 +32,23 @@ fn bounds(target: &LogTarget) -> impl Iterator<Item = (Offset, Option<Offset>)> 
     bases.clone().zip(bases.skip(1).map(Some).chain([None]))
 }
 
-pub(super) fn read(
-    storage: &dyn Storage,
-    target: &LogTarget,
-    found: &Inspection<'_>,
-) -> TxnIndexes {
+pub(super) fn read(storage: &dyn Storage, target: &LogTarget, found: &Inspection<'_>) -> TxnIndexes {
     let lost = found.log.leftovers.iter().map(|base| (*base, None));
     let all = bounds(target).skip(found.skipped).chain(lost);
     let never_aborts = never_aborts(target, found);
     let read = |(base, next): (Offset, Option<Offset>)| {
         let bytes = if target.has(base, FileKind::TxnIndex) {
-            let path = target
-                .path()
-                .join(segment_file_name(base, FileKind::TxnIndex));
+            let path = target.path().join(segment_file_name(base, FileKind::TxnIndex));
             let bytes = read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes());
             // Kafka creates the file with its first entry, so an empty one has lost some.
             bytes.ok().filter(|bytes| !bytes.is_empty())
         } else {
             // A segment without aborts has no such file. But the file can be deleted too, usually with the others.
-            let has_others =
-                target.has(base, FileKind::Index) && target.has(base, FileKind::TimeIndex);
+            let has_others = target.has(base, FileKind::Index) && target.has(base, FileKind::TimeIndex);
             (never_aborts && has_others).then(Vec::new)
         };
         let offsets = base..next.unwrap_or(found.end);
-        (
-            base,
-            TxnIndex::new(bytes.as_deref(), offsets, is_flushed(target, next)),
-        )
+        (base, TxnIndex::new(bytes.as_deref(), offsets, is_flushed(target, next)))
     };
     all.map(read).collect()
 }
@@ -78,23 +64,17 @@ pub(super) fn corrected(
     let listed = indexes.values().flat_map(|it| &it.entries);
     let listed: BTreeMap<_, _> = listed.map(|it| (it.last_offset, *it)).collect();
     let is_kept = |base, next| is_flushed(target, next) && target.has(base, FileKind::Index);
-    let checked = bounds(target)
-        .skip(found.skipped)
-        .filter(|(base, next)| is_kept(*base, *next) || is_rewritten(*base));
+    let checked =
+        bounds(target).skip(found.skipped).filter(|(base, next)| is_kept(*base, *next) || is_rewritten(*base));
     let start = cleaned_from(target, found);
     let is_served = |it: &&AbortedTxn| it.last_offset >= start;
     let wrong = checked.filter_map(|(base, next)| {
         let offsets = base..next.unwrap_or(found.end);
-        let right = found
-            .aborts
-            .entries(offsets, &listed, &found.transactions.gaps);
+        let right = found.aborts.entries(offsets, &listed, &found.transactions.gaps);
         let stored = &indexes.get(&base)?.entries;
         let is_right = *stored == right
             || stored.iter().all(|it| right.contains(it))
-                && stored
-                    .iter()
-                    .filter(is_served)
-                    .eq(right.iter().filter(is_served));
+                && stored.iter().filter(is_served).eq(right.iter().filter(is_served));
         (!is_right).then_some((base, right))
     });
     wrong.collect()
@@ -107,14 +87,6 @@ fn cleaned_from(target: &LogTarget, found: &Inspection<'_>) -> Offset {
     }
     // The leader epochs show a new start in the first segment before the checkpoint does.
     let second = target.segments.get(1).map(|(base, _)| *base);
-    let by_epochs = found
-        .log
-        .epochs
-        .first()
-        .map(|it| it.start_offset)
-        .filter(|it| Some(*it) < second);
-    target
-        .inputs
-        .log_start_or_zero()
-        .max(by_epochs.unwrap_or_default())
+    let by_epochs = found.log.epochs.first().map(|it| it.start_offset).filter(|it| Some(*it) < second);
+    target.inputs.log_start_or_zero().max(by_epochs.unwrap_or_default())
 }

@@ -21,16 +21,9 @@ const NOTE_BYTES: usize = 96;
 /// Returns a name that is the same after a reboot.
 fn note_name(log_dir: &Path) -> Option<String> {
     let stat = log_dir.metadata().ok()?;
-    let birth = stat
-        .created()
-        .ok()
-        .and_then(|it| it.duration_since(std::time::UNIX_EPOCH).ok());
+    let birth = stat.created().ok().and_then(|it| it.duration_since(std::time::UNIX_EPOCH).ok());
     let by_path = || u128::from(crc32c(log_dir.as_os_str().as_bytes()));
-    Some(format!(
-        "{}-{}.boot",
-        stat.ino(),
-        birth.map_or_else(by_path, |it| it.as_nanos())
-    ))
+    Some(format!("{}-{}.boot", stat.ino(), birth.map_or_else(by_path, |it| it.as_nanos())))
 }
 
 /// Returns when the broker last ran. It rewrites this checkpoint every few seconds.
@@ -40,10 +33,7 @@ pub(super) fn broker_ran_at(log_dir: &Path) -> Option<i64> {
 
 fn booted_at() -> Option<i64> {
     let stat = std::fs::read_to_string("/proc/stat").ok()?;
-    let seconds = stat
-        .split_whitespace()
-        .skip_while(|it| *it != "btime")
-        .nth(1)?;
+    let seconds = stat.split_whitespace().skip_while(|it| *it != "btime").nth(1)?;
     seconds.parse::<i64>().ok()?.checked_mul(SECOND_NS)
 }
 
@@ -52,10 +42,7 @@ pub(super) fn note_boot(folder: &ScanFolder, log_dir: &Path) -> io::Result<()> {
         return Ok(());
     };
     let file = folder.dir.edit_or_replace(&name)?;
-    file.write_all_at(
-        format!("{:NOTE_BYTES$}", cache_identity(log_dir)).as_bytes(),
-        0,
-    )
+    file.write_all_at(format!("{:NOTE_BYTES$}", cache_identity(log_dir)).as_bytes(), 0)
 }
 
 /// Checks whether the volume has lost its page cache since the broker last ran; `None` if that is unknown.
@@ -66,10 +53,7 @@ pub(super) fn has_lost_cache(folder: &ScanFolder, log_dir: &Path) -> Option<bool
     let mut note = [0; NOTE_BYTES];
     file.read_exact(&mut note).ok()?;
     let now = cache_identity(log_dir);
-    let mut words = str::from_utf8(&note)
-        .ok()?
-        .split_whitespace()
-        .zip(now.split_whitespace());
+    let mut words = str::from_utf8(&note).ok()?.split_whitespace().zip(now.split_whitespace());
     let (noted_boot, boot) = words.next()?;
     if noted_boot == boot {
         return Some(words.any(|(then, now)| then != now));

@@ -57,8 +57,7 @@ impl ScanFolder {
 
     pub(super) fn records(&self) -> impl Iterator<Item = (String, Metadata)> {
         let entries = self.dir.entries().into_iter().flatten().flatten();
-        let named = entries
-            .filter_map(|it| Some((it.file_name().into_string().ok()?, it.metadata().ok()?)));
+        let named = entries.filter_map(|it| Some((it.file_name().into_string().ok()?, it.metadata().ok()?)));
         named.filter(|(name, _)| name.ends_with(SUFFIX))
     }
 
@@ -107,16 +106,8 @@ pub(super) fn limit(state_dir: &Path, used: u64) -> u64 {
     let Some(space) = absolute.ancestors().find_map(|it| VolumeSpace::of(it).ok()) else {
         return 0;
     };
-    let bytes = space
-        .free_user
-        .saturating_add(used)
-        .saturating_sub(RESERVED_BYTES)
-        / 10;
-    let inodes = space
-        .free_inodes
-        .unwrap_or(u64::MAX)
-        .saturating_sub(RESERVED_INODES)
-        / 2;
+    let bytes = space.free_user.saturating_add(used).saturating_sub(RESERVED_BYTES) / 10;
+    let inodes = space.free_inodes.unwrap_or(u64::MAX).saturating_sub(RESERVED_INODES) / 2;
     bytes.min(inodes.saturating_mul(PAGE_BYTES)).min(MAX_BYTES)
 }
 

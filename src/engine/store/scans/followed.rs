@@ -89,10 +89,7 @@ impl FollowedSegment {
 
     /// Forgets all that is in memory, so that the next read starts from the record.
     fn unload(&mut self) {
-        *self = Self {
-            data_len: self.data_len,
-            ..Self::new(self.name.clone(), self.place.clone())
-        };
+        *self = Self { data_len: self.data_len, ..Self::new(self.name.clone(), self.place.clone()) };
     }
 
     fn record_version(&self, folder: &ScanFolder) -> Option<FileVersion> {
@@ -137,12 +134,7 @@ impl FollowedSegment {
         };
         // A file system that compresses turns zeros inside a batch into a hole.
         let has_inner_hole = segment.data_len < version.len
-            && segment
-                .opened
-                .file
-                .next_data(segment.data_len)
-                .map_err(failed())?
-                > Some(segment.data_len);
+            && segment.opened.file.next_data(segment.data_len).map_err(failed())? > Some(segment.data_len);
         if !has_inner_hole {
             self.data_len = segment.data_len;
         }
@@ -150,10 +142,7 @@ impl FollowedSegment {
             self.unload();
             self.load(folder, &segment).is_some()
         };
-        let is_proved = self
-            .prefix
-            .as_ref()
-            .map_or(Ok(is_known), |it| segment.begins_with(it));
+        let is_proved = self.prefix.as_ref().map_or(Ok(is_known), |it| segment.begins_with(it));
         if !is_proved.map_err(failed())? {
             self.delete(folder);
         }
@@ -163,15 +152,8 @@ impl FollowedSegment {
         }
         let (from, version) = (self.position(), segment.opened.version);
         let growth = read_growth(segment, self.prefix.as_ref(), limits)?;
-        let is_invalid = matches!(
-            growth,
-            Growth::Invalid | Growth::Unsupported { is_corrupt: true }
-        );
-        self.invalid_reads = if is_invalid {
-            self.invalid_reads.saturating_add(1)
-        } else {
-            0
-        };
+        let is_invalid = matches!(growth, Growth::Invalid | Growth::Unsupported { is_corrupt: true });
+        self.invalid_reads = if is_invalid { self.invalid_reads.saturating_add(1) } else { 0 };
         if is_invalid && !self.is_corrupt() {
             return Ok(0);
         }
@@ -217,12 +199,7 @@ impl FollowedSegment {
     }
 
     /// Returns the frames that add what `scanner` holds to a record, and moves `end` past them.
-    fn frames(
-        &self,
-        end: &mut RecordEnd,
-        prefix: &ScannedPrefix,
-        scanner: &SegmentScanner,
-    ) -> Vec<u8> {
+    fn frames(&self, end: &mut RecordEnd, prefix: &ScannedPrefix, scanner: &SegmentScanner) -> Vec<u8> {
         let mut frames = match end.len {
             0 => end.head(&self.conditions, &self.place.path),
             _ => Vec::new(),
@@ -259,8 +236,7 @@ impl FollowedSegment {
         if frames.is_empty() {
             return Ok(());
         }
-        let was_synced =
-            FileVersion::of(&self.place.path).is_some_and(|it| it.len >= self.position());
+        let was_synced = FileVersion::of(&self.place.path).is_some_and(|it| it.len >= self.position());
         if !was_synced || self.written != self.record_version(folder) {
             self.delete(folder);
             return Ok(());
@@ -270,15 +246,10 @@ impl FollowedSegment {
             0 => folder.dir.create(&self.name),
             _ => folder.dir.edit(&self.name),
         };
-        file.and_then(|it| it.write_all_at(&frames, at))
-            .inspect_err(|_| self.unload())?;
+        file.and_then(|it| it.write_all_at(&frames, at)).inspect_err(|_| self.unload())?;
         if at == 0 {
             self.merged_len = self.end.len;
-        } else if self.end.len
-            > (self.position() / MERGE_RATIO)
-                .max(2 * self.merged_len)
-                .max(PAGE_BYTES)
-        {
+        } else if self.end.len > (self.position() / MERGE_RATIO).max(2 * self.merged_len).max(PAGE_BYTES) {
             self.end = self.merge(folder).unwrap_or(self.end);
             self.merged_len = self.end.len;
         }
@@ -291,20 +262,11 @@ impl FollowedSegment {
         let prefix = self.prefix.as_ref()?;
         let bytes = read_record(&folder.dir.read(&self.name).ok()?)?;
         let record = ScanRecord::decode(&bytes).filter(|it| it.end.len == self.end.len)?;
-        let scanner = record.resume(SegmentScanner::new(
-            self.place.base_offset,
-            prefix.position,
-            self.place.limits,
-        ))?;
+        let scanner = record.resume(SegmentScanner::new(self.place.base_offset, prefix.position, self.place.limits))?;
         let mut end = RecordEnd::default();
         let frames = self.frames(&mut end, prefix, &scanner);
         folder.remove(MERGED_NAME);
-        folder
-            .dir
-            .create(MERGED_NAME)
-            .ok()?
-            .write_all(&frames)
-            .ok()?;
+        folder.dir.create(MERGED_NAME).ok()?.write_all(&frames).ok()?;
         folder.dir.rename(MERGED_NAME, &self.name).ok()?;
         Some(end)
     }

@@ -7,9 +7,7 @@ use nix::sys::resource::{UsageWho, getrusage};
 
 use super::proof::{OpenSegment, ScannedPrefix};
 use super::record::Evidence;
-use crate::disk::{
-    DiskAction, DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, WindowBuffer,
-};
+use crate::disk::{DiskAction, DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, WindowBuffer};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
 use crate::log::{Feed, SegmentParser as _, SegmentScanner};
 
@@ -28,18 +26,13 @@ pub(super) struct ReadLimits<'a> {
 
 impl<'a> ReadLimits<'a> {
     pub(super) fn new(pace: &'a ReadRateLimiter, stop: &'a dyn Fn() -> bool) -> Self {
-        Self {
-            pace,
-            charged: Cell::new(disk_read_bytes()),
-            stop,
-        }
+        Self { pace, charged: Cell::new(disk_read_bytes()), stop }
     }
 
     /// Waits until the rate allows the reads that have missed the page cache.
     fn wait(&self) {
         let total = disk_read_bytes();
-        self.pace
-            .acquire(total.saturating_sub(self.charged.replace(total)));
+        self.pace.acquire(total.saturating_sub(self.charged.replace(total)));
     }
 }
 
@@ -67,24 +60,13 @@ struct Anchor {
 
 impl Anchor {
     fn at(start: u64, bytes: &[u8]) -> Option<Self> {
-        let size = BatchHeader::decode(bytes)
-            .filter(|it| it.magic == MAGIC)?
-            .size();
-        Some(Self {
-            start,
-            end: start + size,
-            header: *bytes.first_chunk()?,
-        })
+        let size = BatchHeader::decode(bytes).filter(|it| it.magic == MAGIC)?.size();
+        Some(Self { start, end: start + size, header: *bytes.first_chunk()? })
     }
 
     fn ending(prefix: &ScannedPrefix) -> Option<Self> {
         let header = &prefix.evidence.last_header;
-        Self::at(
-            prefix
-                .position
-                .checked_sub(BatchHeader::decode(header)?.size())?,
-            header,
-        )
+        Self::at(prefix.position.checked_sub(BatchHeader::decode(header)?.size())?, header)
     }
 }
 
@@ -130,10 +112,7 @@ pub(super) fn read_growth(
     };
     let mut buffer = WindowBuffer::default();
     let mut bytes = SegmentBytes::new(segment.opened.file, &place.path, len, &mut buffer, options);
-    let mut anchors = Anchors {
-        older: None,
-        newer: prefix.and_then(Anchor::ending),
-    };
+    let mut anchors = Anchors { older: None, newer: prefix.and_then(Anchor::ending) };
     let mut needed = 0;
     while !(limits.stop)() {
         let (at, before) = (scanner.position().0, anchors.newer);
@@ -143,10 +122,7 @@ pub(super) fn read_growth(
         // If the batch before a window is still there, the window does not continue another history of the log.
         if let Some(before) = before {
             let mut header = [0; HEADER_LEN];
-            bytes
-                .file()
-                .fill(&mut header, before.start)
-                .map_err(DiskError::of(DiskAction::Read, &place.path))?;
+            bytes.file().fill(&mut header, before.start).map_err(DiskError::of(DiskAction::Read, &place.path))?;
             if header != before.header {
                 return Ok(Growth::Truncated);
             }
@@ -164,45 +140,28 @@ pub(super) fn read_growth(
     }
     let position = scanner.resumable_position();
     if position == Some(from) {
-        if scanner.has_rejected_whole_batch(segment.opened.version.len)
-            || finds_later_batch(&mut scanner, &mut bytes)?
+        if scanner.has_rejected_whole_batch(segment.opened.version.len) || finds_later_batch(&mut scanner, &mut bytes)?
         {
             return Ok(Growth::Invalid);
         }
-        return Ok(Growth::Nothing {
-            is_preallocated: scanner.has_met_zeros(),
-        });
+        return Ok(Growth::Nothing { is_preallocated: scanner.has_met_zeros() });
     }
     let mut begun = [anchors.newer, anchors.older].into_iter().flatten();
     let Some(last) = begun.find(|it| Some(it.end) == position) else {
-        return Ok(Growth::Unsupported {
-            is_corrupt: position.is_none(),
-        });
+        return Ok(Growth::Unsupported { is_corrupt: position.is_none() });
     };
     Ok(Growth::Batches(Box::new(ScannedPrefix {
         scanner,
         position: last.end,
         version: segment.opened.version,
-        evidence: Evidence {
-            mount: place.mount,
-            last_header: last.header,
-            snapshots: place.snapshots.clone(),
-        },
+        evidence: Evidence { mount: place.mount, last_header: last.header, snapshots: place.snapshots.clone() },
     })))
 }
 
 /// Checks whether a valid batch follows the one at which the scan has stopped.
-fn finds_later_batch(
-    scanner: &mut SegmentScanner,
-    bytes: &mut SegmentBytes<'_>,
-) -> Result<bool, DiskError> {
+fn finds_later_batch(scanner: &mut SegmentScanner, bytes: &mut SegmentBytes<'_>) -> Result<bool, DiskError> {
     // Zeros are nearly always preallocated space, so they get one read.
-    let end = scanner.position().0
-        + if scanner.has_met_zeros() {
-            1
-        } else {
-            SEARCH_BYTES
-        };
+    let end = scanner.position().0 + if scanner.has_met_zeros() { 1 } else { SEARCH_BYTES };
     let Some(tail) = scanner.tail_search() else {
         return Ok(false);
     };

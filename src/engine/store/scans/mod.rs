@@ -125,9 +125,7 @@ impl ScanStore {
         StoredScan {
             bytes,
             skipped_bytes,
-            bytes_per_second: rate
-                .and_then(|it| u64::try_from(it).ok())
-                .filter(|it| *it > 0 && skipped_bytes == 0),
+            bytes_per_second: rate.and_then(|it| u64::try_from(it).ok()).filter(|it| *it > 0 && skipped_bytes == 0),
         }
     }
 
@@ -145,9 +143,7 @@ impl ScanStore {
         let segment = std::path::absolute(dir.join(&log.file)).ok()?;
         let version = FileVersion::of(&segment).filter(|it| it.len == log.len)?;
         let origin = self.origin(&segment, version, request.base_offset)?;
-        let folder = self
-            .folder
-            .get_or_init(|| ScanFolder::create(&self.state_dir));
+        let folder = self.folder.get_or_init(|| ScanFolder::create(&self.state_dir));
         let mut writer = folder.as_ref().and_then(|folder| {
             Some(ScanWriter {
                 store: self,
@@ -172,9 +168,7 @@ impl ScanStore {
             *scanner = resumed;
         } else if self.uses_saved
             && let Some(mount) = self.mount(&segment, version)
-            && let Some(prefix) = self
-                .saved_of(&segment)
-                .proved(&segment, version, request, &mount)
+            && let Some(prefix) = self.saved_of(&segment).proved(&segment, version, request, &mount)
         {
             *scanner = prefix.scanner;
             self.note_resumed(dir, version, prefix.position);
@@ -210,11 +204,7 @@ impl ScanStore {
     fn saved_of(&self, segment: &Path) -> Arc<SavedFolders> {
         let log_dir = segment.ancestors().nth(2).unwrap_or(segment);
         let find = || Arc::new(SavedFolders::find(&self.state_dir, log_dir));
-        Arc::clone(
-            lock(&self.saved)
-                .entry(log_dir.to_owned())
-                .or_insert_with(find),
-        )
+        Arc::clone(lock(&self.saved).entry(log_dir.to_owned()).or_insert_with(find))
     }
 
     /// Deletes the records that a full read of a segment puts in doubt. A disk can change bytes without a write.
@@ -234,85 +224,49 @@ impl ScanStore {
     pub(in crate::engine) fn check_disk(&self, plan: &RecoveryPlan) -> bool {
         let has_failed = |dir: &&LogDirPlan| {
             let of_logs = dir.partitions.iter().flat_map(|it| &it.findings);
-            dir.findings
-                .iter()
-                .chain(of_logs)
-                .filter_map(Finding::error_text)
-                .any(reports_disk_failure)
+            dir.findings.iter().chain(of_logs).filter_map(Finding::error_text).any(reports_disk_failure)
         };
         let device = |dir: &LogDirPlan| FileVersion::of(&dir.path).map(|it| it.device);
-        let failed: Vec<_> = plan
-            .log_dirs
-            .iter()
-            .filter(has_failed)
-            .map(device)
-            .collect();
+        let failed: Vec<_> = plan.log_dirs.iter().filter(has_failed).map(device).collect();
         if failed.is_empty() {
             return false;
         }
         discard_scans(&self.state_dir);
         self.bytes.store(0, Ordering::Relaxed);
         lock(&self.resumed).clear();
-        for dir in plan
-            .log_dirs
-            .iter()
-            .filter(|it| failed.contains(&device(it)))
-        {
+        for dir in plan.log_dirs.iter().filter(|it| failed.contains(&device(it))) {
             SavedFolders::discard(&self.state_dir, dir);
         }
         lock(&self.mounts).extend(failed.iter().flatten().map(|it| (*it, None)));
         let mut skipped = lock(&self.skipped);
-        skipped
-            .extract_if(|(device, _), _| failed.contains(&Some(*device)))
-            .count()
-            > 0
+        skipped.extract_if(|(device, _), _| failed.contains(&Some(*device))).count() > 0
     }
 
     /// Returns the stored state of a segment, whatever its index settings were. It is only for reading its fields.
-    pub(in crate::engine) fn peek(
-        &self,
-        segment: &Path,
-        base_offset: Offset,
-    ) -> Option<SegmentScanner> {
+    pub(in crate::engine) fn peek(&self, segment: &Path, base_offset: Offset) -> Option<SegmentScanner> {
         let segment = std::path::absolute(segment).ok()?;
         let version = FileVersion::of(&segment)?;
         let origin = self.origin(&segment, version, base_offset)?;
-        let folder = self
-            .folder
-            .get_or_init(|| ScanFolder::open(&self.state_dir));
+        let folder = self.folder.get_or_init(|| ScanFolder::open(&self.state_dir));
         let file = folder.as_ref()?.dir.edit(&record_name(version)).ok()?;
         let bytes = read_record(&file)?;
-        let record =
-            ScanRecord::decode(&bytes).filter(|it| it.conditions.starts_with(origin.as_bytes()))?;
+        let record = ScanRecord::decode(&bytes).filter(|it| it.conditions.starts_with(origin.as_bytes()))?;
         record.position_in(version)?;
-        if !self
-            .saved_of(&segment)
-            .uphold(&segment, version, &file, &record)
-        {
+        if !self.saved_of(&segment).uphold(&segment, version, &file, &record) {
             return None;
         }
-        record.resume(SegmentScanner::new(
-            base_offset,
-            version.len,
-            SegmentLimits::NONE,
-        ))
+        record.resume(SegmentScanner::new(base_offset, version.len, SegmentLimits::NONE))
     }
 
     fn mount(&self, segment: &Path, version: FileVersion) -> Option<String> {
         let identify = || (self.is_trusted)(segment).then(|| mount_identity(segment))?;
-        lock(&self.mounts)
-            .entry(version.device)
-            .or_insert_with(identify)
-            .clone()
+        lock(&self.mounts).entry(version.device).or_insert_with(identify).clone()
     }
 
     /// Returns the conditions of a record up to its index settings; `None` if the volume is not trusted.
     fn origin(&self, segment: &Path, version: FileVersion, base_offset: Offset) -> Option<String> {
         let mount = self.mount(segment, version)?;
-        Some(format!(
-            "{} {mount} {base_offset} ",
-            env!("CARGO_PKG_VERSION")
-        ))
+        Some(format!("{} {mount} {base_offset} ", env!("CARGO_PKG_VERSION")))
     }
 
     fn count(&self, bytes: u64, nanos: u64) {
@@ -366,27 +320,19 @@ impl ScanWriter<'_> {
         // Another process is scanning the segment, and will store the rest.
         self.has_failed = file.try_lock().is_err();
         let bytes = read_record(&file)?;
-        let record =
-            ScanRecord::decode(&bytes).filter(|it| it.conditions == self.conditions.as_bytes())?;
+        let record = ScanRecord::decode(&bytes).filter(|it| it.conditions == self.conditions.as_bytes())?;
         let position = record.position_in(self.version)?;
         let skipped = record.checkpoints.first()?.skipped;
         let saved = self.store.saved_of(&self.segment);
-        if skipped > 0 && !self.store.uses_saved
-            || !saved.uphold(&self.segment, self.version, &file, &record)
-        {
+        if skipped > 0 && !self.store.uses_saved || !saved.uphold(&self.segment, self.version, &file, &record) {
             self.folder.remove(&record_name(self.version));
             return None;
         }
-        let scanner = record.resume(SegmentScanner::new(
-            request.base_offset,
-            request.log.len,
-            request.limits,
-        ))?;
+        let scanner = record.resume(SegmentScanner::new(request.base_offset, request.log.len, request.limits))?;
         self.skipped = skipped;
         self.store.count_skipped(self.version, skipped);
         let nanos = record.checkpoints.iter().map(|it| it.nanos);
-        self.store
-            .count(position, nanos.fold(0, u64::saturating_add));
+        self.store.count(position, nanos.fold(0, u64::saturating_add));
         tracing::trace!(target: "engine", path = ?self.segment, position, "Resumed a stored scan");
         (self.file, self.end, self.mark) = (Some(file), record.end, scanner.mark());
         Some(scanner)
@@ -427,21 +373,14 @@ impl ScanWriter<'_> {
         if self.end.len > MAX_RECORD_BYTES {
             return None;
         }
-        self.store
-            .reserve(self.folder, allocated(self.end.len) - allocated(at))?;
+        self.store.reserve(self.folder, allocated(self.end.len) - allocated(at))?;
         if self.file.is_none() {
             let name = record_name(self.version);
             self.folder.remove(&name);
-            self.file
-                .insert(self.folder.dir.create(&name).ok()?)
-                .try_lock()
-                .ok()?;
+            self.file.insert(self.folder.dir.create(&name).ok()?).try_lock().ok()?;
         }
         self.file.as_ref()?.write_all_at(&bytes, at).ok()?;
-        self.store.count(
-            mark.position - self.mark.position.max(self.skipped),
-            checkpoint.nanos,
-        );
+        self.store.count(mark.position - self.mark.position.max(self.skipped), checkpoint.nanos);
         self.mark = mark;
         Some(())
     }

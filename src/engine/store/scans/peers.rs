@@ -11,10 +11,7 @@ use super::folder::{SUFFIX, ScanFolder};
 use crate::disk::FileVersion;
 
 fn note_name(version: FileVersion) -> String {
-    format!(
-        "{}-{}-{}.doubt{SUFFIX}",
-        version.device, version.inode, version.changed_ns
-    )
+    format!("{}-{}-{}.doubt{SUFFIX}", version.device, version.inode, version.changed_ns)
 }
 
 /// Notes that a full read has found this version of a segment irregular.

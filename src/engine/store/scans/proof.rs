@@ -33,14 +33,8 @@ impl PartitionNames {
         let mut names = Self::default();
         for entry in dir.read_dir()? {
             match PartitionFile::parse(&entry?.file_name().to_string_lossy()) {
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Log,
-                } => names.segments.push(offset),
-                PartitionFile::Segment {
-                    offset,
-                    kind: FileKind::Snapshot,
-                } => names.snapshots.push(offset),
+                PartitionFile::Segment { offset, kind: FileKind::Log } => names.segments.push(offset),
+                PartitionFile::Segment { offset, kind: FileKind::Snapshot } => names.snapshots.push(offset),
                 _ => {}
             }
         }
@@ -52,8 +46,7 @@ impl PartitionNames {
     pub(super) fn snapshots_in(&self, dir: &Path, base_offset: Offset) -> Vec<(Offset, i64)> {
         let next = self.segments.iter().find(|it| **it > base_offset);
         let timed = |offset: &Offset| {
-            let version =
-                FileVersion::of(&dir.join(segment_file_name(*offset, FileKind::Snapshot)));
+            let version = FileVersion::of(&dir.join(segment_file_name(*offset, FileKind::Snapshot)));
             (*offset, version.map_or(0, |it| it.mtime_ns))
         };
         let is_inside = |it: &&Offset| **it >= base_offset && next.is_none_or(|next| *it < next);
@@ -101,8 +94,7 @@ impl<'a> OpenSegment<'a> {
         };
         // With ZooKeeper, a partition may have no topic id.
         let topic = place.path.with_file_name(PARTITION_METADATA);
-        let topic =
-            read_whole(&RealStorage, &topic, MAX_PARTITION_METADATA_BYTES).unwrap_or_default();
+        let topic = read_whole(&RealStorage, &topic, MAX_PARTITION_METADATA_BYTES).unwrap_or_default();
         let conditions = format!(
             "{} {identity} {:08x} {} {} {}",
             env!("CARGO_PKG_VERSION"),
@@ -112,27 +104,15 @@ impl<'a> OpenSegment<'a> {
             place.limits.segment_index_bytes
         );
         let data_len = opened.file.data_end(0)?.min(opened.version.len);
-        Ok(Some(Self {
-            place,
-            opened,
-            conditions,
-            data_len,
-        }))
+        Ok(Some(Self { place, opened, conditions, data_len }))
     }
 
     /// Returns what a record claims about this file. It counts only after [`Self::begins_with`].
     pub(super) fn claimed_by(&self, record: &ScanRecord<'_>) -> Option<ScannedPrefix> {
-        let last = record
-            .checkpoints
-            .last()
-            .filter(|_| record.conditions == self.conditions.as_bytes())?;
+        let last = record.checkpoints.last().filter(|_| record.conditions == self.conditions.as_bytes())?;
         // The scanner rejects a longer file only at its first byte.
         let len = Some(self.opened.version.len).filter(|it| i32::try_from(*it).is_ok())?;
-        let scanner = record.resume(SegmentScanner::new(
-            self.place.base_offset,
-            len,
-            self.place.limits,
-        ))?;
+        let scanner = record.resume(SegmentScanner::new(self.place.base_offset, len, self.place.limits))?;
         let evidence = Evidence::decode(last.evidence)?;
         let header = BatchHeader::decode(&evidence.last_header)?;
         scanner.ends_with(&header).then_some(ScannedPrefix {
@@ -145,9 +125,7 @@ impl<'a> OpenSegment<'a> {
 
     pub(super) fn begins_with(&self, prefix: &ScannedPrefix) -> io::Result<bool> {
         let (then, now, evidence) = (prefix.version, self.opened.version, &prefix.evidence);
-        let Some(header) =
-            BatchHeader::decode(&evidence.last_header).filter(|it| it.magic == MAGIC)
-        else {
+        let Some(header) = BatchHeader::decode(&evidence.last_header).filter(|it| it.magic == MAGIC) else {
             return Ok(false);
         };
         // After a power cut, a newer time with the same length only means that an append was lost.
@@ -155,10 +133,8 @@ impl<'a> OpenSegment<'a> {
             && [then.len, now.len] == [prefix.position; 2]
             && now.mtime_ns != then.mtime_ns;
         let is_rolled_back = now.mtime_ns < then.mtime_ns;
-        let is_new =
-            |it: &(Offset, i64)| it.0 <= header.last_offset() && !evidence.snapshots.contains(it);
-        let is_truncated =
-            self.data_len < prefix.position || self.place.snapshots.iter().any(is_new);
+        let is_new = |it: &(Offset, i64)| it.0 <= header.last_offset() && !evidence.snapshots.contains(it);
+        let is_truncated = self.data_len < prefix.position || self.place.snapshots.iter().any(is_new);
         if is_rewritten || is_rolled_back || is_truncated {
             return Ok(false);
         }
@@ -174,8 +150,7 @@ impl<'a> OpenSegment<'a> {
         for at in (start..end).step_by(WINDOW) {
             piece.resize(usize::try_from(end - at).unwrap_or(WINDOW).min(WINDOW), 0);
             let read = self.opened.file.fill(&mut piece, at)?;
-            if read < piece.len() || at == start && !piece.starts_with(&prefix.evidence.last_header)
-            {
+            if read < piece.len() || at == start && !piece.starts_with(&prefix.evidence.last_header) {
                 return Ok(false);
             }
             let unchecked = if at == start { UNCHECKED_BYTES } else { 0 };

@@ -43,17 +43,13 @@ impl Evidence {
         Some(Self {
             mount: from.u32().ok()?,
             last_header: from.array().ok()?,
-            snapshots: std::iter::from_fn(|| Some((Offset(from.i64().ok()?), from.i64().ok()?)))
-                .collect(),
+            snapshots: std::iter::from_fn(|| Some((Offset(from.i64().ok()?), from.i64().ok()?))).collect(),
         })
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut bytes = [self.mount.to_be_bytes().as_slice(), &self.last_header].concat();
-        let numbers = self
-            .snapshots
-            .iter()
-            .flat_map(|(offset, time)| [offset.0, *time]);
+        let numbers = self.snapshots.iter().flat_map(|(offset, time)| [offset.0, *time]);
         bytes.extend(numbers.flat_map(i64::to_be_bytes));
         bytes
     }
@@ -155,19 +151,11 @@ impl RecordEnd {
     fn frame(&mut self, payload: &[u8]) -> Vec<u8> {
         *self = self.after(payload);
         let len = u32::try_from(payload.len()).unwrap_or(u32::MAX);
-        [
-            len.to_be_bytes().as_slice(),
-            payload,
-            &self.crc.to_be_bytes(),
-        ]
-        .concat()
+        [len.to_be_bytes().as_slice(), payload, &self.crc.to_be_bytes()].concat()
     }
 
     fn after(self, payload: &[u8]) -> Self {
-        Self {
-            len: self.len + payload.len() as u64 + 8,
-            crc: crc32c_append(self.crc, payload),
-        }
+        Self { len: self.len + payload.len() as u64 + 8, crc: crc32c_append(self.crc, payload) }
     }
 
     fn next_payload<'a>(&mut self, from: &mut Cursor<'a>) -> Option<&'a [u8]> {
@@ -192,19 +180,11 @@ impl<'a> ScanRecord<'a> {
     /// Decodes the frames before the first that is incomplete or corrupt.
     pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
         let mut from = Cursor::new(bytes.strip_prefix(MAGIC)?);
-        let mut end = RecordEnd {
-            len: MAGIC.len() as u64,
-            crc: 0,
-        };
+        let mut end = RecordEnd { len: MAGIC.len() as u64, crc: 0 };
         let mut head = end.next_payload(&mut from)?.splitn(2, |byte| *byte == 0);
         let payloads = std::iter::from_fn(|| end.next_payload(&mut from));
         let checkpoints = payloads.map(Checkpoint::decode).collect::<Option<_>>()?;
-        Some(Self {
-            conditions: head.next()?,
-            segment: Path::new(OsStr::from_bytes(head.next()?)),
-            checkpoints,
-            end,
-        })
+        Some(Self { conditions: head.next()?, segment: Path::new(OsStr::from_bytes(head.next()?)), checkpoints, end })
     }
 
     /// Moves a new scanner to the last checkpoint.
@@ -223,10 +203,7 @@ impl<'a> ScanRecord<'a> {
 
 /// Reads a whole file, unless it is too large to be a record.
 pub(super) fn read_record(file: &File) -> Option<Vec<u8>> {
-    let stat = file
-        .metadata()
-        .ok()
-        .filter(|it| it.len() <= MAX_RECORD_BYTES)?;
+    let stat = file.metadata().ok().filter(|it| it.len() <= MAX_RECORD_BYTES)?;
     let mut bytes = vec![0; usize::try_from(stat.len()).ok()?];
     file.read_exact_at(&mut bytes, 0).ok()?;
     Some(bytes)

@@ -32,19 +32,12 @@ pub(super) fn folder_path(state_dir: &Path, user: u32) -> PathBuf {
 }
 
 fn partition_key(dir: &Path) -> String {
-    format!(
-        "{:08x}",
-        crc32c(dir.file_name().unwrap_or_default().as_bytes())
-    )
+    format!("{:08x}", crc32c(dir.file_name().unwrap_or_default().as_bytes()))
 }
 
 /// Returns the name of a segment's record, which is the same after a reboot and in every container.
 pub(super) fn saved_name(segment: &Path, version: FileVersion) -> String {
-    format!(
-        "{}-{}{SUFFIX}",
-        partition_key(segment.parent().unwrap_or(segment)),
-        version.inode
-    )
+    format!("{}-{}{SUFFIX}", partition_key(segment.parent().unwrap_or(segment)), version.inode)
 }
 
 /// Returns the name of the empty file that each pass over a log dir renews.
@@ -64,9 +57,7 @@ impl SavedFolders {
     pub(crate) fn find(state_dir: &Path, log_dir: &Path) -> Self {
         // The root of a volume may belong to root, but the broker writes the checkpoint.
         let owned = [log_dir.to_owned(), log_dir.join(RECOVERY_POINT_CHECKPOINT)];
-        let owners = owned
-            .iter()
-            .filter_map(|it| Some(RealStorage.stat(it).ok()?.uid));
+        let owners = owned.iter().filter_map(|it| Some(RealStorage.stat(it).ok()?.uid));
         let users: BTreeSet<u32> = owners.chain([geteuid().as_raw()]).collect();
         let (mut saved, mut peers) = (Vec::new(), Vec::new());
         for user in users {
@@ -74,33 +65,19 @@ impl SavedFolders {
             let mut dirs = BTreeSet::from(SYSTEM_STATE_DIRS.map(PathBuf::from));
             dirs.insert(state_dir.to_owned());
             dirs.extend(account.map(|it| it.dir.join(STATE_DIR_IN_HOME)));
-            let open = |path: PathBuf| {
-                PrivateDir::of_user(&path, user)
-                    .ok()
-                    .map(|dir| ScanFolder { dir })
-            };
+            let open = |path: PathBuf| PrivateDir::of_user(&path, user).ok().map(|dir| ScanFolder { dir });
             saved.extend(dirs.iter().filter_map(|it| open(folder_path(it, user))));
             if user != geteuid().as_raw() {
-                peers.extend(
-                    dirs.iter()
-                        .filter_map(|it| open(ScanFolder::path_of(it, user))),
-                );
+                peers.extend(dirs.iter().filter_map(|it| open(ScanFolder::path_of(it, user))));
             }
         }
         Self { saved, peers }
     }
 
     /// Checks that no full read has disproved a stored scan, nor the saved scan from which it took its first bytes.
-    pub(super) fn uphold(
-        &self,
-        segment: &Path,
-        version: FileVersion,
-        file: &File,
-        record: &ScanRecord<'_>,
-    ) -> bool {
+    pub(super) fn uphold(&self, segment: &Path, version: FileVersion, file: &File, record: &ScanRecord<'_>) -> bool {
         let skipped = record.checkpoints.first().map_or(0, |it| it.skipped);
-        let is_older =
-            |doubt: i64| FileVersion::of_open(file).is_some_and(|it| doubt < it.mtime_ns);
+        let is_older = |doubt: i64| FileVersion::of_open(file).is_some_and(|it| doubt < it.mtime_ns);
         doubted_at(&self.peers, version).is_none_or(is_older)
             && (skipped == 0 || self.covered_bytes(segment) >= skipped)
     }
@@ -113,31 +90,20 @@ impl SavedFolders {
     pub(crate) fn covered_bytes(&self, segment: &Path) -> u64 {
         let covered = |folder: &ScanFolder| {
             let version = FileVersion::of(segment)?;
-            last_position(&folder.dir.read(&saved_name(segment, version)).ok()?)
-                .filter(|it| *it <= version.len)
+            last_position(&folder.dir.read(&saved_name(segment, version)).ok()?).filter(|it| *it <= version.len)
         };
         self.saved.iter().filter_map(covered).max().unwrap_or(0)
     }
 
     /// Returns when `prescan` last saved the scans of a log dir.
     pub(crate) fn last_pass(&self, log_dir: &Path) -> Option<SystemTime> {
-        let time = |it: &ScanFolder| {
-            it.dir
-                .read(&stamp_name(log_dir)?)
-                .ok()?
-                .metadata()
-                .ok()?
-                .modified()
-                .ok()
-        };
+        let time = |it: &ScanFolder| it.dir.read(&stamp_name(log_dir)?).ok()?.metadata().ok()?.modified().ok();
         self.saved.iter().filter_map(time).max()
     }
 
     /// Checks whether the host has restarted, or the volume was mounted again, since the broker last ran.
     pub(crate) fn show_lost_cache(&self, log_dir: &Path) -> bool {
-        self.saved
-            .iter()
-            .any(|it| has_lost_cache(it, log_dir) == Some(true))
+        self.saved.iter().any(|it| has_lost_cache(it, log_dir) == Some(true))
     }
 
     /// Returns the longest saved scan that is proved for this version of a segment.
@@ -157,14 +123,11 @@ impl SavedFolders {
                 base_offset: request.base_offset,
                 limits: request.limits,
                 mount: crc32c(mount.as_bytes()),
-                snapshots: PartitionNames::read(dir)
-                    .ok()?
-                    .snapshots_in(dir, request.base_offset),
+                snapshots: PartitionNames::read(dir).ok()?.snapshots_in(dir, request.base_offset),
             };
             let open = OpenSegment::open(&place).ok()??;
             // The other user has corrected its own records, but could not correct this user's.
-            let is_doubted =
-                author == geteuid().as_raw() && doubted_at(&self.peers, version).is_some();
+            let is_doubted = author == geteuid().as_raw() && doubted_at(&self.peers, version).is_some();
             if is_doubted
                 || open.opened.version != version
                 || ![open.opened.owner, geteuid().as_raw()].contains(&author)
@@ -175,10 +138,7 @@ impl SavedFolders {
             let prefix = open.claimed_by(&ScanRecord::decode(&bytes)?)?;
             open.begins_with(&prefix).ok()?.then_some(prefix)
         };
-        self.saved
-            .iter()
-            .filter_map(prove)
-            .max_by_key(|it| it.position)
+        self.saved.iter().filter_map(prove).max_by_key(|it| it.position)
     }
 
     /// Deletes the records of a segment that a full read contradicts.
@@ -198,10 +158,7 @@ impl SavedFolders {
         let found = Self::find(state_dir, &log_dir.path);
         changeable(&found.peers).for_each(ScanFolder::clear);
         for folder in changeable(&found.saved) {
-            let planned = log_dir
-                .partitions
-                .iter()
-                .map(|it| PathBuf::from(&it.dir_name));
+            let planned = log_dir.partitions.iter().map(|it| PathBuf::from(&it.dir_name));
             remove_log_dir(folder, &log_dir.path, planned);
         }
     }
@@ -212,22 +169,12 @@ fn changeable(folders: &[ScanFolder]) -> impl Iterator<Item = &ScanFolder> {
 }
 
 /// Deletes the records of a log dir's partitions, and of the `known` ones, which a failed disk may no longer list.
-pub(super) fn remove_log_dir(
-    folder: &ScanFolder,
-    log_dir: &Path,
-    known: impl Iterator<Item = PathBuf>,
-) {
+pub(super) fn remove_log_dir(folder: &ScanFolder, log_dir: &Path, known: impl Iterator<Item = PathBuf>) {
     let listed = RealStorage.list(log_dir).unwrap_or_default();
-    let dirs = listed
-        .into_iter()
-        .map(|it| PathBuf::from(it.name))
-        .chain(known);
+    let dirs = listed.into_iter().map(|it| PathBuf::from(it.name)).chain(known);
     let keys: HashSet<_> = dirs.map(|it| partition_key(&it)).collect();
     for (name, _) in folder.records() {
-        if name
-            .split_once('-')
-            .is_some_and(|(key, _)| keys.contains(key))
-        {
+        if name.split_once('-').is_some_and(|(key, _)| keys.contains(key)) {
             folder.remove(&name);
         }
     }

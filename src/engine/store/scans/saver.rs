@@ -10,9 +10,7 @@ use super::followed::FollowedSegment;
 use super::growth::ReadLimits;
 use super::proof::{PartitionNames, SegmentPlace};
 use super::saved::{folder_path, remove_log_dir, saved_name, stamp_name};
-use crate::disk::{
-    DiskAction, DiskError, FileVersion, PrivateDir, ReadRateLimiter, files, mount_identity,
-};
+use crate::disk::{DiskAction, DiskError, FileVersion, PrivateDir, ReadRateLimiter, files, mount_identity};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::log::SegmentLimits;
@@ -58,11 +56,7 @@ impl SavedScans {
             pending_bytes: 0,
             first_ran_at: HashMap::new(),
         };
-        scans.unclaimed = scans
-            .folder
-            .records()
-            .map(|(name, it)| (name, allocated(it.len())))
-            .collect();
+        scans.unclaimed = scans.folder.records().map(|(name, it)| (name, allocated(it.len()))).collect();
         scans.measure_space();
         Ok(scans)
     }
@@ -79,10 +73,7 @@ impl SavedScans {
 
     fn mount(&mut self, log_dir: &Path) -> Option<u32> {
         let identify = || mount_identity(log_dir).map(|it| crc32c(it.as_bytes()));
-        *self
-            .mounts
-            .entry(log_dir.to_owned())
-            .or_insert_with(identify)
+        *self.mounts.entry(log_dir.to_owned()).or_insert_with(identify)
     }
 
     /// Scans what is new in the unflushed segments of a partition, and returns its size. Nothing is saved yet.
@@ -103,10 +94,7 @@ impl SavedScans {
         let device = |path: &Path| FileVersion::of(path).map(|it| it.device);
         let is_savable = mount.is_some() && device(dir) == device(log_dir);
         let read_limits = ReadLimits::new(rate_limit, stop);
-        let flushed = names
-            .segments
-            .partition_point(|it| *it <= recovery_point)
-            .saturating_sub(1);
+        let flushed = names.segments.partition_point(|it| *it <= recovery_point).saturating_sub(1);
         let mut scanned = 0;
         for &base_offset in names.segments.iter().skip(flushed) {
             let place = SegmentPlace {
@@ -140,25 +128,15 @@ impl SavedScans {
         let unclaimed = self.unclaimed.remove(&name).unwrap_or(0);
         let follow = |name: &String| FollowedSegment::new(name.clone(), place.clone());
         let segment = self.segments.entry(name).or_insert_with_key(follow);
-        let has_space =
-            self.space > allocated(version.len / SPACE_RATIO + 1).max(segment.needed_space);
-        let space = if has_space && is_savable {
-            self.space
-        } else {
-            0
-        };
-        let (used, pending) = (
-            segment.record_bytes() + unclaimed,
-            segment.pending.len() as u64,
-        );
+        let has_space = self.space > allocated(version.len / SPACE_RATIO + 1).max(segment.needed_space);
+        let space = if has_space && is_savable { self.space } else { 0 };
+        let (used, pending) = (segment.record_bytes() + unclaimed, segment.pending.len() as u64);
         let scanned = segment.read(&self.folder, place, version, space, limits);
         if !has_space && segment.unscanned_bytes() > 0 {
-            self.lacks_space
-                .extend(place.path.ancestors().nth(2).map(Path::to_owned));
+            self.lacks_space.extend(place.path.ancestors().nth(2).map(Path::to_owned));
         }
         self.space = (self.space + used).saturating_sub(segment.record_bytes());
-        self.pending_bytes =
-            (self.pending_bytes + segment.pending.len() as u64).saturating_sub(pending);
+        self.pending_bytes = (self.pending_bytes + segment.pending.len() as u64).saturating_sub(pending);
         scanned
     }
 
@@ -168,11 +146,7 @@ impl SavedScans {
     }
 
     fn count_pending(&mut self) {
-        self.pending_bytes = self
-            .segments
-            .values()
-            .map(|it| it.pending.len() as u64)
-            .sum();
+        self.pending_bytes = self.segments.values().map(|it| it.pending.len() as u64).sum();
     }
 
     /// Saves what was read of a log dir, whose volume must have been synced since. Fails with `StorageFull` at the cap.
@@ -185,11 +159,7 @@ impl SavedScans {
         result?;
         // The note of an earlier boot stays until the broker runs again.
         let ran_at = broker_ran_at(log_dir);
-        let has_run = *self
-            .first_ran_at
-            .entry(log_dir.to_owned())
-            .or_insert(ran_at)
-            != ran_at;
+        let has_run = *self.first_ran_at.entry(log_dir.to_owned()).or_insert(ran_at) != ran_at;
         if has_run || has_lost_cache(&self.folder, log_dir) != Some(true) {
             note_boot(&self.folder, log_dir)?;
         }
@@ -205,25 +175,19 @@ impl SavedScans {
     /// Returns the unflushed bytes of a log dir that this pass has seen and no scan covers.
     pub(crate) fn unscanned_bytes(&self, log_dir: &Path) -> u64 {
         let is_current = |name: &String| self.visited.is_empty() || self.visited.contains(name);
-        let current = self
-            .segments
-            .iter()
-            .filter(|(name, it)| is_current(name) && is_in(it, log_dir));
+        let current = self.segments.iter().filter(|(name, it)| is_current(name) && is_in(it, log_dir));
         current.map(|(_, it)| it.unscanned_bytes()).sum()
     }
 
     /// Returns the dirs of the partitions whose scan has stopped at a corrupt batch.
     pub(crate) fn corrupt_partitions(&self) -> BTreeSet<PathBuf> {
         let corrupt = self.segments.values().filter(|it| it.is_corrupt());
-        corrupt
-            .filter_map(|it| it.place.path.parent().map(Path::to_owned))
-            .collect()
+        corrupt.filter_map(|it| it.place.path.parent().map(Path::to_owned)).collect()
     }
 
     /// Returns the folder if a recovery would ignore it, because another user can write to it.
     pub(crate) fn untrusted_folder(&self) -> Option<PathBuf> {
-        (!self.folder.dir.is_private())
-            .then(|| folder_path(&self.state_dir, nix::unistd::geteuid().as_raw()))
+        (!self.folder.dir.is_private()).then(|| folder_path(&self.state_dir, nix::unistd::geteuid().as_raw()))
     }
 
     /// Deletes the scans of a log dir.
@@ -243,11 +207,7 @@ impl SavedScans {
         let visited = std::mem::take(&mut self.visited);
         if is_complete {
             self.segments.retain(|name, _| visited.contains(name));
-            for (name, _) in self
-                .folder
-                .records()
-                .filter(|(name, _)| !visited.contains(name))
-            {
+            for (name, _) in self.folder.records().filter(|(name, _)| !visited.contains(name)) {
                 self.folder.remove(&name);
             }
             self.unclaimed.clear();

@@ -15,12 +15,7 @@ pub(in crate::engine) struct Trims(Mutex<Vec<(FileVersion, FileVersion)>>);
 
 impl Trims {
     /// Sets the length of a file, and notes that if it is a segment.
-    pub(in crate::engine) fn set_len(
-        &self,
-        storage: &dyn Storage,
-        path: &Path,
-        len: u64,
-    ) -> Result<(), DiskError> {
+    pub(in crate::engine) fn set_len(&self, storage: &dyn Storage, path: &Path, len: u64) -> Result<(), DiskError> {
         let segment = path.extension().filter(|it| *it == "log");
         let version = || segment.and_then(|_| FileVersion::of(path));
         let before = version();
@@ -54,6 +49,5 @@ fn carry_over(folder: &ScanFolder, before: FileVersion, after: FileVersion) -> O
         increment: &[],
     };
     let at = record.end.len;
-    file.write_all_at(&record.end.checkpoint(&checkpoint), at)
-        .ok()
+    file.write_all_at(&record.end.checkpoint(&checkpoint), at).ok()
 }

@@ -105,13 +105,7 @@ struct Reported {
 impl BootWatch {
     /// Creates a watch that has not polled yet.
     pub fn new(sources: BootSources) -> Self {
-        let BootSources {
-            process,
-            told_by,
-            logs,
-            origin,
-            metrics,
-        } = sources;
+        let BootSources { process, told_by, logs, origin, metrics } = sources;
         tracing::debug!(
             target: "startup",
             pid = process.map(|process| process.pid),
@@ -123,9 +117,7 @@ impl BootWatch {
         );
         Self {
             // The start time of this process is irrelevant to a log that may be another broker's.
-            began_ms: process
-                .filter(|_| origin == Origin::Own)
-                .and_then(|life| life.began_ms(Path::new(PROC))),
+            began_ms: process.filter(|_| origin == Origin::Own).and_then(|life| life.began_ms(Path::new(PROC))),
             process,
             events: told_by,
             boots: Boots::default(),
@@ -147,10 +139,7 @@ impl BootWatch {
     /// Sets the segments that the startup reads, if they became known after the watch was created.
     pub fn take_logs(&mut self, logs: Option<Vec<LogBytes>>) {
         self.meter = meter_of(logs, self.process);
-        self.reported = Reported {
-            changes: std::mem::take(&mut self.reported.changes),
-            ..Reported::default()
-        };
+        self.reported = Reported { changes: std::mem::take(&mut self.reported.changes), ..Reported::default() };
     }
 
     /// Returns all startups in the server log, oldest first.
@@ -165,8 +154,7 @@ impl BootWatch {
 
     /// Returns whether the process is known and still running.
     pub fn is_running(&self) -> bool {
-        self.process
-            .is_some_and(|life| life.is_running(Path::new(PROC)))
+        self.process.is_some_and(|life| life.is_running(Path::new(PROC)))
     }
 
     /// Returns whether the server log certainly belongs to the local broker.
@@ -215,9 +203,7 @@ impl BootWatch {
             return None;
         }
         match (self.began_ms, boot.began, self.events.zone_ms()) {
-            (Some(process), Some(began), Some(zone)) => {
-                (began.0 - zone >= process - CLOCK_SLACK_MS).then_some(boot)
-            }
+            (Some(process), Some(began), Some(zone)) => (began.0 - zone >= process - CLOCK_SLACK_MS).then_some(boot),
             _ => Some(boot),
         }
     }
@@ -244,8 +230,7 @@ impl BootWatch {
         }
         self.gauges.take(self.metrics.as_ref(), now);
         self.growth = self.events.growth(self.growth, now);
-        let gone = is_running == Some(false)
-            || (is_running.is_none() && self.growth != LogGrowth::Possible);
+        let gone = is_running == Some(false) || (is_running.is_none() && self.growth != LogGrowth::Possible);
         if gone {
             self.events.finish(&mut self.boots);
         }
@@ -272,14 +257,7 @@ impl BootWatch {
         Ok(report)
     }
 
-    fn measure(
-        &mut self,
-        boots: &Boots,
-        boot: &Boot,
-        reads: Option<&Reads>,
-        gone: bool,
-        now: Timestamp,
-    ) -> BootReport {
+    fn measure(&mut self, boots: &Boots, boot: &Boot, reads: Option<&Reads>, gone: bool, now: Timestamp) -> BootReport {
         self.check_origin(boot);
         let logged = boot.end.clone();
         let end = logged.or_else(|| gone.then(|| self.end_after_exit(Some(boot))));
@@ -312,9 +290,7 @@ impl BootWatch {
     fn end_after_exit(&self, boot: Option<&Boot>) -> BootEnd {
         match self.events.no_log() {
             None => boot.map_or(BootEnd::Killed, Boot::end_if_gone),
-            Some(why) => BootEnd::Died {
-                cause: format!("the process exited, and only its log has the cause: {why}"),
-            },
+            Some(why) => BootEnd::Died { cause: format!("the process exited, and only its log has the cause: {why}") },
         }
     }
 
@@ -347,51 +323,28 @@ impl BootWatch {
         kernel_kill_of(Path::new("/"), life.pid, life.began_s())
     }
 
-    fn report(
-        &mut self,
-        boots: &Boots,
-        boot: &Boot,
-        end: Option<BootEnd>,
-        now: Timestamp,
-    ) -> BootReport {
+    fn report(&mut self, boots: &Boots, boot: &Boot, end: Option<BootEnd>, now: Timestamp) -> BootReport {
         if self.reported.began != boot.began {
-            self.reported = Reported {
-                began: boot.began,
-                ..Reported::default()
-            };
+            self.reported = Reported { began: boot.began, ..Reported::default() };
         }
-        let dirs = dir_reports(
-            boot,
-            self.meter.as_ref(),
-            &self.gauges,
-            self.events.source(),
-        );
+        let dirs = dir_reports(boot, self.meter.as_ref(), &self.gauges, self.events.source());
         let place = |path: &str| dirs.iter().position(|dir| dir.path == path);
         let works = boot.working.iter().filter_map(|(name, work)| {
-            let seen = self
-                .meter
-                .as_ref()
-                .and_then(|meter| meter.partition_progress(work, name));
+            let seen = self.meter.as_ref().and_then(|meter| meter.partition_progress(work, name));
             Some(WorkReport {
                 dir: place(&work.dir)?,
                 thread: work.lane,
                 name: name.clone(),
                 base_offset: work.base_offset,
                 segments_done: work.segments_done,
-                segments: work
-                    .segments
-                    .or(seen.map(|seen| seen.segments))
-                    .or_else(|| self.gauges.segments(boot, work)),
+                segments: work.segments.or(seen.map(|seen| seen.segments)).or_else(|| self.gauges.segments(boot, work)),
                 bytes_done: seen.map_or(0, |seen| seen.bytes_done),
                 bytes_total: seen.map(|seen| seen.bytes_total),
             })
         });
         let mut works: Vec<WorkReport> = works.collect();
         works.order_by_key(|work| (work.dir, work.thread));
-        let new = boot
-            .finished
-            .get(self.reported.finished..)
-            .unwrap_or_default();
+        let new = boot.finished.get(self.reported.finished..).unwrap_or_default();
         let finished = new.iter().filter_map(|done| {
             let name = match &self.meter {
                 Some(meter) if !meter.knows(&done.dir, &done.name) => &done.partition,
@@ -403,11 +356,7 @@ impl BootWatch {
         let began = self.began_ms.map(Timestamp).or_else(by_log);
         let report = BootReport {
             at: now,
-            phase: if end.is_some() {
-                BootPhase::Ended
-            } else {
-                boot.phase
-            },
+            phase: if end.is_some() { BootPhase::Ended } else { boot.phase },
             works,
             finished: finished.collect(),
             segments_done: boot.segments_done,
@@ -419,18 +368,12 @@ impl BootWatch {
             catch_up: None,
             first_pass: None,
             sources: self.sources(now),
-            bytes_by: self
-                .meter
-                .as_ref()
-                .map(|meter| meter.bytes_source(self.events.source())),
-            kernel_kill: (end.is_some() && boot.end.is_none())
-                .then(|| self.kernel_kill())
-                .flatten(),
+            bytes_by: self.meter.as_ref().map(|meter| meter.bytes_source(self.events.source())),
+            kernel_kill: (end.is_some() && boot.end.is_none()).then(|| self.kernel_kill()).flatten(),
             end,
             dirs,
         };
-        (self.reported.finished, self.reported.troubles) =
-            (boot.finished.len(), boot.troubles.len());
+        (self.reported.finished, self.reported.troubles) = (boot.finished.len(), boot.troubles.len());
         report
     }
 
@@ -439,11 +382,7 @@ impl BootWatch {
         let new = boot.troubles.get(self.reported.troubles..);
         let mut new = new.unwrap_or_default().to_vec();
         // After loading, the broker appends again, so file sizes no longer show what was truncated.
-        if let Some(meter) = self
-            .meter
-            .as_ref()
-            .filter(|_| boot.phase <= BootPhase::Loading)
-        {
+        if let Some(meter) = self.meter.as_ref().filter(|_| boot.phase <= BootPhase::Loading) {
             let root = self.process.map(|life| life.root(Path::new(PROC)));
             for trouble in &mut new {
                 trouble.cut_bytes = cut_bytes(trouble, meter, root.as_deref());
@@ -459,10 +398,7 @@ impl BootWatch {
         }
         Some(History {
             failed: failed_before(boots, boot),
-            supervision: self
-                .process
-                .map(|life| supervision_of(Path::new("/"), life.pid))
-                .unwrap_or_default(),
+            supervision: self.process.map(|life| supervision_of(Path::new("/"), life.pid)).unwrap_or_default(),
         })
     }
 

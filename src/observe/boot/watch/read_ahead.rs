@@ -11,11 +11,7 @@ impl BootWatch {
     /// Reads a pipe until it ends or `is_enough`, for at most [`SETTLE`]. The next poll reports what was read.
     ///
     /// The end of a pipe arrives a moment after its data. Until then, a finished excerpt looks like a growing log.
-    pub(crate) fn read_ahead(
-        &mut self,
-        now: Timestamp,
-        is_enough: fn(&Boot) -> bool,
-    ) -> io::Result<()> {
+    pub(crate) fn read_ahead(&mut self, now: Timestamp, is_enough: fn(&Boot) -> bool) -> io::Result<()> {
         let EventSource::Log(log) = &mut self.events else {
             return Ok(());
         };

@@ -7,9 +7,7 @@ use crate::observe::boot::event_source::EventSource;
 use crate::observe::boot::log_file::LogSearch;
 use crate::observe::boot::meter::BootMeter;
 use crate::observe::boot::open_files::is_listening;
-use crate::observe::server_log::{
-    Boot, BootEvent, Boots, LineTime, LogSource, Symptoms, TimedEvent,
-};
+use crate::observe::server_log::{Boot, BootEvent, Boots, LineTime, LogSource, Symptoms, TimedEvent};
 
 impl BootWatch {
     /// Makes the watch switch to a better log when the process opens one. The broker opens `ports` once it is up.
@@ -43,8 +41,7 @@ impl BootWatch {
         if let Some(log) = better.and_then(|path| LogSource::file(&path).ok()) {
             self.events = EventSource::Log(Box::new(log));
             self.boots = Boots::default();
-        } else if current.is_some() && !is_logged && is_listening(proc, process.pid, &search.ports)
-        {
+        } else if current.is_some() && !is_logged && is_listening(proc, process.pid, &search.ports) {
             let (time, event) = (LineTime::UNKNOWN, BootEvent::Started);
             if self.boot().is_none() {
                 self.boots = Boots::default();

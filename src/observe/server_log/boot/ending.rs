@@ -44,34 +44,21 @@ impl Boot {
 
     /// Returns the time of the fatal error or the signal, whichever came first, or else of the last event.
     pub(crate) fn ended_at(&self) -> Option<LineTime> {
-        let ends = self
-            .fatal_at()
-            .into_iter()
-            .chain(self.signal().map(|(at, _)| at));
-        ends.min()
-            .or(self.last)
-            .filter(|at| *at != LineTime::UNKNOWN)
+        let ends = self.fatal_at().into_iter().chain(self.signal().map(|(at, _)| at));
+        ends.min().or(self.last).filter(|at| *at != LineTime::UNKNOWN)
     }
 
     /// Checks whether `next` is the fatal error of a later process. A log of errors alone shows no process start.
     pub(super) fn is_over_before(&self, next: &super::TimedEvent) -> bool {
         const MAX_EXIT_MS: i64 = 60_000;
-        let is_long_ago = |at: LineTime| {
-            at != LineTime::UNKNOWN && next.time.0.saturating_sub(at.0) > MAX_EXIT_MS
-        };
-        self.began.is_none()
-            && matches!(next.event, BootEvent::Fatal(_))
-            && self.fatal_at().is_some_and(is_long_ago)
+        let is_long_ago = |at: LineTime| at != LineTime::UNKNOWN && next.time.0.saturating_sub(at.0) > MAX_EXIT_MS;
+        self.began.is_none() && matches!(next.event, BootEvent::Fatal(_)) && self.fatal_at().is_some_and(is_long_ago)
     }
 
     /// Returns the time of the first fatal error.
     pub(crate) fn fatal_at(&self) -> Option<LineTime> {
         let mut troubles = self.troubles.iter();
-        Some(
-            troubles
-                .find(|it| matches!(it.event, BootEvent::Fatal(_)))?
-                .time,
-        )
+        Some(troubles.find(|it| matches!(it.event, BootEvent::Fatal(_)))?.time)
     }
 
     pub(super) fn stop(&mut self, time: LineTime, signal: String) {

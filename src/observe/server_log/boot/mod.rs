@@ -238,9 +238,7 @@ impl Boot {
 
     /// Returns the number of finished partitions and the total, over all log dirs.
     pub fn logs(&self) -> (u64, u64) {
-        self.dirs
-            .iter()
-            .fold((0, 0), |(done, all), dir| (done + dir.done, all + dir.logs))
+        self.dirs.iter().fold((0, 0), |(done, all), dir| (done + dir.done, all + dir.logs))
     }
 
     /// Returns the problems that lose records or leave them unserved.
@@ -264,12 +262,7 @@ impl Boot {
             BootEvent::DirUnclean { dir, logs } => self.announce_dir(&dir, true, logs),
             BootEvent::DirClean { dir, logs } => self.announce_dir(&dir, false, logs),
             BootEvent::DirEmpty { dir } => self.announce_dir(&dir, false, 0),
-            BootEvent::SegmentBegun {
-                log,
-                dir,
-                base_offset,
-                of,
-            } => {
+            BootEvent::SegmentBegun { log, dir, base_offset, of } => {
                 let work = BootLog {
                     dir,
                     base_offset,
@@ -290,39 +283,19 @@ impl Boot {
                     self.segments_done += 1;
                 }
             }
-            BootEvent::LogLoaded {
-                log,
-                dir,
-                done,
-                total,
-            } => self.finish_log(&log, &dir, done, total),
-            BootEvent::LogDone {
-                dir,
-                name,
-                done,
-                total,
-            } => {
+            BootEvent::LogLoaded { log, dir, done, total } => self.finish_log(&log, &dir, done, total),
+            BootEvent::LogDone { dir, name, done, total } => {
                 self.free(&dir, &name, &name, None);
                 self.dir(&dir, |dir| dir.update_counts(done, total));
             }
-            BootEvent::LogFailed {
-                path,
-                dir,
-                done,
-                total,
-            } => {
+            BootEvent::LogFailed { path, dir, done, total } => {
                 let name = path.rsplit('/').next().unwrap_or(&path).to_owned();
                 self.free(&dir, &name, &name, None);
                 self.dir(&dir, |dir| {
                     dir.update_counts(done, total);
                     dir.failed += 1;
                 });
-                let event = BootEvent::LogFailed {
-                    path,
-                    dir,
-                    done,
-                    total,
-                };
+                let event = BootEvent::LogFailed { path, dir, done, total };
                 self.add_problem(time, event);
             }
             BootEvent::LogsLoaded { took_ms, .. } => {
@@ -347,8 +320,7 @@ impl Boot {
             }
             BootEvent::Error(text) if text.starts_with(RAFT_CLIENT) => self.retried(time, text),
             // Kafka logs the same for each replica that a reassignment adds.
-            BootEvent::RecreatedEmpty { .. }
-                if !self.dirs.iter().any(|it| it.offline || it.failed > 0) => {}
+            BootEvent::RecreatedEmpty { .. } if !self.dirs.iter().any(|it| it.offline || it.failed > 0) => {}
             event @ (BootEvent::Cut { .. }
             | BootEvent::InvalidMessages { .. }
             | BootEvent::EmptyTried { .. }
@@ -366,34 +338,15 @@ impl Boot {
     /// Turns a truncation to a segment's base offset into `Emptied`, if Kafka announced that it would empty the
     /// segment.
     fn emptied_by(&self, event: BootEvent) -> BootEvent {
-        let BootEvent::Cut {
-            log,
-            dir,
-            base_offset,
-            offset,
-        } = event
-        else {
+        let BootEvent::Cut { log, dir, base_offset, offset } = event else {
             return event;
         };
-        let tried = BootEvent::EmptyTried {
-            log: log.clone(),
-            dir: dir.clone(),
-            base_offset,
-        };
+        let tried = BootEvent::EmptyTried { log: log.clone(), dir: dir.clone(), base_offset };
         let mut troubles = self.troubles.iter();
         if offset == base_offset && troubles.any(|trouble| trouble.event == tried) {
-            return BootEvent::Emptied {
-                log,
-                dir,
-                base_offset,
-            };
+            return BootEvent::Emptied { log, dir, base_offset };
         }
-        BootEvent::Cut {
-            log,
-            dir,
-            base_offset,
-            offset,
-        }
+        BootEvent::Cut { log, dir, base_offset, offset }
     }
 
     fn enter(&mut self, phase: BootPhase) {
@@ -407,12 +360,7 @@ impl Boot {
         // The last slot is reserved for a fatal error.
         let reserved = usize::from(!matches!(event, BootEvent::Fatal(_)));
         if self.troubles.len() + reserved < MAX_PROBLEMS {
-            self.troubles.push(BootProblem {
-                time,
-                event,
-                cause: None,
-                cut_bytes: None,
-            });
+            self.troubles.push(BootProblem { time, event, cause: None, cut_bytes: None });
         }
     }
 
@@ -421,10 +369,7 @@ impl Boot {
         if let Some(dir) = self.dirs.iter_mut().find(|dir| dir.path == path) {
             return change(dir);
         }
-        let mut dir = BootDir {
-            path: path.to_owned(),
-            ..BootDir::default()
-        };
+        let mut dir = BootDir { path: path.to_owned(), ..BootDir::default() };
         change(&mut dir);
         self.dirs.push(dir);
     }
@@ -459,11 +404,7 @@ impl Boot {
         let work = self.working.remove(partition);
         let lane = work.map(|work| work.lane);
         if let Some(lane) = lane {
-            self.lanes
-                .entry(dir.to_owned())
-                .or_default()
-                .free
-                .push(lane);
+            self.lanes.entry(dir.to_owned()).or_default().free.push(lane);
         }
         self.finished.push(DoneLog {
             dir: dir.to_owned(),

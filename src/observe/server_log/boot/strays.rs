@@ -18,10 +18,7 @@ pub(crate) struct StrayFilter {
 
 impl StrayFilter {
     pub(crate) fn new(select: Box<Selector>) -> Self {
-        Self {
-            select,
-            kept: BTreeSet::new(),
-        }
+        Self { select, kept: BTreeSet::new() }
     }
 
     pub(crate) fn apply(&mut self, boots: &mut Boots) {
@@ -29,16 +26,12 @@ impl StrayFilter {
             return;
         };
         let reported = boot.troubles.iter().filter_map(stray_path);
-        let new: Vec<String> = reported
-            .filter(|it| !self.kept.contains(*it))
-            .cloned()
-            .collect();
+        let new: Vec<String> = reported.filter(|it| !self.kept.contains(*it)).cloned().collect();
         if new.is_empty() {
             return;
         }
         let harmless = (self.select)(new.clone());
-        self.kept
-            .extend(new.into_iter().filter(|it| !harmless.contains(it)));
+        self.kept.extend(new.into_iter().filter(|it| !harmless.contains(it)));
         let stays = |it: &BootProblem| stray_path(it).is_none_or(|path| !harmless.contains(path));
         let survived = boot.troubles.iter().take(boot.failure.survived);
         boot.failure.survived = survived.filter(|it| stays(it)).count();
@@ -49,9 +42,7 @@ impl StrayFilter {
 
 impl fmt::Debug for StrayFilter {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter
-            .debug_struct("StrayFilter")
-            .finish_non_exhaustive()
+        formatter.debug_struct("StrayFilter").finish_non_exhaustive()
     }
 }
 

@@ -41,20 +41,15 @@ pub(super) fn message_and_logger<'a>(text: &'a str, earlier: &'a str) -> (&'a st
 /// Splits `message (a.Logger)` quickly, if the message certainly has no other field. Kafka's own layout is like that.
 fn message_then_logger(text: &str) -> Option<(&str, &str)> {
     let inner = text.strip_suffix(')')?;
-    let (front, logger) =
-        inner.split_at_checked(memchr::memrchr3(b' ', b':', b')', inner.as_bytes())?)?;
+    let (front, logger) = inner.split_at_checked(memchr::memrchr3(b' ', b':', b')', inner.as_bytes())?)?;
     let logger = logger.strip_prefix(" (")?;
     let starts_message = match front.as_bytes() {
         [b'[', b'A'..=b'Z', b'a'..=b'z', rest @ ..] => {
             let context = rest.get(..memchr::memchr(b']', rest)?)?;
             memchr::memchr(b' ', context).is_some()
-                && memchr::memchr(b'=', context)
-                    .or(context.iter().rposition(u8::is_ascii_digit))
-                    .is_some()
+                && memchr::memchr(b'=', context).or(context.iter().rposition(u8::is_ascii_digit)).is_some()
         }
-        [b'A'..=b'Z', b'a'..=b'z', rest @ ..] => {
-            rest.iter().find(|byte| !byte.is_ascii_lowercase()) == Some(&b' ')
-        }
+        [b'A'..=b'Z', b'a'..=b'z', rest @ ..] => rest.iter().find(|byte| !byte.is_ascii_lowercase()) == Some(&b' '),
         _ => false,
     };
     let is_logger = logger.starts_with("org.") || logger.starts_with("kafka.");
@@ -101,9 +96,7 @@ fn skip_fields<'a>(text: &'a str, known: &'a str) -> (&'a str, &'a str) {
         let (field, after) = next_field(rest);
         match kind(field, after, logger) {
             Kind::Logger(name) if unsure == 0 || logger.is_empty() => logger = name,
-            Kind::Field
-                if unsure == 0 || (logger.is_empty() && !is_capitalized(next_field(message).0)) => {
-            }
+            Kind::Field if unsure == 0 || (logger.is_empty() && !is_capitalized(next_field(message).0)) => {}
             Kind::Separator if unsure > 0 => guess = next_field(message).0,
             Kind::Separator => {}
             Kind::Unsure if unsure == 0 || (unsure == 1 && logger.is_empty()) => {
@@ -134,8 +127,7 @@ fn kind<'a>(field: &'a str, after: &str, logger: &str) -> Kind<'a> {
             Kind::Logger(name)
         } else if has_colon {
             Kind::Message
-        } else if is_thread(inner) || !inner.contains(' ') || !inner.starts_with(char::is_uppercase)
-        {
+        } else if is_thread(inner) || !inner.contains(' ') || !inner.starts_with(char::is_uppercase) {
             Kind::Field
         } else {
             Kind::Unsure
@@ -190,16 +182,11 @@ fn group_len(text: &str) -> Option<usize> {
 fn logger_last(text: &str) -> Option<(&str, &str)> {
     let (front, word) = text.rsplit_once([' ', '\t', '|'])?;
     let inner = |open, close| word.strip_prefix(open)?.strip_suffix(close);
-    let is_name =
-        |name: &&str| !name.is_empty() && name.chars().all(|c| is_name_char(c) || c == '-');
+    let is_name = |name: &&str| !name.is_empty() && name.chars().all(|c| is_name_char(c) || c == '-');
     if let Some(name) = inner('(', ')').map(without_line).filter(is_name) {
         return Some((front.trim_end(), name));
     }
-    let is_set_off = front.ends_with(" -")
-        || text
-            .get(..text.len() - word.len())?
-            .trim_end()
-            .ends_with('|');
+    let is_set_off = front.ends_with(" -") || text.get(..text.len() - word.len())?.trim_end().ends_with('|');
     let name = without_line(inner('[', ']').or(is_set_off.then_some(word))?);
     (is_logger(name) && name.contains('.')).then(|| (front.trim_end_matches([' ', '-', '|']), name))
 }
@@ -236,13 +223,7 @@ fn is_logger(name: &str) -> bool {
 
 /// Returns whether `name` is certainly the name of a thread.
 fn is_thread(name: &str) -> bool {
-    const STARTS: [&str; 5] = [
-        "log-recovery-",
-        "pool-",
-        "kafka-scheduler-",
-        "kafka-shutdown-hook",
-        "executor-",
-    ];
+    const STARTS: [&str; 5] = ["log-recovery-", "pool-", "kafka-scheduler-", "kafka-shutdown-hook", "executor-"];
     let is_known = name == "main"
         || STARTS.iter().any(|start| name.starts_with(start))
         || (name.contains("hread") && name.contains('-'))
@@ -255,8 +236,7 @@ fn is_thread(name: &str) -> bool {
 /// Returns whether a field is the context that Kafka puts at the start of a message: `[Broker id=1]`, `[KafkaApi-1]`.
 fn is_context(field: &str) -> bool {
     field.strip_prefix('[').is_some_and(|inner| {
-        inner.starts_with(char::is_uppercase)
-            && (inner.contains('=') || inner.starts_with("KafkaApi-"))
+        inner.starts_with(char::is_uppercase) && (inner.contains('=') || inner.starts_with("KafkaApi-"))
     })
 }
 

@@ -65,9 +65,7 @@ impl Splitter {
 
     /// Consumes the next bytes and passes each entry in them to `sink`.
     pub(super) fn feed(&mut self, bytes: &[u8], sink: Sink<'_>) {
-        let fed = self
-            .decoder
-            .feed(bytes, &mut |text| self.lines.feed(text, sink));
+        let fed = self.decoder.feed(bytes, &mut |text| self.lines.feed(text, sink));
         self.error = self.error.or(fed.err());
     }
 
@@ -134,15 +132,13 @@ impl Lines {
     fn keep(&mut self, bytes: &[u8]) {
         let capacity = LINE_CAP.saturating_sub(self.open.len());
         self.cut += u64::from(bytes.len() > capacity && capacity > 0);
-        self.open
-            .extend_from_slice(bytes.get(..capacity).unwrap_or(bytes));
+        self.open.extend_from_slice(bytes.get(..capacity).unwrap_or(bytes));
     }
 
     fn line(&mut self, line: &[u8], sink: Sink<'_>) {
         self.count += 1;
         // The lossy conversion alone is several times slower for valid text.
-        let text =
-            str::from_utf8(line).map_or_else(|_| String::from_utf8_lossy(line), Cow::Borrowed);
+        let text = str::from_utf8(line).map_or_else(|_| String::from_utf8_lossy(line), Cow::Borrowed);
         if !text.starts_with("[2") && self.brokers.len() < 2 && text.contains(FIRST_MESSAGE) {
             let name = source_name(&without_colors(&text)).map(str::to_owned);
             self.brokers.extend(name);

@@ -32,19 +32,12 @@ pub(in crate::observe::server_log) fn without_time(line: &str) -> Option<LogLine
     let (_, word) = find_level(line)?;
     let (front, rest) = (line.get(..word.start)?, after_field(line.get(word.end..)?));
     let level = Level::parse(line.get(word)?)?;
-    java_line(front)
-        .is_none()
-        .then(|| parts("", level, front, rest.trim_end()))
+    java_line(front).is_none().then(|| parts("", level, front, rest.trim_end()))
 }
 
 fn parts<'a>(time: &'a str, level: Level, front: &'a str, rest: &'a str) -> LogLine<'a> {
     let (message, logger) = message_and_logger(rest, logger_in(front));
-    LogLine {
-        time,
-        level,
-        message,
-        logger,
-    }
+    LogLine { time, level, message, logger }
 }
 
 fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
@@ -58,20 +51,14 @@ fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
         && (at.0 >= DAY_MS || before.is_none())
         && are_fields(rest.get(..range.start)?, 0)
     {
-        let (time, after) = (
-            rest.get(range.clone())?,
-            after_field(rest.get(range.end..)?),
-        );
+        let (time, after) = (rest.get(range.clone())?, after_field(rest.get(range.end..)?));
         if !after.is_empty() {
             // A collector may put its own level before the whole line.
             let (level, after) = match find_level(after).filter(|(_, word)| word.start <= 1) {
                 Some((level, word)) => (level, after_field(after.get(word.end..)?)),
                 None => (level, after),
             };
-            return Some((
-                at,
-                parts(time, level, line.get(..line.len() - after.len())?, after),
-            ));
+            return Some((at, parts(time, level, line.get(..line.len() - after.len())?, after)));
         }
     }
     if let Some((at, range)) = time::all(rest).last()
@@ -83,10 +70,7 @@ fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
         return Some((at, parts(rest.get(range)?, level, front, message)));
     }
     let (at, range) = before?;
-    let (time, between) = (
-        front.get(range.clone())?,
-        after_field(front.get(range.end..)?),
-    );
+    let (time, between) = (front.get(range.clone())?, after_field(front.get(range.end..)?));
     if front.ends_with(['[', '(']) && are_fields(rest, 0) && !are_fields(between, 0) {
         // The level is in brackets after the message.
         return Some((at, parts(time, level, rest, before_field(between))));
@@ -97,10 +81,7 @@ fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
 /// Returns the level of a line that ends in `[LEVEL]`.
 fn last_level(line: &str) -> Option<(Level, Range<usize>)> {
     let (front, word) = line.strip_suffix(']')?.rsplit_once('[')?;
-    Some((
-        Level::parse(word.trim_end())?,
-        front.len() + 1..line.len() - 1,
-    ))
+    Some((Level::parse(word.trim_end())?, front.len() + 1..line.len() - 1))
 }
 
 /// Returns the first word in the head of a line that is a level.
@@ -118,17 +99,14 @@ pub(super) fn find_level(line: &str) -> Option<(Level, Range<usize>)> {
         let starts = before.is_empty()
             || before.ends_with([' ', '\t', '[', '(', '<', '|', ';', ',', '/', ':', '=', ']'])
             || before.ends_with("=\"");
-        let ends = after.is_empty()
-            || after.starts_with([' ', '\t', ']', ')', '>', '|', ';', ',', ':', '"', '[']);
+        let ends = after.is_empty() || after.starts_with([' ', '\t', ']', ')', '>', '|', ';', ',', ':', '"', '[']);
         if starts && ends && Level::parse(word).is_some() {
             return Some((level, range));
         }
         // In lower case it may be an ordinary word, so it must stand where only a level would.
         let is_marked = before.ends_with(['[', '|'])
             || before.ends_with("level=")
-            || before
-                .trim_end_matches([' ', ']'])
-                .ends_with(|c: char| c.is_ascii_digit());
+            || before.trim_end_matches([' ', ']']).ends_with(|c: char| c.is_ascii_digit());
         if starts && ends && is_marked && word.starts_with(char::is_lowercase) {
             lower_case = lower_case.or(Some((level, range)));
         }
@@ -137,8 +115,7 @@ pub(super) fn find_level(line: &str) -> Option<(Level, Range<usize>)> {
 }
 
 fn head(text: &str) -> &str {
-    text.get(..text.floor_char_boundary(HEAD_CAP))
-        .unwrap_or(text)
+    text.get(..text.floor_char_boundary(HEAD_CAP)).unwrap_or(text)
 }
 
 /// Skips the padding, the closing bracket and the punctuation after a time or a level.

@@ -14,44 +14,11 @@ use crate::observe::server_log::line::{Level, LineTime};
 
 /// The keys of a wrapped line. A level beside them is the collector's.
 const WRAPPED: [&str; 4] = ["log", "MESSAGE", "textPayload", "line"];
-const MESSAGE: [&str; 6] = [
-    "message",
-    "msg",
-    "short_message",
-    "@message",
-    "body",
-    "Message",
-];
-const LEVEL: [&str; 8] = [
-    "level",
-    "log.level",
-    "severity",
-    "loglevel",
-    "log_level",
-    "levelname",
-    "priority",
-    "Level",
-];
-const LOGGER: [&str; 7] = [
-    "logger",
-    "logger_name",
-    "loggerName",
-    "log.logger",
-    "_logger",
-    "category",
-    "class",
-];
-const TIME: [&str; 9] = [
-    "@timestamp",
-    "timestamp",
-    "time",
-    "timeMillis",
-    "ts",
-    "date",
-    "datetime",
-    "__REALTIME_TIMESTAMP",
-    "Timestamp",
-];
+const MESSAGE: [&str; 6] = ["message", "msg", "short_message", "@message", "body", "Message"];
+const LEVEL: [&str; 8] = ["level", "log.level", "severity", "loglevel", "log_level", "levelname", "priority", "Level"];
+const LOGGER: [&str; 7] = ["logger", "logger_name", "loggerName", "log.logger", "_logger", "category", "class"];
+const TIME: [&str; 9] =
+    ["@timestamp", "timestamp", "time", "timeMillis", "ts", "date", "datetime", "__REALTIME_TIMESTAMP", "Timestamp"];
 const TRACE: [&str; 9] = [
     "error.stack_trace",
     "stack_trace",
@@ -140,15 +107,11 @@ impl Record {
         };
         let of_key = |key: &&str| {
             let value = self.get(key)?;
-            let text = value
-                .as_str()
-                .map_or_else(|| Cow::Owned(value.to_string()), Cow::Borrowed);
+            let text = value.as_str().map_or_else(|| Cow::Owned(value.to_string()), Cow::Borrowed);
             let written = time::all(&text).next().map(|(time, _)| time);
             written.or_else(|| Some(LineTime(parse_time(&text).ok()?.0)))
         };
-        instant()
-            .map(|time| LineTime(time.0))
-            .or_else(|| TIME.iter().find_map(of_key))
+        instant().map(|time| LineTime(time.0)).or_else(|| TIME.iter().find_map(of_key))
     }
 
     /// Returns the exception and its causes as the lines of a Java stack trace.
@@ -156,18 +119,12 @@ impl Record {
         if let Some(trace) = self.text(&TRACE) {
             return Cow::Borrowed(trace);
         }
-        let of_keys = EXCEPTION
-            .iter()
-            .filter_map(|(class, message)| Some((self.get(class)?, self.get(message))));
+        let of_keys = EXCEPTION.iter().filter_map(|(class, message)| Some((self.get(class)?, self.get(message))));
         let thrown = std::iter::successors(self.get("thrown"), |thrown| thrown.get("cause"));
         let thrown = thrown.filter_map(|it| Some((it.get("name")?, it.get("message"))));
         let mut trace = String::new();
         for (class, message) in of_keys.chain(thrown) {
-            trace.push_str(if trace.is_empty() {
-                ""
-            } else {
-                "\nCaused by: "
-            });
+            trace.push_str(if trace.is_empty() { "" } else { "\nCaused by: " });
             trace.push_str(class.as_str().unwrap_or_default());
             if let Some(message) = message.and_then(Value::as_str) {
                 let _ = write!(trace, ": {message}");
@@ -206,11 +163,7 @@ impl Record {
 
     pub(super) fn split(&self) -> Split {
         match self.text(&["_p", "logtag", "CONTAINER_PARTIAL_MESSAGE", "_LINE_BREAK"]) {
-            Some("P" | "true" | "line-max")
-                if self.text(&["CONTAINER_PARTIAL_LAST"]) != Some("true") =>
-            {
-                Split::Yes
-            }
+            Some("P" | "true" | "line-max") if self.text(&["CONTAINER_PARTIAL_LAST"]) != Some("true") => Split::Yes,
             None if self.0.contains_key("log") => Split::ByLineEnd,
             _ => Split::No,
         }

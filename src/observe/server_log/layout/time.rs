@@ -18,9 +18,8 @@ use crate::observe::server_log::line::LineTime;
 
 /// A time below this has no date.
 pub(super) const DAY_MS: i64 = 86_400_000;
-const MONTHS: [&[u8]; 12] = [
-    b"Jan", b"Feb", b"Mar", b"Apr", b"May", b"Jun", b"Jul", b"Aug", b"Sep", b"Oct", b"Nov", b"Dec",
-];
+const MONTHS: [&[u8]; 12] =
+    [b"Jan", b"Feb", b"Mar", b"Apr", b"May", b"Jun", b"Jul", b"Aug", b"Sep", b"Oct", b"Nov", b"Dec"];
 
 /// Parses the time at the start of `text`, and returns its length too.
 pub(in crate::observe::server_log) fn at_start(text: &str) -> Option<(LineTime, usize)> {
@@ -61,33 +60,14 @@ pub(super) fn all(text: &str) -> impl Iterator<Item = (LineTime, Range<usize>)> 
 
 /// Parses a date and the separator after it.
 fn date(bytes: &[u8]) -> Option<(i64, &[u8])> {
-    if let Some((
-        [
-            year @ ..,
-            b'-' | b'/' | b'.',
-            m,
-            mm,
-            b'-' | b'/' | b'.',
-            d,
-            dd,
-            b' ' | b'T' | b'_' | b'-',
-        ],
-        rest,
-    )) = bytes.split_first_chunk::<11>()
+    if let Some(([year @ .., b'-' | b'/' | b'.', m, mm, b'-' | b'/' | b'.', d, dd, b' ' | b'T' | b'_' | b'-'], rest)) =
+        bytes.split_first_chunk::<11>()
     {
-        return Some((
-            day(number(year)?, number(&[*m, *mm])?, number(&[*d, *dd])?)?,
-            rest,
-        ));
+        return Some((day(number(year)?, number(&[*m, *mm])?, number(&[*d, *dd])?)?, rest));
     }
     let (text, rest) = bytes.split_first_chunk::<12>()?;
-    let month = (1..)
-        .zip(MONTHS)
-        .find(|(_, name)| text.get(3..6) == Some(*name))?;
-    Some((
-        day(number(text.get(7..11)?)?, month.0, number(text.get(..2)?)?)?,
-        rest,
-    ))
+    let month = (1..).zip(MONTHS).find(|(_, name)| text.get(3..6) == Some(*name))?;
+    Some((day(number(text.get(7..11)?)?, month.0, number(text.get(..2)?)?)?, rest))
 }
 
 /// Parses a time that consists of digits.
@@ -106,19 +86,12 @@ fn unseparated(bytes: &[u8]) -> Option<(i64, &[u8])> {
         9 => (number(time.get(6..)?)?, rest),
         _ => return None,
     };
-    Some((
-        day + clock(number(time.get(..2)?)?, time.get(2..6)?)? + ms,
-        rest,
-    ))
+    Some((day + clock(number(time.get(..2)?)?, time.get(2..6)?)? + ms, rest))
 }
 
 /// Returns the start of a day in ms since 1970.
 fn day(year: i64, month: i64, day: i64) -> Option<i64> {
-    let date = Date::new(
-        year.try_into().ok()?,
-        month.try_into().ok()?,
-        day.try_into().ok()?,
-    );
+    let date = Date::new(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?);
     let since = date.ok()?.duration_since(Date::constant(1970, 1, 1));
     Some(since.as_secs() * 1000).filter(|ms| *ms >= 0)
 }
@@ -127,8 +100,7 @@ fn day(year: i64, month: i64, day: i64) -> Option<i64> {
 fn clock(hours: i64, digits: &[u8]) -> Option<i64> {
     let digits = number(digits)?;
     let (minutes, seconds) = (digits / 100, digits % 100);
-    (hours < 24 && minutes < 60 && seconds <= 60)
-        .then_some(((hours * 60 + minutes) * 60 + seconds) * 1000)
+    (hours < 24 && minutes < 60 && seconds <= 60).then_some(((hours * 60 + minutes) * 60 + seconds) * 1000)
 }
 
 /// Parses an optional fraction of a second into ms.
@@ -141,10 +113,7 @@ fn fraction(bytes: &[u8]) -> (i64, &[u8]) {
         return (0, bytes);
     }
     let ms = digits.iter().zip([100, 10, 1]);
-    (
-        ms.map(|(digit, ms)| i64::from(digit - b'0') * ms).sum(),
-        rest,
-    )
+    (ms.map(|(digit, ms)| i64::from(digit - b'0') * ms).sum(), rest)
 }
 
 /// Applies an optional `AM` or `PM`.
@@ -171,18 +140,10 @@ fn after_zone(bytes: &[u8]) -> &[u8] {
 }
 
 fn split_digits(bytes: &[u8]) -> (&[u8], &[u8]) {
-    bytes.split_at(
-        bytes
-            .iter()
-            .take_while(|byte| byte.is_ascii_digit())
-            .count(),
-    )
+    bytes.split_at(bytes.iter().take_while(|byte| byte.is_ascii_digit()).count())
 }
 
 /// Parses up to 18 digits.
 fn number(digits: &[u8]) -> Option<i64> {
-    digits.iter().try_fold(0, |sum, byte| {
-        byte.is_ascii_digit()
-            .then(|| sum * 10 + i64::from(byte - b'0'))
-    })
+    digits.iter().try_fold(0, |sum, byte| byte.is_ascii_digit().then(|| sum * 10 + i64::from(byte - b'0')))
 }

@@ -60,10 +60,7 @@ pub(super) struct Outer {
 
 impl Outer {
     fn inner(self, time: Option<LineTime>) -> Self {
-        Self {
-            depth: self.depth + 1,
-            time: time.or(self.time),
-        }
+        Self { depth: self.depth + 1, time: time.or(self.time) }
     }
 }
 
@@ -80,18 +77,14 @@ impl Unwrapper {
             }
             // rsyslog writes control characters in octal.
             if line.contains("#011") || line.contains("#012") || line.contains("#033[") {
-                let text = line
-                    .replace("#011", "\t")
-                    .replace("#012", "\n")
-                    .replace("#033[", "\x1b[");
+                let text = line.replace("#011", "\t").replace("#012", "\n").replace("#033[", "\x1b[");
                 return self.text(&text, outer.inner(None), sink);
             }
         }
         if self.continues_object(&line, outer, sink) || self.starts_object(&line, outer, sink) {
             return;
         }
-        let is_broken_json = line.starts_with("{\"")
-            && serde_json::from_str::<serde::de::IgnoredAny>(&line).is_err();
+        let is_broken_json = line.starts_with("{\"") && serde_json::from_str::<serde::de::IgnoredAny>(&line).is_err();
         self.cut += u64::from(is_broken_json);
         if let Some((time, parsed)) = pattern::split(&line) {
             return self.emit(time, parsed, sink);
@@ -161,25 +154,18 @@ impl Unwrapper {
 
     /// Adds `line` to the open pretty-printed object, if it belongs there.
     fn continues_object(&mut self, line: &str, outer: Outer, sink: Sink<'_>) -> bool {
-        let Some(slot) = self
-            .levels
-            .get_mut(outer.depth)
-            .map(|level| &mut level.pretty)
-        else {
+        let Some(slot) = self.levels.get_mut(outer.depth).map(|level| &mut level.pretty) else {
             return false;
         };
         let Some(pretty) = slot else {
             return false;
         };
         let body = line.get(pretty.prefix_len..);
-        let Some(body) = body.filter(|body| !body.starts_with('{') && Nesting::can_continue(body))
-        else {
+        let Some(body) = body.filter(|body| !body.starts_with('{') && Nesting::can_continue(body)) else {
             return false;
         };
         let end = pretty.nesting.end_in(body);
-        pretty
-            .json
-            .push_str(end.and_then(|end| body.get(..end)).unwrap_or(body));
+        pretty.json.push_str(end.and_then(|end| body.get(..end)).unwrap_or(body));
         let is_too_long = pretty.json.len() > 16 * LINE_CAP;
         if let Some(pretty) = slot.take_if(|_| end.is_some() || is_too_long) {
             self.cut += u64::from(end.is_none());
@@ -199,10 +185,7 @@ impl Unwrapper {
             return false;
         }
         let time = super::time::all(prefix).last().map(|(time, _)| time);
-        let outer = Outer {
-            time: time.or(outer.time),
-            ..outer
-        };
+        let outer = Outer { time: time.or(outer.time), ..outer };
         let mut is_known = false;
         loop {
             let mut nesting = Nesting::default();
@@ -244,32 +227,18 @@ impl Unwrapper {
         });
         let is_wrapped = |_: &&str| level.is_none() || wraps_lines;
         let wrapped = record.wrapped();
-        if let Some(text) =
-            wrapped.or_else(|| record.message().filter(is_wrapped).map(Cow::Borrowed))
-        {
+        if let Some(text) = wrapped.or_else(|| record.message().filter(is_wrapped).map(Cow::Borrowed)) {
             if outer.depth < MAX_DEPTH {
-                self.piece(
-                    &text,
-                    record.stream(),
-                    record.split(),
-                    outer.inner(time),
-                    sink,
-                );
+                self.piece(&text, record.stream(), record.split(), outer.inner(time), sink);
             }
             return outer.depth < MAX_DEPTH;
         }
-        let (Some(time), Some(level), Some(message)) =
-            (time.or(outer.time), level, record.message())
-        else {
+        let (Some(time), Some(level), Some(message)) = (time.or(outer.time), level, record.message()) else {
             return false;
         };
         let mut lines = message.lines();
-        let line = LogLine {
-            time: "",
-            level,
-            message: lines.next().unwrap_or_default().trim(),
-            logger: record.logger(),
-        };
+        let line =
+            LogLine { time: "", level, message: lines.next().unwrap_or_default().trim(), logger: record.logger() };
         self.emit(time, line, sink);
         let trace = record.trace();
         for line in lines.chain(trace.lines()) {

@@ -21,38 +21,25 @@ pub(super) async fn set(
     reset: &[String],
 ) -> Result<AdminPlan, OpError> {
     let values = topic_values(client, topic).await?;
-    let set = set
-        .iter()
-        .map(|(key, value)| key_change(&values, key, Some(value.clone())));
+    let set = set.iter().map(|(key, value)| key_change(&values, key, Some(value.clone())));
     let reset = reset.iter().map(|key| key_change(&values, key, None));
     plan(client, topic, &values, set.chain(reset).collect(), None).await
 }
 
 /// Plans to restore the values from before krescue's last change of the topic.
-pub(super) async fn restore(
-    context: &Context,
-    client: &Client,
-    topic: &str,
-) -> Result<AdminPlan, OpError> {
+pub(super) async fn restore(context: &Context, client: &Client, topic: &str) -> Result<AdminPlan, OpError> {
     let kept = saved_topic_changes(context, topic);
     let cluster_id = client.metadata(Some(&[])).await?.cluster_id;
     // The newest change is the one in effect, so it is restored first.
     let last = kept.iter().rfind(|kept| kept.plan.cluster_id == cluster_id);
     let last = last.ok_or_else(|| {
-        super::nothing_to_restore(
-            context,
-            format!("no previous settings of topic {topic} are saved on this host"),
-        )
+        super::nothing_to_restore(context, format!("no previous settings of topic {topic} are saved on this host"))
     })?;
     let Some(LiveAction::TopicConfigs { changes, .. }) = last.plan.inverse() else {
-        return Err(
-            OpError::failed("the saved plan cannot be reversed").code(ErrorCode::CannotUndo)
-        );
+        return Err(OpError::failed("the saved plan cannot be reversed").code(ErrorCode::CannotUndo));
     };
     let values = topic_values(client, topic).await?;
-    let changes = changes
-        .into_iter()
-        .map(|change| key_change(&values, &change.key, change.value));
+    let changes = changes.into_iter().map(|change| key_change(&values, &change.key, change.value));
     let hash = Some(last.hash.clone());
     plan(client, topic, &values, changes.collect(), hash).await
 }
@@ -79,10 +66,7 @@ async fn plan(
         topic_id: None,
         made_anew: false,
         cluster_id: metadata.cluster_id.clone(),
-        act: LiveAction::TopicConfigs {
-            topic: topic.to_owned(),
-            changes,
-        },
+        act: LiveAction::TopicConfigs { topic: topic.to_owned(), changes },
         restores,
         loss: deleted.amount,
         groups: groups.below,
@@ -98,8 +82,7 @@ async fn plan(
     if deleted.ranges.is_none() && loss.is_empty() {
         loss = LossAccount::of_admin_plan(&plan);
     }
-    loss.unchecked
-        .extend(deleted.is_partial.then_some(Unchecked::Config));
+    loss.unchecked.extend(deleted.is_partial.then_some(Unchecked::Config));
     name_offline_replicas(client, &metadata, &mut loss).await;
     Ok(AdminPlan { plan, loss })
 }
@@ -110,19 +93,15 @@ pub(crate) fn saved_topic_changes(context: &Context, topic: &str) -> Vec<ActiveC
         return Vec::new();
     };
     let mut kept = LiveStore::new(&dir.value).active_changes();
-    kept.retain(
-        |kept| matches!(&kept.plan.act, LiveAction::TopicConfigs { topic: of, .. } if of == topic),
-    );
+    kept.retain(|kept| matches!(&kept.plan.act, LiveAction::TopicConfigs { topic: of, .. } if of == topic));
     kept
 }
 
 fn reject_duplicates(changes: &[KeyChange]) -> Result<(), OpError> {
     let mut seen = std::collections::BTreeSet::new();
     match changes.iter().find(|change| !seen.insert(&change.key)) {
-        Some(change) => Err(
-            OpError::usage(format!("the setting {} is given twice", change.key))
-                .hint("Name each config once in --set and --reset."),
-        ),
+        Some(change) => Err(OpError::usage(format!("the setting {} is given twice", change.key))
+            .hint("Name each config once in --set and --reset.")),
         None => Ok(()),
     }
 }

@@ -13,11 +13,7 @@ use crate::plan::{AdminRequest, LiveAction, LiveLoss, LiveMirrors, LivePlan, Pac
 /// # Errors
 ///
 /// No broker answers, or the request is invalid or cannot be met.
-pub async fn make_live_plan(
-    context: &Context,
-    client: &Client,
-    wish: &AdminRequest,
-) -> Result<LivePlan, OpError> {
+pub async fn make_live_plan(context: &Context, client: &Client, wish: &AdminRequest) -> Result<LivePlan, OpError> {
     Ok(plan_request(context, client, wish).await?.plan)
 }
 
@@ -28,36 +24,21 @@ pub(crate) async fn plan_request(
     request: &AdminRequest,
 ) -> Result<AdminPlan, OpError> {
     let AdminPlan { mut plan, loss } = match request {
-        AdminRequest::Configs { topic, set, reset } => {
-            configs::set(client, topic, set, reset).await?
-        }
+        AdminRequest::Configs { topic, set, reset } => configs::set(client, topic, set, reset).await?,
         AdminRequest::Restore { topic } => configs::restore(context, client, topic).await?,
-        AdminRequest::DeleteRecords { partition, to } => {
-            records::plan(client, partition, *to).await?
+        AdminRequest::DeleteRecords { partition, to } => records::plan(client, partition, *to).await?,
+        AdminRequest::Move { partition, broker, to } => {
+            moves::plan(client, partition, *broker, to.as_deref()).await?.into()
         }
-        AdminRequest::Move {
-            partition,
-            broker,
-            to,
-        } => moves::plan(client, partition, *broker, to.as_deref())
-            .await?
-            .into(),
         AdminRequest::Quota { client_id, cap } => {
-            quotas::plan(context, client, client_id.as_deref(), *cap)
-                .await?
-                .into()
+            quotas::plan(context, client, client_id.as_deref(), *cap).await?.into()
         }
-        AdminRequest::Cordon { broker, dir, on } => {
-            cordon::plan(client, *broker, dir, *on).await?.into()
+        AdminRequest::Cordon { broker, dir, on } => cordon::plan(client, *broker, dir, *on).await?.into(),
+        AdminRequest::AbortTransaction { partition, start_offset } => {
+            abort::plan(client, partition, *start_offset).await?.into()
         }
-        AdminRequest::AbortTransaction {
-            partition,
-            start_offset,
-        } => abort::plan(client, partition, *start_offset).await?.into(),
         AdminRequest::Balance { broker, tolerance } => {
-            balance::plan(client, *broker, *tolerance, Pace::default())
-                .await?
-                .into()
+            balance::plan(client, *broker, *tolerance, Pace::default()).await?.into()
         }
     };
     if plan.restores.is_some() {
@@ -73,9 +54,7 @@ pub(crate) async fn plan_request(
         plan.topic_id = id;
     }
     if let Some((resource, changes)) = config_changes_of(&plan.act) {
-        let checked = client
-            .alter_configs(&resource, &changes, Alter::Validate)
-            .await;
+        let checked = client.alter_configs(&resource, &changes, Alter::Validate).await;
         checked.map_err(|error| match error {
             ClientError::Refused { .. } => OpError::refused(error.in_one_line())
                 .code(ErrorCode::RequestRejected)
@@ -94,18 +73,11 @@ pub(crate) async fn topic_id(client: &Client, topic: &str) -> Result<Option<Stri
 
 /// Returns whether the plan was made for an earlier topic with the same name and a different id.
 pub(crate) fn is_recreated(plan: &LivePlan, id: Option<&String>) -> bool {
-    plan.topic_id
-        .as_ref()
-        .zip(id)
-        .is_some_and(|(then, now)| then != now)
+    plan.topic_id.as_ref().zip(id).is_some_and(|(then, now)| then != now)
 }
 
 /// Returns a plan that deletes nothing.
-pub(crate) fn lossless_plan(
-    cluster_id: Option<String>,
-    act: LiveAction,
-    restores: Option<String>,
-) -> LivePlan {
+pub(crate) fn lossless_plan(cluster_id: Option<String>, act: LiveAction, restores: Option<String>) -> LivePlan {
     LivePlan {
         schema: 1,
         topic_id: None,
@@ -113,10 +85,7 @@ pub(crate) fn lossless_plan(
         cluster_id,
         act,
         restores,
-        loss: LiveLoss {
-            bytes: Some(0),
-            records: Some(0),
-        },
+        loss: LiveLoss { bytes: Some(0), records: Some(0) },
         groups: Vec::new(),
         groups_unasked: Vec::new(),
         notes: Vec::new(),

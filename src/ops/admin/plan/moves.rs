@@ -17,9 +17,7 @@ pub(super) async fn plan(
     broker: i32,
     to: Option<&str>,
 ) -> Result<LivePlan, OpError> {
-    let metadata = client
-        .metadata(Some(std::slice::from_ref(&partition.topic)))
-        .await?;
+    let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
     if !metadata.partitions.contains_key(partition) {
         return Err(unknown_partition(partition));
     }
@@ -27,8 +25,7 @@ pub(super) async fn plan(
     let holds = |future: bool| {
         dirs.iter().find_map(|dir| {
             let mut replicas = dir.replicas.iter();
-            let found = replicas
-                .find(|replica| replica.partition == *partition && replica.is_future == future)?;
+            let found = replicas.find(|replica| replica.partition == *partition && replica.is_future == future)?;
             Some((dir, found.bytes))
         })
     };
@@ -58,10 +55,8 @@ pub(super) async fn plan(
         Some(to) => {
             let known = known_dir(&dirs, broker, to)?;
             if known.error.is_some() {
-                return Err(OpError::refused(format!(
-                    "log dir {to} of broker {broker} is offline"
-                ))
-                .hint("Choose another log dir with --to DIR."));
+                return Err(OpError::refused(format!("log dir {to} of broker {broker} is offline"))
+                    .hint("Choose another log dir with --to DIR."));
             }
             if *to == from {
                 return Err(OpError::refused(format!("{partition} is already in {to}"))
@@ -80,27 +75,15 @@ pub(super) async fn plan(
             to.to_owned()
         }
     };
-    let act = LiveAction::MoveReplica {
-        partition: partition.clone(),
-        broker,
-        from,
-        to,
-    };
+    let act = LiveAction::MoveReplica { partition: partition.clone(), broker, from, to };
     Ok(lossless_plan(metadata.cluster_id, act, None))
 }
 
 /// Returns the log dir `dir` of a broker, or an error that lists its log dirs.
-pub(super) fn known_dir<'a>(
-    dirs: &'a [LogDirReport],
-    broker: i32,
-    dir: &str,
-) -> Result<&'a LogDirReport, OpError> {
+pub(super) fn known_dir<'a>(dirs: &'a [LogDirReport], broker: i32, dir: &str) -> Result<&'a LogDirReport, OpError> {
     let known = dirs.iter().find(|known| known.path == Path::new(dir));
     known.ok_or_else(|| {
-        let paths: Vec<_> = dirs
-            .iter()
-            .map(|it| it.path.display().to_string())
-            .collect();
+        let paths: Vec<_> = dirs.iter().map(|it| it.path.display().to_string()).collect();
         OpError::refused(format!("broker {broker} has no log dir {dir}"))
             .code(ErrorCode::LogDirInvalid)
             .hint(format!("Use one of its log dirs: {}", paths.join(", ")))

@@ -19,25 +19,16 @@ pub(super) async fn plan(
         QuotaLimit::Rate(rate) => (Some(rate), None),
         QuotaLimit::None => (None, None),
         QuotaLimit::Restore => {
-            let kept = newest_saved_change(context, client_id, metadata.cluster_id.as_ref())
-                .ok_or_else(|| {
-                    super::nothing_to_restore(
-                        context,
-                        "no previous quota is saved on this host".to_owned(),
-                    )
-                })?;
+            let kept = newest_saved_change(context, client_id, metadata.cluster_id.as_ref()).ok_or_else(|| {
+                super::nothing_to_restore(context, "no previous quota is saved on this host".to_owned())
+            })?;
             let Some(LiveAction::ProducerQuota { bytes_per_s, .. }) = kept.plan.inverse() else {
-                return Err(OpError::failed("the saved plan cannot be reversed")
-                    .code(ErrorCode::CannotUndo));
+                return Err(OpError::failed("the saved plan cannot be reversed").code(ErrorCode::CannotUndo));
             };
             (bytes_per_s, Some(kept.hash))
         }
     };
-    let act = LiveAction::ProducerQuota {
-        client_id: client_id.map(str::to_owned),
-        bytes_per_s,
-        before,
-    };
+    let act = LiveAction::ProducerQuota { client_id: client_id.map(str::to_owned), bytes_per_s, before };
     Ok(lossless_plan(metadata.cluster_id, act, restores))
 }
 
@@ -50,7 +41,8 @@ fn newest_saved_change(
     let dir = context.settings.state_dir.as_ref()?;
     let all = LiveStore::new(&dir.value).active_changes();
     all.into_iter().rfind(|kept| {
-        let same = matches!(&kept.plan.act, LiveAction::ProducerQuota { client_id: of, .. } if of.as_deref() == client_id);
+        let same =
+            matches!(&kept.plan.act, LiveAction::ProducerQuota { client_id: of, .. } if of.as_deref() == client_id);
         same && kept.plan.cluster_id.as_ref() == cluster_id
     })
 }

@@ -13,18 +13,9 @@ use crate::plan::{LiveAction, LiveLoss, LivePlan, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
 
 /// Plans to delete the records before an offset or a time, or enough of them to free about a given size.
-pub(super) async fn plan(
-    client: &Client,
-    partition: &TopicPartition,
-    to: RecordsTo,
-) -> Result<AdminPlan, OpError> {
-    let metadata = client
-        .metadata(Some(std::slice::from_ref(&partition.topic)))
-        .await?;
-    let known = metadata
-        .partitions
-        .get(partition)
-        .ok_or_else(|| unknown_partition(partition))?;
+pub(super) async fn plan(client: &Client, partition: &TopicPartition, to: RecordsTo) -> Result<AdminPlan, OpError> {
+    let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
+    let known = metadata.partitions.get(partition).ok_or_else(|| unknown_partition(partition))?;
     let leader = known.leader.ok_or_else(|| {
         OpError::refused(format!("cannot delete records: {partition} has no leader"))
             .hint("Start a broker that has a replica of it, then run this command again.")
@@ -37,32 +28,24 @@ pub(super) async fn plan(
     let before = match to {
         RecordsTo::Offset(offset) => offset,
         // Without a record that is new enough, all committed records are deleted.
-        RecordsTo::Time(time) => offset(client, leader, OffsetSpec::Since(time.0), partition)
-            .await?
-            .unwrap_or(high_watermark),
+        RecordsTo::Time(time) => {
+            offset(client, leader, OffsetSpec::Since(time.0), partition).await?.unwrap_or(high_watermark)
+        }
         RecordsTo::Free(bytes) => {
             let size = size.filter(|size| *size > 0).ok_or_else(|| {
-                OpError::refused(format!(
-                    "broker {leader} did not report the size of {partition}"
-                ))
-                .hint("Give an offset or a time: --delete-before N, --delete-before-time TIME.")
+                OpError::refused(format!("broker {leader} did not report the size of {partition}"))
+                    .hint("Give an offset or a time: --delete-before N, --delete-before-time TIME.")
             })?;
             let records = u128::from(bytes) * u128::from(all);
             let records = records.div_ceil(u128::from(size)).min(u128::from(all));
-            Offset(
-                log_start
-                    .0
-                    .saturating_add(i64::try_from(records).unwrap_or(i64::MAX)),
-            )
+            Offset(log_start.0.saturating_add(i64::try_from(records).unwrap_or(i64::MAX)))
         }
     };
     if before > high_watermark {
         return Err(OpError::refused(format!(
             "offset {before} is after the high watermark of {partition} ({high_watermark})"
         ))
-        .hint(format!(
-            "Kafka deletes only committed records. Use --delete-before {high_watermark} or less."
-        )));
+        .hint(format!("Kafka deletes only committed records. Use --delete-before {high_watermark} or less.")));
     }
     let on_disk = u64::try_from(before.0 - log_start.0).unwrap_or(0);
     // A tiered topic also loses the records that are only in remote storage.
@@ -89,10 +72,7 @@ pub(super) async fn plan(
             found_by: (to != RecordsTo::Offset(before)).then_some(to),
         },
         restores: None,
-        loss: LiveLoss {
-            bytes: size.map(share),
-            records: Some(deleted),
-        },
+        loss: LiveLoss { bytes: size.map(share), records: Some(deleted) },
         groups: groups.below,
         groups_unasked: groups.unchecked,
         notes: Vec::new(),
@@ -117,9 +97,7 @@ async fn offset(
 ) -> Result<Option<Offset>, OpError> {
     let one = std::slice::from_ref(partition);
     let mut answers = client.offsets(leader, special, one).await?;
-    Ok(answers
-        .remove(partition)
-        .and_then(|answer| answer.ok().flatten()))
+    Ok(answers.remove(partition).and_then(|answer| answer.ok().flatten()))
 }
 
 async fn known_offset(
@@ -130,9 +108,7 @@ async fn known_offset(
 ) -> Result<Offset, OpError> {
     let answer = offset(client, leader, special, partition).await?;
     answer.ok_or_else(|| {
-        OpError::failed(format!(
-            "broker {leader} did not report the offsets of {partition}"
-        ))
-        .hint("The leader may be changing. Run this command again.")
+        OpError::failed(format!("broker {leader} did not report the offsets of {partition}"))
+            .hint("The leader may be changing. Run this command again.")
     })
 }

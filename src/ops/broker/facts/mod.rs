@@ -17,13 +17,8 @@ use crate::settings::Source;
 use crate::terms::Timestamp;
 
 /// Reads the names, sizes and checkpoints of the log dirs, but no batch.
-pub(crate) fn list_log_dirs(
-    context: &Context,
-    inspection: &Inspection,
-) -> Result<Vec<LogDirFacts>, EngineError> {
-    let made = inspection
-        .start_plan(inspection.structure_spec(context))?
-        .join()?;
+pub(crate) fn list_log_dirs(context: &Context, inspection: &Inspection) -> Result<Vec<LogDirFacts>, EngineError> {
+    let made = inspection.start_plan(inspection.structure_spec(context))?.join()?;
     Ok(listed_facts(&made.plan, inspection))
 }
 
@@ -48,10 +43,7 @@ pub(crate) fn listed_facts(plan: &RecoveryPlan, inspection: &Inspection) -> Vec<
 }
 
 fn dir_facts(dir: &LogDirPlan) -> LogDirFacts {
-    let fatal = dir
-        .findings
-        .iter()
-        .any(|finding| finding.severity == Severity::Fatal);
+    let fatal = dir.findings.iter().any(|finding| finding.severity == Severity::Fatal);
     // A log dir that could not be listed has no partitions, and how the broker stopped is unknown.
     let stop = (!fatal || !dir.partitions.is_empty()).then_some(dir.stop);
     let why = match stop {
@@ -109,11 +101,7 @@ pub(crate) fn broker_facts_with_job(
 }
 
 /// Returns the facts about the broker, stamped with the time `at`.
-pub(crate) fn broker_facts(
-    context: &Context,
-    inspection: &Inspection,
-    at: Timestamp,
-) -> BrokerFacts {
+pub(crate) fn broker_facts(context: &Context, inspection: &Inspection, at: Timestamp) -> BrokerFacts {
     let broker = &inspection.candidate.broker;
     let identity = inspection.log_dirs.iter().find_map(|dir| read_meta(dir));
     BrokerFacts {
@@ -129,17 +117,11 @@ pub(crate) fn broker_facts(
         presence: inspection.presence.summary(),
         supervisor: inspection.candidate.unit.clone().map(|name| {
             let UnitCommands { hold, release } = UnitCommands::of(&name);
-            Supervisor {
-                name,
-                hold,
-                release,
-            }
+            Supervisor { name, hold, release }
         }),
         flags: flags(context, inspection),
         metadata: metadata_lines(inspection),
-        act_refused: check_version_before_planning(inspection, PlanKind::Recover)
-            .err()
-            .map(|it| it.message),
+        act_refused: check_version_before_planning(inspection, PlanKind::Recover).err().map(|it| it.message),
         at,
     }
 }
@@ -165,19 +147,11 @@ fn flags(context: &Context, inspection: &Inspection) -> Vec<String> {
         flags.extend(["--config".to_owned(), path.display().to_string()]);
     }
     if !inspection.candidate.has_configured_log_dirs() || broker.path.is_none() {
-        let dirs: Vec<String> = broker
-            .log_dirs
-            .value
-            .iter()
-            .map(|dir| dir.display().to_string())
-            .collect();
+        let dirs: Vec<String> = broker.log_dirs.value.iter().map(|dir| dir.display().to_string()).collect();
         flags.extend(["--log-dirs".to_owned(), dirs.join(",")]);
     }
     if inspection.version.basis == VersionBasis::Given {
-        flags.extend([
-            "--kafka-version".to_owned(),
-            inspection.version.version.to_string(),
-        ]);
+        flags.extend(["--kafka-version".to_owned(), inspection.version.version.to_string()]);
     }
     if let Some(dir) = &context.settings.state_dir
         && let Source::Flag { .. } = dir.source

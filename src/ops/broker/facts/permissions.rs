@@ -10,9 +10,7 @@ use std::path::PathBuf;
 use crate::format::file_name::META_PROPERTIES;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::{Candidate, Inspection};
-use crate::plan::preflight::{
-    DirState, LogDirFacts, Problem, SmallFile, StartupEffect, StartupFacts,
-};
+use crate::plan::preflight::{DirState, LogDirFacts, Problem, SmallFile, StartupEffect, StartupFacts};
 use crate::terms::rights;
 use crate::terms::{lead_in, permission_denied};
 
@@ -80,8 +78,7 @@ impl Inspection {
         sources.into_iter().find_map(|(dir, name)| {
             let path = dir.join(name);
             let error = fs::read_dir(&path).err()?;
-            let is_denied = error.kind() == ErrorKind::PermissionDenied
-                && !self.candidate.runs_as_broker_user();
+            let is_denied = error.kind() == ErrorKind::PermissionDenied && !self.candidate.runs_as_broker_user();
             is_denied.then(|| format!("cannot list {}: {error}", path.display()))
         })
     }
@@ -118,16 +115,11 @@ fn read_errors(dir: &LogDirFacts) -> impl Iterator<Item = &String> {
         _ => None,
     };
     let checkpoints = dir.checkpoints.iter().map(|checkpoint| &checkpoint.file);
-    let files = checkpoints
-        .chain([&dir.meta])
-        .filter_map(|file| match file {
-            SmallFile::Unreadable(error) => Some(error),
-            _ => None,
-        });
-    let partitions = dir
-        .partitions
-        .iter()
-        .filter_map(|log| log.unreadable.as_ref());
+    let files = checkpoints.chain([&dir.meta]).filter_map(|file| match file {
+        SmallFile::Unreadable(error) => Some(error),
+        _ => None,
+    });
+    let partitions = dir.partitions.iter().filter_map(|log| log.unreadable.as_ref());
     own.into_iter().chain(files).chain(partitions)
 }
 

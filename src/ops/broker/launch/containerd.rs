@@ -18,27 +18,18 @@ struct ContainerdConfig {
 }
 
 /// Returns the directories that hold the files of container `id`, the writable one first.
-pub(super) fn snapshot_dirs(
-    root: &Path,
-    docker: &Path,
-    snapshotter: &str,
-    id: &str,
-) -> Option<Vec<PathBuf>> {
+pub(super) fn snapshot_dirs(root: &Path, docker: &Path, snapshotter: &str, id: &str) -> Option<Vec<PathBuf>> {
     let config = read_text(&root.join("etc/containerd/config.toml")).unwrap_or_default();
-    let shared = toml::from_str::<ContainerdConfig>(&config)
-        .map_or_else(|_| "/var/lib/containerd".into(), |it| it.root);
+    let shared =
+        toml::from_str::<ContainerdConfig>(&config).map_or_else(|_| "/var/lib/containerd".into(), |it| it.root);
     // Docker starts a containerd of its own if the host runs none.
     let homes = [open_under(root, &shared), docker.join("containerd/daemon")];
     homes.iter().find_map(|home| {
         let store = home.join(format!("io.containerd.snapshotter.v1.{snapshotter}"));
         let file = store.join("metadata.db");
-        file.metadata()
-            .ok()
-            .filter(|it| it.is_file() && it.len() <= MAX_DATABASE_LEN)?;
+        file.metadata().ok().filter(|it| it.is_file() && it.len() <= MAX_DATABASE_LEN)?;
         let numbers = snapshot_numbers(&std::fs::read(file).ok()?, id)?;
-        let dirs = numbers
-            .iter()
-            .map(|it| store.join(format!("snapshots/{it}")));
+        let dirs = numbers.iter().map(|it| store.join(format!("snapshots/{it}")));
         Some(match snapshotter {
             // Each snapshot is a whole copy.
             "native" => dirs.take(1).collect(),
@@ -53,10 +44,7 @@ fn snapshot_numbers(database: &[u8], id: &str) -> Option<Vec<u64>> {
     let bucket = file.get(file.get(file.root, "v1")?, "snapshots")?;
     let mut snapshots: BTreeMap<&[u8], &[u8]> = file.entries(bucket)?.into_iter().collect();
     let suffix = format!("/{id}");
-    let named = snapshots
-        .keys()
-        .copied()
-        .filter(|it| it.ends_with(suffix.as_bytes()));
+    let named = snapshots.keys().copied().filter(|it| it.ends_with(suffix.as_bytes()));
     let mut next = Some(named.max_by_key(|it| it.starts_with(b"moby"))?);
     let mut numbers = Vec::new();
     while let Some(key) = next {

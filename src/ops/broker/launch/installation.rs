@@ -66,9 +66,7 @@ pub(crate) fn expand(root: &Path, pattern: &str, notes: &mut Vec<String>) -> Vec
             } else {
                 dir.join(part).metadata().map(|_| [dir.join(part)].into())
             };
-            let is_kafkas = ["kafka", "cloudera"]
-                .iter()
-                .any(|it| dir.to_string_lossy().contains(it));
+            let is_kafkas = ["kafka", "cloudera"].iter().any(|it| dir.to_string_lossy().contains(it));
             match inside {
                 Ok(paths) => found.extend(paths),
                 Err(error) if error.kind() == ErrorKind::PermissionDenied && is_kafkas => {
@@ -92,17 +90,13 @@ fn is_match(pattern: &str, name: &str) -> bool {
     let Some((start, rest)) = pattern.split_once('*') else {
         return pattern == name;
     };
-    name.strip_prefix(start).is_some_and(|name| {
-        (0..=name.len()).any(|at| name.get(at..).is_some_and(|tail| is_match(rest, tail)))
-    })
+    name.strip_prefix(start)
+        .is_some_and(|name| (0..=name.len()).any(|at| name.get(at..).is_some_and(|tail| is_match(rest, tail))))
 }
 
 /// Returns the directories that hold Kafka's jars, including the working directory and those in it.
 fn homes(root: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
-    let mut homes: Vec<PathBuf> = HOMES
-        .iter()
-        .flat_map(|it| expand(root, it, notes))
-        .collect();
+    let mut homes: Vec<PathBuf> = HOMES.iter().flat_map(|it| expand(root, it, notes)).collect();
     if let Ok(cwd) = std::env::current_dir() {
         let cwd = open_under(root, &cwd);
         homes.extend(expand(&cwd, "*kafka*", &mut Vec::new()));
@@ -119,50 +113,29 @@ fn has_broker_jar(dir: &Path) -> bool {
 
 /// Returns the files that may be a broker's configuration. With each comes its rank, if it has one: of two files with the
 /// same log dirs, the one with the lower rank is in use.
-pub(in crate::ops::broker) fn usual_configs(
-    root: &Path,
-    notes: &mut Vec<String>,
-) -> Vec<(PathBuf, Option<usize>)> {
+pub(in crate::ops::broker) fn usual_configs(root: &Path, notes: &mut Vec<String>) -> Vec<(PathBuf, Option<usize>)> {
     let mut ranked = Vec::from_iter(cloudera_config(root, notes));
     for path in [GENERATED].iter().chain(&USUAL_CONFIGS) {
         ranked.extend(expand(root, path, notes));
     }
-    let mut dirs: Vec<PathBuf> = SYSTEM_CONFIGS
-        .iter()
-        .flat_map(|it| expand(root, it, notes))
-        .collect();
+    let mut dirs: Vec<PathBuf> = SYSTEM_CONFIGS.iter().flat_map(|it| expand(root, it, notes)).collect();
     for home in homes(root, notes) {
         dirs.extend(HOME_CONFIGS.map(|dir| home.join(dir)));
     }
-    let others = dirs
-        .iter()
-        .flat_map(|dir| expand(dir, "*.properties", notes));
+    let others = dirs.iter().flat_map(|dir| expand(dir, "*.properties", notes));
     let others = others.filter(|path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         BROKER_WORDS.iter().any(|word| name.contains(word))
     });
-    let ranked = ranked
-        .into_iter()
-        .enumerate()
-        .map(|(rank, path)| (path, Some(rank)));
+    let ranked = ranked.into_iter().enumerate().map(|(rank, path)| (path, Some(rank)));
     let mut seen = BTreeSet::new();
     let all = ranked.chain(others.map(|path| (path, None)));
-    all.filter(|(path, _)| path.is_file() && seen.insert(real_path(path)))
-        .collect()
+    all.filter(|(path, _)| path.is_file() && seen.insert(real_path(path))).collect()
 }
 
 fn cloudera_config(root: &Path, notes: &mut Vec<String>) -> Option<PathBuf> {
-    let number = |dir: &PathBuf| {
-        dir.file_name()?
-            .to_str()?
-            .split_once('-')?
-            .0
-            .parse::<u64>()
-            .ok()
-    };
-    let newest = expand(root, CLOUDERA, notes)
-        .into_iter()
-        .max_by_key(number)?;
+    let number = |dir: &PathBuf| dir.file_name()?.to_str()?.split_once('-')?.0.parse::<u64>().ok();
+    let newest = expand(root, CLOUDERA, notes).into_iter().max_by_key(number)?;
     expand(&newest, "kafka.properties", notes).pop()
 }
 
@@ -175,9 +148,7 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
     for home in config.ancestors().skip(2).take(3) {
         let dirs = jar_dirs_in(home);
         // Three levels up is only for `HOME/etc/kafka/kraft`.
-        let is_home = HOME_CONFIGS
-            .iter()
-            .any(|it| config.parent() == Some(&home.join(it)))
+        let is_home = HOME_CONFIGS.iter().any(|it| config.parent() == Some(&home.join(it)))
             || config.parent().and_then(Path::parent) == Some(home);
         if is_home && home != root && dirs.iter().any(|it| version_of_jar_dir(it).is_some()) {
             launch.add_jars(dirs, in_dir);
@@ -202,9 +173,7 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
     }
     let homes = homes(root, &mut Vec::new());
     let dirs = homes.iter().flat_map(|home| jar_dirs_in(home));
-    let jars: BTreeSet<String> = dirs
-        .filter_map(|dir| Some(version_of_jar_dir(&dir)?.jar))
-        .collect();
+    let jars: BTreeSet<String> = dirs.filter_map(|dir| Some(version_of_jar_dir(&dir)?.jar)).collect();
     if let (1, Some(home)) = (jars.len(), homes.first()) {
         launch.add_jars(jar_dirs_in(home), in_dir);
         launch.server_logs.push(home.join("logs/server.log"));
@@ -213,17 +182,9 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
 
 /// Returns the unit of the snap that has `config`. Its command is `snap run`, which names no file.
 pub(super) fn snap_unit(root: &Path, config: &Path) -> Option<String> {
-    let snap = config
-        .strip_prefix(root.join("var/snap"))
-        .ok()?
-        .iter()
-        .next()?;
+    let snap = config.strip_prefix(root.join("var/snap")).ok()?.iter().next()?;
     let is_controller = config.parent()?.ends_with("kraft");
-    let app = if is_controller {
-        "controller"
-    } else {
-        "daemon"
-    };
+    let app = if is_controller { "controller" } else { "daemon" };
     let unit = format!("snap.{}.{app}.service", snap.to_str()?);
     let file = root.join("etc/systemd/system").join(&unit);
     file.exists().then_some(unit)

@@ -77,29 +77,20 @@ impl std::fmt::Debug for Launch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         // Overrides and variables may be passwords.
         let mut fields = f.debug_struct("Launch");
-        fields
-            .field("found_by", &self.found_by)
-            .finish_non_exhaustive()
+        fields.field("found_by", &self.found_by).finish_non_exhaustive()
     }
 }
 
 impl Launch {
     /// Returns a launch of which only the configuration is known.
     pub(super) fn of_config(found_by: String, config: &Path, cwd: Option<PathBuf>) -> Self {
-        Self {
-            found_by,
-            config: config.to_owned(),
-            cwd,
-            ..Self::default()
-        }
+        Self { found_by, config: config.to_owned(), cwd, ..Self::default() }
     }
 
     /// Reads the broker's configuration.
     pub(super) fn candidate(&self, read: ReadConfig) -> Result<Candidate, SettingsError> {
         let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
-        let mut broker = read(&self.config, &self.overrides, cwd, &|name| {
-            self.variables.get(name).cloned()
-        })?;
+        let mut broker = read(&self.config, &self.overrides, cwd, &|name| self.variables.get(name).cloned())?;
         if let Some(files) = self.own_files() {
             let metadata_dir = broker.metadata_log_dir.iter_mut().map(|it| &mut it.value);
             for dir in broker.log_dirs.value.iter_mut().chain(metadata_dir) {
@@ -129,10 +120,7 @@ impl Launch {
 
     /// Checks whether `number` is in the value of one of the broker's variables.
     pub(crate) fn has_in_environment(&self, number: &str) -> bool {
-        let mut numbers = self
-            .variables
-            .values()
-            .flat_map(|it| it.split(|c: char| !c.is_ascii_digit()));
+        let mut numbers = self.variables.values().flat_map(|it| it.split(|c: char| !c.is_ascii_digit()));
         numbers.any(|it| it == number)
     }
 
@@ -143,17 +131,13 @@ impl Launch {
 
     /// Returns this host's path of a path that the broker names.
     pub(crate) fn on_host(&self, path: &Path) -> PathBuf {
-        self.own_files()
-            .map_or_else(|| path.to_owned(), |it| it.on_host(path))
+        self.own_files().map_or_else(|| path.to_owned(), |it| it.on_host(path))
     }
 
     /// Returns how the broker sees this host.
     pub(crate) fn view(&self) -> BrokerView {
         BrokerView {
-            mounts: self
-                .own_files()
-                .map(ContainerFiles::places)
-                .unwrap_or_default(),
+            mounts: self.own_files().map(ContainerFiles::places).unwrap_or_default(),
             settings_prefix: self.settings_prefix(),
         }
     }
@@ -164,12 +148,9 @@ impl Launch {
         let places = self.container.as_ref()?.places();
         let is_mounted = places.iter().any(|(_, host)| *host == self.config);
         let keys = ["LOG_DIRS", "PROCESS_ROLES", "ZOOKEEPER_CONNECT"];
-        ["KAFKA_CFG_", "KAFKA_"].into_iter().find(|prefix| {
-            !is_mounted
-                && keys
-                    .iter()
-                    .any(|key| self.variables.contains_key(&format!("{prefix}{key}")))
-        })
+        ["KAFKA_CFG_", "KAFKA_"]
+            .into_iter()
+            .find(|prefix| !is_mounted && keys.iter().any(|key| self.variables.contains_key(&format!("{prefix}{key}"))))
     }
 
     /// Returns the most recently written of the files that the broker may log to.
@@ -179,18 +160,12 @@ impl Launch {
             stat.modified().ok().filter(|_| stat.len() > 0)
         };
         let logs = self.server_logs.iter().rev();
-        let newest = logs
-            .filter_map(|it| Some((written(it)?, it)))
-            .max_by_key(|it| it.0);
+        let newest = logs.filter_map(|it| Some((written(it)?, it))).max_by_key(|it| it.0);
         newest.map(|(_, path)| path.as_path())
     }
 
     /// Adds `dirs` to the jar dirs, and takes the Kafka version from them unless it is known.
-    fn add_jars(
-        &mut self,
-        dirs: impl IntoIterator<Item = PathBuf>,
-        place: impl Fn(&Path) -> String,
-    ) {
+    fn add_jars(&mut self, dirs: impl IntoIterator<Item = PathBuf>, place: impl Fn(&Path) -> String) {
         for dir in dirs.into_iter().filter(|dir| dir.is_dir()) {
             if self.jar.is_none() {
                 self.jar = version_of_jar_dir(&dir).map(|jar| (jar, place(&dir)));
@@ -208,10 +183,7 @@ impl Launch {
             self.jar.clone_from(&other.jar);
             self.jar_dirs.extend_from_slice(&other.jar_dirs);
         }
-        self.docker_name = self
-            .docker_name
-            .take()
-            .or_else(|| other.docker_name.clone());
+        self.docker_name = self.docker_name.take().or_else(|| other.docker_name.clone());
         self.last_jar = self.last_jar.take().or_else(|| other.last_jar.clone());
         self.binds = self.binds.take().or_else(|| other.binds.clone());
         self.server_logs.extend_from_slice(&other.server_logs);

@@ -37,19 +37,11 @@ impl LastBroker {
     }
 
     /// Stores the launch of `candidate` if it is running and differs from the `known` one.
-    pub(super) fn remember(
-        context: &Context,
-        launch: &Launch,
-        candidate: &Candidate,
-        known: Option<&Self>,
-    ) {
+    pub(super) fn remember(context: &Context, launch: &Launch, candidate: &Candidate, known: Option<&Self>) {
         let Some(state_dir) = &context.settings.state_dir else {
             return;
         };
-        if launch.pid.is_none()
-            || !candidate.has_configured_log_dirs()
-            || context.forbidden().is_some()
-        {
+        if launch.pid.is_none() || !candidate.has_configured_log_dirs() || context.forbidden().is_some() {
             return;
         }
         let overrides = launch.overrides.iter().cloned();
@@ -57,9 +49,7 @@ impl LastBroker {
             config: launch.config.clone(),
             pid: launch.pid,
             log_dirs: candidate.broker.log_dirs.value.clone(),
-            overrides: overrides
-                .filter(|(key, value)| !may_hold_secret(key) && !may_hold_secret(value))
-                .collect(),
+            overrides: overrides.filter(|(key, value)| !may_hold_secret(key) && !may_hold_secret(value)).collect(),
             cwd: launch.cwd.clone(),
             jar_dirs: launch.jar_dirs.clone(),
             jar: launch.jar.as_ref().map(|(jar, _)| jar.jar.clone()),
@@ -78,11 +68,7 @@ impl LastBroker {
 
     fn write(&self, state_dir: &Path) -> io::Result<()> {
         files::create_dir_all(state_dir, 0o700)?;
-        files::replace(
-            &state_dir.join(FILE),
-            &serde_json::to_vec(self)?,
-            files::PRIVATE,
-        )
+        files::replace(&state_dir.join(FILE), &serde_json::to_vec(self)?, files::PRIVATE)
     }
 
     /// Returns the launch. Only the jars as they are now prove its version: an upgrade removes the old ones.
@@ -102,10 +88,7 @@ impl LastBroker {
     pub(in crate::ops::broker) fn by_log_dirs(&self) -> Candidate {
         let how = FOUND_BY.to_owned();
         let log_dirs = Sourced::new(self.log_dirs.clone(), Source::Detected { how });
-        Candidate {
-            jar: self.launch().jar,
-            ..Candidate::new(FOUND_BY, BrokerConfig::of_log_dirs(log_dirs))
-        }
+        Candidate { jar: self.launch().jar, ..Candidate::new(FOUND_BY, BrokerConfig::of_log_dirs(log_dirs)) }
     }
 }
 
@@ -113,23 +96,15 @@ impl LastBroker {
 fn open_log(launch: &Launch, known: Option<&LastBroker>) -> Option<PathBuf> {
     let known = known.filter(|it| it.config == launch.config);
     let before = known.and_then(|it| it.server_log.clone());
-    if known.is_some_and(|it| it.pid == launch.pid)
-        && before.as_ref().is_some_and(|it| it.ends_with("server.log"))
-    {
+    if known.is_some_and(|it| it.pid == launch.pid) && before.as_ref().is_some_and(|it| it.ends_with("server.log")) {
         return before;
     }
     let pid = launch.pid?;
-    let found = server_log_of(Path::new("/proc"), pid)
-        .ok()
-        .flatten()
-        .map(|path| {
-            match (
-                &launch.container,
-                path.strip_prefix(format!("/proc/{pid}/root")),
-            ) {
-                (Some(files), Ok(inside)) => files.on_host(inside),
-                _ => path,
-            }
-        });
+    let found = server_log_of(Path::new("/proc"), pid).ok().flatten().map(|path| {
+        match (&launch.container, path.strip_prefix(format!("/proc/{pid}/root"))) {
+            (Some(files), Ok(inside)) => files.on_host(inside),
+            _ => path,
+        }
+    });
     found.filter(|it| !it.starts_with("/proc")).or(before)
 }

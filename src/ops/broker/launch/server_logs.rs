@@ -12,16 +12,10 @@ const NAMES: [&str; 2] = ["server.log", "kafka.log"];
 pub(crate) const DAEMON_OUTPUTS: [&str; 2] = ["kafkaServer.out", "kafka-server.out"];
 const LOG4J: [&str; 3] = ["log4j.properties", "log4j2.yaml", "log4j2.properties"];
 /// The dirs that packages log to.
-const PACKAGE_DIRS: [&str; 3] = [
-    "/var/log/kafka",
-    "/var/log/confluent/kafka",
-    "/var/snap/*kafka*/common/var/log/kafka",
-];
+const PACKAGE_DIRS: [&str; 3] =
+    ["/var/log/kafka", "/var/log/confluent/kafka", "/var/snap/*kafka*/common/var/log/kafka"];
 /// The same for a controller that Confluent's Ansible roles or the snap install, possibly on the host of a broker.
-const CONTROLLER_DIRS: [&str; 2] = [
-    "/var/log/controller",
-    "/var/snap/*kafka*/common/var/log/kraft",
-];
+const CONTROLLER_DIRS: [&str; 2] = ["/var/log/controller", "/var/snap/*kafka*/common/var/log/kraft"];
 /// Cloudera Manager puts the host's name into that of the log.
 const CLOUDERA_LOG: &str = "/var/log/kafka/kafka-broker-*.log";
 
@@ -35,10 +29,7 @@ impl Launch {
         let config = config.and_then(|it| std::path::absolute(it).ok());
         let dirs = self.log_dirs_of(Path::new("/"), config.as_deref());
         files.extend(self.logs_in(&dirs, config.as_deref()));
-        files.extend(
-            dirs.iter()
-                .flat_map(|dir| DAEMON_OUTPUTS.map(|name| dir.join(name))),
-        );
+        files.extend(dirs.iter().flat_map(|dir| DAEMON_OUTPUTS.map(|name| dir.join(name))));
         files.sort();
         files.dedup();
         files
@@ -64,9 +55,7 @@ impl Launch {
         let named = options.filter_map(|it| it.split_once('='));
         let named = named.filter(|(key, _)| key.contains(".configuration"));
         let named = named.map(|(_, file)| PathBuf::from(file.trim_start_matches("file:")));
-        let beside = config
-            .into_iter()
-            .flat_map(|it| LOG4J.map(|name| it.with_file_name(name)));
+        let beside = config.into_iter().flat_map(|it| LOG4J.map(|name| it.with_file_name(name)));
         for text in named.chain(beside).filter_map(|it| read_text(&it).ok()) {
             let Some(file) = main_file(&text) else {
                 continue;
@@ -94,11 +83,7 @@ impl Launch {
         if is_packaged(root, config_dir) {
             let is_controller = config_dir.ends_with("controller")
                 || config_dir.ends_with("kraft") && config_dir.starts_with(root.join("var/snap"));
-            let patterns: &[&str] = if is_controller {
-                &CONTROLLER_DIRS
-            } else {
-                &PACKAGE_DIRS
-            };
+            let patterns: &[&str] = if is_controller { &CONTROLLER_DIRS } else { &PACKAGE_DIRS };
             for pattern in patterns {
                 dirs.extend(expand(root, pattern, &mut Vec::new()));
             }
@@ -115,15 +100,12 @@ fn is_packaged(root: &Path, config: &Path) -> bool {
 
 /// Returns the file of Kafka's main appender in a configuration of log4j 1 or 2, as properties or YAML.
 fn main_file(text: &str) -> Option<&str> {
-    let settings = text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with('#'));
+    let settings = text.lines().filter(|line| !line.trim_start().starts_with('#'));
     let mut is_in_appender = false;
     for (key, value) in settings.filter_map(|line| line.split_once(['=', ':'])) {
         let key = key.trim().to_ascii_lowercase();
         let value = value.trim().trim_matches(['"', '\'']);
-        if key == "log4j.appender.kafkaappender.file" || is_in_appender && key.ends_with("filename")
-        {
+        if key == "log4j.appender.kafkaappender.file" || is_in_appender && key.ends_with("filename") {
             return Some(value);
         }
         if key.rsplit(['.', ' ']).next() == Some("name") {

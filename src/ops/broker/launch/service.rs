@@ -30,24 +30,16 @@ pub(crate) enum BrokerService {
 impl BrokerService {
     /// Checks that the manager cannot take the name for an option or a pattern.
     fn has_plain_name(&self) -> bool {
-        let (Self::Systemd(name)
-        | Self::Docker(name)
-        | Self::Supervisord(SupervisedProgram { name, .. })) = self;
+        let (Self::Systemd(name) | Self::Docker(name) | Self::Supervisord(SupervisedProgram { name, .. })) = self;
         name.starts_with(char::is_alphanumeric)
             && !name.ends_with(':')
-            && name
-                .chars()
-                .all(|it| it.is_alphanumeric() || "-_.:@\\".contains(it))
+            && name.chars().all(|it| it.is_alphanumeric() || "-_.:@\\".contains(it))
     }
 }
 
 impl Launches {
     /// Returns the service of `launch`. `seen_unit` is the unit in which the broker was found.
-    pub(super) fn service_of(
-        &self,
-        launch: &Launch,
-        seen_unit: Option<&str>,
-    ) -> Option<BrokerService> {
+    pub(super) fn service_of(&self, launch: &Launch, seen_unit: Option<&str>) -> Option<BrokerService> {
         let container = launch.docker_name.clone().map(BrokerService::Docker);
         let service = container.or_else(|| self.on_host(launch, seen_unit));
         service.filter(BrokerService::has_plain_name)
@@ -55,13 +47,8 @@ impl Launches {
 
     fn on_host(&self, launch: &Launch, seen_unit: Option<&str>) -> Option<BrokerService> {
         let config = real_path(&launch.config);
-        let defined = self
-            .found
-            .iter()
-            .filter(|it| it.pid.is_none() && it.unit.is_some());
-        let ours: Vec<&Launch> = defined
-            .filter(|it| real_path(&it.config) == config)
-            .collect();
+        let defined = self.found.iter().filter(|it| it.pid.is_none() && it.unit.is_some());
+        let ours: Vec<&Launch> = defined.filter(|it| real_path(&it.config) == config).collect();
         let seen = ours.iter().find(|it| it.unit.as_deref() == seen_unit);
         let unit = seen.or_else(|| ours.first().filter(|_| ours.len() == 1));
         // A unit that a package has left disabled yields to a program that someone has set up.
@@ -70,25 +57,16 @@ impl Launches {
         {
             return Some(BrokerService::Supervisord(program));
         }
-        let unclear = self
-            .unclear_units
-            .iter()
-            .find(|it| Some(it.as_str()) == seen_unit);
+        let unclear = self.unclear_units.iter().find(|it| Some(it.as_str()) == seen_unit);
         let name = unclear.cloned().or_else(|| unit?.unit.clone());
-        name.or_else(|| snap_unit(&self.root, &config))
-            .map(BrokerService::Systemd)
+        name.or_else(|| snap_unit(&self.root, &config)).map(BrokerService::Systemd)
     }
 
     fn program_of(&self, config: &Path) -> Option<SupervisedProgram> {
-        let files = SUPERVISORD_FILES
-            .iter()
-            .flat_map(|it| expand(&self.root, it, &mut Vec::new()));
+        let files = SUPERVISORD_FILES.iter().flat_map(|it| expand(&self.root, it, &mut Vec::new()));
         let (files, open): (Vec<_>, Vec<_>) = files.partition(|it| is_protected(it));
         // supervisorctl loads the code that its main configuration names.
-        if open
-            .iter()
-            .any(|it| it.ends_with("supervisord.conf") && it.exists())
-        {
+        if open.iter().any(|it| it.ends_with("supervisord.conf") && it.exists()) {
             return None;
         }
         let mut programs = SupervisedProgram::all_in(&files);

@@ -9,8 +9,7 @@ use super::installation::{add_installation, expand};
 use super::remembered::LastBroker;
 use super::{Launch, Standing, in_dir};
 use crate::observe::{
-    BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, read_text,
-    unit_starts,
+    BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, read_text, unit_starts,
 };
 use crate::ops::broker::Candidate;
 use crate::ops::broker::candidate::real_path;
@@ -61,10 +60,7 @@ impl Launches {
     /// Inspects this host.
     pub(in crate::ops::broker) fn of_host(context: &Context) -> Self {
         let state_dir = context.settings.state_dir.as_ref();
-        Self {
-            last: state_dir.and_then(|dir| LastBroker::read(&dir.value)),
-            ..Self::under(Path::new("/"))
-        }
+        Self { last: state_dir.and_then(|dir| LastBroker::read(&dir.value)), ..Self::under(Path::new("/")) }
     }
 
     pub(in crate::ops::broker) fn under(root: &Path) -> Self {
@@ -78,10 +74,7 @@ impl Launches {
 
     /// Inspects only the running brokers.
     pub(in crate::ops::broker) fn of_processes(root: &Path) -> Self {
-        let mut launches = Self {
-            root: root.to_owned(),
-            ..Self::default()
-        };
+        let mut launches = Self { root: root.to_owned(), ..Self::default() };
         let proc = root.join("proc");
         let processes = find_brokers(&proc);
         for process in &processes.brokers {
@@ -103,8 +96,7 @@ impl Launches {
             return Launch::default();
         }
         let Some(config) = &candidate.broker.path else {
-            let last =
-                (context.settings.state_dir.as_ref()).and_then(|it| LastBroker::read(&it.value));
+            let last = (context.settings.state_dir.as_ref()).and_then(|it| LastBroker::read(&it.value));
             let last = last.filter(|it| it.log_dirs == candidate.broker.log_dirs.value);
             return last.map(|it| it.launch()).unwrap_or_default();
         };
@@ -112,22 +104,15 @@ impl Launches {
         // The instances of a template unit can share one configuration.
         launches.found.order_by_key(|it| {
             let is_same_process = it.pid.is_some() && it.pid == candidate.pid;
-            (
-                !is_same_process,
-                it.unit.is_some() && it.unit != candidate.unit,
-            )
+            (!is_same_process, it.unit.is_some() && it.unit != candidate.unit)
         });
         let mut launch = launches.of_config(config, None);
         if launch.standing != Standing::Intended && candidate.has_configured_log_dirs() {
             let differs = |it: &Launch| {
-                it.standing == Standing::Alternative
-                    && it.log_dir_overrides().ne(launch.log_dir_overrides())
+                it.standing == Standing::Alternative && it.log_dir_overrides().ne(launch.log_dir_overrides())
             };
             let other = launches.with_config(config).into_iter().find(differs);
-            launch.unclear_service = launches
-                .unclear_service
-                .take()
-                .or(other.map(|it| it.found_by));
+            launch.unclear_service = launches.unclear_service.take().or(other.map(|it| it.found_by));
         }
         launch.service = launches.service_of(&launch, candidate.unit.as_deref());
         LastBroker::remember(context, &launch, candidate, launches.last.as_ref());
@@ -137,8 +122,7 @@ impl Launches {
     /// Returns the launch that uses `config`. If there is none, a relative log dir is resolved against `cwd`.
     pub(in crate::ops::broker) fn of_config(&self, config: &Path, cwd: Option<PathBuf>) -> Launch {
         let known = self.with_config(config).into_iter().next();
-        let mut launch =
-            known.unwrap_or_else(|| Launch::of_config(config.display().to_string(), config, cwd));
+        let mut launch = known.unwrap_or_else(|| Launch::of_config(config.display().to_string(), config, cwd));
         config.clone_into(&mut launch.config);
         self.completed(launch)
     }
@@ -157,11 +141,7 @@ impl Launches {
 
     fn with_config(&self, config: &Path) -> Vec<Launch> {
         let config = real_path(config);
-        let all = self
-            .found
-            .iter()
-            .cloned()
-            .chain(self.last.iter().map(LastBroker::launch));
+        let all = self.found.iter().cloned().chain(self.last.iter().map(LastBroker::launch));
         all.filter(|it| real_path(&it.config) == config).collect()
     }
 
@@ -177,13 +157,17 @@ impl Launches {
             ProcessConfig::Elsewhere { inside } => {
                 return self.notes.push(format!(
                     "Process {pid} is a broker in a container (config: {}), whose files are hidden from this user. Run \
-                     krescue {}inside the container, or pass --config and --log-dirs with this host's paths.", inside.display(), rights::by_user("as root or ", "")
+                     krescue {}inside the container, or pass --config and --log-dirs with this host's paths.",
+                    inside.display(),
+                    rights::by_user("as root or ", "")
                 ));
             }
             ProcessConfig::UnknownDir { named } => {
                 return self.notes.push(format!(
                     "Process {pid} is another user's broker. Its working directory is hidden, so {} \
-                     cannot be found. Run krescue {}as that user, or pass --config.", named.display(), rights::by_user("as root or ", "")
+                     cannot be found. Run krescue {}as that user, or pass --config.",
+                    named.display(),
+                    rights::by_user("as root or ", "")
                 ));
             }
             ProcessConfig::Unnamed => {
@@ -192,12 +176,7 @@ impl Launches {
                 ));
             }
         };
-        let on_host = |path: PathBuf| {
-            container
-                .as_ref()
-                .map(|it| it.on_host(&path))
-                .unwrap_or(path)
-        };
+        let on_host = |path: PathBuf| container.as_ref().map(|it| it.on_host(&path)).unwrap_or(path);
         let place = format!("class path of process {pid}");
         let jar_dirs: Vec<PathBuf> = process.jar_dirs(proc).into_iter().map(on_host).collect();
         let mut launch = Launch {
@@ -250,9 +229,7 @@ impl Launches {
         for pattern in SERVICE_SCRIPTS {
             files.extend(expand(&self.root, pattern, &mut self.notes));
         }
-        let shared = SHARED_SCRIPTS
-            .iter()
-            .flat_map(|it| expand(&self.root, it, &mut Vec::new()));
+        let shared = SHARED_SCRIPTS.iter().flat_map(|it| expand(&self.root, it, &mut Vec::new()));
         files.extend(shared.filter(|it| read_text(it).is_ok_and(|text| text.contains("kafka"))));
         let mut seen = BTreeSet::new();
         for file in files.into_iter().filter(|it| seen.insert(real_path(it))) {
@@ -266,33 +243,28 @@ impl Launches {
             };
             for command in script.found {
                 let launch = self.launch_of(format!("script {name}"), command, in_dir);
-                self.found
-                    .extend(launch.map(|launch| Launch { standing, ..launch }));
+                self.found.extend(launch.map(|launch| Launch { standing, ..launch }));
             }
         }
     }
 
     /// Notes why the configuration of `service` is unknown or may be another one.
-    fn note_gaps(
-        &mut self,
-        service: &str,
-        commands: &[StartCommand],
-        unreadable: &[(PathBuf, io::Error)],
-    ) {
+    fn note_gaps(&mut self, service: &str, commands: &[StartCommand], unreadable: &[(PathBuf, io::Error)]) {
         self.notes.extend(unreadable.iter().map(|(file, error)| {
-let step = if error.kind() == io::ErrorKind::NotFound { "Restore it" } else { rights::unless_root("Run krescue as root") };
+            let step = if error.kind() == io::ErrorKind::NotFound {
+                "Restore it"
+            } else {
+                rights::unless_root("Run krescue as root")
+            };
             format!(
                 "The command of {service} depends on {}, which cannot be read: {error}. {step}, or pass --config.",
                 file.display()
             )
         }));
         if commands.iter().any(|it| it.config.is_none()) {
-            self.unclear_service
-                .get_or_insert_with(|| service.to_owned());
+            self.unclear_service.get_or_insert_with(|| service.to_owned());
         }
-        let unnamed = commands
-            .iter()
-            .find(|it| it.config.is_none() && unreadable.is_empty());
+        let unnamed = commands.iter().find(|it| it.config.is_none() && unreadable.is_empty());
         self.notes.extend(unnamed.map(|command| {
             format!(
                 "The configuration and log dirs of {service} are unknown: krescue cannot work out the command in {} \
@@ -302,25 +274,14 @@ let step = if error.kind() == io::ErrorKind::NotFound { "Restore it" } else { ri
         }));
     }
 
-    fn launch_of(
-        &self,
-        found_by: String,
-        command: StartCommand,
-        place: impl Fn(&Path) -> String,
-    ) -> Option<Launch> {
+    fn launch_of(&self, found_by: String, command: StartCommand, place: impl Fn(&Path) -> String) -> Option<Launch> {
         let mut launch = Launch {
             overrides: command.overrides,
             variables: command.variables,
             server_logs: Vec::from_iter(command.server_log),
             ..Launch::of_config(found_by, &command.config?, command.cwd)
         };
-        launch.add_jars(
-            command
-                .jar_dirs
-                .iter()
-                .map(|dir| open_under(&self.root, dir)),
-            place,
-        );
+        launch.add_jars(command.jar_dirs.iter().map(|dir| open_under(&self.root, dir)), place);
         Some(launch)
     }
 }

@@ -16,20 +16,11 @@ use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::BrokerConfig;
 
 /// A broker's configuration has at least one of these keys.
-const BROKER_KEYS: [&str; 5] = [
-    "log.dirs",
-    "log.dir",
-    "process.roles",
-    "broker.id",
-    "node.id",
-];
+const BROKER_KEYS: [&str; 5] = ["log.dirs", "log.dir", "process.roles", "broker.id", "node.id"];
 
 /// The evidence that a configuration is the one in use, strongest first. Less is better.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "the fields are the keys of an order"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "the fields are the keys of an order")]
 struct Rank {
     is_not_last_run: bool,
     contradicts_log_dirs: bool,
@@ -40,24 +31,12 @@ struct Rank {
 
 /// Adds the brokers whose configuration is in a usual place, or is the one that last ran. Of the configurations that share a
 /// log dir, only those with the best evidence count. Returns the main configurations whose log dirs are unused.
-pub(super) fn add_configured(
-    found: &mut SearchResult,
-    launches: &Launches,
-    read: ReadConfig,
-) -> Vec<Candidate> {
-    let last = launches
-        .last
-        .as_ref()
-        .map(|it| &it.config)
-        .filter(|it| it.is_file());
+pub(super) fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfig) -> Vec<Candidate> {
+    let last = launches.last.as_ref().map(|it| &it.config).filter(|it| it.is_file());
     let usual = usual_configs(&launches.root, &mut found.notes);
     let usual = usual.into_iter().filter(|(path, _)| Some(path) != last);
     let (mut ranked, mut unused) = (Vec::new(), Vec::new());
-    for (path, place) in last
-        .map(|it| (it.clone(), Some(0)))
-        .into_iter()
-        .chain(usual)
-    {
+    for (path, place) in last.map(|it| (it.clone(), Some(0))).into_iter().chain(usual) {
         // Kafka's scripts are usually run from the installation.
         let home = path.ancestors().find(|dir| dir.join("bin").is_dir());
         let launch = launches.of_config(&path, home.map(Path::to_owned));
@@ -69,22 +48,14 @@ pub(super) fn add_configured(
             }
         };
         let broker = &candidate.broker;
-        if place.is_none()
-            && !BROKER_KEYS
-                .iter()
-                .any(|key| broker.properties.contains_key(*key))
-        {
+        if place.is_none() && !BROKER_KEYS.iter().any(|key| broker.properties.contains_key(*key)) {
             continue;
         }
         let rank = Rank {
             is_not_last_run: Some(&path) != last,
             contradicts_log_dirs: contradicts_log_dirs(broker),
             place: place.unwrap_or(usize::MAX),
-            last_logged: Reverse(
-                launch
-                    .server_log()
-                    .and_then(|it| it.metadata().ok()?.modified().ok()),
-            ),
+            last_logged: Reverse(launch.server_log().and_then(|it| it.metadata().ok()?.modified().ok())),
             has_other_name: !path.ends_with("server.properties"),
         };
         // A broker that ran counts even if its disk is gone, unless there is another one.
@@ -99,9 +70,8 @@ pub(super) fn add_configured(
     }
     for (rank, candidate) in &ranked {
         let dirs = candidate.real_log_dirs();
-        let is_better = |(other_rank, other): &(Rank, Candidate)| {
-            other_rank < rank && !other.real_log_dirs().is_disjoint(&dirs)
-        };
+        let is_better =
+            |(other_rank, other): &(Rank, Candidate)| other_rank < rank && !other.real_log_dirs().is_disjoint(&dirs);
         if !ranked.iter().any(is_better) {
             found.candidates.push(candidate.clone());
         }
@@ -111,26 +81,14 @@ pub(super) fn add_configured(
 
 /// Checks whether the log dirs belong to another node id, another metadata mode or another kind of quorum.
 fn contradicts_log_dirs(broker: &BrokerConfig) -> bool {
-    let configured = broker
-        .node_id
-        .as_ref()
-        .map(|id| id.value)
-        .filter(|id| *id >= 0);
-    let mut metas = broker
-        .log_dirs
-        .value
-        .iter()
-        .filter_map(|dir| read_meta(dir));
+    let configured = broker.node_id.as_ref().map(|id| id.value).filter(|id| *id >= 0);
+    let mut metas = broker.log_dirs.value.iter().filter_map(|dir| read_meta(dir));
     let has_other_identity = metas.any(|meta| {
-        configured
-            .zip(meta.node_id)
-            .is_some_and(|(ours, stored)| ours != stored)
+        configured.zip(meta.node_id).is_some_and(|(ours, stored)| ours != stored)
             || broker.uses_zookeeper() == (meta.version == MetaPropertiesVersion::V1)
     });
-    let is_dynamic = broker
-        .metadata_log_dir
-        .as_ref()
-        .and_then(|dir| is_dynamic_quorum(&dir.value.join(METADATA_LOG_DIR)));
+    let is_dynamic =
+        broker.metadata_log_dir.as_ref().and_then(|dir| is_dynamic_quorum(&dir.value.join(METADATA_LOG_DIR)));
     let is_static = broker.properties.contains_key("controller.quorum.voters");
     has_other_identity || is_dynamic == Some(is_static)
 }

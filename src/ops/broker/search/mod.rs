@@ -59,17 +59,13 @@ fn find(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
     let settings = &context.settings;
     let Some(log_dirs) = &settings.log_dirs else {
         return match &settings.config {
-            Some(config) => Ok(SearchResult {
-                candidates: vec![configured(context, config, read)?],
-                notes: Vec::new(),
-            }),
+            Some(config) => {
+                Ok(SearchResult { candidates: vec![configured(context, config, read)?], notes: Vec::new() })
+            }
             None => Ok(search(&Launches::of_host(context), read)),
         };
     };
-    let log_dirs = Sourced::new(
-        log_dirs.value.iter().map(|dir| absolute(dir)).collect(),
-        log_dirs.source.clone(),
-    );
+    let log_dirs = Sourced::new(log_dirs.value.iter().map(|dir| absolute(dir)).collect(), log_dirs.source.clone());
     let candidate = match &settings.config {
         Some(config) => {
             let mut candidate = configured(context, config, read)?;
@@ -78,15 +74,9 @@ fn find(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
             candidate
         }
         // No search is needed: locks and open files show whether these log dirs are in use.
-        None => Candidate::new(
-            log_dirs.source.to_string(),
-            BrokerConfig::of_log_dirs(log_dirs),
-        ),
+        None => Candidate::new(log_dirs.source.to_string(), BrokerConfig::of_log_dirs(log_dirs)),
     };
-    Ok(SearchResult {
-        candidates: vec![candidate],
-        notes: Vec::new(),
-    })
+    Ok(SearchResult { candidates: vec![candidate], notes: Vec::new() })
 }
 
 /// Returns the only candidate.
@@ -98,26 +88,20 @@ pub fn only_candidate(found: SearchResult) -> Result<Candidate, OpError> {
     let mut candidates = found.candidates;
     let noted = |error: OpError| found.notes.iter().cloned().fold(error, OpError::hint);
     match candidates.len() {
-        1 => candidates.pop().ok_or_else(|| {
-            OpError::failed("the broker is no longer there").code(ErrorCode::BrokerNotFound)
-        }),
-        0 => Err(noted(
-            OpError::usage("no broker found on this host").code(ErrorCode::BrokerNotFound),
-        )
-        .hint("Pass its configuration (--config FILE) or its log dirs (--log-dirs A,B).")),
+        1 => candidates
+            .pop()
+            .ok_or_else(|| OpError::failed("the broker is no longer there").code(ErrorCode::BrokerNotFound)),
+        0 => Err(noted(OpError::usage("no broker found on this host").code(ErrorCode::BrokerNotFound))
+            .hint("Pass its configuration (--config FILE) or its log dirs (--log-dirs A,B).")),
         several => {
-            let error = OpError::usage(format!("{several} brokers found on this host"))
-                .code(ErrorCode::BrokerAmbiguous);
+            let error =
+                OpError::usage(format!("{several} brokers found on this host")).code(ErrorCode::BrokerAmbiguous);
             Err(candidates.iter().fold(noted(error), |error, candidate| {
                 let choice = match &candidate.broker.path {
                     Some(path) => format!("--config {}", shell::quote(path)),
                     None => format!("--log-dirs {}", shell::quote(candidate.label())),
                 };
-                error.hint(format!(
-                    "{choice}  ({}{})",
-                    candidate.found_by,
-                    evidence(candidate)
-                ))
+                error.hint(format!("{choice}  ({}{})", candidate.found_by, evidence(candidate)))
             }))
         }
     }
@@ -128,41 +112,24 @@ fn evidence(candidate: &Candidate) -> String {
     match (&candidate.broker.path, candidate.was_used()) {
         (None, _) => String::new(),
         (_, true) => format!("; log dirs: {}", candidate.log_dirs_text()),
-        (_, false) => format!(
-            "; log dirs: {}, new or not mounted",
-            candidate.log_dirs_text()
-        ),
+        (_, false) => format!("; log dirs: {}, new or not mounted", candidate.log_dirs_text()),
     }
 }
 
 /// Returns the broker of a given configuration, with its process and unit if they are found.
-fn configured(
-    context: &Context,
-    config: &Sourced<PathBuf>,
-    read: ReadConfig,
-) -> Result<Candidate, OpError> {
+fn configured(context: &Context, config: &Sourced<PathBuf>, read: ReadConfig) -> Result<Candidate, OpError> {
     // Kafka's scripts keep the working directory, so a relative log dir is resolved against the current one.
     let cwd = Some(absolute(Path::new(".")));
     let launch = Launches::of_host(context).of_config(&absolute(&config.value), cwd);
-    Ok(Candidate {
-        found_by: config.source.to_string(),
-        ..launch.candidate(read)?
-    })
+    Ok(Candidate { found_by: config.source.to_string(), ..launch.candidate(read)? })
 }
 
 /// Searches in steps from the strongest evidence to the weakest, and stops at the first step that finds a broker.
 fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
-    let mut found = SearchResult {
-        candidates: Vec::new(),
-        notes: launches.notes.clone(),
-    };
+    let mut found = SearchResult { candidates: Vec::new(), notes: launches.notes.clone() };
     let mut packaged = Vec::new();
     let is_unclear = launches.unclear_service.is_some();
-    for launch in launches
-        .found
-        .iter()
-        .filter(|it| !is_unclear || it.standing == Standing::Intended)
-    {
+    for launch in launches.found.iter().filter(|it| !is_unclear || it.standing == Standing::Intended) {
         match launches.completed(launch.clone()).candidate(read) {
             Ok(it) if launch.standing == Standing::Intended || it.was_used() => found.add(it),
             Ok(it) if launch.standing == Standing::Alternative && !is_temporary(&it) => {
@@ -181,9 +148,7 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     if is_unclear {
         // Only the broker that was seen running is evidence of what the service starts.
         let last = launches.last.as_ref().map(|it| &it.config);
-        let others = found
-            .candidates
-            .extract_if(.., |it| it.broker.path.as_ref() != last);
+        let others = found.candidates.extract_if(.., |it| it.broker.path.as_ref() != last);
         found.notes.extend(others.filter_map(|it| offer(&it)));
     }
     if found.candidates.iter().any(|it| !is_temporary(it)) {
@@ -192,25 +157,15 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     // Log dirs alone, or those in `/tmp`, may be a copy or what a trial left. They are no substitute for a broker that is
     // there but cannot be inspected.
     if has_gaps || found.candidates.is_empty() && !found.notes.is_empty() {
-        found
-            .notes
-            .extend(found.candidates.drain(..).filter_map(|it| offer(&it)));
+        found.notes.extend(found.candidates.drain(..).filter_map(|it| offer(&it)));
     } else {
         let last = launches.last.as_ref().map(LastBroker::by_log_dirs);
         let others = match last.filter(Candidate::was_used) {
             Some(last) => vec![last],
             None => volumes::by_log_dirs(&launches.root, &mut found.notes),
         };
-        let known: BTreeSet<PathBuf> = found
-            .candidates
-            .iter()
-            .flat_map(Candidate::real_log_dirs)
-            .collect();
-        found.candidates.extend(
-            others
-                .into_iter()
-                .filter(|it| it.real_log_dirs().is_disjoint(&known)),
-        );
+        let known: BTreeSet<PathBuf> = found.candidates.iter().flat_map(Candidate::real_log_dirs).collect();
+        found.candidates.extend(others.into_iter().filter(|it| it.real_log_dirs().is_disjoint(&known)));
     }
     let is_empty = found.candidates.is_empty();
     for candidate in packaged {
@@ -219,9 +174,7 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
         }
     }
     if found.candidates.is_empty() {
-        found
-            .notes
-            .extend(unused.iter().filter_map(offer).take(MAX_OFFERS));
+        found.notes.extend(unused.iter().filter_map(offer).take(MAX_OFFERS));
     } else if !is_empty {
         for candidate in unused.into_iter().filter(|it| !is_sample(it)) {
             found.add(candidate);
@@ -231,12 +184,7 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
 }
 
 fn is_temporary(candidate: &Candidate) -> bool {
-    candidate
-        .broker
-        .log_dirs
-        .value
-        .iter()
-        .all(|dir| dir.starts_with("/tmp"))
+    candidate.broker.log_dirs.value.iter().all(|dir| dir.starts_with("/tmp"))
 }
 
 /// Checks whether the log dirs are those of a sample of Apache Kafka or of a package.
@@ -288,11 +236,7 @@ mod tests {
     fn add_broker(root: &Path, name: &str) -> PathBuf {
         let data = root.join(name).join("data");
         write(root, &format!("{name}/data/meta.properties"), "version=1\n");
-        write(
-            root,
-            &format!("{name}/config/server.properties"),
-            &format!("node.id=3\nlog.dirs={}\n", data.display()),
-        );
+        write(root, &format!("{name}/config/server.properties"), &format!("node.id=3\nlog.dirs={}\n", data.display()));
         root.join(name).join("config/server.properties")
     }
 
@@ -300,10 +244,7 @@ mod tests {
         write(
             root,
             &format!("proc/{pid}/cmdline"),
-            &format!(
-                "java\0-cp\0/opt/kafka_2.13-4.1.2.jar\0kafka.Kafka\0{}\0",
-                config.display()
-            ),
+            &format!("java\0-cp\0/opt/kafka_2.13-4.1.2.jar\0kafka.Kafka\0{}\0", config.display()),
         );
     }
 
@@ -320,10 +261,7 @@ mod tests {
         write(
             root,
             "etc/systemd/system/kafka.service",
-            &format!(
-                "[Service]\nExecStart=/opt/kafka/bin/kafka-server-start.sh {}\n",
-                config.display()
-            ),
+            &format!("[Service]\nExecStart=/opt/kafka/bin/kafka-server-start.sh {}\n", config.display()),
         );
         let candidate = only_candidate(found_in(root)).unwrap();
         assert_eq!(candidate.found_by, "process 12");
@@ -361,10 +299,7 @@ mod tests {
         write(
             root,
             "etc/systemd/system/kafka2.service",
-            &format!(
-                "[Service]\nExecStart=/opt/kafka/bin/kafka-server-start.sh {}\n",
-                crashed.display()
-            ),
+            &format!("[Service]\nExecStart=/opt/kafka/bin/kafka-server-start.sh {}\n", crashed.display()),
         );
         let error = only_candidate(found_in(root)).unwrap_err();
         assert_eq!(error.exit, crate::ops::Exit::Usage);
@@ -375,16 +310,9 @@ mod tests {
     fn nothing_found_says_what_was_seen() {
         let tmp = tempfile::tempdir().unwrap();
         let root = tmp.path();
-        write(
-            root,
-            "proc/9/cmdline",
-            "java\0kafka.Kafka\0server.properties\0",
-        );
+        write(root, "proc/9/cmdline", "java\0kafka.Kafka\0server.properties\0");
         let error = only_candidate(found_in(root)).unwrap_err();
-        assert!(
-            error.hints.iter().any(|hint| hint.contains("Process 9")),
-            "{error:?}"
-        );
+        assert!(error.hints.iter().any(|hint| hint.contains("Process 9")), "{error:?}");
         assert!(error.hints.iter().any(|hint| hint.contains("--log-dirs")));
     }
 

@@ -28,13 +28,10 @@ const DATA_DIRS: [&str; 12] = [
     "/tmp/kraft-*-logs",
 ];
 /// The file systems that are searched. A network file system can block for minutes.
-const FILE_SYSTEMS: [&str; 8] = [
-    "ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "tmpfs",
-];
+const FILE_SYSTEMS: [&str; 8] = ["ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "tmpfs"];
 /// The mounts that hold the system and no log dir of their own.
-const SYSTEM_MOUNTS: [&str; 11] = [
-    "/", "/boot", "/dev", "/etc", "/home", "/proc", "/run", "/sys", "/tmp", "/usr", "/var",
-];
+const SYSTEM_MOUNTS: [&str; 11] =
+    ["/", "/boot", "/dev", "/etc", "/home", "/proc", "/run", "/sys", "/tmp", "/usr", "/var"];
 /// How far below a volume's root a log dir is looked for, as in `VOLUME/kafka/data/kafka-log0`.
 const MAX_DEPTH: usize = 3;
 /// The most directory entries that are read on one volume, which keeps the search short.
@@ -43,19 +40,10 @@ const MAX_ENTRIES: usize = 2000;
 /// Returns one broker for each node that has log dirs on this host's volumes. If one log dir is a copy of another, each is a
 /// broker of its own, so that the operator chooses.
 pub(super) fn by_log_dirs(root: &Path, notes: &mut Vec<String>) -> Vec<Candidate> {
-    let mut starts: Vec<PathBuf> = DATA_DIRS
-        .iter()
-        .flat_map(|it| expand(root, it, notes))
-        .collect();
+    let mut starts: Vec<PathBuf> = DATA_DIRS.iter().flat_map(|it| expand(root, it, notes)).collect();
     starts.extend(expand(&docker_dir(root), "/volumes/*/_data", notes));
-    let volumes = read_mounts()
-        .into_iter()
-        .filter(|it| FILE_SYSTEMS.contains(&it.fs_type.as_str()));
-    starts.extend(
-        volumes
-            .map(|it| it.mount_point)
-            .filter(|point| is_data_volume(root, point)),
-    );
+    let volumes = read_mounts().into_iter().filter(|it| FILE_SYSTEMS.contains(&it.fs_type.as_str()));
+    starts.extend(volumes.map(|it| it.mount_point).filter(|point| is_data_volume(root, point)));
     let mut seen = BTreeSet::new();
     let mut by_identity: BTreeMap<_, Vec<PathBuf>> = BTreeMap::new();
     for dir in starts.iter().flat_map(|start| log_dirs_below(start, notes)) {
@@ -63,18 +51,11 @@ pub(super) fn by_log_dirs(root: &Path, notes: &mut Vec<String>) -> Vec<Candidate
             && meta.node_id.is_some()
             && seen.insert((found.dev(), found.ino()))
         {
-            by_identity
-                .entry((meta.cluster_id, meta.node_id))
-                .or_default()
-                .push(dir);
+            by_identity.entry((meta.cluster_id, meta.node_id)).or_default().push(dir);
         }
     }
     let brokers = by_identity.into_values().flat_map(|dirs| {
-        if have_a_partition_twice(&dirs) {
-            dirs.into_iter().map(|dir| vec![dir]).collect()
-        } else {
-            vec![dirs]
-        }
+        if have_a_partition_twice(&dirs) { dirs.into_iter().map(|dir| vec![dir]).collect() } else { vec![dirs] }
     });
     let candidate = |dirs| {
         let how = format!("a search for {META_PROPERTIES}");
@@ -85,13 +66,9 @@ pub(super) fn by_log_dirs(root: &Path, notes: &mut Vec<String>) -> Vec<Candidate
 }
 
 fn is_data_volume(root: &Path, point: &Path) -> bool {
-    let is_hidden = point
-        .iter()
-        .any(|part| part.as_encoded_bytes().starts_with(b"."));
+    let is_hidden = point.iter().any(|part| part.as_encoded_bytes().starts_with(b"."));
     let is_system = SYSTEM_MOUNTS.iter().any(|it| point == Path::new(it))
-        || ["/dev", "/proc", "/run", "/sys", "/tmp"]
-            .iter()
-            .any(|it| point.starts_with(it));
+        || ["/dev", "/proc", "/run", "/sys", "/tmp"].iter().any(|it| point.starts_with(it));
     point.starts_with(root) && !is_hidden && !is_system
 }
 
@@ -107,13 +84,7 @@ fn log_dirs_below(start: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
         if !expand(&dir, META_PROPERTIES, notes).is_empty() {
             found.push(dir);
         } else if depth < MAX_DEPTH {
-            for entry in dir
-                .read_dir()
-                .into_iter()
-                .flatten()
-                .flatten()
-                .take(entries_left)
-            {
+            for entry in dir.read_dir().into_iter().flatten().flatten().take(entries_left) {
                 entries_left = entries_left.saturating_sub(1);
                 let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
                 if !is_hidden && entry.file_type().is_ok_and(|it| it.is_dir()) {
@@ -128,10 +99,7 @@ fn log_dirs_below(start: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
 
 fn have_a_partition_twice(log_dirs: &[PathBuf]) -> bool {
     let mut names = BTreeSet::new();
-    let entries = log_dirs
-        .iter()
-        .flat_map(|dir| dir.read_dir().into_iter().flatten().flatten());
-    let mut dirs = entries
-        .filter(|it| it.file_type().is_ok_and(|it| it.is_dir()) && it.file_name() != "lost+found");
+    let entries = log_dirs.iter().flat_map(|dir| dir.read_dir().into_iter().flatten().flatten());
+    let mut dirs = entries.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()) && it.file_name() != "lost+found");
     dirs.any(|it| !names.insert(it.file_name()))
 }

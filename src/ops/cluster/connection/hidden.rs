@@ -32,12 +32,9 @@ fn partitions_in(log_dir: &Path) -> Option<BTreeSet<TopicPartition>> {
     let entries = RealStorage.list(log_dir).ok()?.into_iter();
     let dirs = entries.filter(|entry| entry.stat.kind == EntryKind::Dir);
     let names = dirs.map(|entry| DirName::parse(&entry.name));
-    let partitions =
-        names
-            .filter(|name| !name.is_cluster_metadata())
-            .filter_map(|name| match name {
-                DirName::Normal(partition) => Some(partition),
-                _ => None,
-            });
+    let partitions = names.filter(|name| !name.is_cluster_metadata()).filter_map(|name| match name {
+        DirName::Normal(partition) => Some(partition),
+        _ => None,
+    });
     Some(partitions.collect())
 }

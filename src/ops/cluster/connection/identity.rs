@@ -25,10 +25,7 @@ impl ExpectedCluster {
         match (candidate, &settings.log_dirs, &settings.config) {
             (Ok(candidate), ..) => Self::of_broker(candidate),
             (Err(_), Some(log_dirs), _) => Self::of_log_dirs(&log_dirs.value),
-            (Err(error), None, Some(_)) => Self {
-                ids: BTreeSet::new(),
-                unconfirmed: Some(error.in_one_line()),
-            },
+            (Err(error), None, Some(_)) => Self { ids: BTreeSet::new(), unconfirmed: Some(error.in_one_line()) },
             (Err(_), None, None) => Self::of_any_local_broker(context),
         }
     }
@@ -37,15 +34,10 @@ impl ExpectedCluster {
     pub(crate) fn of_log_dirs(log_dirs: &[PathBuf]) -> Self {
         let id_of = |dir| Identity::read(std::slice::from_ref(dir)).cluster_id;
         let ids: BTreeSet<String> = log_dirs.iter().filter_map(id_of).collect();
-        let dirs: BTreeSet<_> = log_dirs
-            .iter()
-            .map(|dir| dir.display().to_string())
-            .collect();
+        let dirs: BTreeSet<_> = log_dirs.iter().map(|dir| dir.display().to_string()).collect();
         let dirs = Vec::from_iter(dirs).join(", ");
         let unconfirmed = match ids.len() {
-            0 => Some(format!(
-                "no meta.properties with a cluster.id can be read in {dirs}"
-            )),
+            0 => Some(format!("no meta.properties with a cluster.id can be read in {dirs}")),
             1 => None,
             _ => Some(format!(
                 "the log dirs {dirs} belong to different clusters ({})",
@@ -71,10 +63,7 @@ impl ExpectedCluster {
         if each.iter().any(|cluster| cluster.ids.is_empty()) {
             return Self::default();
         }
-        Self {
-            ids: each.into_iter().flat_map(|cluster| cluster.ids).collect(),
-            unconfirmed: None,
-        }
+        Self { ids: each.into_iter().flat_map(|cluster| cluster.ids).collect(), unconfirmed: None }
     }
 
     /// Returns the id, if exactly one is expected.
@@ -92,22 +81,25 @@ impl ExpectedCluster {
 /// Refuses a change unless the local log dirs, the plan and the brokers all name the same cluster.
 ///
 /// `client` has already compared the brokers' id with the local one, if that is known.
-pub(crate) fn confirm_cluster(
-    client: &Client,
-    planned: Option<&str>,
-    live: Option<&str>,
-) -> Result<(), OpError> {
+pub(crate) fn confirm_cluster(client: &Client, planned: Option<&str>, live: Option<&str>) -> Result<(), OpError> {
     let Some(live) = live else {
         return Err(OpError::refused(
             "the brokers report no cluster id, so krescue cannot confirm which cluster it would change",
-        ).code(ErrorCode::ClusterMismatch));
+        )
+        .code(ErrorCode::ClusterMismatch));
     };
     if let Some(reason) = client.unconfirmed() {
         return Err(OpError::refused(format!(
             "cannot confirm that cluster {live} is the cluster of this host's broker: {reason}"
-        )).code(ErrorCode::ClusterMismatch)
-        .hint(format!("Nothing was changed. {} an intact log dir with --log-dirs DIR.", rights::by_user("Run krescue as root or as the broker's user, or name", "Name")))
-        .hint("To change the cluster without this check, run the command with --bootstrap on a host that has no broker."));
+        ))
+        .code(ErrorCode::ClusterMismatch)
+        .hint(format!(
+            "Nothing was changed. {} an intact log dir with --log-dirs DIR.",
+            rights::by_user("Run krescue as root or as the broker's user, or name", "Name")
+        ))
+        .hint(
+            "To change the cluster without this check, run the command with --bootstrap on a host that has no broker.",
+        ));
     }
     if planned == Some(live) {
         return Ok(());

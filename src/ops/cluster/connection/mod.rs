@@ -69,10 +69,7 @@ pub(crate) struct BlockingClient {
 /// # Errors
 ///
 /// No address is known, or the client properties are unreadable or invalid.
-pub fn live_client(
-    context: &Context,
-    candidate: Result<Candidate, OpError>,
-) -> Result<LiveClient, OpError> {
+pub fn live_client(context: &Context, candidate: Result<Candidate, OpError>) -> Result<LiveClient, OpError> {
     live_client_with(context, candidate, None)
 }
 
@@ -90,15 +87,10 @@ pub(crate) fn live_client_with(
     };
     let host = candidate.as_ref().ok().and_then(host_broker);
     let node_id = host.as_ref().map(|host| host.node_id);
-    let listed = properties
-        .as_ref()
-        .and_then(|file| file.get("bootstrap.servers"));
+    let listed = properties.as_ref().and_then(|file| file.get("bootstrap.servers"));
     let (list, found_by) = match (&context.bootstrap, listed) {
         (Some(list), _) => (parse(list, "--bootstrap")?, "--bootstrap".to_owned()),
-        (None, Some(list)) => (
-            parse(list, "bootstrap.servers")?,
-            "bootstrap.servers".to_owned(),
-        ),
+        (None, Some(list)) => (parse(list, "bootstrap.servers")?, "bootstrap.servers".to_owned()),
         (None, None) => {
             let mut candidate = candidate?;
             let version = choose_version(&context.settings, &candidate, None).version;
@@ -119,14 +111,9 @@ pub(crate) fn live_client_with(
         }
     };
     refuse_in_demo(&list)?;
-    let client = client_of(list, properties.as_ref())
-        .map_err(|error| config_error(&error, context.command_config.as_ref()))?;
-    Ok(LiveClient {
-        client: Arc::new(expected.restrict(client)),
-        found_by,
-        node_id,
-        host,
-    })
+    let client =
+        client_of(list, properties.as_ref()).map_err(|error| config_error(&error, context.command_config.as_ref()))?;
+    Ok(LiveClient { client: Arc::new(expected.restrict(client)), found_by, node_id, host })
 }
 
 /// Refuses in a demo, unless its recorded cluster answers for all of `addresses`.
@@ -135,16 +122,9 @@ fn refuse_in_demo(addresses: &[Address]) -> Result<(), OpError> {
 }
 
 /// Returns a client of the brokers in `list`, with the security of `properties`.
-pub(crate) fn client_of(
-    list: Vec<Address>,
-    properties: Option<&Properties>,
-) -> Result<Client, ClientError> {
+pub(crate) fn client_of(list: Vec<Address>, properties: Option<&Properties>) -> Result<Client, ClientError> {
     let mut all = jvm_properties();
-    all.entries.extend(
-        properties
-            .iter()
-            .flat_map(|file| file.entries.iter().cloned()),
-    );
+    all.entries.extend(properties.iter().flat_map(|file| file.entries.iter().cloned()));
     // A broker that does not answer is itself a finding, so the default timeouts are shorter than a producer's.
     Client::of_properties(list, &all, SAMPLE_TIMEOUT)
 }
@@ -176,28 +156,13 @@ impl BlockingClient {
     }
 
     pub(crate) fn of_live(live: LiveClient) -> Result<Self, OpError> {
-        let LiveClient {
-            client,
-            found_by,
-            node_id,
-            host,
-        } = live;
-        Ok(Self {
-            client,
-            found_by,
-            node_id,
-            host,
-            runtime: runtime()?,
-        })
+        let LiveClient { client, found_by, node_id, host } = live;
+        Ok(Self { client, found_by, node_id, host, runtime: runtime()? })
     }
 
     /// Returns the route for elections, reassignments and resets of groups.
     pub(crate) fn route<'a>(&'a self, context: &'a Context) -> Route<'a> {
-        Route {
-            context,
-            client: &self.client,
-            host: self.host.as_ref(),
-        }
+        Route { context, client: &self.client, host: self.host.as_ref() }
     }
 
     /// Blocks until `future` has finished.
@@ -238,11 +203,7 @@ fn host_broker(candidate: &Candidate) -> Option<HostBroker> {
     let configured = candidate.broker.node_id.as_ref().map(|id| id.value);
     let log_dirs = candidate.broker.log_dirs.value.clone();
     let identity = Identity::read(&log_dirs);
-    Some(HostBroker {
-        node_id: configured.or(identity.node_id)?,
-        cluster_id: identity.cluster_id,
-        log_dirs,
-    })
+    Some(HostBroker { node_id: configured.or(identity.node_id)?, cluster_id: identity.cluster_id, log_dirs })
 }
 
 /// Returns whether `address` accepts connections. A broker that is down or loading its logs does not.
@@ -259,11 +220,7 @@ fn other_brokers(
     image: Option<Arc<MetadataImage>>,
 ) -> Option<Vec<Address>> {
     host.cluster_id.as_ref()?;
-    let read = || {
-        cluster_topic_settings(&context.settings, candidate, &host.log_dirs)
-            .ok()?
-            .image
-    };
+    let read = || cluster_topic_settings(&context.settings, candidate, &host.log_dirs).ok()?.image;
     let others = peers(context, image.or_else(read).as_deref()?, host.node_id);
     (!others.is_empty()).then_some(others)
 }
@@ -273,10 +230,7 @@ fn parse(list: &str, option: &str) -> Result<Vec<Address>, OpError> {
 }
 
 /// Returns the addresses and a description of the local listener that matches the client's security protocol.
-fn local_listener(
-    candidate: &Candidate,
-    properties: Option<&Properties>,
-) -> Result<(Vec<Address>, String), OpError> {
+fn local_listener(candidate: &Candidate, properties: Option<&Properties>) -> Result<(Vec<Address>, String), OpError> {
     let unknown = || {
         OpError::usage("cannot connect to this host's broker: its listeners are unknown")
             .code(ErrorCode::BrokerNotFound)
@@ -284,18 +238,11 @@ fn local_listener(
     };
     let path = candidate.broker.path.as_ref().ok_or_else(unknown)?;
     let listeners = BrokerListener::all_of(&candidate.broker);
-    let wanted = properties
-        .and_then(|file| file.get("security.protocol"))
-        .unwrap_or("PLAINTEXT");
-    let matching = listeners
-        .iter()
-        .find(|listener| listener.protocol.eq_ignore_ascii_case(wanted.trim()));
+    let wanted = properties.and_then(|file| file.get("security.protocol")).unwrap_or("PLAINTEXT");
+    let matching = listeners.iter().find(|listener| listener.protocol.eq_ignore_ascii_case(wanted.trim()));
     let Some(listener) = matching else {
-        let error = OpError::usage(format!(
-            "the broker configured in {} has no {wanted} listener",
-            path.display()
-        ))
-        .code(ErrorCode::BrokerNotFound);
+        let error = OpError::usage(format!("the broker configured in {} has no {wanted} listener", path.display()))
+            .code(ErrorCode::BrokerNotFound);
         let list = listeners.iter().map(|listener| {
             let (name, protocol) = (&listener.name, &listener.protocol);
             let options = match client_properties_beside(path, Some(protocol)) {
@@ -310,10 +257,7 @@ fn local_listener(
         return Err(list.fold(error, OpError::hint));
     };
     let addresses = listener.addresses.join(",");
-    Ok((
-        parse(&addresses, "the broker's listener")?,
-        format!("listener {} of {}", listener.name, path.display()),
-    ))
+    Ok((parse(&addresses, "the broker's listener")?, format!("listener {} of {}", listener.name, path.display())))
 }
 
 /// Returns a file in the directory of `config` with a client's settings for `protocol`, or for any secured protocol if that
@@ -321,16 +265,9 @@ fn local_listener(
 ///
 /// krescue only offers it: the file decides as whom krescue logs in.
 pub(crate) fn client_properties_beside(config: &Path, protocol: Option<&str>) -> Option<PathBuf> {
-    let patterns = [
-        "client.properties",
-        "*client*.properties",
-        "*admin*.properties",
-        "*command*.properties",
-    ];
+    let patterns = ["client.properties", "*client*.properties", "*admin*.properties", "*command*.properties"];
     let dir = config.parent()?;
-    let mut files = patterns
-        .iter()
-        .flat_map(|it| expand(dir, it, &mut Vec::new()));
+    let mut files = patterns.iter().flat_map(|it| expand(dir, it, &mut Vec::new()));
     files.find(|file| {
         let text = read_text(file).ok();
         let settings = text.and_then(|it| Properties::parse(it.as_bytes()).ok());
@@ -350,14 +287,10 @@ fn config_error(error: &ClientError, file: Option<&PathBuf>) -> OpError {
 impl From<ClientError> for OpError {
     fn from(error: ClientError) -> Self {
         let hint = match &error {
-            ClientError::Connect { .. }
-            | ClientError::NoBroker { .. }
-            | ClientError::TimedOut { .. } => {
+            ClientError::Connect { .. } | ClientError::NoBroker { .. } | ClientError::TimedOut { .. } => {
                 "Check that the broker is running and listens on this address. To inspect a stopped broker, run krescue status on its host."
             }
-            ClientError::Unsupported {
-                what: "Metadata", ..
-            } => {
+            ClientError::Unsupported { what: "Metadata", .. } => {
                 "This may be a controller listener. Pass a broker listener with --bootstrap HOST:PORT."
             }
             ClientError::NotKafka { .. } | ClientError::Malformed { .. } => {
@@ -381,9 +314,7 @@ impl From<ClientError> for OpError {
             ClientError::OtherCluster { .. } => {
                 "Nothing was read or changed. Name a broker of this host's cluster with --bootstrap HOST:PORT, or run the command on a host of the other cluster."
             }
-            ClientError::Refused { code, .. }
-                if *code == KafkaError::UNKNOWN_TOPIC_OR_PARTITION =>
-            {
+            ClientError::Refused { code, .. } if *code == KafkaError::UNKNOWN_TOPIC_OR_PARTITION => {
                 "Check the name: it must be whole. On a broker's host, krescue segments lists the topics."
             }
             _ => "",
@@ -393,9 +324,7 @@ impl From<ClientError> for OpError {
             ClientError::OtherCluster { .. } => Exit::Refused,
             _ => Exit::Failed,
         };
-        let mut this = Self::new(exit, error.to_string())
-            .code(ErrorCode::from(&error))
-            .hint(hint);
+        let mut this = Self::new(exit, error.to_string()).code(ErrorCode::from(&error)).hint(hint);
         if let Some(source) = std::error::Error::source(&error) {
             this = this.because(source);
         }

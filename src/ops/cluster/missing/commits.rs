@@ -25,9 +25,7 @@ pub(super) fn report(
 ) {
     // The scan reports the ends that the files show to be lost.
     let whole = plan.partitions().filter(|it| {
-        it.verdict.reaches_end()
-            && it.log_end_offset >= it.high_watermark
-            && !it.findings.iter().any(Finding::is_cut)
+        it.verdict.reaches_end() && it.log_end_offset >= it.high_watermark && !it.findings.iter().any(Finding::is_cut)
     });
     let whole: HashMap<_, _> = whole.map(|it| (&it.dir_name, it)).collect();
     let exposed = replicas
@@ -49,48 +47,23 @@ pub(super) fn report(
     let commits = if old.is_empty() {
         cluster_losses::commits(host.context, host.inspection, &partitions).unwrap_or_default()
     } else {
-        commits_within(
-            host.context,
-            host.inspection,
-            &partitions,
-            CommitReach::Recent,
-        )
-        .0
+        commits_within(host.context, host.inspection, &partitions, CommitReach::Recent).0
     };
     let acceptances = host.facts.dirs.iter().filter_map(|dir| {
-        let stamp = dir
-            .entry(ACCEPTED_LOSSES)
-            .and(dir.entry(HIGH_WATERMARK_CHECKPOINT))?
-            .mtime_ns;
-        Some((
-            &dir.path,
-            (
-                read_accepted_losses(host.inspection.disk(), &dir.path),
-                stamp,
-            ),
-        ))
+        let stamp = dir.entry(ACCEPTED_LOSSES).and(dir.entry(HIGH_WATERMARK_CHECKPOINT))?.mtime_ns;
+        Some((&dir.path, (read_accepted_losses(host.inspection.disk(), &dir.path), stamp)))
     });
     let acceptances: HashMap<_, _> = acceptances.collect();
     let holders = host.inspection.holders();
     for (replica, log, end) in exposed {
         let age = old.get(replica.dir.path.as_path());
-        let groups = commits
-            .committed
-            .get(replica.partition)
-            .into_iter()
-            .flatten();
+        let groups = commits.committed.get(replica.partition).into_iter().flatten();
         let beyond = groups.filter(|it| *it.1 > end).max_by_key(|it| it.1);
         let accepted = acceptances.get(&replica.dir.path);
         let mut entry = LossEntry {
             other_copies: holders(replica.partition).copies_of_range(),
-            accepted: accepted.and_then(|(all, stamp)| all.end_of(&log.dir_name, *stamp))
-                == Some(end),
-            ..LossEntry::new(
-                &log.dir_name,
-                (Some(end), None),
-                Cause::AlreadyLost,
-                RecordState::Missing,
-            )
+            accepted: accepted.and_then(|(all, stamp)| all.end_of(&log.dir_name, *stamp)) == Some(end),
+            ..LossEntry::new(&log.dir_name, (Some(end), None), Cause::AlreadyLost, RecordState::Missing)
         };
         if let Some((group, committed)) = beyond {
             let mut problem = problem(replica, end, group, *committed);
@@ -115,15 +88,11 @@ fn problem(replica: &Replica<'_>, end: Offset, group: &str, committed: Offset) -
         "The log ends at offset {end}, but group {group} has committed offset {committed}. The records between are not on \
          this disk. Kafka will give their offsets to new records, which the group can skip."
     );
-    let mut problem = Problem::new(
-        FindingCode::EndBelowHighWatermark,
-        StartupEffect::Nothing,
-        text,
-    )
-    .severity(Severity::Warning)
-    .dir(&replica.dir.path)
-    .partition(&replica.log.dir_name)
-    .next("Restore a newer copy if there is one. Otherwise run krescue groups after the start.");
+    let mut problem = Problem::new(FindingCode::EndBelowHighWatermark, StartupEffect::Nothing, text)
+        .severity(Severity::Warning)
+        .dir(&replica.dir.path)
+        .partition(&replica.log.dir_name)
+        .next("Restore a newer copy if there is one. Otherwise run krescue groups after the start.");
     problem.finding = problem.finding.offset(end).loses(0, None);
     problem.rule = "commit_beyond_end";
     problem

@@ -45,9 +45,7 @@ pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut Miss
         // Under a running leader, the other replicas have deleted the records already.
         .filter(|it| is_down || it.assigned.len() > 1 && it.leader != Some(host.id))
         .filter_map(|it| {
-            let start = starts
-                .get(it.dir.path.as_path())
-                .and_then(|all| all.get(it.partition));
+            let start = starts.get(it.dir.path.as_path()).and_then(|all| all.get(it.partition));
             Head::of(host, it, start.unwrap_or_default(), &config)
         });
     let heads: Vec<_> = heads.collect();
@@ -67,17 +65,11 @@ pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut Miss
 }
 
 /// Asks the leaders for their first offsets that are within `retention.ms`.
-fn first_kept(
-    host: &Host<'_>,
-    heads: &[Head<'_>],
-) -> Option<BTreeMap<TopicPartition, Option<Offset>>> {
+fn first_kept(host: &Host<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicPartition, Option<Offset>>> {
     let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for head in heads {
         if let Some(key) = head.leader.zip(head.kept_since) {
-            requests
-                .entry(key)
-                .or_default()
-                .push(head.replica.partition.clone());
+            requests.entry(key).or_default().push(head.replica.partition.clone());
         }
     }
     let cluster = host.inspection.cluster().filter(|_| !requests.is_empty())?;
@@ -85,9 +77,7 @@ fn first_kept(
         let ask = async {
             let mut kept = BTreeMap::new();
             for ((leader, since), partitions) in requests {
-                let answers = client
-                    .offsets(leader, OffsetSpec::Since(since), &partitions)
-                    .await;
+                let answers = client.offsets(leader, OffsetSpec::Since(since), &partitions).await;
                 let answers = answers.into_iter().flatten();
                 kept.extend(answers.filter_map(|(partition, it)| Some((partition, it.ok()?))));
             }
@@ -99,30 +89,18 @@ fn first_kept(
 
 impl<'a> Head<'a> {
     /// The offsets below the `checkpointed` log start were deleted on purpose.
-    fn of(
-        host: &Host<'_>,
-        replica: &'a Replica<'a>,
-        checkpointed: Offset,
-        config: &EffectiveConfig,
-    ) -> Option<Self> {
+    fn of(host: &Host<'_>, replica: &'a Replica<'a>, checkpointed: Offset, config: &EffectiveConfig) -> Option<Self> {
         let segment = *replica.log.segments().first()?;
         let end = segment.base_offset;
-        let leader = host
-            .inspection
-            .cluster()
-            .and_then(|it| it.leaders.get(replica.partition));
+        let leader = host.inspection.cluster().and_then(|it| it.leaders.get(replica.partition));
         let recorded = super::epochs(replica.log).first().map(|it| it.start_offset);
-        let first = leader
-            .map(|it| it.local_start)
-            .or(recorded)?
-            .max(checkpointed);
+        let first = leader.map(|it| it.local_start).or(recorded)?.max(checkpointed);
         if first >= end {
             return None;
         }
         let is_removed = recorded.is_some_and(|it| it < end);
         let (settings, invalid) = config.of(&replica.partition.topic);
-        let is_known =
-            invalid.is_none() && config.has_server_properties() && host.image().is_some();
+        let is_known = invalid.is_none() && config.has_server_properties() && host.image().is_some();
         let policy = settings.cleanup_policy.value;
         // A follower also deletes segments to restart at its leader's log start, and a running broker's files move.
         let only_compacts = is_known
@@ -136,8 +114,7 @@ impl<'a> Head<'a> {
         let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
         let is_over_size = limit(settings.retention_bytes.value)
             .is_some_and(|it| !is_removed || replica.log.bytes() >= it.unsigned_abs());
-        let is_tiered = settings.remote_storage_enable.value
-            || leader.is_some_and(|it| it.log_start < it.local_start);
+        let is_tiered = settings.remote_storage_enable.value || leader.is_some_and(|it| it.log_start < it.local_start);
         // Each replica applies its own retention, so a later start alone proves nothing.
         let may_be_kafka = !is_removed && (!is_known || policy.compacts());
         (!is_over_size && !is_tiered && !may_be_kafka).then(|| Self {
@@ -146,8 +123,7 @@ impl<'a> Head<'a> {
             end,
             leader: leader.map(|it| it.leader),
             is_removed,
-            kept_since: limit(settings.retention_ms.value)
-                .map(|it| host.facts.now.0.saturating_sub(it).max(0)),
+            kept_since: limit(settings.retention_ms.value).map(|it| host.facts.now.0.saturating_sub(it).max(0)),
             written_before: segment.mtime_ns / 1_000_000,
         })
     }
@@ -155,40 +131,23 @@ impl<'a> Head<'a> {
     fn is_settled(&self) -> bool {
         let log = self.replica.log;
         let was_listed = |name: &str| log.entries.iter().any(|it| it.name == name);
-        is_still_removed(
-            &self.replica.dir.path.join(&log.dir_name),
-            self.end,
-            was_listed,
-        )
+        is_still_removed(&self.replica.dir.path.join(&log.dir_name), self.end, was_listed)
     }
 
     fn problem(&self, host: &Host<'_>) -> Problem {
         let (first, last) = (self.first, self.end.plus(-1));
-        let holder = self.leader.map_or_else(String::new, |id| {
-            format!(", which the leader, broker {id}, has")
-        });
+        let holder = self.leader.map_or_else(String::new, |id| format!(", which the leader, broker {id}, has"));
         let (rule, effect, next) = if self.replica.assigned.len() > 1 {
             let effect = "Kafka does not fetch them again. Once this broker leads, the other replicas delete them too";
             (REMOVED_HEAD, effect, host.refetch_advice(self.replica))
         } else {
             let next = "Restore the segments from a backup if there is one.";
-            (
-                "removed_only_head",
-                "Kafka did not delete them, and there is no other replica",
-                next.to_owned(),
-            )
+            ("removed_only_head", "Kafka did not delete them, and there is no other replica", next.to_owned())
         };
-        let text = format!(
-            "The oldest segments are missing: offsets {first} to {last}{holder}. {effect}."
-        );
-        let is_certain =
-            self.is_removed && self.leader.is_some() && host.inspection.presence.is_down();
+        let text = format!("The oldest segments are missing: offsets {first} to {last}{holder}. {effect}.");
+        let is_certain = self.is_removed && self.leader.is_some() && host.inspection.presence.is_down();
         let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, text)
-            .severity(if is_certain {
-                Severity::Loss
-            } else {
-                Severity::Warning
-            })
+            .severity(if is_certain { Severity::Loss } else { Severity::Warning })
             .dir(&self.replica.dir.path)
             .partition(&self.replica.log.dir_name)
             .next(next);
@@ -199,20 +158,10 @@ impl<'a> Head<'a> {
     fn losses(&self) -> impl Iterator<Item = LossEntry> {
         let range = (Some(self.first), Some(self.end));
         let has_others = self.replica.assigned.len() > 1;
-        let causes =
-            std::iter::once(Cause::AlreadyLost).chain(has_others.then_some(Cause::OtherBrokers));
+        let causes = std::iter::once(Cause::AlreadyLost).chain(has_others.then_some(Cause::OtherBrokers));
         causes.map(move |cause| LossEntry {
-            other_copies: if has_others && self.leader.is_none() {
-                Copies::Unknown
-            } else {
-                Copies::None
-            },
-            ..LossEntry::new(
-                &self.replica.log.dir_name,
-                range,
-                cause,
-                RecordState::Missing,
-            )
+            other_copies: if has_others && self.leader.is_none() { Copies::Unknown } else { Copies::None },
+            ..LossEntry::new(&self.replica.log.dir_name, range, cause, RecordState::Missing)
         })
     }
 }
@@ -225,40 +174,25 @@ fn is_still_removed(dir: &Path, end: Offset, was_listed: impl Fn(&str) -> bool) 
         name.strip_suffix(".tmp") == Some(LEADER_EPOCH_CHECKPOINT)
             || leading_offset(name).is_some_and(|base| base < end) && !was_listed(name)
     };
-    RealStorage
-        .list(dir)
-        .is_ok_and(|all| !all.iter().any(|it| is_changing(&it.name)))
-        && read_epochs(&RealStorage, dir)
-            .first()
-            .is_some_and(|it| it.start_offset < end)
+    RealStorage.list(dir).is_ok_and(|all| !all.iter().any(|it| is_changing(&it.name)))
+        && read_epochs(&RealStorage, dir).first().is_some_and(|it| it.start_offset < end)
 }
 
 /// Checks whether Kafka was replacing a segment before `end`, or deleting one of `first..end`.
 ///
 /// The cleaner works from the oldest segment on and keeps its base offset. So once it has replaced the segment at
 /// `end`, the earlier `.deleted` files of a log that `only_compacts` explain no gap.
-fn is_kafka_at_work(
-    host: &Host<'_>,
-    replica: &Replica<'_>,
-    first: Offset,
-    end: Offset,
-    only_compacts: bool,
-) -> bool {
+fn is_kafka_at_work(host: &Host<'_>, replica: &Replica<'_>, first: Offset, end: Offset, only_compacts: bool) -> bool {
     let end = segment_file_name(end, FileKind::Log);
     let dir = replica.dir.path.join(&replica.log.dir_name);
     // The log start offset can be in the middle of a segment.
-    let reaches_first = |base| {
-        base >= first || last_indexed_of_deleted(host.inspection.disk(), &dir, base) >= Some(first)
-    };
+    let reaches_first =
+        |base| base >= first || last_indexed_of_deleted(host.inspection.disk(), &dir, base) >= Some(first);
     let (entries, replaced) = (&replica.log.entries, format!("{end}.deleted"));
-    let is_cleaned = only_compacts
-        && replica.log.segments().len() > 1
-        && entries.iter().any(|it| it.name == replaced);
+    let is_cleaned = only_compacts && replica.log.segments().len() > 1 && entries.iter().any(|it| it.name == replaced);
     entries.iter().take_while(|it| it.name < end).any(|it| {
         it.name.ends_with(".log.swap")
-            || !is_cleaned
-                && it.name.ends_with(".log.deleted")
-                && leading_offset(&it.name).is_some_and(reaches_first)
+            || !is_cleaned && it.name.ends_with(".log.deleted") && leading_offset(&it.name).is_some_and(reaches_first)
     })
 }
 
@@ -273,10 +207,7 @@ fn last_indexed_of_deleted(disk: &dyn Storage, dir: &Path, base: Offset) -> Opti
 /// Checks whether the leader epochs of a topic's log begin before its first segment.
 pub(super) fn is_suspect(log: &PartitionFacts) -> bool {
     let base = log.segments().first().map(|it| it.base_offset);
-    !log.parsed.is_cluster_metadata()
-        && super::epochs(log)
-            .first()
-            .is_some_and(|it| Some(it.start_offset) < base)
+    !log.parsed.is_cluster_metadata() && super::epochs(log).first().is_some_and(|it| Some(it.start_offset) < base)
 }
 
 #[cfg(test)]
@@ -296,11 +227,7 @@ mod tests {
             let dir = home.path();
             std::fs::write(dir.join(LEADER_EPOCH_CHECKPOINT), "0\n1\n7 2292\n").unwrap();
             std::fs::write(dir.join(name), text).unwrap();
-            assert_eq!(
-                is_still_removed(dir, Offset(2357), |_| was_listed),
-                is_removed,
-                "{name}"
-            );
+            assert_eq!(is_still_removed(dir, Offset(2357), |_| was_listed), is_removed, "{name}");
         }
     }
 }

@@ -12,20 +12,14 @@ use crate::plan::preflight::{Problem, StartupEffect};
 pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
     let (config, cleaned) = (host.config(), host.checkpoints(CLEANER_CHECKPOINT));
     let mut gaps = Vec::new();
-    for replica in replicas
-        .iter()
-        .filter(|it| !it.log.gaps.gaps.is_empty() && !host.is_last_in_sync(it))
-    {
+    for replica in replicas.iter().filter(|it| !it.log.gaps.gaps.is_empty() && !host.is_last_in_sync(it)) {
         // Each replica compacts by itself, so the leader can still have what this one has rightly removed.
-        let cleaned = cleaned
-            .get(replica.dir.path.as_path())
-            .and_then(|it| it.get(replica.partition));
+        let cleaned = cleaned.get(replica.dir.path.as_path()).and_then(|it| it.get(replica.partition));
         let emptied = replica.log.emptied_segments();
-        let inner = replica.log.gaps.gaps.iter().filter(|gap| {
-            gap.after < gap.from
-                && cleaned < Some(gap.to)
-                && emptied.iter().all(|it| it.0 != gap.from)
-        });
+        let inner =
+            replica.log.gaps.gaps.iter().filter(|gap| {
+                gap.after < gap.from && cleaned < Some(gap.to) && emptied.iter().all(|it| it.0 != gap.from)
+            });
         gaps.extend(inner.map(|gap| (replica, *gap)));
     }
     let mut answers = ask_leaders(host, &gaps).unwrap_or_default().into_iter();
@@ -43,13 +37,7 @@ pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut Miss
                 gap.from,
                 gap.to.plus(-1)
             );
-            if !config
-                .of(&replica.partition.topic)
-                .0
-                .cleanup_policy
-                .value
-                .compacts()
-            {
+            if !config.of(&replica.partition.topic).0.cleanup_policy.value.compacts() {
                 finding.severity = Severity::Loss;
             }
             let range = (Some(gap.from), Some(gap.to));
@@ -60,12 +48,7 @@ pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut Miss
         }
         let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, "");
         (problem.rule, problem.finding) = (REMOVED_MIDDLE, finding);
-        found.problems.push(
-            problem
-                .dir(&replica.dir.path)
-                .partition(name)
-                .next(host.refetch_advice(replica)),
-        );
+        found.problems.push(problem.dir(&replica.dir.path).partition(name).next(host.refetch_advice(replica)));
         found.replace_gap(replica, gap.after);
     }
 }
@@ -83,8 +66,7 @@ fn ask_leaders(host: &Host<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Ve
                     return Some(false);
                 }
                 let fetch = client.fetch_uncommitted(copy.leader, replica.partition, from, 1);
-                let batch =
-                    BatchHeader::decode(&timeout_at(deadline, fetch).await.ok()?.ok()?.records)?;
+                let batch = BatchHeader::decode(&timeout_at(deadline, fetch).await.ok()?.ok()?.records)?;
                 let is_inside = batch.base_offset < gap.to;
                 // An empty batch says nothing about the rest of the gap.
                 (!is_inside || batch.records_count > 0).then_some(is_inside)

@@ -100,9 +100,7 @@ impl MissingRecords {
             let old = old_disk::report(host, replicas, last_stop, found);
             if old.is_empty() {
                 let dirs = facts.dirs.iter();
-                found
-                    .problems
-                    .extend(dirs.filter_map(|dir| own_writes::problem(host, dir, replicas, plan?)));
+                found.problems.extend(dirs.filter_map(|dir| own_writes::problem(host, dir, replicas, plan?)));
                 found.awaits_commits = inspection.has_cluster_answer();
             } else if let Some(plan) = plan {
                 commits::report(host, replicas, plan, &old, found);
@@ -111,16 +109,8 @@ impl MissingRecords {
     }
 
     /// Finds the followers without their oldest segments. It reads the metadata log only on a suspicion.
-    fn while_running(
-        context: &Context,
-        inspection: &Inspection,
-        facts: &StartupFacts,
-    ) -> Option<Self> {
-        facts
-            .dirs
-            .iter()
-            .flat_map(LogDirFacts::logs)
-            .find(|log| head::is_suspect(log))?;
+    fn while_running(context: &Context, inspection: &Inspection, facts: &StartupFacts) -> Option<Self> {
+        facts.dirs.iter().flat_map(LogDirFacts::logs).find(|log| head::is_suspect(log))?;
         let search = |it: &Inspection| {
             Self::search(context, it, facts, |host, replicas, found| {
                 head::report(host, replicas, found);
@@ -129,12 +119,8 @@ impl MissingRecords {
         if inspection.topics.image.is_some() {
             return Some(search(inspection));
         }
-        let mut read = Inspection::of_any_state(
-            context,
-            inspection.candidate.clone(),
-            ReadWhileRunning::StructureOnly,
-        )
-        .ok()?;
+        let mut read =
+            Inspection::of_any_state(context, inspection.candidate.clone(), ReadWhileRunning::StructureOnly).ok()?;
         read.read_metadata(context).ok()?;
         if inspection.has_cluster_answer() {
             read.ask_cluster(context);
@@ -176,28 +162,19 @@ impl MissingRecords {
         problems.retain(|it| {
             let place = it.partition.as_ref().zip(it.finding.file.as_ref());
             it.finding.code != FindingCode::SegmentMissing
-                || !self
-                    .replaced
-                    .iter()
-                    .any(|(name, file)| place == Some((name, file)))
+                || !self.replaced.iter().any(|(name, file)| place == Some((name, file)))
         });
         problems.extend(self.problems);
         let key = |it: &LossEntry| (it.cause, it.state, it.last_offset);
         loss.entries.retain(|old| {
             old.last_offset.is_none()
-                || !self
-                    .losses
-                    .iter()
-                    .any(|new| key(new) == key(old) && new.partition == old.partition)
+                || !self.losses.iter().any(|new| key(new) == key(old) && new.partition == old.partition)
         });
         loss.merge(self.losses);
     }
 
     fn replace_gap(&mut self, replica: &Replica<'_>, segment: Offset) {
-        self.replaced.push((
-            replica.log.dir_name.clone(),
-            segment_file_name(segment, FileKind::Log),
-        ));
+        self.replaced.push((replica.log.dir_name.clone(), segment_file_name(segment, FileKind::Log)));
     }
 
     fn search(
@@ -207,22 +184,14 @@ impl MissingRecords {
         report: impl for<'a> FnOnce(&Host<'a>, &[Replica<'a>], &mut Self),
     ) -> Self {
         let mut found = Self::default();
-        let Some(id) = inspection
-            .node_id()
-            .filter(|_| inspection.presence.is_down() || inspection.presence.is_running())
+        let Some(id) =
+            inspection.node_id().filter(|_| inspection.presence.is_down() || inspection.presence.is_running())
         else {
             return found;
         };
-        let host = Host {
-            id,
-            context,
-            inspection,
-            facts,
-        };
+        let host = Host { id, context, inspection, facts };
         let logs = (facts.dirs.iter()).flat_map(|dir| dir.logs().map(move |log| (dir, log)));
-        let replicas: Vec<_> = logs
-            .filter_map(|(dir, log)| host.replica(dir, log))
-            .collect();
+        let replicas: Vec<_> = logs.filter_map(|(dir, log)| host.replica(dir, log)).collect();
         report(&host, &replicas, &mut found);
         found
     }
@@ -234,23 +203,16 @@ impl<'a> Host<'a> {
         let DirName::Normal(partition) = &log.parsed else {
             return None;
         };
-        let (topic_id, assigned, isr, leader, leader_epoch) =
-            if let Some(cluster) = self.inspection.cluster() {
-                let it = cluster.metadata.partitions.get(partition)?;
-                let id = cluster.metadata.topic_ids.get(&partition.topic).copied();
-                (id, &*it.replicas, &*it.isr, it.leader, it.leader_epoch)
-            } else {
-                let image = self.image()?;
-                let it = image.partition(partition)?;
-                let id = image.topic(&partition.topic)?.assigned_id();
-                (
-                    id,
-                    &*it.replicas,
-                    &*it.isr,
-                    it.leader,
-                    Some(it.leader_epoch),
-                )
-            };
+        let (topic_id, assigned, isr, leader, leader_epoch) = if let Some(cluster) = self.inspection.cluster() {
+            let it = cluster.metadata.partitions.get(partition)?;
+            let id = cluster.metadata.topic_ids.get(&partition.topic).copied();
+            (id, &*it.replicas, &*it.isr, it.leader, it.leader_epoch)
+        } else {
+            let image = self.image()?;
+            let it = image.partition(partition)?;
+            let id = image.topic(&partition.topic)?.assigned_id();
+            (id, &*it.replicas, &*it.isr, it.leader, Some(it.leader_epoch))
+        };
         let ours = log.topic_id();
         let is_same_topic = ours.zip(topic_id).is_none_or(|(ours, id)| ours == id);
         (is_same_topic && assigned.contains(&self.id)).then_some(Replica {
@@ -267,16 +229,11 @@ impl<'a> Host<'a> {
     fn image(&self) -> Option<&'a MetadataImage> {
         let topics = &self.inspection.topics;
         let is_usable = self.inspection.presence.is_running() && topics.damage.is_none();
-        self.facts
-            .image
-            .as_deref()
-            .or(topics.image.as_deref().filter(|_| is_usable))
+        self.facts.image.as_deref().or(topics.image.as_deref().filter(|_| is_usable))
     }
 
     fn config(&self) -> EffectiveConfig {
-        let Inspection {
-            candidate, topics, ..
-        } = self.inspection;
+        let Inspection { candidate, topics, .. } = self.inspection;
         EffectiveConfig::new(candidate, topics, Some(self.id), self.facts.version)
             .without(self.inspection.config_edits(self.context))
     }
@@ -284,12 +241,7 @@ impl<'a> Host<'a> {
     /// Returns the checkpoint file `name` of each log dir.
     fn checkpoints(&self, name: &str) -> HashMap<&'a Path, OffsetCheckpoint> {
         let parsed = self.facts.dirs.iter().filter_map(|dir| {
-            let bytes = dir
-                .checkpoints
-                .iter()
-                .find(|it| it.name == name)?
-                .file
-                .bytes()?;
+            let bytes = dir.checkpoints.iter().find(|it| it.name == name)?.file.bytes()?;
             Some((dir.path.as_path(), OffsetCheckpoint::parse(bytes).ok()?))
         });
         parsed.collect()
@@ -299,12 +251,21 @@ impl<'a> Host<'a> {
     fn refetch_advice(&self, replica: &Replica<'_>) -> String {
         let (options, partition) = (repeated_options(self.context), replica.partition);
         match self.inspection.cluster() {
-_ if self.inspection.presence.is_running() => format!("Stop the broker before it becomes leader, then run krescue{options} preflight."),
-Some(it) if it.proof(partition).is_some() => format!("Refetch the replica: krescue{options} recover --hand-over clean --decide {partition}=set-aside"),
-Some(it) if it.leaders.contains_key(partition) => "Check again once this broker is out of the ISR, or copy the missing segments from another replica.".to_owned(),
-_ => format!("Start {} first, then check with krescue{options} preflight whether the leader has the missing records.",
-brokers(replica.assigned.iter().copied().filter(|id| *id != self.id))),
-}
+            _ if self.inspection.presence.is_running() => {
+                format!("Stop the broker before it becomes leader, then run krescue{options} preflight.")
+            }
+            Some(it) if it.proof(partition).is_some() => format!(
+                "Refetch the replica: krescue{options} recover --hand-over clean --decide {partition}=set-aside"
+            ),
+            Some(it) if it.leaders.contains_key(partition) => {
+                "Check again once this broker is out of the ISR, or copy the missing segments from another replica."
+                    .to_owned()
+            }
+            _ => format!(
+                "Start {} first, then check with krescue{options} preflight whether the leader has the missing records.",
+                brokers(replica.assigned.iter().copied().filter(|id| *id != self.id))
+            ),
+        }
     }
 
     /// Checks whether no other broker is in sync, so that Kafka may continue the log from this replica's end.

@@ -46,47 +46,25 @@ pub(super) fn report<'a>(
     // This fetches the whole metadata log, so it only confirms a suspicion.
     let current = LazyCell::new(|| {
         host.inspection.cluster()?;
-        committed_image(host.context, host.inspection)?
-            .broker(host.id)
-            .cloned()
+        committed_image(host.context, host.inspection)?.broker(host.id).cloned()
     });
-    let dirs = host
-        .facts
-        .dirs
-        .iter()
-        .filter(|dir| dir.logs().next().is_some());
-    let marked = |dir: &LogDirFacts| {
-        dir.is_clean()
-            .then(|| read_broker_epoch(host.inspection.disk(), &dir.path))?
-    };
+    let dirs = host.facts.dirs.iter().filter(|dir| dir.logs().next().is_some());
+    let marked = |dir: &LogDirFacts| dir.is_clean().then(|| read_broker_epoch(host.inspection.disk(), &dir.path))?;
     let dirs: Vec<_> = dirs.map(|dir| (dir, marked(dir))).collect();
-    let has_served =
-        |run: &BrokerImage| !run.fenced || dirs.iter().any(|it| it.1 == Some(run.broker_epoch));
+    let has_served = |run: &BrokerImage| !run.fenced || dirs.iter().any(|it| it.1 == Some(run.broker_epoch));
     let mut old = OldDirs::new();
     for &(dir, marked) in &dirs {
-        let held: Vec<_> = replicas
-            .iter()
-            .filter(|it| it.dir.path == dir.path)
-            .collect();
+        let held: Vec<_> = replicas.iter().filter(|it| it.dir.path == dir.path).collect();
         let before = |run: &BrokerImage| {
-            let (on_disk, last) = (
-                marked.or(stored.map(|it| it.broker_epoch))?,
-                run.broker_epoch,
-            );
-            (on_disk < last && was_online(host, dir, Some(run)))
-                .then_some(Age::EarlierRun { on_disk, last })
+            let (on_disk, last) = (marked.or(stored.map(|it| it.broker_epoch))?, run.broker_epoch);
+            (on_disk < last && was_online(host, dir, Some(run))).then_some(Age::EarlierRun { on_disk, last })
         };
         let age = if has_led_since(host, &held, marked.is_some()) {
-            stored
-                .and_then(before)
-                .or_else(|| before(current.as_ref()?))
+            stored.and_then(before).or_else(|| before(current.as_ref()?))
         } else {
             stored.filter(|it| has_served(it)).and_then(before)
         };
-        let by_time = || {
-            unwritten(host, dir, last_stop?)
-                .filter(|_| !held.is_empty() && was_online(host, dir, stored))
-        };
+        let by_time = || unwritten(host, dir, last_stop?).filter(|_| !held.is_empty() && was_online(host, dir, stored));
         if let Some(age) = age.or_else(by_time) {
             found.problems.push(problem(host, dir, &held, age));
             old.insert(&dir.path, age);
@@ -100,10 +78,7 @@ fn was_online(host: &Host<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>) -> 
     let id = (dir.meta.bytes()).and_then(|it| MetaProperties::parse(it).ok()?.directory_id);
     match run.filter(|it| !it.log_dirs.is_empty()).zip(id) {
         Some((run, id)) => run.log_dirs.contains(&id),
-        None => {
-            host.inspection.candidate.has_configured_log_dirs()
-                && host.facts.exits_on_failure_of(&dir.path)
-        }
+        None => host.inspection.candidate.has_configured_log_dirs() && host.facts.exits_on_failure_of(&dir.path),
     }
 }
 
@@ -111,19 +86,13 @@ fn was_online(host: &Host<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>) -> 
 fn has_led_since(host: &Host<'_>, held: &[&Replica<'_>], is_marked: bool) -> bool {
     // A recovery drops an epoch without records, so without Kafka's marker the local metadata has to be old too.
     let image = host.facts.image.as_ref().filter(|_| !is_marked);
-    let lags = held
-        .iter()
-        .filter(|it| host.is_last_in_sync(it))
-        .filter_map(|it| {
-            let stored = image.and_then(|image| image.partition(it.partition));
-            // An epoch without a leader is the one that the stop began.
-            let led = stored.map(|it| it.leader_epoch.0.saturating_sub(it.leader.is_none().into()));
-            let known = super::epochs(it.log)
-                .last()
-                .map(|last| last.epoch.0)
-                .max(led)?;
-            Some(it.leader_epoch?.0.saturating_sub(known))
-        });
+    let lags = held.iter().filter(|it| host.is_last_in_sync(it)).filter_map(|it| {
+        let stored = image.and_then(|image| image.partition(it.partition));
+        // An epoch without a leader is the one that the stop began.
+        let led = stored.map(|it| it.leader_epoch.0.saturating_sub(it.leader.is_none().into()));
+        let known = super::epochs(it.log).last().map(|last| last.epoch.0).max(led)?;
+        Some(it.leader_epoch?.0.saturating_sub(known))
+    });
     lags.min() >= Some(EPOCHS_TO_NEXT_STOP)
 }
 
@@ -151,16 +120,11 @@ fn problem(host: &Host<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: Age) 
             format!("Its files are from broker epoch {on_disk}, and that run had epoch {last}")
         }
         Age::Unwritten { since, until } => {
-            format!(
-                "Kafka last wrote to it at {}, and ran until {}",
-                since.utc_text(),
-                until.utc_text()
-            )
+            format!("Kafka last wrote to it at {}, and ran until {}", since.utc_text(), until.utc_text())
         }
     };
     let cluster = host.inspection.cluster();
-    let is_refetched =
-        cluster.is_some_and(|cluster| held.iter().all(|it| cluster.proof(it.partition).is_some()));
+    let is_refetched = cluster.is_some_and(|cluster| held.iter().all(|it| cluster.proof(it.partition).is_some()));
     let (effect, next) = if is_refetched {
         ("Kafka will fetch the newer records from the leaders", "")
     } else {
@@ -174,11 +138,5 @@ fn problem(host: &Host<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: Age) 
         "This log dir is older than the broker's last run, as after a restore from a snapshot. {evidence}. {effect}."
     );
     let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    Problem {
-        rule: OLD_DISK,
-        ..problem
-            .severity(Severity::Warning)
-            .dir(&dir.path)
-            .next(next)
-    }
+    Problem { rule: OLD_DISK, ..problem.severity(Severity::Warning).dir(&dir.path).next(next) }
 }

@@ -32,27 +32,15 @@ pub(super) fn problem(
     });
     let exposed: Vec<_> = exposed.map(|it| it.dir_name.clone()).collect();
     exposed.first()?;
-    let whole = plan
-        .partitions()
-        .filter(|it| it.verdict.reaches_end() && !it.findings.iter().any(Finding::is_cut));
-    let ends: HashMap<_, _> = whole
-        .filter_map(|it| Some((it.topic_partition.as_ref()?, it.log_end_offset?)))
-        .collect();
-    let led = replicas
-        .iter()
-        .filter(|it| it.dir.path == dir.path && ends.contains_key(it.partition))
-        .filter_map(|it| {
-            let stored = image
-                .partition(it.partition)
-                .filter(|it| it.leader == Some(host.id))?;
+    let whole = plan.partitions().filter(|it| it.verdict.reaches_end() && !it.findings.iter().any(Finding::is_cut));
+    let ends: HashMap<_, _> = whole.filter_map(|it| Some((it.topic_partition.as_ref()?, it.log_end_offset?))).collect();
+    let led =
+        replicas.iter().filter(|it| it.dir.path == dir.path && ends.contains_key(it.partition)).filter_map(|it| {
+            let stored = image.partition(it.partition).filter(|it| it.leader == Some(host.id))?;
             let written = it.log.segments().last()?.mtime_ns / 1_000_000;
-            let request = EpochRequest {
-                partition: it.partition.clone(),
-                epoch: stored.leader_epoch,
-            };
+            let request = EpochRequest { partition: it.partition.clone(), epoch: stored.leader_epoch };
             let leader = cluster.leaders.get(it.partition)?.leader;
-            (written <= image.timestamp.0.saturating_add(LAST_WRITE_MS))
-                .then_some((leader, request))
+            (written <= image.timestamp.0.saturating_add(LAST_WRITE_MS)).then_some((leader, request))
         });
     let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (leader, request) in led {
@@ -62,10 +50,7 @@ pub(super) fn problem(
     let (partition, ours, theirs) = cluster.ask_again(host.context, |client| async move {
         let deadline = Instant::now() + TIMEOUT;
         for (leader, asked) in requests {
-            let answers = timeout_at(deadline, client.epoch_ends(leader, &asked))
-                .await
-                .ok()?
-                .unwrap_or_default();
+            let answers = timeout_at(deadline, client.epoch_ends(leader, &asked)).await.ok()?.unwrap_or_default();
             // A leader that has deleted all records of an epoch answers with its log start offset. That only grows, so
             // it is asked second.
             let partitions: Vec<_> = answers.keys().cloned().collect();
@@ -92,12 +77,6 @@ pub(super) fn problem(
     );
     let mut problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
     problem.rule = "own_writes";
-    let next =
-        "Restore a newer copy if there is one. Otherwise run krescue groups after the start.";
-    Some(
-        problem
-            .severity(Severity::Warning)
-            .dir(&dir.path)
-            .next(next),
-    )
+    let next = "Restore a newer copy if there is one. Otherwise run krescue groups after the start.";
+    Some(problem.severity(Severity::Warning).dir(&dir.path).next(next))
 }

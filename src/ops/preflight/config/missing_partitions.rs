@@ -5,9 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::format::meta_properties::MetaProperties;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{
-    DirState, History, LogDirFacts, Problem, StartupEffect, StartupFacts,
-};
+use crate::plan::preflight::{DirState, History, LogDirFacts, Problem, StartupEffect, StartupFacts};
 use crate::terms::{TopicPartition, Uuid};
 
 /// How many partitions a message names.
@@ -42,9 +40,7 @@ fn find_missing(facts: &StartupFacts) -> Missing {
         return Missing::default();
     }
     let configured: Option<BTreeSet<Uuid>> = metas.iter().map(|meta| meta.directory_id).collect();
-    let is_dropped = |dir: &Uuid| {
-        !dir.is_reserved() && configured.as_ref().is_some_and(|ids| !ids.contains(dir))
-    };
+    let is_dropped = |dir: &Uuid| !dir.is_reserved() && configured.as_ref().is_some_and(|ids| !ids.contains(dir));
     let history = LazyCell::new(|| History::of(facts));
     let is_being_created = |partition: &TopicPartition| {
         let known = facts.image.as_ref().and_then(|it| it.partition(partition));
@@ -63,11 +59,7 @@ fn find_missing(facts: &StartupFacts) -> Missing {
         };
         list.push(partition);
     }
-    Missing {
-        dropped,
-        removed,
-        unproven,
-    }
+    Missing { dropped, removed, unproven }
 }
 
 /// Reports the missing partitions.
@@ -75,38 +67,27 @@ pub(super) fn missing_partitions(facts: &StartupFacts) -> Vec<Problem> {
     let Some(file) = &facts.config.file else {
         return Vec::new();
     };
-    let Missing {
-        dropped,
-        removed,
-        unproven,
-    } = find_missing(facts);
+    let Missing { dropped, removed, unproven } = find_missing(facts);
     let dropped = problem(
         &dropped,
         Severity::Loss,
         "A log dir that this broker used is not in log.dirs, or its disk was replaced.",
     )
     .map(|problem| {
-        problem
-            .file(file.display().to_string())
-            .line(facts.config.log_dirs_line)
-            .next("Put the log dir back into log.dirs. If its disk is lost, starting the broker gives up these records.")
+        problem.file(file.display().to_string()).line(facts.config.log_dirs_line).next(
+            "Put the log dir back into log.dirs. If its disk is lost, starting the broker gives up these records.",
+        )
     });
-    let restore = "Put the partition dirs back into a log dir. If they are lost, starting the broker gives up their records.";
-    let removed = problem(
-        &removed,
-        Severity::Loss,
-        "Partition dirs that held records are missing.",
-    );
+    let restore =
+        "Put the partition dirs back into a log dir. If they are lost, starting the broker gives up their records.";
+    let removed = problem(&removed, Severity::Loss, "Partition dirs that held records are missing.");
     let unproven = problem(
         &unproven,
         Severity::Warning,
         "Partition dirs are missing. No checkpoint shows records in them, so they may be new or empty.",
     );
     let others = [removed, unproven].into_iter().flatten();
-    dropped
-        .into_iter()
-        .chain(others.map(|problem| problem.next(restore)))
-        .collect()
+    dropped.into_iter().chain(others.map(|problem| problem.next(restore))).collect()
 }
 
 /// Returns each missing partition whose only in-sync replica is this broker's, with the id of its assigned log dir.
@@ -146,10 +127,6 @@ fn problem(partitions: &[TopicPartition], severity: Severity, cause: &str) -> Op
         partitions.len(),
         names.join(", ")
     );
-    let problem =
-        Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(severity);
-    Some(Problem {
-        rule: "log_dir",
-        ..problem
-    })
+    let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(severity);
+    Some(Problem { rule: "log_dir", ..problem })
 }

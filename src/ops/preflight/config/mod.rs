@@ -14,8 +14,7 @@ use crate::ops::preflight::ports::has_role;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
 use crate::settings::{
-    ConfigCheck, ConfigIssue, ConfigIssueKind, ConfigOrigin, SettingsError, Source, Sourced,
-    check_log_dirs, visible,
+    ConfigCheck, ConfigIssue, ConfigIssueKind, ConfigOrigin, SettingsError, Source, Sourced, check_log_dirs, visible,
 };
 use crate::terms::{KafkaVersion, Order, shell};
 
@@ -36,23 +35,15 @@ const FIRST_LEVELS: [(i16, KafkaVersion); 7] = [
 ];
 
 /// Adds the problems of the broker's configuration to `problems`, which stay sorted by severity.
-pub(crate) fn check_config(
-    inspection: &Inspection,
-    facts: &StartupFacts,
-    problems: &mut Vec<Problem>,
-) {
+pub(crate) fn check_config(inspection: &Inspection, facts: &StartupFacts, problems: &mut Vec<Problem>) {
     replace_problems_of_mounts(inspection, problems);
     protect_nested_log_dirs(inspection, problems);
     problems.extend(kraft_files_in_zookeeper_mode(inspection, facts));
     if let Some(edit) = other_log_dirs_in_use(inspection) {
-        let absent = problems
-            .iter_mut()
-            .filter(|it| it.finding.code == FindingCode::LogDir);
+        let absent = problems.iter_mut().filter(|it| it.finding.code == FindingCode::LogDir);
         for problem in absent {
-            problem.finding.next = format!(
-                "If log.dirs has a typo, revert the edit. Otherwise: {}",
-                problem.finding.next
-            );
+            problem.finding.next =
+                format!("If log.dirs has a typo, revert the edit. Otherwise: {}", problem.finding.next);
         }
         problems.push(edit);
     }
@@ -71,11 +62,7 @@ pub(crate) fn check_config(
 pub(crate) fn other_log_dirs_in_use(inspection: &Inspection) -> Option<Problem> {
     let used = dropped_log_dirs(&inspection.candidate, &inspection.presence);
     used.first()?;
-    let used = used
-        .iter()
-        .map(|it| it.display().to_string())
-        .collect::<Vec<_>>()
-        .join(",");
+    let used = used.iter().map(|it| it.display().to_string()).collect::<Vec<_>>().join(",");
     let path = inspection.candidate.broker.path.as_ref()?.display();
     let text = format!("The running broker uses {used}, which log.dirs no longer names.");
     let next = format!(
@@ -83,10 +70,7 @@ pub(crate) fn other_log_dirs_in_use(inspection: &Inspection) -> Option<Problem> 
         shell::quote(&used)
     );
     let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    Some(Problem {
-        rule: RULE,
-        ..problem.severity(Severity::Warning).next(next)
-    })
+    Some(Problem { rule: RULE, ..problem.severity(Severity::Warning).next(next) })
 }
 
 fn setting_problems(inspection: &Inspection) -> Vec<Problem> {
@@ -112,21 +96,14 @@ fn setting_problems(inspection: &Inspection) -> Vec<Problem> {
     };
     let issues = match inspection.version.basis {
         VersionBasis::Given | VersionBasis::Detected => check.issues(inspection.version.version),
-        VersionBasis::Assumed => {
-            check.issues_between(oldest_possible(inspection), inspection.version.version)
-        }
+        VersionBasis::Assumed => check.issues_between(oldest_possible(inspection), inspection.version.version),
     };
     let problems = issues.into_iter();
-    problems
-        .map(|issue| problem_of(inspection, path, issue))
-        .collect()
+    problems.map(|issue| problem_of(inspection, path, issue)).collect()
 }
 
 fn unchecked(text: &str) -> Problem {
-    Problem {
-        rule: UNCHECKED_RULE,
-        ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text)
-    }
+    Problem { rule: UNCHECKED_RULE, ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text) }
 }
 
 /// Returns the oldest release that can read the node's metadata.
@@ -142,34 +119,23 @@ fn problem_of(inspection: &Inspection, path: &Path, issue: ConfigIssue) -> Probl
         ConfigOrigin::Nowhere => (issue.text, None),
         ConfigOrigin::Override => {
             let (text, key) = (issue.text, visible(&issue.key));
-            (
-                format!("{text} The value is from --override {key} on the broker's command line."),
-                None,
-            )
+            (format!("{text} The value is from --override {key} on the broker's command line."), None)
         }
     };
     // A running broker has accepted what krescue cannot judge.
     let is_running = matches!(inspection.presence, Presence::Running { .. });
     let is_release_known = inspection.version.basis != VersionBasis::Assumed;
-    let problem = |at_boot, text: String| Problem {
-        rule: RULE,
-        ..Problem::new(FindingCode::ConfigInvalid, at_boot, text)
-    };
+    let problem =
+        |at_boot, text: String| Problem { rule: RULE, ..Problem::new(FindingCode::ConfigInvalid, at_boot, text) };
     let problem = match issue.kind {
-        ConfigIssueKind::Rejected => problem(
-            StartupEffect::Exits,
-            format!("{text} The broker will not start."),
-        ),
+        ConfigIssueKind::Rejected => problem(StartupEffect::Exits, format!("{text} The broker will not start.")),
         ConfigIssueKind::Suspicious if is_release_known || !is_running => {
             problem(StartupEffect::Nothing, text).severity(Severity::Warning)
         }
         _ if is_running => unchecked(&text),
         _ => unchecked(&text).severity(Severity::Warning),
     };
-    problem
-        .file(path.display().to_string())
-        .line(line)
-        .next(issue.next)
+    problem.file(path.display().to_string()).line(line).next(issue.next)
 }
 
 /// Returns what to do if `error` is about a directory that has the log dir inside it.
@@ -200,9 +166,9 @@ pub(crate) fn refuse_mount_points(dirs: &[PathBuf], flag: &'static str) -> Resul
     let checked = check_log_dirs(&Sourced::new(dirs.to_vec(), Source::Flag { name: flag }));
     let mut broken = checked.into_iter().flat_map(|checked| checked.broken);
     match broken.find(|error| matches!(error, SettingsError::LogDirInSubfolder { .. })) {
-        Some(error) => Err(OpError::usage(error.to_string())
-            .code(ErrorCode::LogDirInvalid)
-            .hint("Name the log dir inside it.")),
+        Some(error) => {
+            Err(OpError::usage(error.to_string()).code(ErrorCode::LogDirInvalid).hint("Name the log dir inside it."))
+        }
         None => Ok(()),
     }
 }
@@ -218,29 +184,19 @@ fn replace_problems_of_mounts(inspection: &Inspection, problems: &mut Vec<Proble
             && inspection.candidate.has_configured_log_dirs()
         {
             let (broker, view) = (&inspection.candidate.broker, inspection.launch.view());
-            let dirs = broker.log_dirs.value.iter().flat_map(|dir| {
-                if *dir == mount {
-                    inside.as_slice()
-                } else {
-                    std::slice::from_ref(dir)
-                }
-            });
+            let dirs = broker
+                .log_dirs
+                .value
+                .iter()
+                .flat_map(|dir| if *dir == mount { inside.as_slice() } else { std::slice::from_ref(dir) });
             let file = broker.path.as_ref().map(|it| view.path(it));
             if broker.log_dirs.value.contains(&mount) {
-                finding.next =
-                    view.config_change((file.as_deref(), None), dirs.map(PathBuf::as_path), None);
+                finding.next = view.config_change((file.as_deref(), None), dirs.map(PathBuf::as_path), None);
             }
         }
         problems.retain(|problem| problem.dir.as_ref() != Some(&mount));
         let problem = Problem::new(finding.code, StartupEffect::Exits, "").dir(&mount);
-        problems.insert(
-            0,
-            Problem {
-                rule: "log_dir",
-                finding,
-                ..problem
-            },
-        );
+        problems.insert(0, Problem { rule: "log_dir", finding, ..problem });
     }
 }
 
@@ -251,8 +207,7 @@ fn protect_nested_log_dirs(inspection: &Inspection, problems: &mut [Problem]) {
             continue;
         };
         let inner = dir.join(name);
-        if problem.finding.code == FindingCode::ForeignName && inner.join(META_PROPERTIES).is_file()
-        {
+        if problem.finding.code == FindingCode::ForeignName && inner.join(META_PROPERTIES).is_file() {
             problem.finding.next = format!(
                 "{} has a meta.properties of its own and may hold the broker's data. If so, name it as the log dir instead of {}.",
                 inspection.launch.as_seen_by_broker(&inner).display(),
@@ -276,10 +231,7 @@ fn kraft_files_in_zookeeper_mode(inspection: &Inspection, facts: &StartupFacts) 
                 Otherwise set version=0 in this file and rename node.id to broker.id.";
     dirs.map(|dir| {
         let problem = Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, text);
-        Problem {
-            rule: "meta_properties",
-            ..problem.dir(&dir.path).file(META_PROPERTIES).next(next)
-        }
+        Problem { rule: "meta_properties", ..problem.dir(&dir.path).file(META_PROPERTIES).next(next) }
     })
     .collect()
 }

@@ -8,16 +8,11 @@ use crate::engine::{inspect_metadata_dir, read_bootstrap_file, read_metadata_dir
 use crate::ops::broker::{Inspection, Presence, VersionBasis};
 use crate::ops::preflight::ports::has_role;
 use crate::plan::metadata::{may_be_repaired, retention_reminder};
-use crate::plan::preflight::{
-    LogContents, METADATA_LOG_DIR, MetadataLogFacts, Problem, QuorumConfig, StartupFacts,
-};
+use crate::plan::preflight::{LogContents, METADATA_LOG_DIR, MetadataLogFacts, Problem, QuorumConfig, StartupFacts};
 use crate::settings::BrokerConfig;
 
 /// Internal settings with which a release accepts feature levels that it does not yet support.
-const UNSTABLE_FEATURE_KEYS: [&str; 2] = [
-    "unstable.feature.versions.enable",
-    "unstable.metadata.versions.enable",
-];
+const UNSTABLE_FEATURE_KEYS: [&str; 2] = ["unstable.feature.versions.enable", "unstable.metadata.versions.enable"];
 
 /// Whether the metadata log may be read while a broker is using it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,11 +26,8 @@ pub(super) fn configured_metadata_dir(inspection: &Inspection) -> Option<PathBuf
     let broker = &inspection.candidate.broker;
     let configured = &broker.metadata_log_dir.as_ref()?.value;
     let named = &broker.log_dirs.value;
-    let is_replaced =
-        !inspection.candidate.has_configured_log_dirs() && !named.contains(configured);
-    let copy = named
-        .iter()
-        .find(|dir| is_replaced && crate::disk::is_answering_dir(&dir.join(METADATA_LOG_DIR)));
+    let is_replaced = !inspection.candidate.has_configured_log_dirs() && !named.contains(configured);
+    let copy = named.iter().find(|dir| is_replaced && crate::disk::is_answering_dir(&dir.join(METADATA_LOG_DIR)));
     Some(copy.unwrap_or(configured).clone())
 }
 
@@ -50,12 +42,9 @@ pub(crate) fn metadata_log_facts(
     MetadataLogFacts {
         quorum: quorum_config(&inspection.candidate.broker),
         is_release_certain: is_release_certain(inspection),
-        bootstrap: home
-            .map(|home| read_bootstrap_file(inspection.disk(), home))
-            .unwrap_or_default(),
-        contents: home.map_or(LogContents::Absent, |home| {
-            contents(inspection, &home.join(METADATA_LOG_DIR), while_running)
-        }),
+        bootstrap: home.map(|home| read_bootstrap_file(inspection.disk(), home)).unwrap_or_default(),
+        contents: home
+            .map_or(LogContents::Absent, |home| contents(inspection, &home.join(METADATA_LOG_DIR), while_running)),
     }
 }
 
@@ -65,12 +54,7 @@ pub(super) fn retention_problem(facts: &StartupFacts) -> Option<Problem> {
         return retention_reminder(image);
     }
     let home = facts.config.metadata_dir.as_ref()?;
-    let mut logs = facts
-        .dirs
-        .iter()
-        .find(|it| it.path == *home)?
-        .partitions
-        .iter();
+    let mut logs = facts.dirs.iter().find(|it| it.path == *home)?.partitions.iter();
     logs.find(|it| it.is_metadata_log() && may_be_repaired(it))?;
     let folded = read_metadata_dir(&RealStorage, &home.join(METADATA_LOG_DIR), None);
     retention_reminder(&folded.ok()??.image)
@@ -82,11 +66,7 @@ fn contents(inspection: &Inspection, dir: &Path, while_running: WhileRunning) ->
         return LogContents::Absent;
     }
     let known = inspection.topics.inspected.as_ref();
-    let result = match (
-        known.filter(|known| known.path == dir),
-        &inspection.presence,
-        while_running,
-    ) {
+    let result = match (known.filter(|known| known.path == dir), &inspection.presence, while_running) {
         (Some(known), ..) => known.result.clone(),
         (None, Presence::Running { .. }, WhileRunning::Skip) => return LogContents::BrokerRunning,
         (None, Presence::Unknown { .. }, WhileRunning::Skip) => {
@@ -100,17 +80,9 @@ fn contents(inspection: &Inspection, dir: &Path, while_running: WhileRunning) ->
 /// Returns whether krescue's tables for Apache Kafka describe the installed release.
 fn is_release_certain(inspection: &Inspection) -> bool {
     let properties = &inspection.candidate.broker.properties;
-    let is_on = |key: &&str| {
-        properties
-            .get(*key)
-            .is_some_and(|on| on.trim().eq_ignore_ascii_case("true"))
-    };
+    let is_on = |key: &&str| properties.get(*key).is_some_and(|on| on.trim().eq_ignore_ascii_case("true"));
     // Confluent Server adds features and record types. Confluent's community jars end in -ccs.
-    let is_confluent_server = inspection
-        .candidate
-        .jar
-        .as_ref()
-        .is_some_and(|(jar, _)| jar.jar.ends_with("-ce.jar"));
+    let is_confluent_server = inspection.candidate.jar.as_ref().is_some_and(|(jar, _)| jar.jar.ends_with("-ce.jar"));
     inspection.version.basis != VersionBasis::Assumed
         && !is_newer_than_known(inspection.version.version)
         && !is_confluent_server
@@ -124,11 +96,7 @@ fn quorum_config(broker: &BrokerConfig) -> Option<QuorumConfig> {
     }
     let list = |key: &str| -> Vec<&str> {
         let value = broker.properties.get(key).map_or("", String::as_str);
-        value
-            .split(',')
-            .map(str::trim)
-            .filter(|item| !item.is_empty())
-            .collect()
+        value.split(',').map(str::trim).filter(|item| !item.is_empty()).collect()
     };
     let voters = list("controller.quorum.voters");
     let servers = list("controller.quorum.bootstrap.servers");
@@ -136,10 +104,7 @@ fn quorum_config(broker: &BrokerConfig) -> Option<QuorumConfig> {
     Some(QuorumConfig {
         is_broker,
         is_controller,
-        static_voters: voters
-            .iter()
-            .filter_map(|voter| voter.split_once('@')?.0.trim().parse().ok())
-            .collect(),
+        static_voters: voters.iter().filter_map(|voter| voter.split_once('@')?.0.trim().parse().ok()).collect(),
         bootstrap_servers: servers.len(),
         bootstraps_from_itself: matches!(servers[..], [server] if may_be_own(server, &own_listeners)),
     })
@@ -149,7 +114,5 @@ fn quorum_config(broker: &BrokerConfig) -> Option<QuorumConfig> {
 /// compared: taking a node for the only voter is the cautious mistake.
 fn may_be_own(server: &str, listeners: &[&str]) -> bool {
     let port = |address: &str| address.rsplit_once(':')?.1.parse::<u16>().ok();
-    listeners
-        .iter()
-        .any(|listener| port(listener) == port(server))
+    listeners.iter().any(|listener| port(listener) == port(server))
 }

@@ -10,8 +10,7 @@ use crate::engine::{Reading, StartupReadProgress, StartupReader};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::log::{FindingCode, Severity};
 use crate::observe::{
-    Heap, heap_of, is_broker, max_map_count, mount_error, named_mounts, open_files_of, seconds_of,
-    unit_setting,
+    Heap, heap_of, is_broker, max_map_count, mount_error, named_mounts, open_files_of, seconds_of, unit_setting,
 };
 use crate::ops::Context;
 use crate::ops::broker::{Inspection, Presence};
@@ -25,9 +24,8 @@ use crate::ops::preflight::ports::{controllers, has_role, listeners};
 use crate::ops::preflight::zookeeper::zookeeper_problem;
 use crate::plan::preflight::advise_evacuated_in;
 use crate::plan::preflight::{
-    ConfigFacts, ExpectedMount, Grace, HostFacts, Limit, LogDirFacts, MetadataStore,
-    PartitionFacts, Problem, StartupEffect, StartupFacts, StartupUser, StopFacts,
-    check_startup_with_metadata,
+    ConfigFacts, ExpectedMount, Grace, HostFacts, Limit, LogDirFacts, MetadataStore, PartitionFacts, Problem,
+    StartupEffect, StartupFacts, StartupUser, StopFacts, check_startup_with_metadata,
 };
 use crate::settings::{BrokerConfig, Source};
 use crate::terms::KafkaVersion;
@@ -52,11 +50,7 @@ pub fn startup_facts_with_progress(
 }
 
 fn read_dirs(inspection: &Inspection, progress: &StartupReadProgress) -> Vec<LogDirFacts> {
-    let reading = if inspection.skips_batches() {
-        Reading::Structure
-    } else {
-        Reading::AsBoot
-    };
+    let reading = if inspection.skips_batches() { Reading::Structure } else { Reading::AsBoot };
     let config_of = inspection.topics.lookup();
     let reader = StartupReader {
         is_compacted: &|topic| config_of(topic).compact,
@@ -76,11 +70,7 @@ pub(crate) fn startup_facts_of_dirs(
     dirs: Vec<LogDirFacts>,
 ) -> StartupFacts {
     let broker = &inspection.candidate.broker;
-    let ports = if inspection.launch.is_in_container() {
-        Ports::Leave
-    } else {
-        ports
-    };
+    let ports = if inspection.launch.is_in_container() { Ports::Leave } else { ports };
     let metadata_dir = configured_metadata_dir(inspection).or_else(|| {
         let holds = |dir: &&LogDirFacts| {
             let mut logs = dir.partitions.iter();
@@ -90,11 +80,7 @@ pub(crate) fn startup_facts_of_dirs(
     });
     // Without a configuration, `meta.properties` shows the mode: it has version 0 in ZooKeeper mode.
     let has_kraft_dir = || dirs.iter().any(LogDirFacts::is_kraft);
-    let has_roles = !broker
-        .process_roles
-        .as_deref()
-        .unwrap_or_default()
-        .is_empty();
+    let has_roles = !broker.process_roles.as_deref().unwrap_or_default().is_empty();
     let uses_zookeeper = !has_roles && broker.properties.contains_key("zookeeper.connect");
     let is_kraft = !uses_zookeeper
         && (inspection.version.version >= KafkaVersion::new(4, 0, 0)
@@ -107,9 +93,7 @@ pub(crate) fn startup_facts_of_dirs(
         (unit, pid) => heap_of(root, unit, pid),
     };
     let mut image = inspection.topics.image.clone();
-    if let (Some(image), Some(cluster), Some(id)) =
-        (&mut image, inspection.cluster(), inspection.node_id())
-    {
+    if let (Some(image), Some(cluster), Some(id)) = (&mut image, inspection.cluster(), inspection.node_id()) {
         cluster.update_leaders(image, id);
     }
     StartupFacts {
@@ -117,30 +101,17 @@ pub(crate) fn startup_facts_of_dirs(
         now: context.now,
         config: ConfigFacts {
             // The rules name this file in their advice.
-            file: broker
-                .path
-                .as_ref()
-                .map(|it| inspection.launch.as_seen_by_broker(it)),
-            ..config_facts(
-                broker,
-                metadata_dir,
-                inspection.identity.node_id,
-                is_kraft,
-                ports,
-            )
+            file: broker.path.as_ref().map(|it| inspection.launch.as_seen_by_broker(it)),
+            ..config_facts(broker, metadata_dir, inspection.identity.node_id, is_kraft, ports)
         },
         user: user(root, unit, inspection.candidate.pid, &dirs),
         host: HostFacts {
             open_files: open_files(root, unit, inspection.candidate.pid),
             map_count: max_map_count(root),
-            heap: heap.map(|heap| Limit {
-                value: heap.bytes,
-                source: heap.source,
-            }),
+            heap: heap.map(|heap| Limit { value: heap.bytes, source: heap.source }),
             mounts: mounts(root, &dirs),
             // Files that a demo writes get the time of the wall clock, not the demo's.
-            clock: (!context.now_given && context.whose == crate::ops::DataOrigin::Broker)
-                .then_some(context.now),
+            clock: (!context.now_given && context.whose == crate::ops::DataOrigin::Broker).then_some(context.now),
         },
         dirs,
         image,
@@ -174,11 +145,7 @@ fn config_facts(
         .map_or(0, |voters| voters.split(',').count());
     ConfigFacts {
         file: broker.path.clone(),
-        node_id: broker
-            .node_id
-            .as_ref()
-            .map(|id| id.value)
-            .or(stored_node_id),
+        node_id: broker.node_id.as_ref().map(|id| id.value).or(stored_node_id),
         metadata: if has_role(broker, "controller") && voters <= 1 {
             MetadataStore::HereAlone
         } else if !roles.is_empty() || is_kraft {
@@ -201,17 +168,11 @@ fn config_facts(
 /// Checks whether the node is a controller whose quorum is not fixed by its configuration.
 pub(crate) fn is_dynamic_controller(broker: &BrokerConfig) -> bool {
     has_role(broker, "controller")
-        && (broker.properties.get("controller.quorum.voters"))
-            .is_none_or(|voters| voters.trim().is_empty())
+        && (broker.properties.get("controller.quorum.voters")).is_none_or(|voters| voters.trim().is_empty())
 }
 
 /// Finds the user that the broker runs as: from the process, the unit, or the owner of `meta.properties`.
-fn user(
-    root: &Path,
-    unit: Option<&str>,
-    pid: Option<u32>,
-    dirs: &[LogDirFacts],
-) -> Option<StartupUser> {
+fn user(root: &Path, unit: Option<&str>, pid: Option<u32>, dirs: &[LogDirFacts]) -> Option<StartupUser> {
     use std::os::unix::fs::MetadataExt as _;
     let of_process = pid.and_then(|pid| {
         let stat = std::fs::metadata(root.join(format!("proc/{pid}"))).ok()?;
@@ -221,18 +182,8 @@ fn user(
         let unit = unit?;
         let setting = unit_setting(root, unit, "User")?;
         let source = setting.source("User");
-        let of_name = || {
-            Some(
-                nix::unistd::User::from_name(&setting.value)
-                    .ok()??
-                    .uid
-                    .as_raw(),
-            )
-        };
-        Some(named_user(
-            setting.value.parse().ok().or_else(of_name)?,
-            source,
-        ))
+        let of_name = || Some(nix::unistd::User::from_name(&setting.value).ok()??.uid.as_raw());
+        Some(named_user(setting.value.parse().ok().or_else(of_name)?, source))
     };
     let of_file = || {
         dirs.iter().find_map(|dir| {
@@ -249,9 +200,7 @@ fn user(
 }
 
 fn named_user(uid: u32, source: String) -> StartupUser {
-    let user = nix::unistd::User::from_uid(nix::unistd::Uid::from_raw(uid))
-        .ok()
-        .flatten();
+    let user = nix::unistd::User::from_uid(nix::unistd::Uid::from_raw(uid)).ok().flatten();
     let mut gids = Vec::new();
     if let Some(user) = &user {
         gids.push(user.gid.as_raw());
@@ -260,12 +209,7 @@ fn named_user(uid: u32, source: String) -> StartupUser {
             .and_then(|name| nix::unistd::getgrouplist(&name, user.gid).ok());
         gids.extend(groups.into_iter().flatten().map(nix::unistd::Gid::as_raw));
     }
-    StartupUser {
-        uid,
-        gids,
-        name: user.map_or_else(|| uid.to_string(), |user| user.name),
-        source,
-    }
+    StartupUser { uid, gids, name: user.map_or_else(|| uid.to_string(), |user| user.name), source }
 }
 
 /// Finds the broker's limit on open files: from the process, the unit, or else krescue's own limit.
@@ -274,10 +218,7 @@ fn open_files(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Limit
     if let Some(pid) = pid
         && let Some(value) = open_files_of(root, pid)
     {
-        return Some(Limit {
-            value,
-            source: format!("the limit of process {pid}"),
-        });
+        return Some(Limit { value, source: format!("the limit of process {pid}") });
     }
     if let Some(unit) = unit {
         let setting = unit_setting(root, unit, "LimitNOFILE");
@@ -293,10 +234,7 @@ fn open_files(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Limit
                     source: setting.source("LimitNOFILE"),
                 }
             }
-            None => Limit {
-                value: 524_288,
-                source: format!("systemd's default, as {unit} sets no LimitNOFILE="),
-            },
+            None => Limit { value: 524_288, source: format!("systemd's default, as {unit} sets no LimitNOFILE=") },
         });
     }
     Some(Limit {
@@ -315,9 +253,7 @@ fn mounts(root: &Path, dirs: &[LogDirFacts]) -> Vec<ExpectedMount> {
         .map(|mount| {
             let is_mounted = present.iter().any(|of| of.mount_point == mount.mount_point);
             ExpectedMount {
-                error: (!is_mounted)
-                    .then(|| mount_error(root, &mount.source))
-                    .flatten(),
+                error: (!is_mounted).then(|| mount_error(root, &mount.source)).flatten(),
                 mount_point: mount.mount_point,
                 source: mount.source,
                 told_by: mount.told_by,
@@ -387,24 +323,17 @@ pub(crate) fn stop_facts(inspection: &Inspection) -> StopFacts {
     let root = Path::new("/");
     let unit = inspection.candidate.unit.as_deref();
     let pid = inspection.presence.pid().or(inspection.candidate.pid);
-    let cgroup = pid
-        .and_then(|pid| std::fs::read_to_string(root.join(format!("proc/{pid}/cgroup"))).ok())
-        .unwrap_or_default();
-    let in_container = ["kubepods", "docker", "containerd", "libpod", "crio"]
-        .iter()
-        .any(|word| cgroup.contains(word));
+    let cgroup =
+        pid.and_then(|pid| std::fs::read_to_string(root.join(format!("proc/{pid}/cgroup"))).ok()).unwrap_or_default();
+    let in_container = ["kubepods", "docker", "containerd", "libpod", "crio"].iter().any(|word| cgroup.contains(word));
     let setting = |key: &str| unit.and_then(|unit| unit_setting(root, unit, key));
     let timeout = setting("TimeoutStopSec").or_else(|| setting("TimeoutSec"));
-    let kills = setting("SendSIGKILL").is_none_or(|kills| {
-        !["no", "false", "off", "0"].contains(&kills.value.to_ascii_lowercase().as_str())
-    });
+    let kills = setting("SendSIGKILL")
+        .is_none_or(|kills| !["no", "false", "off", "0"].contains(&kills.value.to_ascii_lowercase().as_str()));
     let limited = timeout.as_ref().map(|timeout| seconds_of(&timeout.value));
     let grace = match (unit, timeout, limited) {
         (Some(_), _, _) if !kills => Grace::Unlimited("the unit sets SendSIGKILL=no".to_owned()),
-        (_, Some(timeout), Some(Some(seconds))) => Grace::Seconds {
-            seconds,
-            source: timeout.source("TimeoutStopSec"),
-        },
+        (_, Some(timeout), Some(Some(seconds))) => Grace::Seconds { seconds, source: timeout.source("TimeoutStopSec") },
         (_, Some(timeout), _) => {
             let source = timeout.source("TimeoutStopSec");
             Grace::Unlimited(format!("there is no timeout ({source})"))
@@ -414,28 +343,20 @@ pub(crate) fn stop_facts(inspection: &Inspection) -> StopFacts {
             seconds: SYSTEMD_STOP_S,
             source: format!("systemd's default, as {unit} sets no TimeoutStopSec="),
         },
-        (None, None, _) => {
-            Grace::Unlimited("no systemd unit is known to stop the broker".to_owned())
-        }
+        (None, None, _) => Grace::Unlimited("no systemd unit is known to stop the broker".to_owned()),
     };
     let plain = &inspection.candidate.broker.properties;
     StopFacts {
         grace,
-        signal: setting("KillSignal")
-            .map(|signal| (signal.value.clone(), signal.source("KillSignal"))),
+        signal: setting("KillSignal").map(|signal| (signal.value.clone(), signal.source("KillSignal"))),
         controlled_shutdown: plain
             .get("controlled.shutdown.enable")
             .map(|enable| enable.trim().eq_ignore_ascii_case("true")),
-        retry_keys: [
-            "controlled.shutdown.max.retries",
-            "controlled.shutdown.retry.backoff.ms",
-        ]
-        .into_iter()
-        .filter(|key| plain.contains_key(*key))
-        .collect(),
-        min_isr: plain
-            .get("min.insync.replicas")
-            .and_then(|min| min.trim().parse().ok()),
+        retry_keys: ["controlled.shutdown.max.retries", "controlled.shutdown.retry.backoff.ms"]
+            .into_iter()
+            .filter(|key| plain.contains_key(*key))
+            .collect(),
+        min_isr: plain.get("min.insync.replicas").and_then(|min| min.trim().parse().ok()),
         dirty_bytes: dirty_bytes(root),
         runs: inspection.presence.is_running(),
     }

@@ -100,9 +100,8 @@ pub(crate) fn follow_startup(
         Some(path) => {
             let broker = Broker::find(context).ok();
             candidate = broker.as_ref().map(|it| it.inspection.candidate.clone());
-            let log = LogSource::file(path).map_err(|error| {
-                cannot_read(&format!("the server log {}", path.display()), &error)
-            })?;
+            let log = LogSource::file(path)
+                .map_err(|error| cannot_read(&format!("the server log {}", path.display()), &error))?;
             (broker.filter(|broker| broker.logs_to(path)), Ok(log))
         }
         None => {
@@ -140,20 +139,15 @@ pub(crate) fn follow_startup(
     if let Some(why) = watch.no_log() {
         listener(Update::WithoutLog(why))?;
     }
-    let recorder = request
-        .record
-        .map(|file| begin_recording(context, file, broker.as_ref()));
+    let recorder = request.record.map(|file| begin_recording(context, file, broker.as_ref()));
     let mut follower = Follower {
         context,
-        candidate: inspection
-            .map(|inspection| inspection.candidate.clone())
-            .or(candidate),
+        candidate: inspection.map(|inspection| inspection.candidate.clone()).or(candidate),
         saw_locks_released: false,
         was_up: request.log.is_some()
             && origin == Origin::Own
             && process.is_some()
-            && inspection
-                .is_some_and(|it| matches!(starting_process(it), Err(StartupProbe::NotStarting))),
+            && inspection.is_some_and(|it| matches!(starting_process(it), Err(StartupProbe::NotStarting))),
         verdict,
         until_in_sync: request.until_in_sync,
         watch,
@@ -161,8 +155,7 @@ pub(crate) fn follow_startup(
         listener,
         recorder: recorder.transpose()?,
         catch_up: inspection.and_then(CatchUpWatch::find),
-        first_pass: inspection
-            .map(|inspection| FirstPassWatch::start(context, &inspection.candidate)),
+        first_pass: inspection.map(|inspection| FirstPassWatch::start(context, &inspection.candidate)),
     };
     follower.run()
 }
@@ -211,10 +204,7 @@ fn wait_for_log(
                 listener(Update::LastStop(stop))?;
             }
             if let Some(step) = stop_first(&broker.inspection, &report) {
-                listener(Update::Verdict {
-                    text: &report.assessment.headline(),
-                    stop: step.text().as_deref(),
-                })?;
+                listener(Update::Verdict { text: &report.assessment.headline(), stop: step.text().as_deref() })?;
             }
         }
         listener(Update::WaitingForProcess)?;
@@ -237,19 +227,13 @@ fn wait_for_log(
 }
 
 /// Creates a recording that starts with the facts about the broker.
-fn begin_recording(
-    context: &Context,
-    file: &Path,
-    broker: Option<&Broker>,
-) -> Result<Recorder, OpError> {
+fn begin_recording(context: &Context, file: &Path, broker: Option<&Broker>) -> Result<Recorder, OpError> {
     let now = clock::now();
     let log_dirs = broker.map_or(&[][..], |broker| broker.inspection.log_dirs.as_slice());
     let mut recorder = Recorder::create(file, &context.host, now, log_dirs)?;
     if let Some(broker) = broker {
         for fact in broker.facts(context)? {
-            recorder
-                .take(now, fact)
-                .map_err(|error| recorder.write_error(&error))?;
+            recorder.take(now, fact).map_err(|error| recorder.write_error(&error))?;
         }
     }
     Ok(recorder)
@@ -284,21 +268,12 @@ impl Follower<'_, '_> {
         let read = self.watch.read_ahead(clock::now(), outcome::is_startup);
         read.map_err(|error| cannot_read("the broker's server log", &error))?;
         loop {
-            let interval = if self.watch.has_process() {
-                POLL_INTERVAL
-            } else {
-                PROGRESS_INTERVAL
-            };
+            let interval = if self.watch.has_process() { POLL_INTERVAL } else { PROGRESS_INTERVAL };
             let report = self.poll(interval)?;
             if self.is_log_of_running_broker() {
                 return self.finish_running(report);
             }
-            self.verdict.poll(
-                self.context,
-                report.as_ref(),
-                self.watch.is_ours(),
-                &mut *self.listener,
-            )?;
+            self.verdict.poll(self.context, report.as_ref(), self.watch.is_ours(), &mut *self.listener)?;
             let is_due = last.is_none_or(|last| last.elapsed() >= PROGRESS_INTERVAL);
             let Some(mut report) = report else {
                 foreign_polls += u64::from(self.watch.is_foreign());
@@ -342,11 +317,7 @@ impl Follower<'_, '_> {
             match ended {
                 None => {}
                 Some(BootEnd::Up) => {
-                    let after = if self.until_in_sync {
-                        self.wait_for_sync(report)?
-                    } else {
-                        self.settle()?
-                    };
+                    let after = if self.until_in_sync { self.wait_for_sync(report)? } else { self.settle()? };
                     return self.finish(BootEnd::Up, after, None);
                 }
                 Some(end) => {
@@ -376,8 +347,7 @@ impl Follower<'_, '_> {
     fn with_late_exception(&mut self, end: BootEnd) -> Result<BootEnd, OpError> {
         let began = self.watch.boot().map(|boot| boot.began);
         let last = self.watch.boot().and_then(|boot| boot.troubles.last());
-        let is_incomplete = matches!(end, BootEnd::Died { .. })
-            && last.is_some_and(|trouble| trouble.cause.is_none());
+        let is_incomplete = matches!(end, BootEnd::Died { .. }) && last.is_some_and(|trouble| trouble.cause.is_none());
         if !is_incomplete || !self.watch.may_grow() {
             return Ok(end);
         }
@@ -438,11 +408,7 @@ impl Follower<'_, '_> {
             self.poll_after_end(left.min(POLL_INTERVAL))?;
         }
         let has_exited = had_process && self.watch.has_process() && !self.watch.is_running();
-        Ok(if has_exited {
-            AfterStart::Exited
-        } else {
-            AfterStart::Nothing
-        })
+        Ok(if has_exited { AfterStart::Exited } else { AfterStart::Nothing })
     }
 
     /// Reports progress until all partitions are in sync, or the broker exits.

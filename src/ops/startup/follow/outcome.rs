@@ -25,24 +25,21 @@ pub(super) fn is_startup(boot: &Boot) -> bool {
 impl Follower<'_, '_> {
     /// Checks whether the log begins after the startup, and no startup is awaited.
     pub(super) fn is_log_of_running_broker(&mut self) -> bool {
-        let has_ended =
-            self.watch.boot().is_some_and(|it| it.end.is_some()) || !self.watch.may_grow();
+        let has_ended = self.watch.boot().is_some_and(|it| it.end.is_some()) || !self.watch.may_grow();
         let is_file = self.watch.is_by_file_alone();
         if self.watch.boot().is_some_and(is_startup) || self.is_log_of_process() && !self.was_up {
             return false;
         }
         // An open pipe, or a file without a problem, may be watched for the next startup.
         (has_ended || is_file || self.was_up)
-            && self.watch.symptoms().is_some_and(|log| {
-                has_ended || self.was_up || !diagnose_log(self.context, log).is_empty()
-            })
+            && self
+                .watch
+                .symptoms()
+                .is_some_and(|log| has_ended || self.was_up || !diagnose_log(self.context, log).is_empty())
     }
 
     /// Ends the watch of a log without a startup. Only its losses are listed, because the diagnoses sum up its errors.
-    pub(super) fn finish_running(
-        &mut self,
-        report: Option<BootReport>,
-    ) -> Result<(Outcome, Exit), OpError> {
+    pub(super) fn finish_running(&mut self, report: Option<BootReport>) -> Result<(Outcome, Exit), OpError> {
         if let Some(mut report) = report {
             report.troubles.retain(BootProblem::is_loss);
             self.publish(&report)?;
@@ -57,20 +54,12 @@ impl Follower<'_, '_> {
 
     /// Diagnoses the broker if it runs on this host, and else its log.
     fn diagnoses(&mut self) -> Vec<Diagnosis> {
-        let local = self
-            .candidate
-            .clone()
-            .filter(|_| self.watch.is_ours() && self.watch.is_running());
-        let local = local.and_then(|it| {
-            Inspection::of_any_state(self.context, it, ReadWhileRunning::StructureOnly).ok()
-        });
+        let local = self.candidate.clone().filter(|_| self.watch.is_ours() && self.watch.is_running());
+        let local =
+            local.and_then(|it| Inspection::of_any_state(self.context, it, ReadWhileRunning::StructureOnly).ok());
         match local.inspect(Inspection::take_snapshot) {
             Some(inspection) => diagnose(self.context, &inspection),
-            None => self
-                .watch
-                .symptoms()
-                .map(|it| diagnose_log(self.context, it))
-                .unwrap_or_default(),
+            None => self.watch.symptoms().map(|it| diagnose_log(self.context, it)).unwrap_or_default(),
         }
     }
 
@@ -92,25 +81,19 @@ impl Follower<'_, '_> {
                 .hint("Pass the log from the start of the broker's process. It may be in a rotated file."));
         }
         let losses = boot.map_or(0, |boot| boot.losses().count() as u64);
-        let outages = boot.map_or(0, |boot| {
-            boot.losses().filter(|it| is_outage(it)).count() as u64
-        });
+        let outages = boot.map_or(0, |boot| boot.losses().filter(|it| is_outage(it)).count() as u64);
         let after = match boot.filter(|_| end == BootEnd::Up) {
             Some(boot) => self.after_start(boot, after),
             None => after,
         };
         let exit = match (&end, &after) {
             (BootEnd::Up, AfterStart::Died { .. } | AfterStart::Exited) => Exit::Failed,
-            (BootEnd::Up, after) if losses > 0 || *after == AfterStart::SyncUnknown => {
-                Exit::Findings
-            }
+            (BootEnd::Up, after) if losses > 0 || *after == AfterStart::SyncUnknown => Exit::Findings,
             (BootEnd::Up, _) => Exit::Ok,
             _ => Exit::Failed,
         };
         let problems = match (&self.candidate, boot) {
-            (Some(candidate), Some(boot)) if exit != Exit::Ok => {
-                causes(self.context, candidate, boot)
-            }
+            (Some(candidate), Some(boot)) if exit != Exit::Ok => causes(self.context, candidate, boot),
             _ => vec![],
         };
         let remedy = boot.and_then(|boot| match (&after, exit) {
@@ -125,15 +108,10 @@ impl Follower<'_, '_> {
         let has_no_end = end == BootEnd::Up
             && matches!(
                 after,
-                AfterStart::Nothing
-                    | AfterStart::SyncUnknown
-                    | AfterStart::LogEnded
-                    | AfterStart::Serving
+                AfterStart::Nothing | AfterStart::SyncUnknown | AfterStart::LogEnded | AfterStart::Serving
             );
         let outcome = Outcome {
-            logged_at: boot
-                .and_then(Boot::ended_at)
-                .filter(|_| !has_no_end && self.watch.no_log().is_none()),
+            logged_at: boot.and_then(Boot::ended_at).filter(|_| !has_no_end && self.watch.no_log().is_none()),
             end,
             after,
             evidence: self.evidence(),
@@ -142,11 +120,7 @@ impl Follower<'_, '_> {
             outages,
             problems,
             remedy,
-            diagnoses: if has_no_end {
-                self.diagnoses()
-            } else {
-                Vec::new()
-            },
+            diagnoses: if has_no_end { self.diagnoses() } else { Vec::new() },
         };
         Ok((outcome, exit))
     }
@@ -158,12 +132,8 @@ impl Follower<'_, '_> {
             (Some(cause), _) => AfterStart::Died { cause },
             // Whoever waits for the replicas must not be told that they are in sync.
             (None, Some(_)) if self.until_in_sync => AfterStart::Exited,
-            (None, Some((_, signal))) => AfterStart::Stopped {
-                signal: signal.to_owned(),
-            },
-            _ if is_unseen && (self.saw_locks_released || !self.watch.may_grow()) => {
-                AfterStart::LogEnded
-            }
+            (None, Some((_, signal))) => AfterStart::Stopped { signal: signal.to_owned() },
+            _ if is_unseen && (self.saw_locks_released || !self.watch.may_grow()) => AfterStart::LogEnded,
             _ => seen,
         }
     }
@@ -176,12 +146,7 @@ impl Follower<'_, '_> {
     fn evidence(&self) -> Evidence {
         if self.watch.no_log().is_some() {
             Evidence::NoLog
-        } else if !self.is_log_of_process()
-            && self
-                .watch
-                .boot()
-                .is_some_and(|it| it.last == Some(LineTime::UNKNOWN))
-        {
+        } else if !self.is_log_of_process() && self.watch.boot().is_some_and(|it| it.last == Some(LineTime::UNKNOWN)) {
             Evidence::Excerpt
         } else if self.saw_locks_released {
             Evidence::Locks

@@ -40,10 +40,7 @@ impl VerdictWatch {
                     checks,
                 )
             });
-            self.check = self
-                .checker
-                .as_ref()
-                .and_then(|(_, it)| it.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
+            self.check = self.checker.as_ref().and_then(|(_, it)| it.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
         }
     }
 
@@ -55,48 +52,28 @@ impl VerdictWatch {
         is_ours: bool,
         listener: Listener<'_>,
     ) -> Result<(), OpError> {
-        let newest = self
-            .checker
-            .as_ref()
-            .and_then(|(_, it)| it.try_iter().last());
+        let newest = self.checker.as_ref().and_then(|(_, it)| it.try_iter().last());
         self.check = newest.or(self.check.take());
         if let Some(history) = report.and_then(|it| it.history.as_ref()) {
             self.history.clone_from(history);
         }
-        self.checker
-            .take_if(|_| report.is_some_and(|it| it.phase > BootPhase::Loading));
+        self.checker.take_if(|_| report.is_some_and(|it| it.phase > BootPhase::Loading));
         let check = self.check.as_ref().filter(|_| is_ours);
         let activity = match report {
-            Some(report) if report.end.is_none() => Activity::Starting(Startup {
-                report,
-                history: &self.history,
-                zone: jiff::tz::TimeZone::system(),
-            }),
+            Some(report) if report.end.is_none() => {
+                Activity::Starting(Startup { report, history: &self.history, zone: jiff::tz::TimeZone::system() })
+            }
             None if check.is_some() => Activity::Launching,
             _ => return Ok(()),
         };
-        let health = Health::of(&HealthFacts {
-            activity,
-            check,
-            ..HealthFacts::default()
-        });
-        let (code, now) = (
-            health.step.stop_code(),
-            Some((health.label, health.step.clone())),
-        );
+        let health = Health::of(&HealthFacts { activity, check, ..HealthFacts::default() });
+        let (code, now) = (health.step.stop_code(), Some((health.label, health.step.clone())));
         let is_ordinary = code.is_none() && self.shown.is_none() && self.history.failed.len() < 2;
         if is_ordinary || self.shown == now {
             return Ok(());
         }
         self.shown = now;
-        let stop = code.and(
-            health
-                .step
-                .text(&format!("krescue{}", repeated_options(context))),
-        );
-        listener(Update::Verdict {
-            text: &health.headline(),
-            stop: stop.as_deref(),
-        })
+        let stop = code.and(health.step.text(&format!("krescue{}", repeated_options(context))));
+        listener(Update::Verdict { text: &health.headline(), stop: stop.as_deref() })
     }
 }

@@ -34,11 +34,7 @@ pub(super) fn predict<'a>(node: &Node<'a>, is_damaged: bool) -> Vec<Prediction<'
 
 /// Returns the outcome of metadata that krescue's tables list as unsupported by the release.
 fn unsupported(node: &Node<'_>) -> Outcome {
-    if node.log.is_release_certain {
-        Outcome::Exits
-    } else {
-        Outcome::DependsOnRelease
-    }
+    if node.log.is_release_certain { Outcome::Exits } else { Outcome::DependsOnRelease }
 }
 
 /// Returns a prediction for each feature with an unsupported level.
@@ -54,12 +50,7 @@ fn features<'a>(node: &Node<'a>, replayed: &'a Replayed) -> Vec<Prediction<'a>> 
             || [METADATA_VERSION, KRAFT_VERSION].contains(&name.as_str())
             || replayed.features.get(name) == Some(level);
         if is_checked && !supported.contains(level) && last_name.replace(name) != Some(name) {
-            let cause = Cause::Feature {
-                place: Some(place),
-                name,
-                level: *level,
-                supported,
-            };
+            let cause = Cause::Feature { place: Some(place), name, level: *level, supported };
             predictions.push(Prediction::new(cause, unsupported(node)));
         }
     }
@@ -73,10 +64,7 @@ fn features<'a>(node: &Node<'a>, replayed: &'a Replayed) -> Vec<Prediction<'a>> 
 
 /// Checks the level that the node was formatted with.
 fn bootstrap_version<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
-    let BootstrapContents::Readable {
-        metadata_version: level,
-        ..
-    } = inspect_bootstrap(node.log.bootstrap.bytes()?)
+    let BootstrapContents::Readable { metadata_version: level, .. } = inspect_bootstrap(node.log.bootstrap.bytes()?)
     else {
         return None;
     };
@@ -84,35 +72,18 @@ fn bootstrap_version<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
     // A controller writes this level into an empty log. Kafka 3.x also parses it at every startup.
     let is_used = version.major < 4 || node.is_controller() && !node.has_records();
     let supported = supported_levels(version, METADATA_VERSION);
-    let in_log = node
-        .inspection
-        .and_then(|log| log.replayed.features.get(METADATA_VERSION));
-    if !is_used
-        || supported.contains(&level)
-        || in_log.is_some_and(|level| !supported.contains(level))
-    {
+    let in_log = node.inspection.and_then(|log| log.replayed.features.get(METADATA_VERSION));
+    if !is_used || supported.contains(&level) || in_log.is_some_and(|level| !supported.contains(level)) {
         return None;
     }
-    let cause = Cause::Feature {
-        place: None,
-        name: METADATA_VERSION,
-        level,
-        supported,
-    };
+    let cause = Cause::Feature { place: None, name: METADATA_VERSION, level, supported };
     Some(Prediction::new(cause, unsupported(node)))
 }
 
 /// Returns a prediction for the first record of an unknown type, else of an unknown version.
 fn record_types<'a>(node: &Node<'a>, replayed: &'a Replayed) -> Option<Prediction<'a>> {
     let all = replayed.record_types.iter();
-    let all = all.map(|(&(key, version), place)| {
-        (
-            key,
-            version,
-            place,
-            newest_record_version(node.facts.version, key),
-        )
-    });
+    let all = all.map(|(&(key, version), place)| (key, version, place, newest_record_version(node.facts.version, key)));
     let (key, version, place, newest) = all
         .filter(|(_, version, _, newest)| newest.is_none_or(|newest| *version > u32::from(newest)))
         .min_by_key(|(.., newest)| newest.is_some())?;
@@ -123,26 +94,14 @@ fn record_types<'a>(node: &Node<'a>, replayed: &'a Replayed) -> Option<Predictio
     } else {
         unsupported(node)
     };
-    Some(Prediction::new(
-        Cause::RecordType {
-            place,
-            key,
-            version,
-            newest,
-        },
-        outcome,
-    ))
+    Some(Prediction::new(Cause::RecordType { place, key, version, newest }, outcome))
 }
 
 fn replay_fault<'a>(node: &Node<'a>, replayed: &'a Replayed) -> Option<Prediction<'a>> {
     let Some((place, fault)) = &replayed.fault else {
         let needs_version = node.facts.version.major >= 4 && replayed.has_topics;
         let is_missing = needs_version && !replayed.features.contains_key(METADATA_VERSION);
-        let outcome = if node.log.is_release_certain {
-            Outcome::Misbehaves
-        } else {
-            Outcome::DependsOnRelease
-        };
+        let outcome = if node.log.is_release_certain { Outcome::Misbehaves } else { Outcome::DependsOnRelease };
         return is_missing.then(|| Prediction::new(Cause::NoMetadataVersion, outcome));
     };
     // A release that krescue does not know may have records that explain the contradiction.
@@ -153,16 +112,7 @@ fn replay_fault<'a>(node: &Node<'a>, replayed: &'a Replayed) -> Option<Predictio
     } else {
         Outcome::Misbehaves
     };
-    Some(
-        Prediction::new(
-            Cause::Record {
-                place,
-                fault: *fault,
-            },
-            outcome,
-        )
-        .repair(ManualRepair::replace_log(node)),
-    )
+    Some(Prediction::new(Cause::Record { place, fault: *fault }, outcome).repair(ManualRepair::replace_log(node)))
 }
 
 /// Compares `quorum-state` with the configuration and the release.
@@ -175,16 +125,9 @@ fn quorum_state<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
         ids
     };
     let stored = sorted(&state.current_voters);
-    let configured = sorted(
-        node.log
-            .quorum
-            .as_ref()
-            .map_or(&[], |config| &config.static_voters),
-    );
-    let voters_differ = !stored.is_empty()
-        && !configured.is_empty()
-        && stored != configured
-        && node.dynamic_voters().is_none();
+    let configured = sorted(node.log.quorum.as_ref().map_or(&[], |config| &config.static_voters));
+    let voters_differ =
+        !stored.is_empty() && !configured.is_empty() && stored != configured && node.dynamic_voters().is_none();
     let mismatch = if is_strict && state.data_version > 0 {
         QuorumMismatch::DataVersion(state.data_version)
     } else if voters_differ {
@@ -204,11 +147,8 @@ fn quorum_state<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
     } else {
         Outcome::DependsOnRelease
     };
-    let repair = if outcome == Outcome::MayLoseMetadata {
-        ManualRepair::None
-    } else {
-        ManualRepair::RemoveFile(QUORUM_STATE)
-    };
+    let repair =
+        if outcome == Outcome::MayLoseMetadata { ManualRepair::None } else { ManualRepair::RemoveFile(QUORUM_STATE) };
     Some(Prediction::new(Cause::QuorumMismatch(mismatch), outcome).repair(repair))
 }
 
@@ -216,27 +156,15 @@ fn quorum_state<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
 fn voters<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
     let Some(voters) = node.dynamic_voters() else {
         let has_none = node.is_controller() && node.needs_voter_records() && node.has_records();
-        let outcome = if node.role == Role::OnlyVoter {
-            Outcome::Hangs
-        } else {
-            Outcome::Tolerated
-        };
+        let outcome = if node.role == Role::OnlyVoter { Outcome::Hangs } else { Outcome::Tolerated };
         return has_none.then(|| Prediction::new(Cause::NoVoters, outcome));
     };
-    let own = voters
-        .iter()
-        .find(|voter| Some(voter.id) == node.facts.config.node_id)?;
-    let actual = MetaProperties::parse(node.home?.meta.bytes()?)
-        .ok()?
-        .directory_id;
+    let own = voters.iter().find(|voter| Some(voter.id) == node.facts.config.node_id)?;
+    let actual = MetaProperties::parse(node.home?.meta.bytes()?).ok()?.directory_id;
     // Kafka generates a new id if meta.properties has none.
     let actual = actual.unwrap_or(Uuid::ZERO);
     let recorded = own.directory_id;
-    let outcome = if node.role == Role::OnlyVoter {
-        Outcome::Hangs
-    } else {
-        Outcome::Tolerated
-    };
+    let outcome = if node.role == Role::OnlyVoter { Outcome::Hangs } else { Outcome::Tolerated };
     (recorded != Uuid::ZERO && recorded != actual && node.is_controller())
         .then(|| Prediction::new(Cause::DirectoryId { recorded, actual }, outcome))
 }

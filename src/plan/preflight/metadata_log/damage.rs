@@ -2,25 +2,15 @@
 
 use super::node::{Node, Role};
 use super::prediction::{Cause, ManualRepair, Outcome, Prediction};
-use crate::cluster::inspection::{
-    BadKind, Damage, DamageKind, LogInspection, SnapshotFault, Truncation,
-};
+use crate::cluster::inspection::{BadKind, Damage, DamageKind, LogInspection, SnapshotFault, Truncation};
 use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 
 /// Returns a prediction for each damage that Kafka meets. `has_strays` says whether the node holds
 /// partitions that the metadata it loads does not know.
-pub(super) fn predict<'a>(
-    node: &Node<'a>,
-    inspection: &'a LogInspection,
-    has_strays: bool,
-) -> Vec<Prediction<'a>> {
-    let log = Log {
-        node,
-        inspection,
-        has_strays,
-    };
+pub(super) fn predict<'a>(node: &Node<'a>, inspection: &'a LogInspection, has_strays: bool) -> Vec<Prediction<'a>> {
+    let log = Log { node, inspection, has_strays };
     let mut predictions = Vec::from_iter(log.snapshot());
     if let Some(first) = inspection.start_without_snapshot() {
         let prediction = Prediction::new(Cause::NoSnapshot { first }, Outcome::Exits);
@@ -63,22 +53,14 @@ impl<'a> Log<'a, '_> {
         let outcome = match damage.fault {
             SnapshotFault::RaggedEnd => Outcome::Tolerated,
             // This snapshot holds only what formatting wrote, and the log repeats all of it.
-            SnapshotFault::Incomplete
-                if file.end_offset.0 == 0 && has_version && replayed.has_log_records =>
-            {
+            SnapshotFault::Incomplete if file.end_offset.0 == 0 && has_version && replayed.has_log_records => {
                 Outcome::Tolerated
             }
-            SnapshotFault::Incomplete if !has_version && !self.node.is_controller() => {
-                Outcome::Hangs
-            }
+            SnapshotFault::Incomplete if !has_version && !self.node.is_controller() => Outcome::Hangs,
             SnapshotFault::Incomplete if replayed.has_log_records && !has_version => Outcome::Exits,
             SnapshotFault::Incomplete => self.after_skipped_records(),
-            SnapshotFault::Empty | SnapshotFault::NoHeader if !self.node.is_controller() => {
-                Outcome::Hangs
-            }
-            SnapshotFault::Empty | SnapshotFault::NoHeader | SnapshotFault::Corrupt(_) => {
-                Outcome::Exits
-            }
+            SnapshotFault::Empty | SnapshotFault::NoHeader if !self.node.is_controller() => Outcome::Hangs,
+            SnapshotFault::Empty | SnapshotFault::NoHeader | SnapshotFault::Corrupt(_) => Outcome::Exits,
         };
         let removed = self.inspection.snapshots_to_remove;
         let repair = match removed.and_then(|count| snapshots.get(snapshots.len() - count..)) {
@@ -101,25 +83,13 @@ impl<'a> Log<'a, '_> {
     fn damage(&self, damage: &'a Damage, truncation: Option<&'a Truncation>) -> Prediction<'a> {
         let is_covered = self.inspection.is_covered(damage);
         let outcome = match (damage.kind, truncation) {
-            (
-                DamageKind::BaseOffset {
-                    fits_segment: false,
-                    ..
-                },
-                _,
-            ) => Outcome::Misbehaves,
+            (DamageKind::BaseOffset { fits_segment: false, .. }, _) => Outcome::Misbehaves,
             (_, Some(truncation)) => self.truncation(damage, truncation),
             (DamageKind::Gap | DamageKind::GapAtEnd, None) if is_covered => Outcome::Normal,
-            (DamageKind::Bytes(_) | DamageKind::NewerMagic(_), None) if is_covered => {
+            (DamageKind::Bytes(_) | DamageKind::NewerMagic(_), None) if is_covered => Outcome::Tolerated,
+            (DamageKind::BaseOffset { is_replayed: false, .. } | DamageKind::LeaderEpoch(_), None) => {
                 Outcome::Tolerated
             }
-            (
-                DamageKind::BaseOffset {
-                    is_replayed: false, ..
-                }
-                | DamageKind::LeaderEpoch(_),
-                None,
-            ) => Outcome::Tolerated,
             (DamageKind::Gap | DamageKind::Bytes(_), None) => self.after_skipped_records(),
             (DamageKind::GapAtEnd, None) => Outcome::Hangs,
             (DamageKind::NewerMagic(_), None) => Outcome::Exits,
@@ -127,12 +97,8 @@ impl<'a> Log<'a, '_> {
         };
         let repair = match outcome {
             Outcome::Normal | Outcome::Tolerated | Outcome::Refetches => ManualRepair::None,
-            Outcome::LosesMetadata if truncation.is_some() && self.node.can_refetch() => {
-                ManualRepair::None
-            }
-            _ => self
-                .drop_covered_damage()
-                .unwrap_or_else(|| ManualRepair::replace_log(self.node)),
+            Outcome::LosesMetadata if truncation.is_some() && self.node.can_refetch() => ManualRepair::None,
+            _ => self.drop_covered_damage().unwrap_or_else(|| ManualRepair::replace_log(self.node)),
         };
         Prediction::new(Cause::Damage { damage, truncation }, outcome).repair(repair)
     }
@@ -146,10 +112,7 @@ impl<'a> Log<'a, '_> {
         };
         // A crash leaves a partial write at the end. Kafka syncs a batch before it commits the batch,
         // so only partitions without a topic show that such a tail held committed records.
-        let is_partial_write = matches!(
-            tail,
-            Some(BadKind::Incomplete | BadKind::Zeros | BadKind::Garbage)
-        );
+        let is_partial_write = matches!(tail, Some(BadKind::Incomplete | BadKind::Zeros | BadKind::Garbage));
         if is_partial_write && !self.has_strays {
             let is_torn = tail == Some(BadKind::Incomplete);
             return match self.node.role {
@@ -165,9 +128,7 @@ impl<'a> Log<'a, '_> {
             || is_partial_write
             || removed.any(|damage| self.may_hide_changes(damage));
         match self.node.role {
-            Role::Voter if loses_changes && self.node.has_partial_quorum() => {
-                Outcome::LosesMetadata
-            }
+            Role::Voter if loses_changes && self.node.has_partial_quorum() => Outcome::LosesMetadata,
             Role::Voter | Role::Observer => Outcome::Refetches,
             Role::OnlyVoter | Role::Unknown if loses_changes => Outcome::LosesMetadata,
             Role::OnlyVoter | Role::Unknown => Outcome::Tolerated,
@@ -178,15 +139,10 @@ impl<'a> Log<'a, '_> {
     fn may_hide_changes(&self, damage: &Damage) -> bool {
         let hides_records = match damage.kind {
             DamageKind::Bytes(bad) => {
-                !bad.is_no_op()
-                    || damage
-                        .next_offset
-                        .is_some_and(|next| next > damage.place.offset.plus(1))
+                !bad.is_no_op() || damage.next_offset.is_some_and(|next| next > damage.place.offset.plus(1))
             }
             DamageKind::Gap | DamageKind::GapAtEnd => true,
-            DamageKind::BaseOffset { .. }
-            | DamageKind::NewerMagic(_)
-            | DamageKind::LeaderEpoch(_) => false,
+            DamageKind::BaseOffset { .. } | DamageKind::NewerMagic(_) | DamageKind::LeaderEpoch(_) => false,
         };
         hides_records && !self.inspection.is_covered(damage)
     }
@@ -195,10 +151,7 @@ impl<'a> Log<'a, '_> {
     fn drop_covered_damage(&self) -> Option<ManualRepair<'a>> {
         let inspection = self.inspection;
         let is_torn_tail = |damage: &&Damage| matches!(damage.kind, DamageKind::Bytes(bad) if bad.is_no_op() && damage.next_offset.is_none());
-        let mut damage = inspection
-            .damage
-            .iter()
-            .filter(|damage| !is_torn_tail(damage));
+        let mut damage = inspection.damage.iter().filter(|damage| !is_torn_tail(damage));
         let is_repairable = inspection.snapshot_damage.is_none()
             && !inspection.has_more_damage
             && damage.clone().all(|damage| inspection.is_covered(damage));
@@ -206,102 +159,57 @@ impl<'a> Log<'a, '_> {
             return None;
         }
         let mut segments = inspection.segments.iter();
-        let first_kept =
-            segments.rfind(|segment| segment.base_offset <= inspection.snapshot_end())?;
-        if damage
-            .any(|damage| damage.place.file == first_kept.name && damage.kind != DamageKind::Gap)
-        {
-            return inspection
-                .first_after_snapshot
-                .as_ref()
-                .map(ManualRepair::KeepFrom);
+        let first_kept = segments.rfind(|segment| segment.base_offset <= inspection.snapshot_end())?;
+        if damage.any(|damage| damage.place.file == first_kept.name && damage.kind != DamageKind::Gap) {
+            return inspection.first_after_snapshot.as_ref().map(ManualRepair::KeepFrom);
         }
         Some(ManualRepair::RemoveCoveredSegments { first_kept })
     }
 
     /// Returns the last entry of `leader-epoch-checkpoint`.
     fn last_epoch_entry(&self) -> Option<EpochEntry> {
-        leader_epoch_checkpoint::parse(self.node.dir?.epochs.bytes()?)
-            .ok()?
-            .pop()
+        leader_epoch_checkpoint::parse(self.node.dir?.epochs.bytes()?).ok()?.pop()
     }
 
     /// Checks for a batch whose epoch no election produced. The node adopts that epoch at startup.
     fn epoch_too_high(&self) -> Option<Prediction<'a>> {
         let (epoch, place) = self.inspection.highest_epoch.as_ref()?;
-        let voted = self
-            .node
-            .quorum_state
-            .as_ref()
-            .map(|state| state.leader_epoch);
+        let voted = self.node.quorum_state.as_ref().map(|state| state.leader_epoch);
         let checkpointed = self.last_epoch_entry().map(|entry| entry.epoch);
         // Without quorum-state the checkpoint may lag, so only a later batch proves the epoch wrong.
         let mut damage = self.inspection.damage.iter();
-        let is_out_of_order =
-            damage.any(|of| of.place == *place && of.kind == DamageKind::LeaderEpoch(*epoch));
-        let known = voted
-            .max(checkpointed)
-            .filter(|known| epoch > known && (voted.is_some() || is_out_of_order))?;
-        let cause = Cause::EpochTooHigh {
-            place,
-            epoch: *epoch,
-            known,
-        };
+        let is_out_of_order = damage.any(|of| of.place == *place && of.kind == DamageKind::LeaderEpoch(*epoch));
+        let known = voted.max(checkpointed).filter(|known| epoch > known && (voted.is_some() || is_out_of_order))?;
+        let cause = Cause::EpochTooHigh { place, epoch: *epoch, known };
         if self.node.role == Role::OnlyVoter {
             return Some(Prediction::new(cause, Outcome::Tolerated));
         }
-        Some(
-            Prediction::new(cause, Outcome::Misbehaves)
-                .repair(ManualRepair::replace_log(self.node)),
-        )
+        Some(Prediction::new(cause, Outcome::Misbehaves).repair(ManualRepair::replace_log(self.node)))
     }
 
     /// Checks for signs that the end of the log was removed at a batch boundary.
     fn end_missing(&self) -> Option<Prediction<'a>> {
         let end_offset = self.inspection.end_offset;
         // The records of a damaged last batch are already accounted for.
-        let last = self
-            .inspection
-            .damage
-            .last()
-            .filter(|damage| damage.next_offset.is_none());
+        let last = self.inspection.damage.last().filter(|damage| damage.next_offset.is_none());
         let in_last_batch = match last.map(|damage| damage.kind) {
             Some(DamageKind::Bytes(bad)) => bad.records.unwrap_or(1),
             _ => 0,
         };
-        let by_file = self
-            .inspection
-            .file_beyond_end
-            .as_ref()
-            .map(|(file, offset)| (file.as_str(), *offset));
-        let by_epoch = self
-            .last_epoch_entry()
-            .filter(|entry| entry.start_offset > end_offset);
-        let (file, offset) =
-            by_file.or(by_epoch.map(|entry| (LEADER_EPOCH_CHECKPOINT, entry.start_offset)))?;
+        let by_file = self.inspection.file_beyond_end.as_ref().map(|(file, offset)| (file.as_str(), *offset));
+        let by_epoch = self.last_epoch_entry().filter(|entry| entry.start_offset > end_offset);
+        let (file, offset) = by_file.or(by_epoch.map(|entry| (LEADER_EPOCH_CHECKPOINT, entry.start_offset)))?;
         if last.is_some() && offset <= end_offset.plus(in_last_batch.into()) {
             return None;
         }
         let (outcome, repair) = match self.node.role {
-            Role::Voter if self.node.has_partial_quorum() => {
-                (Outcome::LosesMetadata, ManualRepair::None)
-            }
+            Role::Voter if self.node.has_partial_quorum() => (Outcome::LosesMetadata, ManualRepair::None),
             Role::Voter | Role::Observer => (Outcome::Refetches, ManualRepair::None),
             _ if self.has_strays || self.node.serves_other_brokers() => {
                 (Outcome::LosesMetadata, ManualRepair::RestoreCopy)
             }
             _ => (Outcome::MayLoseMetadata, ManualRepair::RestoreCopy),
         };
-        Some(
-            Prediction::new(
-                Cause::EndMissing {
-                    file,
-                    offset,
-                    end_offset,
-                },
-                outcome,
-            )
-            .repair(repair),
-        )
+        Some(Prediction::new(Cause::EndMissing { file, offset, end_offset }, outcome).repair(repair))
     }
 }

@@ -111,23 +111,15 @@ fn startup(outcome: Outcome) -> MetadataStartup {
 }
 
 fn remedy(node: &Node<'_>, prediction: &Prediction<'_>) -> LogRemedy {
-    let covered = |end: Offset| {
-        node.inspection
-            .map(|log| files_below(node, log, end))
-            .unwrap_or_default()
-    };
+    let covered = |end: Offset| node.inspection.map(|log| files_below(node, log, end)).unwrap_or_default();
     let (files, keep_from) = match &prediction.repair {
         ManualRepair::Refetch | ManualRepair::RestoreCopy => return LogRemedy::Replace,
         ManualRepair::None if prediction.breaks_replay() => {
             return LogRemedy::Replace;
         }
         ManualRepair::None | ManualRepair::RemoveFile(_) => return LogRemedy::None,
-        ManualRepair::RemoveSnapshots(snapshots) => {
-            (snapshots.iter().map(|it| it.name.clone()).collect(), None)
-        }
-        ManualRepair::RemoveCoveredSegments { first_kept } => {
-            (covered(first_kept.base_offset), None)
-        }
+        ManualRepair::RemoveSnapshots(snapshots) => (snapshots.iter().map(|it| it.name.clone()).collect(), None),
+        ManualRepair::RemoveCoveredSegments { first_kept } => (covered(first_kept.base_offset), None),
         ManualRepair::KeepFrom(place) => (covered(place.offset), Some((*place).clone())),
     };
     LogRemedy::Remove { files, keep_from }
@@ -136,17 +128,10 @@ fn remedy(node: &Node<'_>, prediction: &Prediction<'_>) -> LogRemedy {
 /// Returns the files of the segments that begin before `end`, and all snapshots except the newest.
 fn files_below(node: &Node<'_>, log: &LogInspection, end: Offset) -> Vec<String> {
     let is_below = |name: &&String| match PartitionFile::parse(name) {
-        PartitionFile::MetadataSnapshot { .. } => log
-            .snapshots
-            .last()
-            .is_some_and(|newest| newest.name != **name),
+        PartitionFile::MetadataSnapshot { .. } => log.snapshots.last().is_some_and(|newest| newest.name != **name),
         PartitionFile::Segment { .. } => leading_offset(name).is_some_and(|offset| offset < end),
         _ => false,
     };
     let entries = node.dir.iter().flat_map(|dir| &dir.entries);
-    entries
-        .map(|entry| &entry.name)
-        .filter(is_below)
-        .cloned()
-        .collect()
+    entries.map(|entry| &entry.name).filter(is_below).cloned().collect()
 }

@@ -4,8 +4,8 @@ use super::node::{LogContents, Node, Role};
 use super::prediction::{Cause, ManualRepair, Outcome, Prediction};
 use crate::cluster::inspection::{BOOTSTRAP_FILE, BootstrapContents, inspect_bootstrap};
 use crate::format::file_name::{
-    CLEAN_SHUTDOWN_MARKER, LEADER_EPOCH_CHECKPOINT, LOCK, PARTITION_METADATA, PartitionFile,
-    QUORUM_STATE, RECOVERY_POINT_CHECKPOINT,
+    CLEAN_SHUTDOWN_MARKER, LEADER_EPOCH_CHECKPOINT, LOCK, PARTITION_METADATA, PartitionFile, QUORUM_STATE,
+    RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::format::quorum_state::{QuorumState, QuorumStateError};
@@ -32,16 +32,8 @@ pub(super) fn predict<'a>(node: &Node<'a>) -> Vec<Prediction<'a>> {
             return predictions;
         }
         predictions.extend(quorum_state(node, home, dir));
-        predictions.extend(small_file(
-            LEADER_EPOCH_CHECKPOINT,
-            &dir.epochs,
-            epochs_error,
-        ));
-        predictions.extend(small_file(
-            PARTITION_METADATA,
-            &dir.metadata,
-            topic_id_error,
-        ));
+        predictions.extend(small_file(LEADER_EPOCH_CHECKPOINT, &dir.epochs, epochs_error));
+        predictions.extend(small_file(PARTITION_METADATA, &dir.metadata, topic_id_error));
         predictions.extend(file_names(dir));
     }
     predictions.extend(no_records(node, home));
@@ -52,25 +44,14 @@ fn not_checked<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
     let unreadable_dir = node.dir.and_then(|dir| dir.unreadable.as_deref());
     let (cause, is_expected) = match (&node.log.contents, unreadable_dir) {
         (LogContents::Unreadable(failure), _) if failure.is_device_error => {
-            let cause = Cause::Unreadable {
-                message: &failure.message,
-            };
-            return Some(
-                Prediction::new(cause, Outcome::Misbehaves).repair(ManualRepair::replace_log(node)),
-            );
+            let cause = Cause::Unreadable { message: &failure.message };
+            return Some(Prediction::new(cause, Outcome::Misbehaves).repair(ManualRepair::replace_log(node)));
         }
-        (LogContents::Unreadable(failure), _) => (
-            Cause::Unreadable {
-                message: &failure.message,
-            },
-            false,
-        ),
+        (LogContents::Unreadable(failure), _) => (Cause::Unreadable { message: &failure.message }, false),
         (_, Some(message)) => (Cause::Unreadable { message }, false),
         (LogContents::BrokerRunning, _) => (Cause::InUse, true),
         (LogContents::BrokerStateUnknown, _) => (Cause::InUse, false),
-        (LogContents::Absent, _)
-            if node.home.is_none() && node.facts.dirs.iter().any(LogDirFacts::is_kraft) =>
-        {
+        (LogContents::Absent, _) if node.home.is_none() && node.facts.dirs.iter().any(LogDirFacts::is_kraft) => {
             (Cause::NotFound, true)
         }
         _ => return None,
@@ -79,25 +60,14 @@ fn not_checked<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
 }
 
 fn unreadable(message: &str) -> Prediction<'_> {
-    Prediction::new(
-        Cause::Unreadable { message },
-        Outcome::NotChecked { is_expected: false },
-    )
+    Prediction::new(Cause::Unreadable { message }, Outcome::NotChecked { is_expected: false })
 }
 
-fn quorum_state<'a>(
-    node: &Node<'a>,
-    home: &'a LogDirFacts,
-    dir: &PartitionFacts,
-) -> Option<Prediction<'a>> {
+fn quorum_state<'a>(node: &Node<'a>, home: &'a LogDirFacts, dir: &PartitionFacts) -> Option<Prediction<'a>> {
     let mut entries = dir.entries.iter();
-    let is_not_a_file =
-        entries.any(|entry| entry.name == QUORUM_STATE && entry.kind != EntryKind::File);
+    let is_not_a_file = entries.any(|entry| entry.name == QUORUM_STATE && entry.kind != EntryKind::File);
     let (error, outcome) = match &home.quorum_state {
-        _ if is_not_a_file => (
-            format!("{QUORUM_STATE} is not a regular file"),
-            Outcome::Exits,
-        ),
+        _ if is_not_a_file => (format!("{QUORUM_STATE} is not a regular file"), Outcome::Exits),
         SmallFile::Missing if node.role == Role::Voter && dir.bytes() > 0 => {
             let prediction = Prediction::new(Cause::VoteLost, Outcome::Tolerated);
             return Some(prediction.repair(ManualRepair::RemoveFile(QUORUM_STATE)));
@@ -109,20 +79,10 @@ fn quorum_state<'a>(
             let is_discarded = node.log.is_release_certain
                 && node.facts.version < NEW_QUORUM_STATE
                 && error == QuorumStateError::NotAnObject;
-            (
-                error.to_string(),
-                if is_discarded {
-                    Outcome::Tolerated
-                } else {
-                    Outcome::Exits
-                },
-            )
+            (error.to_string(), if is_discarded { Outcome::Tolerated } else { Outcome::Exits })
         }
     };
-    Some(
-        Prediction::new(Cause::QuorumState { error }, outcome)
-            .repair(ManualRepair::RemoveFile(QUORUM_STATE)),
-    )
+    Some(Prediction::new(Cause::QuorumState { error }, outcome).repair(ManualRepair::RemoveFile(QUORUM_STATE)))
 }
 
 /// Checks a file that Kafka writes again if it is missing, and fails on if it is wrong.
@@ -136,25 +96,17 @@ fn small_file<'a>(
         SmallFile::Unreadable(message) => return Some(unreadable(message)),
         SmallFile::Bytes(bytes) => find_error(bytes)?,
     };
-    Some(
-        Prediction::new(Cause::SmallFile { file, error }, Outcome::Exits)
-            .repair(ManualRepair::RemoveFile(file)),
-    )
+    Some(Prediction::new(Cause::SmallFile { file, error }, Outcome::Exits).repair(ManualRepair::RemoveFile(file)))
 }
 
 fn epochs_error(bytes: &[u8]) -> Option<String> {
-    leader_epoch_checkpoint::parse(bytes)
-        .err()
-        .map(|error| error.to_string())
+    leader_epoch_checkpoint::parse(bytes).err().map(|error| error.to_string())
 }
 
 fn topic_id_error(bytes: &[u8]) -> Option<String> {
     match PartitionMetadata::parse(bytes) {
         Ok(metadata) if metadata.topic_id == METADATA_TOPIC_ID => None,
-        Ok(metadata) => Some(format!(
-            "the topic id is {}, not {METADATA_TOPIC_ID}",
-            metadata.topic_id
-        )),
+        Ok(metadata) => Some(format!("the topic id is {}, not {METADATA_TOPIC_ID}", metadata.topic_id)),
         Err(error) => Some(error.to_string()),
     }
 }
@@ -169,41 +121,24 @@ fn bootstrap<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
         BootstrapContents::Readable { corrupt_at, .. } => {
             let position = corrupt_at?;
             let is_unused = node.has_records();
-            let outcome = if is_unused {
-                Outcome::Tolerated
-            } else {
-                Outcome::Misbehaves
-            };
-            (
-                format!("the batch at byte {position} has a wrong checksum"),
-                outcome,
-            )
+            let outcome = if is_unused { Outcome::Tolerated } else { Outcome::Misbehaves };
+            (format!("the batch at byte {position} has a wrong checksum"), outcome)
         }
-        BootstrapContents::Malformed { position } => (
-            format!("the batch at byte {position} cannot be parsed"),
-            Outcome::Exits,
-        ),
-        BootstrapContents::NoMetadataVersion => {
-            ("no record sets metadata.version".to_owned(), Outcome::Exits)
+        BootstrapContents::Malformed { position } => {
+            (format!("the batch at byte {position} cannot be parsed"), Outcome::Exits)
         }
+        BootstrapContents::NoMetadataVersion => ("no record sets metadata.version".to_owned(), Outcome::Exits),
     };
-    let cause = Cause::SmallFile {
-        file: BOOTSTRAP_FILE,
-        error,
-    };
+    let cause = Cause::SmallFile { file: BOOTSTRAP_FILE, error };
     Some(Prediction::new(cause, outcome).repair(ManualRepair::RemoveFile(BOOTSTRAP_FILE)))
 }
 
 fn file_names(dir: &PartitionFacts) -> impl Iterator<Item = Prediction<'_>> {
     let is_rejected = |name: &str, kind: EntryKind| {
-        let is_segment =
-            kind != EntryKind::Dir && PartitionFile::parse(name) == PartitionFile::BadNumber;
+        let is_segment = kind != EntryKind::Dir && PartitionFile::parse(name) == PartitionFile::BadNumber;
         is_segment || is_malformed_snapshot_name(name)
     };
-    let rejected = dir
-        .entries
-        .iter()
-        .filter(move |entry| is_rejected(&entry.name, entry.kind));
+    let rejected = dir.entries.iter().filter(move |entry| is_rejected(&entry.name, entry.kind));
     rejected.map(|entry| {
         Prediction::new(Cause::FileName { file: &entry.name }, Outcome::Exits)
             .repair(ManualRepair::RemoveFile(&entry.name))
@@ -223,43 +158,25 @@ fn no_records<'a>(node: &Node<'a>, home: &LogDirFacts) -> Option<Prediction<'a>>
     if node.has_records() || home.meta == SmallFile::Missing {
         return None;
     }
-    let has_partitions = node
-        .facts
-        .dirs
-        .iter()
-        .any(|dir| dir.logs().next().is_some());
+    let has_partitions = node.facts.dirs.iter().any(|dir| dir.logs().next().is_some());
     let is_controller_only = !node.is_broker();
-    let has_run = [LOCK, CLEAN_SHUTDOWN_MARKER, RECOVERY_POINT_CHECKPOINT]
-        .iter()
-        .any(|name| home.entry(name).is_some())
-        || node
-            .quorum_state
-            .as_ref()
-            .is_some_and(|state| state.leader_id >= 0);
+    let has_run =
+        [LOCK, CLEAN_SHUTDOWN_MARKER, RECOVERY_POINT_CHECKPOINT].iter().any(|name| home.entry(name).is_some())
+            || node.quorum_state.as_ref().is_some_and(|state| state.leader_id >= 0);
     // Formatting leaves either the log's directory or bootstrap.checkpoint.
     let is_dir_lost = node.dir.is_none() && home.entry(BOOTSTRAP_FILE).is_none();
     let is_lost = has_partitions || is_controller_only && (has_run || is_dir_lost);
     let outcome = match node.role {
         Role::Voter if is_lost && node.has_partial_quorum() => Outcome::LosesMetadata,
         Role::Voter | Role::Observer if is_lost => Outcome::Refetches,
-        Role::OnlyVoter
-            if is_lost && node.needs_voter_records() && node.dynamic_voters().is_none() =>
-        {
-            Outcome::Hangs
-        }
+        Role::OnlyVoter if is_lost && node.needs_voter_records() && node.dynamic_voters().is_none() => Outcome::Hangs,
         Role::OnlyVoter if is_lost => Outcome::LosesMetadata,
         Role::Unknown if is_lost => Outcome::MayLoseMetadata,
         // A controller that stops cleanly leaves no trace outside its log, so it looks newly formatted.
-        Role::OnlyVoter | Role::Voter if is_controller_only && node.dir.is_none() => {
-            Outcome::MayLoseMetadata
-        }
+        Role::OnlyVoter | Role::Voter if is_controller_only && node.dir.is_none() => Outcome::MayLoseMetadata,
         Role::OnlyVoter if has_run => Outcome::MayLoseMetadata,
         _ => return None,
     };
-    let repair = if node.can_refetch() {
-        ManualRepair::None
-    } else {
-        ManualRepair::RestoreCopy
-    };
+    let repair = if node.can_refetch() { ManualRepair::None } else { ManualRepair::RestoreCopy };
     Some(Prediction::new(Cause::NoRecords, outcome).repair(repair))
 }

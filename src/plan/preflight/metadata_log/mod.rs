@@ -44,39 +44,25 @@ pub(super) struct Checked {
 /// the problem that names the damage, and not as problems of their own.
 pub(super) fn check_metadata_log(facts: &StartupFacts, log: &MetadataLogFacts) -> Checked {
     if !facts.config.is_kraft() {
-        return Checked {
-            problems: Vec::new(),
-            strays: Vec::new(),
-        };
+        return Checked { problems: Vec::new(), strays: Vec::new() };
     }
     let node = Node::of(facts, log);
     let (predictions, unknown) = predictions(&node);
-    let is_loaded =
-        !node.is_being_repaired() && !predictions.iter().any(Prediction::replaces_local_metadata);
-    let loss = predictions
-        .iter()
-        .position(|of| of.outcome == Outcome::LosesMetadata);
+    let is_loaded = !node.is_being_repaired() && !predictions.iter().any(Prediction::replaces_local_metadata);
+    let loss = predictions.iter().position(|of| of.outcome == Outcome::LosesMetadata);
 
     let mut problems = misplaced(facts);
     for (index, prediction) in predictions.iter().enumerate() {
-        let strays = if Some(index) == loss {
-            &unknown[..]
-        } else {
-            &[]
-        };
+        let strays = if Some(index) == loss { &unknown[..] } else { &[] };
         problems.push(report::problem(&node, prediction, strays));
     }
-    let listed: HashSet<*const PartitionFacts> =
-        unknown.iter().copied().map(std::ptr::from_ref).collect();
+    let listed: HashSet<*const PartitionFacts> = unknown.iter().copied().map(std::ptr::from_ref).collect();
     let is_explained = |partition: &PartitionFacts| {
         let is_listed = || listed.contains(&std::ptr::from_ref(partition));
         // A partition without a topic id becomes stray whatever the metadata says.
         partition.metadata != SmallFile::Missing && (!is_loaded || loss.is_some() && is_listed())
     };
-    let is_deleted = |id| {
-        node.inspection
-            .is_some_and(|it| it.replayed.deleted_topics.contains_key(&id))
-    };
+    let is_deleted = |id| node.inspection.is_some_and(|it| it.replayed.deleted_topics.contains_key(&id));
     let strays = stray_except(facts, node.image(), &is_explained, &is_deleted);
     Checked { problems, strays }
 }
@@ -84,19 +70,14 @@ pub(super) fn check_metadata_log(facts: &StartupFacts, log: &MetadataLogFacts) -
 /// Returns all predictions, and the partitions that the node will not find in its metadata.
 fn predictions<'a>(node: &Node<'a>) -> (Vec<Prediction<'a>>, Vec<&'a PartitionFacts>) {
     if node.is_being_repaired() {
-        return (
-            vec![Prediction::new(Cause::Interrupted, Outcome::Exits)],
-            Vec::new(),
-        );
+        return (vec![Prediction::new(Cause::Interrupted, Outcome::Exits)], Vec::new());
     }
     let mut predictions = files::predict(node);
     let unknown = unknown_partitions(node);
     if let Some(inspection) = node.inspection {
         predictions.extend(damage::predict(node, inspection, !unknown.is_empty()));
     }
-    let is_damaged = predictions
-        .iter()
-        .any(|of| of.outcome == Outcome::LosesMetadata || of.breaks_replay());
+    let is_damaged = predictions.iter().any(|of| of.outcome == Outcome::LosesMetadata || of.breaks_replay());
     predictions.extend(compatibility::predict(node, is_damaged));
     (predictions, unknown)
 }
@@ -122,10 +103,7 @@ fn misplaced(facts: &StartupFacts) -> Vec<Problem> {
     let Some(home) = facts.config.metadata_dir.as_ref() else {
         return Vec::new();
     };
-    let others = facts
-        .dirs
-        .iter()
-        .filter(|dir| dir.path != *home && dir.has_logs);
+    let others = facts.dirs.iter().filter(|dir| dir.path != *home && dir.has_logs);
     others
         .filter(|dir| dir.partitions.iter().any(PartitionFacts::is_metadata_log))
         .map(|dir| {

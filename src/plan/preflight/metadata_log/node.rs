@@ -86,8 +86,7 @@ impl<'a> Node<'a> {
     pub(super) fn of(facts: &'a StartupFacts, log: &'a MetadataLogFacts) -> Self {
         let home = facts.config.metadata_dir.as_ref();
         let home = facts.dirs.iter().find(|dir| Some(&dir.path) == home);
-        let quorum_state =
-            home.and_then(|home| QuorumState::parse(home.quorum_state.bytes()?).ok());
+        let quorum_state = home.and_then(|home| QuorumState::parse(home.quorum_state.bytes()?).ok());
         let mut node = Self {
             facts,
             log,
@@ -149,10 +148,7 @@ impl<'a> Node<'a> {
     }
 
     pub(super) fn is_broker(&self) -> bool {
-        self.log
-            .quorum
-            .as_ref()
-            .is_none_or(|config| config.is_broker)
+        self.log.quorum.as_ref().is_none_or(|config| config.is_broker)
     }
 
     /// Returns whether partitions on other hosts may depend on this log.
@@ -164,20 +160,13 @@ impl<'a> Node<'a> {
     /// Returns whether some of the other voters answer and some do not. Starting this node can then
     /// complete a majority that lacks the records of the missing voters.
     pub(super) fn has_partial_quorum(&self) -> bool {
-        let others = self
-            .facts
-            .config
-            .controllers
-            .iter()
-            .filter(|of| !of.is_self);
-        others.clone().any(|of| of.refused.is_some())
-            && others.clone().any(|of| of.refused.is_none())
+        let others = self.facts.config.controllers.iter().filter(|of| !of.is_self);
+        others.clone().any(|of| of.refused.is_some()) && others.clone().any(|of| of.refused.is_none())
     }
 
     /// Returns whether a repair of the log has begun and not ended.
     pub(super) fn is_being_repaired(&self) -> bool {
-        self.dir
-            .is_some_and(|dir| dir.entries.iter().any(|entry| entry.name == GUARD_FILE))
+        self.dir.is_some_and(|dir| dir.entries.iter().any(|entry| entry.name == GUARD_FILE))
     }
 
     /// Returns whether the log holds more than formatting writes.
@@ -196,8 +185,6 @@ impl<'a> Node<'a> {
     /// Returns the image that the node loads from its own disk.
     pub(super) fn image(&self) -> Option<&'a MetadataImage> {
         let replayed = self.inspection.and_then(|log| log.replayed.image.as_ref());
-        replayed
-            .filter(|_| self.has_records())
-            .or(self.facts.image.as_deref())
+        replayed.filter(|_| self.has_records()).or(self.facts.image.as_deref())
     }
 }

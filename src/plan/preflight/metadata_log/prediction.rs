@@ -3,9 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::node::Node;
-use crate::cluster::inspection::{
-    BatchLocation, Damage, SegmentFile, SnapshotDamage, SnapshotFile, Truncation,
-};
+use crate::cluster::inspection::{BatchLocation, Damage, SegmentFile, SnapshotDamage, SnapshotFile, Truncation};
 use crate::cluster::replay::ReplayFault;
 use crate::terms::{LeaderEpoch, Offset, Uuid};
 
@@ -161,11 +159,7 @@ pub(super) enum ManualRepair<'a> {
 
 impl<'a> Prediction<'a> {
     pub(super) fn new(cause: Cause<'a>, outcome: Outcome) -> Self {
-        Self {
-            cause,
-            outcome,
-            repair: ManualRepair::None,
-        }
+        Self { cause, outcome, repair: ManualRepair::None }
     }
 
     pub(super) fn repair(self, repair: ManualRepair<'a>) -> Self {
@@ -188,21 +182,13 @@ impl<'a> Prediction<'a> {
     /// Returns whether the node will not run on the metadata that is on its disk now. That metadata
     /// then says nothing about which partitions become stray.
     pub(super) fn replaces_local_metadata(&self) -> bool {
-        self.breaks_replay()
-            && !matches!(
-                self.outcome,
-                Outcome::LosesMetadata | Outcome::MayLoseMetadata
-            )
+        self.breaks_replay() && !matches!(self.outcome, Outcome::LosesMetadata | Outcome::MayLoseMetadata)
     }
 }
 
 impl ManualRepair<'_> {
     /// Returns the repair for a log that cannot be repaired in place.
     pub(super) fn replace_log(node: &Node<'_>) -> Self {
-        if node.can_refetch() {
-            Self::Refetch
-        } else {
-            Self::RestoreCopy
-        }
+        if node.can_refetch() { Self::Refetch } else { Self::RestoreCopy }
     }
 }

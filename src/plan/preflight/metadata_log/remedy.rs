@@ -13,8 +13,7 @@ use crate::terms::shell;
 
 const BACK_UP: &str = "With the node stopped, back up __cluster_metadata-0.";
 const OTHER_VOTERS_UP: &str = "all other voters are up and have a leader";
-const LEADER_KNOWS_TOPICS: &str =
-    "the quorum has a leader that knows this host's topics (kafka-topics.sh --describe)";
+const LEADER_KNOWS_TOPICS: &str = "the quorum has a leader that knows this host's topics (kafka-topics.sh --describe)";
 const ALL_VOTERS_DOWN: &str = "If all voters are down, copy __cluster_metadata-0 from the voter with the highest epoch \
      and end offset instead, without quorum-state.";
 const NAME_THE_RELEASE: &str = "Name the installed release with --kafka-version to check it.";
@@ -40,9 +39,7 @@ fn command_step(node: &Node<'_>, prediction: &Prediction<'_>) -> &'static str {
         ManualRepair::None | ManualRepair::RemoveFile(BOOTSTRAP_FILE) => "",
         ManualRepair::RestoreCopy if is_newer_than_known(node.facts.version) => "",
         // The repair also skips the epochs in which the node may have voted. Removing the file does not.
-        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => {
-            "Run krescue metadata repair."
-        }
+        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => "Run krescue metadata repair.",
         ManualRepair::RestoreCopy if node.serves_other_brokers() => {
             "Run krescue metadata repair --from DIR with a broker's copy, or else krescue metadata rebuild. By hand:"
         }
@@ -128,22 +125,16 @@ fn repair_step(node: &Node<'_>, repair: &ManualRepair<'_>) -> String {
              {OTHER_VOTERS_UP}."
         ),
         ManualRepair::RemoveFile(BOOTSTRAP_FILE) if node.has_records() => {
-            format!(
-                "Move {BOOTSTRAP_FILE} out of the log dirs. Only the first startup of a cluster needs its records."
-            )
+            format!("Move {BOOTSTRAP_FILE} out of the log dirs. Only the first startup of a cluster needs its records.")
         }
         ManualRepair::RemoveFile(BOOTSTRAP_FILE) => {
             format!("Copy {BOOTSTRAP_FILE} from another log dir or node of this cluster.")
         }
-        ManualRepair::RemoveFile(file) => format!(
-            "Move {} out of the log dirs. Kafka starts without it.",
-            printable(file)
-        ),
+        ManualRepair::RemoveFile(file) => {
+            format!("Move {} out of the log dirs. Kafka starts without it.", printable(file))
+        }
         ManualRepair::RemoveSnapshots(snapshots) => {
-            let names: Vec<&str> = snapshots
-                .iter()
-                .map(|snapshot| snapshot.name.as_str())
-                .collect();
+            let names: Vec<&str> = snapshots.iter().map(|snapshot| snapshot.name.as_str()).collect();
             format!(
                 "{BACK_UP} Then move {} out of the log dirs. The remaining files are intact and hold all metadata.",
                 names.join(" and ")
@@ -183,9 +174,7 @@ fn repair_step(node: &Node<'_>, repair: &ManualRepair<'_>) -> String {
 
 /// Returns whether an intact snapshot, or the start of the log, is there to add the later records to.
 pub(super) fn can_merge(node: &Node<'_>) -> bool {
-    let is_usable = |log: &LogInspection| {
-        log.snapshot_damage.is_none() && log.start_without_snapshot().is_none()
-    };
+    let is_usable = |log: &LogInspection| log.snapshot_damage.is_none() && log.start_without_snapshot().is_none();
     node.has_records() && node.inspection.is_some_and(is_usable)
 }
 

@@ -13,16 +13,11 @@ use crate::plan::preflight::{PartitionFacts, Problem, StartupEffect};
 use crate::terms::Position;
 
 /// Returns the problem for `prediction`. `strays` are the partitions that become stray because of it.
-pub(super) fn problem(
-    node: &Node<'_>,
-    prediction: &Prediction<'_>,
-    strays: &[&PartitionFacts],
-) -> Problem {
+pub(super) fn problem(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> Problem {
     let (at_boot, severity) = effect(node, prediction, strays);
     let text = message(node, prediction, strays);
-    let mut problem = Problem::new(code(prediction), at_boot, text)
-        .severity(severity)
-        .next(next_step(node, prediction));
+    let mut problem =
+        Problem::new(code(prediction), at_boot, text).severity(severity).next(next_step(node, prediction));
     if severity >= Severity::Loss && prediction.outcome == Outcome::LosesMetadata {
         problem = problem.loses(strays.iter().map(|partition| partition.bytes()).sum());
     }
@@ -55,48 +50,31 @@ fn code(prediction: &Prediction<'_>) -> FindingCode {
     }
 }
 
-fn effect(
-    node: &Node<'_>,
-    prediction: &Prediction<'_>,
-    strays: &[&PartitionFacts],
-) -> (StartupEffect, Severity) {
+fn effect(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> (StartupEffect, Severity) {
     let is_whole_log = matches!(prediction.cause, Cause::NoRecords);
     match prediction.outcome {
-        Outcome::Normal | Outcome::NotChecked { is_expected: true } => {
-            (StartupEffect::Nothing, Severity::Routine)
-        }
+        Outcome::Normal | Outcome::NotChecked { is_expected: true } => (StartupEffect::Nothing, Severity::Routine),
         Outcome::MayLoseMetadata if is_whole_log => (StartupEffect::MarksStray, Severity::Warning),
         Outcome::Tolerated
         | Outcome::Refetches
         | Outcome::MayLoseMetadata
         | Outcome::DependsOnRelease
         | Outcome::NotChecked { .. } => (StartupEffect::Nothing, Severity::Warning),
-        Outcome::LosesMetadata if is_whole_log && !node.can_refetch() => {
-            (StartupEffect::MarksStray, Severity::Fatal)
-        }
+        Outcome::LosesMetadata if is_whole_log && !node.can_refetch() => (StartupEffect::MarksStray, Severity::Fatal),
         Outcome::LosesMetadata if strays.is_empty() => (StartupEffect::Nothing, Severity::Loss),
         Outcome::LosesMetadata => (StartupEffect::MarksStray, Severity::Loss),
-        Outcome::Exits | Outcome::Misbehaves | Outcome::Hangs => {
-            (StartupEffect::Exits, Severity::Fatal)
-        }
+        Outcome::Exits | Outcome::Misbehaves | Outcome::Hangs => (StartupEffect::Exits, Severity::Fatal),
     }
 }
 
 fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
     let at = |problem: Problem, place: &BatchLocation| {
         let mut problem = problem.partition(METADATA_LOG_DIR).file(&place.file);
-        problem.finding = problem
-            .finding
-            .at(Position(place.position))
-            .offset(place.offset);
+        problem.finding = problem.finding.at(Position(place.position)).offset(place.offset);
         problem
     };
     let file = match cause {
-        Cause::SmallFile {
-            file: BOOTSTRAP_FILE,
-            ..
-        }
-        | Cause::Feature { place: None, .. } => {
+        Cause::SmallFile { file: BOOTSTRAP_FILE, .. } | Cause::Feature { place: None, .. } => {
             return problem.file(BOOTSTRAP_FILE);
         }
         Cause::DirectoryId { .. } => return problem.file(META_PROPERTIES),
@@ -104,19 +82,14 @@ fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
         Cause::EpochTooHigh { place, .. }
         | Cause::Record { place, .. }
         | Cause::RecordType { place, .. }
-        | Cause::Feature {
-            place: Some(place), ..
-        } => return at(problem, place),
+        | Cause::Feature { place: Some(place), .. } => return at(problem, place),
         Cause::Snapshot { file, damage } => {
             let mut problem = problem.partition(METADATA_LOG_DIR).file(&file.name);
             problem.finding = problem.finding.at(Position(damage.position));
             return problem;
         }
         Cause::QuorumState { .. } | Cause::QuorumMismatch(_) => {
-            return problem
-                .partition(METADATA_LOG_DIR)
-                .file(QUORUM_STATE)
-                .line(Some(1));
+            return problem.partition(METADATA_LOG_DIR).file(QUORUM_STATE).line(Some(1));
         }
         Cause::EndMissing { end_offset, .. } => {
             let mut problem = problem.partition(METADATA_LOG_DIR);

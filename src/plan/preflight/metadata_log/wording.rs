@@ -6,9 +6,7 @@ use std::ops::RangeInclusive;
 use super::METADATA_LOG_DIR;
 use super::node::{LogContents, Node, Role};
 use super::prediction::{Cause, Outcome, Prediction, QuorumMismatch};
-use crate::cluster::inspection::{
-    BadKind, Damage, DamageKind, SnapshotDamage, SnapshotFault, Truncation,
-};
+use crate::cluster::inspection::{BadKind, Damage, DamageKind, SnapshotDamage, SnapshotFault, Truncation};
 use crate::cluster::release_support::{METADATA_VERSION, first_release_with, is_newer_than_known};
 use crate::cluster::replay::ReplayFault;
 use crate::format::file_name::{META_PROPERTIES, QUORUM_STATE};
@@ -20,20 +18,9 @@ use crate::terms::{KafkaVersion, lead_in};
 const MAX_NAMES: usize = 6;
 
 /// Returns the message for `prediction`. `strays` are the partitions that become stray because of it.
-pub(super) fn message(
-    node: &Node<'_>,
-    prediction: &Prediction<'_>,
-    strays: &[&PartitionFacts],
-) -> String {
-    let sentences = [
-        cause_text(node, &prediction.cause),
-        outcome_text(node, prediction),
-        strays_text(strays),
-    ];
-    let text: Vec<String> = sentences
-        .into_iter()
-        .filter(|text| !text.is_empty())
-        .collect();
+pub(super) fn message(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> String {
+    let sentences = [cause_text(node, &prediction.cause), outcome_text(node, prediction), strays_text(strays)];
+    let text: Vec<String> = sentences.into_iter().filter(|text| !text.is_empty()).collect();
     text.join(" ")
 }
 
@@ -41,27 +28,17 @@ pub(super) fn message(
 fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
     let version = node.facts.version;
     let is_unknown = is_newer_than_known(version);
-    let duplicate = node
-        .inspection
-        .and_then(|it| it.replayed.duplicate_topic.as_deref());
+    let duplicate = node.inspection.and_then(|it| it.replayed.duplicate_topic.as_deref());
     match cause {
         Cause::VoteLost => {
             format!("This voter's {QUORUM_STATE} is missing, so it has forgotten its vote.")
         }
-        Cause::Record {
-            place,
-            fault: ReplayFault::DuplicateTopic,
-        } => format!(
+        Cause::Record { place, fault: ReplayFault::DuplicateTopic } => format!(
             "The metadata record at offset {} creates a topic that already exists: {}.",
             place.offset,
             printable(duplicate.unwrap_or_default())
         ),
-        Cause::RecordType {
-            place,
-            key,
-            version,
-            ..
-        } if is_unknown => format!(
+        Cause::RecordType { place, key, version, .. } if is_unknown => format!(
             "The metadata record at offset {} has type {key} and version {version}, which krescue does not know.",
             place.offset
         ),
@@ -73,15 +50,11 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
         Cause::NoMetadataVersion if is_unknown => {
             format!("The metadata has topics but no {METADATA_VERSION}.")
         }
-        Cause::NotFound => format!(
-            "The metadata log was not checked: none of the log dirs holds {METADATA_LOG_DIR}."
-        ),
+        Cause::NotFound => format!("The metadata log was not checked: none of the log dirs holds {METADATA_LOG_DIR}."),
         Cause::InUse if matches!(node.log.contents, LogContents::BrokerRunning) => {
             "The metadata log was not checked because the broker is running.".to_owned()
         }
-        Cause::InUse => {
-            "The metadata log was not checked because the broker may be running.".to_owned()
-        }
+        Cause::InUse => "The metadata log was not checked because the broker may be running.".to_owned(),
         Cause::Unreadable { message } => {
             format!("{}{message}.", lead_in::METADATA_UNCHECKED)
         }
@@ -93,14 +66,9 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
         Cause::QuorumState { error } => {
             format!("Kafka cannot read the node's election state: {error}.")
         }
-        Cause::SmallFile { file, error } => format!(
-            "The metadata log's {file} is damaged: {}.",
-            printable(error)
-        ),
+        Cause::SmallFile { file, error } => format!("The metadata log's {file} is damaged: {}.", printable(error)),
         Cause::FileName { file } => {
-            format!(
-                "Kafka takes {file:?} for a file of the metadata log and cannot parse the offset in its name."
-            )
+            format!("Kafka takes {file:?} for a file of the metadata log and cannot parse the offset in its name.")
         }
         Cause::Snapshot { damage, .. } => snapshot_text(*damage),
         Cause::NoSnapshot { first } => format!(
@@ -108,64 +76,33 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
             first.base_offset
         ),
         Cause::Damage { damage, .. } => damage_text(damage),
-        Cause::EpochTooHigh {
-            place,
-            epoch,
-            known,
-        } => format!(
+        Cause::EpochTooHigh { place, epoch, known } => format!(
             "The metadata batch at offset {} has leader epoch {epoch}, but the quorum reached only epoch {known}. \
              The node will adopt the corrupt epoch.",
             place.offset
         ),
-        Cause::EndMissing {
-            file,
-            offset,
-            end_offset,
-        } => format!(
+        Cause::EndMissing { file, offset, end_offset } => format!(
             "The end of the metadata log is missing: the log ends at offset {end_offset}, but {file} refers to offset {offset}."
         ),
         Cause::Record { place, fault } => {
-            format!(
-                "The metadata record at offset {} {}.",
-                place.offset,
-                fault_text(*fault)
-            )
+            format!("The metadata record at offset {} {}.", place.offset, fault_text(*fault))
         }
-        Cause::RecordType {
-            place,
-            key,
-            newest: None,
-            ..
-        } => format!(
+        Cause::RecordType { place, key, newest: None, .. } => format!(
             "The metadata record at offset {} has type {key}, which Kafka {version} does not know.",
             place.offset
         ),
-        Cause::RecordType {
-            place,
-            key,
-            version: found,
-            newest: Some(newest),
-        } => format!(
+        Cause::RecordType { place, key, version: found, newest: Some(newest) } => format!(
             "The metadata record at offset {} has version {found} of type {key}, but Kafka {version} knows only version {newest}.",
             place.offset
         ),
-        Cause::Feature {
-            name,
-            level,
-            supported,
-            ..
-        } => feature_text(name, *level, supported, version),
+        Cause::Feature { name, level, supported, .. } => feature_text(name, *level, supported, version),
         Cause::NoMetadataVersion => {
-            format!(
-                "The metadata has topics but no {METADATA_VERSION}, which Kafka {version} requires."
-            )
+            format!("The metadata has topics but no {METADATA_VERSION}, which Kafka {version} requires.")
         }
         Cause::QuorumMismatch(mismatch) => mismatch_text(mismatch, version),
-        Cause::NoVoters => {
-            "The metadata log belongs to a static quorum, but controller.quorum.voters is not set. \
+        Cause::NoVoters => "The metadata log belongs to a static quorum, but controller.quorum.voters is not set. \
              This controller will not be a voter."
-                .to_owned()
-        }
+            .to_owned(),
         Cause::DirectoryId { recorded, actual } => format!(
             "The quorum knows this controller by directory id {recorded}, but {META_PROPERTIES} has {actual}. \
              This controller will not be a voter."
@@ -175,9 +112,9 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
 
 fn mismatch_text(mismatch: &QuorumMismatch, version: KafkaVersion) -> String {
     match mismatch {
-        QuorumMismatch::Voters { stored, configured } => format!(
-            "{QUORUM_STATE} lists the voters {stored:?}, but controller.quorum.voters lists {configured:?}."
-        ),
+        QuorumMismatch::Voters { stored, configured } => {
+            format!("{QUORUM_STATE} lists the voters {stored:?}, but controller.quorum.voters lists {configured:?}.")
+        }
         QuorumMismatch::VoteOfObserver => {
             format!("{QUORUM_STATE} holds a vote, but this node is not a voter.")
         }
@@ -187,20 +124,13 @@ fn mismatch_text(mismatch: &QuorumMismatch, version: KafkaVersion) -> String {
     }
 }
 
-fn feature_text(
-    name: &str,
-    level: i16,
-    supported: &RangeInclusive<i16>,
-    version: KafkaVersion,
-) -> String {
+fn feature_text(name: &str, level: i16, supported: &RangeInclusive<i16>, version: KafkaVersion) -> String {
     let supported = match supported.end() {
         0 => "level 0 (off)".to_owned(),
         highest => format!("levels {} to {highest}", supported.start()),
     };
     let name = printable(name);
-    format!(
-        "The metadata sets {name} to level {level}, but Kafka {version} supports only {supported}."
-    )
+    format!("The metadata sets {name} to level {level}, but Kafka {version} supports only {supported}.")
 }
 
 /// Names the releases that support a feature level.
@@ -263,60 +193,40 @@ fn fault_text(fault: ReplayFault) -> &'static str {
         ReplayFault::Malformed => "cannot be parsed",
         ReplayFault::UnknownTarget => "changes a topic, partition or broker that does not exist",
         ReplayFault::DuplicateTopic => "creates a topic that already exists",
-        ReplayFault::WrongBrokerEpoch => {
-            "changes a broker registration with the wrong broker epoch"
-        }
+        ReplayFault::WrongBrokerEpoch => "changes a broker registration with the wrong broker epoch",
         ReplayFault::TransactionOrder => "begins or ends a transaction out of order",
     }
 }
 
 fn outcome_text(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
     let truncation = match prediction.cause {
-        Cause::Damage {
-            truncation: Some(truncation),
-            ..
-        } if prediction.outcome != Outcome::Misbehaves => {
+        Cause::Damage { truncation: Some(truncation), .. } if prediction.outcome != Outcome::Misbehaves => {
             truncation_text(truncation, prediction.outcome)
         }
         _ => String::new(),
     };
     let outcome = match (prediction.outcome, &prediction.cause) {
         (Outcome::NotChecked { .. }, _) => "",
-        (
-            Outcome::Normal,
-            Cause::Damage {
-                truncation: None, ..
-            },
-        ) => "The newest snapshot holds these records.",
+        (Outcome::Normal, Cause::Damage { truncation: None, .. }) => "The newest snapshot holds these records.",
         (Outcome::Normal, _) => "This is normal after a crash.",
         (Outcome::Tolerated, Cause::VoteLost) => {
             "It will start, and may vote twice in one epoch. The quorum could then elect two leaders."
         }
-        (Outcome::Tolerated, Cause::QuorumState { .. }) => {
-            "This release discards the file and starts."
-        }
-        (Outcome::Tolerated, Cause::NoVoters | Cause::DirectoryId { .. }) => {
-            "It will start as an observer."
-        }
+        (Outcome::Tolerated, Cause::QuorumState { .. }) => "This release discards the file and starts.",
+        (Outcome::Tolerated, Cause::NoVoters | Cause::DirectoryId { .. }) => "It will start as an observer.",
         (Outcome::Tolerated, _) => "The node will start with all its topics and settings.",
-        (Outcome::Refetches, _) => {
-            "The node will fetch the missing records from the quorum leader."
-        }
+        (Outcome::Refetches, _) => "The node will fetch the missing records from the quorum leader.",
         (Outcome::MayLoseMetadata, Cause::NoRecords) if node.role == Role::Unknown => {
             "If this node is the only voter, it will start an empty cluster and rename every partition dir to -stray."
         }
         (Outcome::MayLoseMetadata, Cause::NoRecords) => {
             "That is normal only before the first startup. Otherwise this controller has lost the cluster's metadata."
         }
-        (Outcome::MayLoseMetadata, Cause::RecordType { .. }) => {
-            "Kafka ignores the fields that it does not know."
-        }
+        (Outcome::MayLoseMetadata, Cause::RecordType { .. }) => "Kafka ignores the fields that it does not know.",
         (Outcome::MayLoseMetadata, Cause::QuorumMismatch(_)) => {
             "Kafka will use the configured voters, and they may not hold every committed record."
         }
-        (Outcome::MayLoseMetadata, _) => {
-            "The node will start. Any changes in the missing records are lost."
-        }
+        (Outcome::MayLoseMetadata, _) => "The node will start. Any changes in the missing records are lost.",
         (Outcome::LosesMetadata, _) => loss_text(node, &prediction.cause),
         (Outcome::Exits, Cause::QuorumState { .. }) => {
             "The node will exit at startup (\"Error while reading the Quorum status\")."
@@ -324,29 +234,17 @@ fn outcome_text(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
         (Outcome::Exits, Cause::Snapshot { .. }) => {
             "The node will exit at startup, because Kafka never falls back to an older snapshot."
         }
-        (
-            Outcome::Exits,
-            Cause::Damage {
-                damage:
-                    Damage {
-                        kind: DamageKind::Gap | DamageKind::Bytes(_),
-                        ..
-                    },
-                ..
-            },
-        ) => "The node will exit at startup, because later records depend on the missing ones.",
-        (Outcome::Exits, _) => "The node will exit at startup.",
-        (Outcome::Misbehaves, Cause::EpochTooHigh { .. }) => {
-            "It may then reject the real leader or replace it."
+        (Outcome::Exits, Cause::Damage { damage: Damage { kind: DamageKind::Gap | DamageKind::Bytes(_), .. }, .. }) => {
+            "The node will exit at startup, because later records depend on the missing ones."
         }
+        (Outcome::Exits, _) => "The node will exit at startup.",
+        (Outcome::Misbehaves, Cause::EpochTooHigh { .. }) => "It may then reject the real leader or replace it.",
         (Outcome::Misbehaves, _) => "The node will fail to start or will load wrong metadata.",
         (Outcome::Hangs, Cause::NoRecords) => {
             "The log named the voters of this dynamic quorum, so no leader can be elected. The node will not finish starting."
         }
         (Outcome::Hangs, _) => "The node will not finish starting.",
-        (Outcome::DependsOnRelease, Cause::QuorumMismatch(_)) => {
-            "Kafka 3.7 and older exit at startup."
-        }
+        (Outcome::DependsOnRelease, Cause::QuorumMismatch(_)) => "Kafka 3.7 and older exit at startup.",
         (Outcome::DependsOnRelease, _) => {
             "krescue does not know the installed Kafka well enough to say whether the node will start."
         }
@@ -355,22 +253,13 @@ fn outcome_text(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
 }
 
 fn loss_text(node: &Node<'_>, cause: &Cause<'_>) -> &'static str {
-    let is_shortened = matches!(
-        cause,
-        Cause::NoRecords
-            | Cause::EndMissing { .. }
-            | Cause::Damage {
-                truncation: Some(_),
-                ..
-            }
-    );
+    let is_shortened =
+        matches!(cause, Cause::NoRecords | Cause::EndMissing { .. } | Cause::Damage { truncation: Some(_), .. });
     match (node.role, cause) {
         (Role::Voter, _) if is_shortened => {
             "Another voter is unreachable, so this node could help elect a leader that lacks committed records."
         }
-        (Role::Voter | Role::Observer, _) => {
-            "Kafka does not notice this and does not fetch the missing records."
-        }
+        (Role::Voter | Role::Observer, _) => "Kafka does not notice this and does not fetch the missing records.",
         (Role::OnlyVoter, Cause::NoRecords) => {
             "This node is the only voter, so it will start an empty cluster. Every broker loses its topics."
         }
@@ -385,22 +274,14 @@ fn loss_text(node: &Node<'_>, cause: &Cause<'_>) -> &'static str {
 fn truncation_text(truncation: &Truncation, outcome: Outcome) -> String {
     let mut text = "Kafka will truncate the log here".to_owned();
     if truncation.later_segments > 0 {
-        let _ = write!(
-            text,
-            " and delete {}",
-            counted(truncation.later_segments as u64, "later segment")
-        );
+        let _ = write!(text, " and delete {}", counted(truncation.later_segments as u64, "later segment"));
     }
     text.push('.');
     if outcome == Outcome::LosesMetadata && truncation.lost_changes > 0 {
         let records = counted(truncation.lost_changes, "valid record");
         let _ = write!(text, " That removes {records} that no snapshot holds");
         if !truncation.lost_topics.is_empty() {
-            let _ = write!(
-                text,
-                ", including the creation of {}",
-                names(&truncation.lost_topics)
-            );
+            let _ = write!(text, ", including the creation of {}", names(&truncation.lost_topics));
         }
         text.push('.');
     }
@@ -411,16 +292,9 @@ fn strays_text(strays: &[&PartitionFacts]) -> String {
     if strays.is_empty() {
         return String::new();
     }
-    let mut dirs: Vec<String> = strays
-        .iter()
-        .map(|partition| partition.dir_name.clone())
-        .collect();
+    let mut dirs: Vec<String> = strays.iter().map(|partition| partition.dir_name.clone()).collect();
     dirs.sort();
-    format!(
-        "Kafka would rename {} to -stray: {}.",
-        counted(dirs.len() as u64, "partition dir"),
-        names(&dirs)
-    )
+    format!("Kafka would rename {} to -stray: {}.", counted(dirs.len() as u64, "partition dir"), names(&dirs))
 }
 
 fn names(all: &[String]) -> String {
@@ -430,11 +304,7 @@ fn names(all: &[String]) -> String {
 /// Escapes the control characters in text that comes from a file.
 pub(super) fn printable(text: &str) -> String {
     let escape = |c: char| {
-        if c.is_control() {
-            c.escape_default().to_string()
-        } else {
-            c.to_string()
-        }
+        if c.is_control() { c.escape_default().to_string() } else { c.to_string() }
     };
     text.chars().map(escape).collect()
 }

@@ -16,11 +16,7 @@ use crate::tui::kit::field_spans;
 impl Page<'_> {
     fn choice(&self, value: &str, field: FreeFocus) -> Span<'static> {
         let has_focus = self.form.fields.focus == field;
-        let style = if has_focus {
-            self.theme.selected
-        } else {
-            self.theme.title
-        };
+        let style = if has_focus { self.theme.selected } else { self.theme.title };
         Span::styled(format!("‹ {value} ›"), style)
     }
 
@@ -64,10 +60,7 @@ impl Page<'_> {
 
     fn volume(&self) -> Vec<Span<'static>> {
         let (world, dir) = (&self.state.world, &self.form.dir);
-        let row = world
-            .volumes
-            .as_ref()
-            .and_then(|it| row_of(&it.report, dir));
+        let row = world.volumes.as_ref().and_then(|it| row_of(&it.report, dir));
         let name = match row {
             Some(row) => volume_pane::volume_label(world, row),
             None if dir.as_os_str().is_empty() => "not known yet".to_owned(),
@@ -75,10 +68,7 @@ impl Page<'_> {
         };
         let usage = row.and_then(|row| row.facts.space).map(|space| {
             let (free, total) = (text::bytes(space.free), text::bytes(space.total));
-            Span::raw(format!(
-                "  {}% used, {free} free of {total}",
-                space.used_percent()
-            ))
+            Span::raw(format!("  {}% used, {free} free of {total}", space.used_percent()))
         });
         let name = self.choice(&name, FreeFocus::Volume);
         std::iter::once(name).chain(usage).collect()
@@ -90,20 +80,14 @@ impl Page<'_> {
         let mut live = form.fields.live.iter().flat_map(LiveList::selected);
         let plain = |value, text: &str| ((value, text.to_owned()), theme.text);
         let ((value, text), style) = match form.copies {
-            _ if live.any(|it| it.request().is_some()) => {
-                plain("none", "Kafka makes this change itself.")
-            }
+            _ if live.any(|it| it.request().is_some()) => plain("none", "Kafka makes this change itself."),
             Copies::None if form.class().is_some() && !form.has_backup() => {
                 plain("not needed", "Stale files are deleted without a copy.")
             }
             Copies::None => (room.text(Copies::None), theme.warn),
             Copies::Kept if form.class().is_none() => plain("keep a copy", ""),
             Copies::Kept if form.marked_ways().any(Way::is_move) => {
-                let value = if form.has_backup() {
-                    "keep a copy"
-                } else {
-                    "not needed"
-                };
+                let value = if form.has_backup() { "keep a copy" } else { "not needed" };
                 plain(value, "A plan with a move cannot be undone.")
             }
             Copies::Kept if room.fits() => (room.text(Copies::Kept), theme.text),

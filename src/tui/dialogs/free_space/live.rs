@@ -34,10 +34,7 @@ impl Page<'_> {
         for (at, way) in all.iter().enumerate().skip(first).take(height) {
             let (has_focus, (risk, class)) = (focused == Some(at), risk(way));
             let mut start = self.row_start(list.marked.contains(&at), has_focus, way.freed);
-            start.push(Span::styled(
-                format!("{risk:<15}"),
-                risk_style(class, theme),
-            ));
+            start.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
             let indent = Span::raw(" ".repeat(start.iter().map(Span::width).sum()));
             let target = if has_focus {
                 self.dialog.keep_visible = Some(self.dialog.body.len() + 1);
@@ -46,16 +43,12 @@ impl Page<'_> {
                 Target::row(FIELD_COUNT + at, self.place())
             };
             let body = &mut self.dialog.body;
-            body.hanging(start, vec![Span::raw(what(way))])
-                .clickable(target.clone());
+            body.hanging(start, vec![Span::raw(what(way))]).clickable(target.clone());
             let effect = format!("{}, on {}", when(way), brokers(way));
-            body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)])
-                .clickable(target);
+            body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)]).clickable(target);
         }
         if let hidden @ 1.. = all.len().saturating_sub(height) {
-            self.dialog
-                .body
-                .text(format!("  ↑↓ {hidden} more"), theme.text);
+            self.dialog.body.text(format!("  ↑↓ {hidden} more"), theme.text);
         }
     }
 
@@ -70,17 +63,12 @@ impl Page<'_> {
             return;
         }
         if list.amount != self.form.fields.target {
-            dialog
-                .pinned
-                .text("Press Enter to list the ways for this amount.", theme.title);
+            dialog.pinned.text("Press Enter to list the ways for this amount.", theme.title);
         } else if !list.marked.is_empty() {
             let (class, loss) = if list.selected().any(LiveWay::loses_records) {
                 dialog.border = Some(theme.danger);
                 (Class::C, "Every replica loses valid records.")
-            } else if list
-                .selected()
-                .any(|it| matches!(it.action, LiveStep::Roll { .. }))
-            {
+            } else if list.selected().any(|it| matches!(it.action, LiveStep::Roll { .. })) {
                 (Class::B, "Only expired or replaced records are deleted.")
             } else {
                 (Class::A, "No record is lost.")
@@ -89,15 +77,9 @@ impl Page<'_> {
             let freed = only.map_or_else(|| bytes(self.form.freed()), frees);
             let style = risk_style(class, theme);
             dialog.badge = Some(Span::styled(class_word(Some(class)), style));
-            dialog.pinned.line(vec![
-                Span::styled(format!("Frees {freed}. "), theme.title),
-                Span::styled(loss, style),
-            ]);
+            dialog.pinned.line(vec![Span::styled(format!("Frees {freed}. "), theme.title), Span::styled(loss, style)]);
         } else if !list.all.ways.is_empty() {
-            dialog.pinned.text(
-                "Nothing is selected. Press Space to select a row.",
-                theme.title,
-            );
+            dialog.pinned.text("Nothing is selected. Press Space to select a row.", theme.title);
         }
     }
 }

@@ -54,26 +54,13 @@ const MIN_NAME_WIDTH: u16 = 12;
 const ADD_WAY: &str = "Press Space if this is no longer needed here.";
 
 /// Draws the form over `screen`, or over `tall` if its list needs the room.
-pub(super) fn render(
-    form: &FreeDialog,
-    state: &State,
-    theme: &Theme,
-    (screen, tall): (Rect, Rect),
-    buf: &mut Buffer,
-) {
+pub(super) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, tall): (Rect, Rect), buf: &mut Buffer) {
     let lines = form.row_count() * if form.fields.live.is_some() { 2 } else { 1 };
     let fits = lines + usize::from(OTHER_LINES + DETAIL_LINES) <= usize::from(screen.height);
     let screen = if fits { screen } else { tall };
-    let mut page = Page {
-        dialog: Dialog::new("Free space", MAX_WIDTH),
-        form,
-        state,
-        theme,
-    };
+    let mut page = Page { dialog: Dialog::new("Free space", MAX_WIDTH), form, state, theme };
     page.fields();
-    page.dialog.badge = form
-        .class()
-        .map(|it| Span::styled(class_word(Some(it)), risk_style(it, theme)));
+    page.dialog.badge = form.class().map(|it| Span::styled(class_word(Some(it)), risk_style(it, theme)));
     page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
     if let Some(list) = &form.fields.live {
         page.live_rows(list, screen);
@@ -97,10 +84,7 @@ pub(super) fn render(
 
 fn key_hints(form: &FreeDialog) -> Vec<KeyHint> {
     let focus = form.fields.focus;
-    let is_stale = form
-        .lines
-        .get(form.cursor)
-        .is_some_and(|it| it.log_start.is_none());
+    let is_stale = form.lines.get(form.cursor).is_some_and(|it| it.log_start.is_none());
     let mut keys = vec![("Enter", "Review the plan"), ("↑↓", "Move")];
     match focus {
         FreeFocus::Volume | FreeFocus::Backup => keys.push(("←→", "Change")),
@@ -113,9 +97,7 @@ fn key_hints(form: &FreeDialog) -> Vec<KeyHint> {
         keys.push(("d", "Details"));
     }
     keys.push(("Esc", "Cancel"));
-    keys.into_iter()
-        .map(|(key, label)| KeyHint::new(key, label))
-        .collect()
+    keys.into_iter().map(|(key, label)| KeyHint::new(key, label)).collect()
 }
 
 fn risk_style(class: Class, theme: &Theme) -> Style {
@@ -142,15 +124,8 @@ impl Page<'_> {
 
     /// Adds a labelled paragraph, and scrolls to it if it has the focus.
     fn entry(&mut self, label: &str, has_focus: bool, body: Vec<Span<'static>>) {
-        let style = if has_focus {
-            self.theme.title
-        } else {
-            self.theme.dim
-        };
-        let prefix = vec![
-            self.cursor(has_focus),
-            Span::styled(format!("{label:<10}"), style),
-        ];
+        let style = if has_focus { self.theme.title } else { self.theme.dim };
+        let prefix = vec![self.cursor(has_focus), Span::styled(format!("{label:<10}"), style)];
         if has_focus {
             self.dialog.keep_visible = Some(self.dialog.body.len());
         }
@@ -163,9 +138,7 @@ impl Page<'_> {
             FreeFocus::Volume => 0,
             FreeFocus::Amount => 1,
             FreeFocus::Backup => 2,
-            FreeFocus::Lines | FreeFocus::Way(_) => {
-                FIELD_COUNT + self.form.focused_row().unwrap_or(0)
-            }
+            FreeFocus::Lines | FreeFocus::Way(_) => FIELD_COUNT + self.form.focused_row().unwrap_or(0),
             FreeFocus::Note(index) => FIELD_COUNT + self.form.row_count() + index,
         }
     }
@@ -211,9 +184,7 @@ impl Page<'_> {
             let selected = hidden.iter().filter(|row| row.is_marked()).count();
             let (count, kinds) = (hidden.len(), counts_text(&hidden));
             let text = format!("{count} more ({selected} selected): {kinds}");
-            self.dialog
-                .body
-                .hanging(vec![Span::raw("  ↓ ")], vec![Span::raw(text)]);
+            self.dialog.body.hanging(vec![Span::raw("  ↓ ")], vec![Span::raw(text)]);
         }
         let Some(row) = focused.and_then(|it| all.get(it)) else {
             return;
@@ -225,11 +196,7 @@ impl Page<'_> {
             details.pop();
         }
         for (index, (label, text)) in details.into_iter().enumerate() {
-            let style = if loses_records && index == 0 {
-                theme.danger
-            } else {
-                theme.text
-            };
+            let style = if loses_records && index == 0 { theme.danger } else { theme.text };
             self.dialog.keep_visible = Some(self.dialog.body.len());
             self.entry(label, false, vec![Span::styled(text, style)]);
         }
@@ -239,11 +206,7 @@ impl Page<'_> {
     #[expect(clippy::fn_params_excessive_bools, reason = "independent facts")]
     fn row_start(&self, is_marked: bool, has_focus: bool, freed: u64) -> Vec<Span<'static>> {
         let theme = self.theme;
-        let (check, style) = if is_marked {
-            ("[x]", theme.title)
-        } else {
-            ("[ ]", theme.text)
-        };
+        let (check, style) = if is_marked { ("[x]", theme.title) } else { ("[ ]", theme.text) };
         vec![
             self.cursor(has_focus),
             Span::styled(check, if has_focus { theme.selected } else { theme.key }),
@@ -251,33 +214,18 @@ impl Page<'_> {
         ]
     }
 
-    fn row(
-        &self,
-        list: &List<'_>,
-        row: Row<'_>,
-        has_focus: bool,
-        available: u16,
-    ) -> Vec<Span<'static>> {
+    fn row(&self, list: &List<'_>, row: Row<'_>, has_focus: bool, available: u16) -> Vec<Span<'static>> {
         let theme = self.theme;
-        let style = if row.is_marked() {
-            theme.title
-        } else {
-            theme.text
-        };
+        let style = if row.is_marked() { theme.title } else { theme.text };
         let (risk, class) = row.risk();
         let mut spans = self.row_start(row.is_marked(), has_focus, row.freed());
-        spans.push(Span::styled(
-            format!("{risk:<15}"),
-            risk_style(class, theme),
-        ));
+        spans.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
         spans.push(Span::raw(format!("{:<18}  ", row.what())));
         let left = available.saturating_sub(spans.iter().map(|it| width(&it.content)).sum());
         let (place, remark) = (row.place(), list.remark(row).map(|it| format!(", {it}")));
         // The details have the remark too, so it gives way to the name.
         let least = width(&place).min(MIN_NAME_WIDTH);
-        let remark = remark
-            .filter(|it| width(it) + least <= left)
-            .unwrap_or_default();
+        let remark = remark.filter(|it| width(it) + least <= left).unwrap_or_default();
         let name_width = left.saturating_sub(width(&remark)).max(MIN_NAME_WIDTH);
         spans.push(Span::styled(cut_middle(&place, name_width), style));
         spans.push(Span::raw(remark));
@@ -287,15 +235,9 @@ impl Page<'_> {
     /// Checks whether a note bears on the selection. The others are folded until `d` or the focus opens them.
     fn is_relevant(&self, note: &Note, offer: &FreeOffer) -> bool {
         let form = self.form;
-        let unknown_groups = form
-            .fields
-            .candidates
-            .as_ref()
-            .and_then(|it| it.groups.gaps());
+        let unknown_groups = form.fields.candidates.as_ref().and_then(|it| it.groups.gaps());
         match note.label {
-            _ if unknown_groups.is_some_and(|it| finding_sentence(&it) == note.text) => {
-                form.class() > Some(Class::A)
-            }
+            _ if unknown_groups.is_some_and(|it| finding_sentence(&it) == note.text) => form.class() > Some(Class::A),
             Note::WARNING => true,
             Note::STARTUP => false,
             // Other ways matter unless the selection is enough and loses nothing.
@@ -310,9 +252,8 @@ impl Page<'_> {
     fn notes(&mut self, offer: &FreeOffer) {
         let fields = &self.form.fields;
         let is_open = fields.is_unfolded || matches!(fields.focus, FreeFocus::Note(_));
-        let (shown, folded): (Vec<_>, Vec<_>) = words::notes(offer)
-            .into_iter()
-            .partition(|it| is_open || self.is_relevant(it, offer));
+        let (shown, folded): (Vec<_>, Vec<_>) =
+            words::notes(offer).into_iter().partition(|it| is_open || self.is_relevant(it, offer));
         self.dialog.body.blank();
         for (index, note) in shown.into_iter().enumerate() {
             let has_focus = self.form.fields.focus == FreeFocus::Note(index);
@@ -330,10 +271,7 @@ impl Page<'_> {
             // A typed amount takes `d` as text.
             let is_typing = fields.focus == FreeFocus::Amount && fields.amount.is_typed();
             let text = format!("  ▸ {count} ({})", if is_typing { "Tab" } else { "d" });
-            self.dialog
-                .body
-                .text(text, self.theme.dim)
-                .clickable(target);
+            self.dialog.body.text(text, self.theme.dim).clickable(target);
         }
     }
 
@@ -344,9 +282,7 @@ impl Page<'_> {
         let Some(class) = form.class() else {
             let text = match form.fields.focus {
                 FreeFocus::Way(_) => format!("Nothing is selected. {ADD_WAY}"),
-                _ if offer.target > 0 || !form.fields.marks.is_empty() => {
-                    "Nothing is selected.".to_owned()
-                }
+                _ if offer.target > 0 || !form.fields.marks.is_empty() => "Nothing is selected.".to_owned(),
                 _ => "Type an amount to see what would be deleted.".to_owned(),
             };
             if form.error.is_none() && form.row_count() > 0 {
@@ -398,16 +334,13 @@ impl Page<'_> {
             pinned.text(text.clone(), self.theme.warn);
         }
         if self.form.can_add_records() && !matches!(self.form.fields.focus, FreeFocus::Way(_)) {
-            pinned.text(
-                format!("Press {ADD_RECORDS} to add the oldest valid records."),
-                self.theme.text,
-            );
+            pinned.text(format!("Press {ADD_RECORDS} to add the oldest valid records."), self.theme.text);
         }
         let world = &self.state.world;
         let full = world.logs.advice().and_then(|it| it.full_dir.as_ref());
         // krescue can clean up an offline log dir of a running broker, and retention cannot.
-        let is_offline = world.is_offline(&self.form.dir)
-            || full.is_some_and(|it| it.path == self.form.dir && !it.is_served);
+        let is_offline =
+            world.is_offline(&self.form.dir) || full.is_some_and(|it| it.path == self.form.dir && !it.is_served);
         let is_running = matches!(world.presence(), Some(Presence::Running { .. }));
         if is_running && !is_offline && self.form.offer().is_some() {
             let text = "The broker is running now. Close this form and open it again for its ways.";

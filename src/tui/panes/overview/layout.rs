@@ -25,22 +25,14 @@ pub(super) struct Arrangement {
 
 /// Returns the width of the narrowest pane.
 pub(super) fn pane_width(area: Rect) -> u16 {
-    if area.width < TWO_COLUMNS {
-        area.width
-    } else {
-        area.width / 2
-    }
+    if area.width < TWO_COLUMNS { area.width } else { area.width / 2 }
 }
 
 pub(super) fn arrange(area: Rect, heights: [Height; 4]) -> Arrangement {
     if area.width < TWO_COLUMNS {
         let (area, events) = split_events(area, &[&heights]);
         let has_own_borders = total(&heights, |it| it.min) <= area.height;
-        return Arrangement {
-            panes: stack(area, heights, has_own_borders),
-            events,
-            has_own_borders,
-        };
+        return Arrangement { panes: stack(area, heights, has_own_borders), events, has_own_borders };
     }
     let [recovery, segments, volumes, replicas] = heights;
     let columns = [[recovery, segments], [volumes, replicas]];
@@ -51,12 +43,7 @@ pub(super) fn arrange(area: Rect, heights: [Height; 4]) -> Arrangement {
     let (area, events) = split_events(area, &needs.each_ref().map(<[Height; 2]>::as_slice));
     let wastes = |(column, index): (&[Height; 2], usize)| {
         let given = share(area.height.saturating_sub(2 * BORDERS), rows);
-        let lines = |index: usize| {
-            (
-                column.get(index).map(|it| it.wanted),
-                given.get(index).copied(),
-            )
-        };
+        let lines = |index: usize| (column.get(index).map(|it| it.wanted), given.get(index).copied());
         let ((wanted, given), (other_wanted, other_given)) = (lines(index), lines(1 - index));
         wanted > given && other_wanted.map(|it| it + 1) < other_given
     };
@@ -65,18 +52,11 @@ pub(super) fn arrange(area: Rect, heights: [Height; 4]) -> Arrangement {
     let [left_area, right_area] = Layout::horizontal([Constraint::Fill(1); 2]).areas(area);
     let [recovery, segments] = stack(left_area, left, true);
     let [volumes, replicas] = stack(right_area, right, true);
-    Arrangement {
-        panes: [recovery, segments, volumes, replicas],
-        events,
-        has_own_borders: true,
-    }
+    Arrangement { panes: [recovery, segments, volumes, replicas], events, has_own_borders: true }
 }
 
 fn larger(a: Height, b: Height) -> Height {
-    Height {
-        min: a.min.max(b.min),
-        wanted: a.wanted.max(b.wanted),
-    }
+    Height { min: a.min.max(b.min), wanted: a.wanted.max(b.wanted) }
 }
 
 /// Returns the lines of a column of panes with their borders.
@@ -95,8 +75,7 @@ fn split_events(area: Rect, columns: &[&[Height]]) -> (Rect, Option<Rect>) {
         return (area, None);
     }
     let height = spare(|it| it.wanted).clamp(MIN_EVENTS, MAX_EVENTS);
-    let [rest, events] =
-        Layout::vertical([Constraint::Fill(1), Constraint::Length(height)]).areas(area);
+    let [rest, events] = Layout::vertical([Constraint::Fill(1), Constraint::Length(height)]).areas(area);
     (rest, Some(events))
 }
 
@@ -157,9 +136,6 @@ mod tests {
     fn a_low_screen_shares_borders_to_keep_two_lines_for_each_pane() {
         let layout = arrange(Rect::new(0, 0, 80, 13), heights([9; 4]));
         assert!(!layout.has_own_borders);
-        assert_eq!(
-            layout.panes.map(|it| (it.y, it.height)),
-            [(0, 4), (3, 4), (6, 4), (9, 4)]
-        );
+        assert_eq!(layout.panes.map(|it| (it.y, it.height)), [(0, 4), (3, 4), (6, 4), (9, 4)]);
     }
 }

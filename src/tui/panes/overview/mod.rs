@@ -40,22 +40,15 @@ pub struct OverviewPane {
 impl OverviewPane {
     /// Returns the pane. `times` decides whether events begin with their time.
     pub fn new(times: bool) -> Self {
-        Self {
-            log_times: times,
-            ..Self::default()
-        }
+        Self { log_times: times, ..Self::default() }
     }
 }
 
 impl Pane for OverviewPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         self.width = area.width;
-        let summaries: [&mut dyn Summary; 4] = [
-            &mut self.recovery,
-            &mut self.segments,
-            &mut self.volumes,
-            &mut self.replicas,
-        ];
+        let summaries: [&mut dyn Summary; 4] =
+            [&mut self.recovery, &mut self.segments, &mut self.volumes, &mut self.replicas];
         let width = PaneFrame::inner_width(layout::pane_width(area));
         let heights = summaries.each_ref().map(|it| it.height(state, width));
         let layout = layout::arrange(area, heights);
@@ -75,13 +68,7 @@ impl Pane for OverviewPane {
         // The words mark the focus without color too. A border that two panes share has no room for them.
         let (y, hint) = (focused_area.height.saturating_sub(1), " Enter Open ");
         if layout.has_own_borders && y > 0 {
-            put_right(
-                buf,
-                focused_area.inner(Margin::new(1, 0)),
-                (0, y),
-                hint,
-                theme.key,
-            );
+            put_right(buf, focused_area.inner(Margin::new(1, 0)), (0, y), hint, theme.key);
         } else if !focused_area.is_empty() {
             buf.set_string(focused_area.x + 1, focused_area.y, "›", theme.key);
         }
@@ -105,17 +92,9 @@ impl Pane for OverviewPane {
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
         let mut hints = Vec::new();
         if self.width >= WIDE_FOOTER {
-            hints.extend([
-                KeyHint::new("Tab", "Next pane"),
-                KeyHint::new("Enter", "Open"),
-            ]);
+            hints.extend([KeyHint::new("Tab", "Next pane"), KeyHint::new("Enter", "Open")]);
         }
-        let mut losses = state
-            .world
-            .logs
-            .start_loss()
-            .into_iter()
-            .flat_map(|it| &it.entries);
+        let mut losses = state.world.logs.start_loss().into_iter().flat_map(|it| &it.entries);
         if losses.any(|it| it.first_offset.is_some() && it.state != RecordState::Expired) {
             hints.extend([KeyHint::new("R", "Recover"), KeyHint::new("V", "Records")]);
         }

@@ -42,20 +42,16 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
                 vec![Cell::drawn(|_| vec![Span::styled("OFFLINE", theme.danger)])]
             }
             (None, Some(dir)) if dir.stop.is_none() && tally.partitions == 0 => {
-                vec![Cell::drawn(|_| {
-                    vec![Span::styled("unreadable", theme.warn)]
-                })]
+                vec![Cell::drawn(|_| vec![Span::styled("unreadable", theme.warn)])]
             }
             (Some(it), _) => {
-                let mut meter = dir
-                    .filter(|_| !is_merged)
-                    .map_or_else(|| it.total(), |dir| it.dir(dir).unwrap_or_default());
+                let mut meter =
+                    dir.filter(|_| !is_merged).map_or_else(|| it.total(), |dir| it.dir(dir).unwrap_or_default());
                 // A scan also counts the metadata log, which is no partition on screen.
                 if let (Activity::Scan(_), Some(items)) = (it, &mut meter.items)
                     && items.total == tally.partitions + 1
                 {
-                    (items.done, items.total) =
-                        (items.done.min(tally.partitions), tally.partitions);
+                    (items.done, items.total) = (items.done.min(tally.partitions), tally.partitions);
                 }
                 moving(meter, theme)
             }
@@ -73,16 +69,8 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
         (None, _) => &[1, 0],
     };
     columns.extend(orders.iter().map(|&it| Column::number("").optional(it)));
-    let rows = Rows {
-        columns: &columns,
-        len: if is_merged {
-            dirs.len().min(1)
-        } else {
-            dirs.len()
-        },
-        cursor: None,
-        row,
-    };
+    let rows =
+        Rows { columns: &columns, len: if is_merged { dirs.len().min(1) } else { dirs.len() }, cursor: None, row };
     DataTable::default().render(&rows, theme, area, buf);
 }
 
@@ -90,9 +78,7 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
 fn has_odd_dir(world: &World) -> bool {
     let dirs = &world.logs.dirs;
     let first = shutdown(world, dirs.first());
-    dirs.iter().any(|it| {
-        it.stop.is_none() || world.is_offline(&it.path) || shutdown(world, Some(it)) != first
-    })
+    dirs.iter().any(|it| it.stop.is_none() || world.is_offline(&it.path) || shutdown(world, Some(it)) != first)
 }
 
 fn is_offline(world: &World, dir: &DirRow) -> bool {
@@ -118,16 +104,10 @@ fn moving(meter: Meter, theme: &Theme) -> Vec<Cell<'_>> {
     let Fraction { done, total } = meter.fraction().unwrap_or(Fraction { done: 0, total: 0 });
     let is_done = total > 0 && done == total;
     let style = if is_done { theme.good } else { theme.busy };
-    let cell = |text: Option<String>, width: usize| {
-        Cell::text(format!("{:>width$}", text.unwrap_or_default()), theme.text)
-    };
-    let digits = meter
-        .items
-        .map_or(0, |it| it.total.to_string().len())
-        .max(2);
-    let left = meter
-        .seconds_left
-        .map(|it| format!("{} left", text::duration(it)));
+    let cell =
+        |text: Option<String>, width: usize| Cell::text(format!("{:>width$}", text.unwrap_or_default()), theme.text);
+    let digits = meter.items.map_or(0, |it| it.total.to_string().len()).max(2);
+    let left = meter.seconds_left.map(|it| format!("{} left", text::duration(it)));
     // The figure next to the percentage is the one that it is computed from.
     let items = meter.items.map(|it| format!("{}/{}", it.done, it.total));
     let (amount, partitions) = match meter.bytes {
@@ -140,10 +120,7 @@ fn moving(meter: Meter, theme: &Theme) -> Vec<Cell<'_>> {
         cell(amount, 13),
         cell(meter.rate.map(text::rate), 10),
         cell(left.or(is_done.then(|| "done".to_owned())), 15),
-        cell(
-            partitions.map(|it| format!("{it} partitions")),
-            2 * digits + 12,
-        ),
+        cell(partitions.map(|it| format!("{it} partitions")), 2 * digits + 12),
     ]
 }
 
@@ -153,17 +130,9 @@ fn still<'a>(tally: &Tally, shutdown: &'static str, theme: &'a Theme) -> Vec<Cel
     let (healthy, problems) = (tally.count(Status::Ok), tally.problems());
     let parts = [
         (healthy, '▇', theme.good),
-        (
-            tally.partitions - healthy - problems - unread,
-            '▅',
-            theme.warn,
-        ),
+        (tally.partitions - healthy - problems - unread, '▅', theme.warn),
         (problems, '▃', theme.danger),
-        (
-            unread.max(u64::from(tally.partitions == 0)),
-            '·',
-            theme.bar_rest,
-        ),
+        (unread.max(u64::from(tally.partitions == 0)), '·', theme.bar_rest),
     ];
     let partitions = text::plural(tally.partitions, "partition", "partitions");
     vec![

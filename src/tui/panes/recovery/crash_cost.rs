@@ -53,19 +53,12 @@ pub(super) fn text_box(state: &State, theme: &Theme) -> Option<TextBox> {
 }
 
 fn cells(state: &State, cost: &CrashCost) -> [String; 4] {
-    let dir = state
-        .shown()
-        .logs
-        .dirs
-        .iter()
-        .find(|it| it.path == cost.dir);
+    let dir = state.shown().logs.dirs.iter().find(|it| it.path == cost.dir);
     let name = dir.map_or_else(|| cost.dir.display().to_string(), |it| it.label.clone());
     [
         cut_middle(&name, MAX_NAME_WIDTH),
         cost.kafka_alone.text(),
-        cost.saved
-            .map_or_else(|| "no saved scan".to_owned(), |it| it.rest.text()),
-        cost.saved
-            .map_or_else(String::new, |it| text::duration(it.age_seconds(state.now))),
+        cost.saved.map_or_else(|| "no saved scan".to_owned(), |it| it.rest.text()),
+        cost.saved.map_or_else(String::new, |it| text::duration(it.age_seconds(state.now))),
     ]
 }

@@ -60,8 +60,7 @@ impl Head {
         let mut bars = usize::from(dirs > 0 && take(1));
         let mut counts = Prose::default().line(counts(state, theme)).lines(width);
         // The headline says if no partition was scanned.
-        if digest.total.partitions == digest.total.count(Status::NotScanned) || !take(counts.len())
-        {
+        if digest.total.partitions == digest.total.count(Status::NotScanned) || !take(counts.len()) {
             counts.clear();
         }
         let is_preflight = matches!(Activity::of(world), Some(Activity::Preflight(_)));
@@ -98,13 +97,7 @@ impl Head {
     }
 
     /// Draws the phases and the bars in `top`, and the status and the counts in `bottom`.
-    pub(super) fn render(
-        self,
-        state: &State,
-        theme: &Theme,
-        [top, bottom]: [Rect; 2],
-        buf: &mut Buffer,
-    ) {
+    pub(super) fn render(self, state: &State, theme: &Theme, [top, bottom]: [Rect; 2], buf: &mut Buffer) {
         let heights = [u16::from(self.phases.is_some()), self.bars];
         let [phases, bars] = Layout::vertical(heights.map(Constraint::Length)).areas(top);
         Paragraph::new(self.phases.unwrap_or_default()).render(phases, buf);
@@ -144,9 +137,7 @@ fn phases(world: &World, theme: &Theme) -> Option<Line<'static>> {
         }
         line.push_span(match phase.cmp(&current) {
             std::cmp::Ordering::Less => Span::styled(format!("✓ {name}"), theme.good),
-            std::cmp::Ordering::Equal => {
-                Span::styled(format!("● {name}"), theme.busy.patch(theme.title))
-            }
+            std::cmp::Ordering::Equal => Span::styled(format!("● {name}"), theme.busy.patch(theme.title)),
             std::cmp::Ordering::Greater => Span::styled(name, theme.text),
         });
     }
@@ -162,9 +153,7 @@ fn throughput(state: &State, theme: &Theme, available: u16, trend: Trend) -> Opt
     let both = both.into_iter().flatten().collect::<Vec<_>>().join("  ");
     let mut candidates = [Some(both), slowest, rate].into_iter().flatten();
     let text = candidates.find(|it| !it.is_empty() && width(it) <= available)?;
-    let length = available
-        .saturating_sub(width(&text) + 1)
-        .min(MAX_SPARKLINE);
+    let length = available.saturating_sub(width(&text) + 1).min(MAX_SPARKLINE);
     let mut line = Line::default();
     if trend == Trend::Inline && length >= MIN_SPARKLINE && world.logs.rates.has_trend() {
         // The length changes in steps, so that the line does not move with each digit of the text.
@@ -190,10 +179,7 @@ pub(super) fn render_chart(world: &World, theme: &Theme, area: Rect, buf: &mut B
             _ if y + 1 == area.height => ("0", " ┤"),
             _ => ("", " │"),
         };
-        let spans = [
-            Span::styled(label.to_owned(), theme.text),
-            Span::styled(axis, theme.dim),
-        ];
+        let spans = [Span::styled(label.to_owned(), theme.text), Span::styled(axis, theme.dim)];
         Line::from_iter(spans).right_aligned()
     };
     Paragraph::new((0..area.height).map(tick).collect::<Vec<_>>()).render(scale, buf);
@@ -202,9 +188,7 @@ pub(super) fn render_chart(world: &World, theme: &Theme, area: Rect, buf: &mut B
         .zip(rates.trend(plot.width.into()))
         .map(|(x, rate)| (f64::from(x), f64::from(percent(rate).unwrap_or(0))))
         .collect();
-    let line = Dataset::default()
-        .graph_type(GraphType::Line)
-        .marker(Marker::Block);
+    let line = Dataset::default().graph_type(GraphType::Line).marker(Marker::Block);
     Chart::new(vec![line.style(theme.busy).data(&points)])
         .x_axis(Axis::default().bounds([0.0, f64::from(plot.width)]))
         .y_axis(Axis::default().bounds([0.0, 100.0]))

@@ -75,27 +75,19 @@ impl Pane for RecoveryPane {
         }
         let boxes = boxes(state, theme, area.width);
         let columns = [Constraint::Fill(4), Constraint::Fill(3)];
-        let columns =
-            Layout::horizontal(columns.into_iter().take(boxes.len())).spacing(Spacing::Overlap(1));
+        let columns = Layout::horizontal(columns.into_iter().take(boxes.len())).spacing(Spacing::Overlap(1));
         let widths = columns.split(area);
-        let wanted = boxes
-            .iter()
-            .zip(widths.iter())
-            .map(|(it, area)| it.height(area.width));
+        let wanted = boxes.iter().zip(widths.iter()).map(|(it, area)| it.height(area.width));
         let box_lines = box_lines(state, theme, area, wanted.max().unwrap_or(0));
         let (main, bottom) = if box_lines == 0 {
             (area, Rect::ZERO)
         } else {
             let heights = [Constraint::Fill(1), Constraint::Length(box_lines + 2)];
-            let [main, bottom] = Layout::vertical(heights)
-                .spacing(Spacing::Overlap(1))
-                .areas(area);
+            let [main, bottom] = Layout::vertical(heights).spacing(Spacing::Overlap(1)).areas(area);
             (main, bottom)
         };
         let frame = PaneFrame::of(PaneId::Recovery).border(theme.key);
-        let inner = frame
-            .headline(head::headline(state, theme))
-            .render(theme, main, buf);
+        let inner = frame.headline(head::headline(state, theme)).render(theme, main, buf);
         self.render_main(state, theme, inner, area.height >= TALL, buf);
         for (text, area) in boxes.into_iter().zip(columns.split(bottom).iter()) {
             text.render(theme, *area, buf);
@@ -113,15 +105,11 @@ impl Pane for RecoveryPane {
         let action = tables.find_map(|table| keymap::find(table, key, page))?;
         // Only the pane knows how many lines a text has, so it stops the scrolling at the end.
         let scroll = view.table.scroll;
-        let scroll_to = |line: usize| {
-            Action::MoveBy(line.min(self.page.end).cast_signed() - scroll.cast_signed())
-        };
+        let scroll_to = |line: usize| Action::MoveBy(line.min(self.page.end).cast_signed() - scroll.cast_signed());
         let is_page = view.detail.is_none() && view.table.page.is_some();
         Some(match action {
             Action::Choose('J') if scroll >= self.detail.scroll_end() => Action::Nothing,
-            Action::MoveBy(step) if is_page => {
-                scroll_to(scroll.min(self.page.end).saturating_add_signed(step))
-            }
+            Action::MoveBy(step) if is_page => scroll_to(scroll.min(self.page.end).saturating_add_signed(step)),
             Action::Last if is_page => scroll_to(usize::MAX),
             action => action,
         })
@@ -133,22 +121,10 @@ impl Pane for RecoveryPane {
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
         let (hint, table) = (KeyHint::new, &state.view.table);
-        let recover = hint(
-            "R",
-            if needs_decision(state) {
-                "Repair"
-            } else {
-                "Recover"
-            },
-        );
+        let recover = hint("R", if needs_decision(state) { "Repair" } else { "Recover" });
         let back = hint("Esc", "Back");
         if state.view.detail.is_some() {
-            return vec![
-                hint("Enter", "Records"),
-                recover,
-                hint("T", "Truncate"),
-                back,
-            ];
+            return vec![hint("Enter", "Records"), recover, hint("T", "Truncate"), back];
         }
         if table.page.is_some() {
             return vec![hint("↑↓", "Scroll"), back];
@@ -177,80 +153,35 @@ impl RecoveryPane {
     }
 
     /// Draws the partitions in progress alone.
-    pub(in crate::tui) fn render_in_progress(
-        world: &World,
-        theme: &Theme,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    pub(in crate::tui) fn render_in_progress(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let digest = &Digest::of(&world.logs);
-        let entries: Vec<Entry> = digest
-            .in_progress
-            .iter()
-            .copied()
-            .map(Entry::Partition)
-            .collect();
-        let listing = Listing {
-            world,
-            digest,
-            entries: &entries,
-            view: None,
-            theme,
-        };
+        let entries: Vec<Entry> = digest.in_progress.iter().copied().map(Entry::Partition).collect();
+        let listing = Listing { world, digest, entries: &entries, view: None, theme };
         listing.render(&mut DataTable::default(), area, buf);
     }
 
-    fn render_page(
-        &mut self,
-        state: &State,
-        page: Page,
-        theme: &Theme,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    fn render_page(&mut self, state: &State, page: Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let (title, notes) = match page {
-            Page::Broker => (
-                "Broker".to_owned(),
-                [broker::startup_alerts(state), broker::facts(state)].concat(),
-            ),
+            Page::Broker => ("Broker".to_owned(), [broker::startup_alerts(state), broker::facts(state)].concat()),
             Page::Selected => selected(state).unwrap_or_default(),
         };
-        let frame = PaneFrame::of(PaneId::Recovery)
-            .inside(&title)
-            .border(theme.key);
+        let frame = PaneFrame::of(PaneId::Recovery).inside(&title).border(theme.key);
         let inner = frame.render(theme, area, buf);
         let mut lines = notes::prose(&notes, theme).lines(inner.width);
         if let (Page::Broker, Some(cost)) = (page, crash_cost::text_box(state, theme)) {
-            lines.extend([
-                Line::default(),
-                Line::styled(crash_cost::TITLE, theme.heading()),
-            ]);
+            lines.extend([Line::default(), Line::styled(crash_cost::TITLE, theme.heading())]);
             lines.extend(cost.prose.lines(inner.width));
         }
         self.page = Viewport::render(lines, state.view.table.scroll, inner, buf);
-        self.page
-            .render_hint(("↑↓", KeyCode::PageDown), theme, area, buf);
+        self.page.render_hint(("↑↓", KeyCode::PageDown), theme, area, buf);
     }
 
     /// Draws the content of the main frame: the head, the table, and the folded partitions in the space that is left.
-    fn render_main(
-        &mut self,
-        state: &State,
-        theme: &Theme,
-        area: Rect,
-        is_tall: bool,
-        buf: &mut Buffer,
-    ) {
+    fn render_main(&mut self, state: &State, theme: &Theme, area: Rect, is_tall: bool, buf: &mut Buffer) {
         let (world, view) = (state.shown(), &state.view.table);
         let has_chart = is_tall && world.logs.rates.has_trend();
-        let trend = if has_chart {
-            Trend::Separate
-        } else {
-            Trend::Inline
-        };
-        let budget = area
-            .height
-            .saturating_sub(MIN_TABLE_LINES.min(table_lines(state)));
+        let trend = if has_chart { Trend::Separate } else { Trend::Inline };
+        let budget = area.height.saturating_sub(MIN_TABLE_LINES.min(table_lines(state)));
         let head = Head::new(state, theme, area.width, budget, trend);
         let notice = notes::prose(notice(state).as_slice(), theme);
         let chart = if has_chart { CHART_HEIGHT } else { 0 };
@@ -290,22 +221,12 @@ fn key_tables(state: &State) -> [&'static [Binding]; 3] {
 
 fn listing<'a>(state: &'a State, theme: &'a Theme) -> Listing<'a> {
     let view = &state.view.table;
-    Listing {
-        world: state.shown(),
-        digest: view.digest(),
-        entries: view.entries(),
-        view: Some(view),
-        theme,
-    }
+    Listing { world: state.shown(), digest: view.digest(), entries: view.entries(), view: Some(view), theme }
 }
 
 fn folded(state: &State) -> Grid<'_> {
     let ids = state.view.table.folded();
-    Grid {
-        world: state.shown(),
-        ids,
-        total: ids.len(),
-    }
+    Grid { world: state.shown(), ids, total: ids.len() }
 }
 
 /// Returns the lines of the whole table, header included.
@@ -314,9 +235,7 @@ fn table_lines(state: &State) -> u16 {
 }
 
 fn needs_decision(state: &State) -> bool {
-    state
-        .selected_log()
-        .is_some_and(|row| row.boot.is_none() && row.open_ask().is_some())
+    state.selected_log().is_some_and(|row| row.boot.is_none() && row.open_ask().is_some())
 }
 
 /// Says why the table is empty, or what the filter and the marks select.
@@ -324,15 +243,8 @@ fn notice(state: &State) -> Option<Note> {
     let view = &state.view.table;
     let mut parts = Vec::new();
     if view.filter.is_active() {
-        let shown = text::plural(
-            view.order().len() as u64,
-            "partition matches",
-            "partitions match",
-        );
-        parts.push(format!(
-            "{shown} /{}/. Press Esc to clear the filter.",
-            view.filter.text()
-        ));
+        let shown = text::plural(view.order().len() as u64, "partition matches", "partitions match");
+        parts.push(format!("{shown} /{}/. Press Esc to clear the filter.", view.filter.text()));
     }
     if !view.marks.is_empty() {
         parts.push(format!("{} marked.", text::count(view.marks.len() as u64)));
@@ -348,10 +260,7 @@ fn selected(state: &State) -> Option<(String, Vec<Note>)> {
     Some(match (entry.row(logs), entry.finding(logs)) {
         (Some(row), _) => (row.dir_name.clone(), explain::partition(state, row)),
         (_, Some((dir, finding))) => (explain::subject(dir, finding), explain::finding(finding)),
-        (None, None) => (
-            "Healthy partitions".to_owned(),
-            explain::healthy(state.shown(), &view.digest().healthy),
-        ),
+        (None, None) => ("Healthy partitions".to_owned(), explain::healthy(state.shown(), &view.digest().healthy)),
     })
 }
 
@@ -368,18 +277,15 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
     });
     let has_nothing_to_explain = match state.view.table.selected_entry() {
         Some(Entry::Finding { .. }) => false,
-        _ => state.selected_log().is_none_or(|row| {
-            matches!(
-                row.status(),
-                Status::Ok | Status::NotScanned | Status::MetadataLog
-            )
-        }),
+        _ => state
+            .selected_log()
+            .is_none_or(|row| matches!(row.status(), Status::Ok | Status::NotScanned | Status::MetadataLog)),
     };
     let cost_box = crash_cost::text_box(state, theme).filter(|_| has_nothing_to_explain);
     let mut facts = broker::startup_alerts(state);
     // Once the broker is up, only a danger matters more than the cost of a crash.
-    let has_alerts = !facts.is_empty()
-        && (cost_box.is_none() || facts.iter().any(|it| it.urgency == Some(Urgency::Danger)));
+    let has_alerts =
+        !facts.is_empty() && (cost_box.is_none() || facts.iter().any(|it| it.urgency == Some(Urgency::Danger)));
     facts.extend(broker::facts(state));
     let broker_box = TextBox {
         frame: PaneFrame::titled(if has_alerts { "Startup" } else { "Broker" }),
@@ -389,9 +295,7 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
     };
     let is_problem = match state.view.table.selected_entry() {
         Some(Entry::Finding { .. }) => true,
-        _ => state
-            .selected_log()
-            .is_some_and(|row| row.status().is_problem()),
+        _ => state.selected_log().is_some_and(|row| row.status().is_problem()),
     };
     match cost_box.or(row_box) {
         Some(row_box) if width >= WIDE => vec![row_box, broker_box],
@@ -414,9 +318,7 @@ fn box_lines(state: &State, theme: &Theme, area: Rect, wanted: u16) -> u16 {
     if area.height >= TALL {
         let chart = u16::from(state.shown().logs.rates.has_trend()) * CHART_HEIGHT;
         let names = folded(state).height(width.saturating_sub(4));
-        main = main
-            .saturating_add(chart)
-            .saturating_add(names.saturating_add(2));
+        main = main.saturating_add(chart).saturating_add(names.saturating_add(2));
     }
     share.max(wanted.min(available.saturating_sub(main)))
 }

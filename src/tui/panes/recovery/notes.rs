@@ -29,11 +29,7 @@ pub(super) fn spans(note: &Note, theme: &Theme) -> Vec<Span<'static>> {
     let style = style(note.urgency, theme);
     let spans = with_keys(&note.text, theme).into_iter();
     let styled = |span: Span<'static>| {
-        if span.style == theme.text {
-            span.style(style)
-        } else {
-            span
-        }
+        if span.style == theme.text { span.style(style) } else { span }
     };
     spans.map(styled).collect()
 }
@@ -47,9 +43,7 @@ pub(in crate::tui::panes) fn prose(notes: &[Note], theme: &Theme) -> Prose {
         }
         let label = format!("{:<LABEL_WIDTH$}", note.label);
         let (label_style, text) = match note.urgency {
-            Some(urgency) if note.text.len() > MAX_COLORED => {
-                (theme.urgency(urgency), with_keys(&note.text, theme))
-            }
+            Some(urgency) if note.text.len() > MAX_COLORED => (theme.urgency(urgency), with_keys(&note.text, theme)),
             _ => (theme.heading(), spans(note, theme)),
         };
         prose.hanging(vec![Span::styled(label, label_style)], text);
@@ -105,17 +99,8 @@ fn border_hint(hint: &str, key: KeyCode, theme: &Theme, area: Rect, buf: &mut Bu
     if let Some(bottom) = area.rows().next_back() {
         clickable(bottom, Target::Key(key));
     }
-    let border = Rect {
-        width: area.width.saturating_sub(1),
-        ..area
-    };
-    put_right(
-        buf,
-        border,
-        (1, area.height.saturating_sub(1)),
-        hint,
-        theme.key,
-    );
+    let border = Rect { width: area.width.saturating_sub(1), ..area };
+    put_right(buf, border, (1, area.height.saturating_sub(1)), hint, theme.key);
 }
 
 /// The geometry of a scrolling text at the last frame, which limits the scroll keys.

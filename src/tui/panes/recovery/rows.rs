@@ -70,18 +70,12 @@ impl<'a> Listing<'a> {
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
         let has_header = self.view.is_some() || area.height > lines(self.entries.len()).min(3);
         let fields = self.fields(area.width);
-        let columns: Vec<Column> = fields
-            .iter()
-            .map(|&it| self.column(it, has_header))
-            .collect();
+        let columns: Vec<Column> = fields.iter().map(|&it| self.column(it, has_header)).collect();
         let row = |index: usize| {
             let entry = self.entries.get(index).copied().unwrap_or(Entry::Healthy);
             let cells = fields.iter().map(|&it| self.cell(entry, it, area.width));
             let id = entry.row(&self.world.logs).map(|row| row.id);
-            let is_marked = self
-                .view
-                .zip(id)
-                .is_some_and(|(view, id)| view.marks.contains(&id));
+            let is_marked = self.view.zip(id).is_some_and(|(view, id)| view.marks.contains(&id));
             Row::new(cells.collect()).marked(is_marked)
         };
         let rows = Rows {
@@ -94,18 +88,14 @@ impl<'a> Listing<'a> {
     }
 
     fn fields(&self, width: u16) -> Vec<Field> {
-        use Field::{
-            Dir, Finding, Loss, Name, Progress, Rate, Result, Segments, Size, State, TimeLeft,
-        };
+        use Field::{Dir, Finding, Loss, Name, Progress, Rate, Result, Segments, Size, State, TimeLeft};
         let is_moving = !self.digest.in_progress.is_empty();
         match (self.view, is_moving) {
             (None, true) if width < WIDE_SUMMARY => vec![Name, Progress, Result],
             (None, false) if width < WIDE_SUMMARY => vec![Name, Size, Result],
             (None, true) => vec![Name, Dir, State, Progress, Rate, TimeLeft, Loss],
             (None, false) => vec![Name, Dir, State, Size, Loss, Finding],
-            (Some(_), true) => vec![
-                Name, Dir, State, Progress, Segments, Size, Rate, TimeLeft, Loss, Finding,
-            ],
+            (Some(_), true) => vec![Name, Dir, State, Progress, Segments, Size, Rate, TimeLeft, Loss, Finding],
             (Some(_), false) => vec![Name, Dir, State, Segments, Size, Loss, Finding],
         }
     }
@@ -113,31 +103,20 @@ impl<'a> Listing<'a> {
     /// Checks whether a row says nothing without its finding.
     fn has_warning(&self) -> bool {
         let logs = &self.world.logs;
-        self.entries.iter().any(|it| {
-            it.finding(logs).is_some()
-                || it
-                    .row(logs)
-                    .is_some_and(|row| row.status() == Status::Warning)
-        })
+        self.entries
+            .iter()
+            .any(|it| it.finding(logs).is_some() || it.row(logs).is_some_and(|row| row.status() == Status::Warning))
     }
 
     fn column(&self, field: Field, has_header: bool) -> Column {
         let title = |title| if has_header { title } else { "" };
         let is_moving = !self.digest.in_progress.is_empty();
         let (column, drop_order, sorts_by) = match field {
-            Field::Name => (
-                Column::name(title("PARTITION")),
-                0,
-                Some(LogColumn::Partition),
-            ),
+            Field::Name => (Column::name(title("PARTITION")), 0, Some(LogColumn::Partition)),
             Field::Dir => (Column::name(title("DIR")), 6, Some(LogColumn::Dir)),
             Field::State => (Column::text(title("STATE")), 0, Some(LogColumn::State)),
             Field::Progress => (Column::flexible(title("PROGRESS"), 11, 45), 0, None),
-            Field::Segments => (
-                Column::number(title("SEGMENTS")),
-                7,
-                Some(LogColumn::Segments),
-            ),
+            Field::Segments => (Column::number(title("SEGMENTS")), 7, Some(LogColumn::Segments)),
             Field::Size => (Column::number(title("SIZE")), 4, Some(LogColumn::Bytes)),
             Field::Rate => (Column::number(title("      RATE")), 3, None),
             Field::TimeLeft => (Column::number(title("  LEFT")), 2, None),
@@ -150,22 +129,14 @@ impl<'a> Listing<'a> {
                 } else {
                     5
                 };
-                (
-                    Column::text(title("FINDING")),
-                    order,
-                    Some(LogColumn::Finding),
-                )
+                (Column::text(title("FINDING")), order, Some(LogColumn::Finding))
             }
             Field::Result => (Column::text(title("RESULT")), 0, None),
         };
         match self.view.filter(|view| Some(view.sort) == sorts_by) {
             Some(view) => {
                 let descends = view.sort.descends() == (view.direction == Direction::Natural);
-                let order = if descends {
-                    SortOrder::Descending
-                } else {
-                    SortOrder::Ascending
-                };
+                let order = if descends { SortOrder::Descending } else { SortOrder::Ascending };
                 column.sorted(Some(order))
             }
             None => column.optional(drop_order),
@@ -177,9 +148,7 @@ impl<'a> Listing<'a> {
         let (text, style) = match (entry.row(logs), entry.finding(logs)) {
             (Some(row), _) if field == Field::Progress => return self.progress(row),
             (Some(row), _) => self.of_partition(row, field, width),
-            (_, Some((dir, finding))) if field == Field::Name => {
-                (explain::subject(dir, finding), self.theme.text)
-            }
+            (_, Some((dir, finding))) if field == Field::Name => (explain::subject(dir, finding), self.theme.text),
             (_, Some((_, finding))) => self.of_finding(finding, field),
             (None, None) => self.of_healthy(field),
         };
@@ -195,11 +164,7 @@ impl<'a> Listing<'a> {
             (None, Status::NotScanned | Status::Skipped | Status::MetadataLog) => {
                 return Cell::text("", theme.text);
             }
-            (None, status) => (
-                1,
-                1,
-                notes::style(recovery_pane::status_urgency(status), theme),
-            ),
+            (None, status) => (1, 1, notes::style(recovery_pane::status_urgency(status), theme)),
         };
         Cell::drawn(move |width| {
             let mut spans = gauge(done, total, width.saturating_sub(5), style, theme);
@@ -225,29 +190,17 @@ impl<'a> Listing<'a> {
             }),
             Field::Size => plain(row.bytes.map(text::bytes)),
             Field::Rate => plain(meter().and_then(|it| it.rate).map(text::rate)),
-            Field::TimeLeft => plain(
-                meter()
-                    .and_then(|it: Meter| it.seconds_left)
-                    .map(text::duration),
-            ),
+            Field::TimeLeft => plain(meter().and_then(|it: Meter| it.seconds_left).map(text::duration)),
             Field::Loss if row.status() == Status::Waiting => plain(None),
             Field::Loss if world.logs.is_refetched(row) => ("none: refetch".to_owned(), by_loss),
             Field::Loss if row.status() == Status::ToTrim && row.corrupt_records().is_some() => {
                 let count = text::count(row.corrupt_records().unwrap_or(0));
                 (format!("{count}+ records"), by_status)
             }
-            Field::Loss => (
-                recovery_pane::loss_label(world.logs.loss_of(row)).unwrap_or_default(),
-                by_status,
-            ),
-            Field::Finding if width < WIDE_FINDING => {
-                plain(Some(recovery_pane::row_finding_kind(row)))
-            }
+            Field::Loss => (recovery_pane::loss_label(world.logs.loss_of(row)).unwrap_or_default(), by_status),
+            Field::Finding if width < WIDE_FINDING => plain(Some(recovery_pane::row_finding_kind(row))),
             Field::Finding => plain(Some(recovery_pane::row_finding_label(row))),
-            Field::Result => (
-                recovery_pane::progress::result(&world.logs, row, meter()),
-                by_loss,
-            ),
+            Field::Result => (recovery_pane::progress::result(&world.logs, row, meter()), by_loss),
             Field::Progress => plain(None),
         }
     }
@@ -255,11 +208,7 @@ impl<'a> Listing<'a> {
     /// Returns the log dir of a partition, with the number of the Kafka thread that is recovering it.
     fn dir(&self, row: &LogRow) -> Option<String> {
         let label = &self.world.logs.dir_of(row)?.label;
-        let mut works = self
-            .world
-            .booting()
-            .into_iter()
-            .flat_map(|boot| &boot.report.works);
+        let mut works = self.world.booting().into_iter().flat_map(|boot| &boot.report.works);
         Some(match works.find(|work| work.name == row.dir_name) {
             Some(work) => format!("{label} #{}", work.thread),
             None => label.clone(),
@@ -310,10 +259,7 @@ impl Grid<'_> {
     }
 
     fn name_width(&self) -> u16 {
-        let widths = self
-            .rows()
-            .take(Self::MEASURED)
-            .map(|row| width(&row.dir_name));
+        let widths = self.rows().take(Self::MEASURED).map(|row| width(&row.dir_name));
         widths.max().unwrap_or(0).min(MAX_GRID_NAME)
     }
 
@@ -349,13 +295,7 @@ impl Grid<'_> {
             put(buf, area, (x, y), mark, style);
             let place = Rect::new(area.x + x, area.y + y, cell_width, 1).intersection(area);
             clickable(place, Target::Listed(index, row.dir_name.clone()));
-            put(
-                buf,
-                area,
-                (x + 2, y),
-                &cut_middle(&row.dir_name, name_width),
-                theme.text,
-            );
+            put(buf, area, (x + 2, y), &cut_middle(&row.dir_name, name_width), theme.text);
             let size = format!("{:>8}", row.bytes.map(text::bytes).unwrap_or_default());
             if area.width >= WIDE_GRID {
                 put(buf, area, (x + name_width + 4, y), &size, theme.text);

@@ -46,13 +46,8 @@ impl Summary for RecoverySummary {
         } else {
             grid(state).height(width).min(MAX_WANTED_GRID)
         };
-        let wanted = head
-            .height()
-            .saturating_add(table_height(state).min(MAX_WANTED_ROWS) + rest);
-        Height {
-            min: 2,
-            wanted: wanted.max(3),
-        }
+        let wanted = head.height().saturating_add(table_height(state).min(MAX_WANTED_ROWS) + rest);
+        Height { min: 2, wanted: wanted.max(3) }
     }
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -75,18 +70,9 @@ fn table_height(state: &State) -> u16 {
 
 fn grid(state: &State) -> Grid<'_> {
     let digest = state.view.table.digest();
-    let quiet = [
-        Status::Ok,
-        Status::Waiting,
-        Status::NotScanned,
-        Status::Skipped,
-    ];
+    let quiet = [Status::Ok, Status::Waiting, Status::NotScanned, Status::Skipped];
     let total: u64 = quiet.into_iter().map(|it| digest.total.count(it)).sum();
-    Grid {
-        world: state.shown(),
-        ids: &digest.quiet,
-        total: usize::try_from(total).unwrap_or(usize::MAX),
-    }
+    Grid { world: state.shown(), ids: &digest.quiet, total: usize::try_from(total).unwrap_or(usize::MAX) }
 }
 
 fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -128,13 +114,7 @@ fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     ])
     .areas(area);
     head.render(state, theme, [top, bottom], buf);
-    let listing = Listing {
-        world,
-        digest,
-        entries: &digest.notable,
-        view: None,
-        theme,
-    };
+    let listing = Listing { world, digest, entries: &digest.notable, view: None, theme };
     if !digest.notable.is_empty() {
         listing.render(&mut DataTable::default(), table, buf);
     }
@@ -148,9 +128,7 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let fits = |line: &Line<'_>| line.width() <= usize::from(area.width);
     let counts = Line::from(head::counts(state, theme));
     let sentences = sentences(state).into_iter();
-    let lead = sentences
-        .map(|it| Line::from(notes::spans(&it, theme)))
-        .find(fits);
+    let lead = sentences.map(|it| Line::from(notes::spans(&it, theme))).find(fits);
     let dirs = lines(world.logs.dirs.len());
     let mut text = Vec::new();
     match lead {
@@ -170,8 +148,7 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     text.truncate(usize::from(area.height.saturating_sub(1).max(1)));
     let free = area.height.saturating_sub(lines(text.len()));
     let bar_lines = if dirs <= free { dirs } else { free.min(1) };
-    let [top, bottom] =
-        Layout::vertical([Constraint::Length(bar_lines), Constraint::Fill(1)]).areas(area);
+    let [top, bottom] = Layout::vertical([Constraint::Length(bar_lines), Constraint::Fill(1)]).areas(area);
     bars::render(world, digest, theme, top, buf);
     Paragraph::new(text).render(bottom, buf);
 }
@@ -185,9 +162,7 @@ fn sentences(state: &State) -> Vec<Note> {
     let is_unscanned = digest.total.count(Status::NotScanned) > 0 && world.running().is_none();
     status.retain(|it| {
         is_unscanned
-            || it.urgency.is_some_and(|it| {
-                it != Urgency::Busy && (it != Urgency::Fine || state.view.notice.is_none())
-            })
+            || it.urgency.is_some_and(|it| it != Urgency::Busy && (it != Urgency::Fine || state.view.notice.is_none()))
     });
     slowest.into_iter().chain(status).collect()
 }

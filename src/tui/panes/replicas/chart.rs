@@ -19,9 +19,7 @@ const MIN_SECONDS: u64 = 30;
 
 /// Returns a sparkline of the newest points, on a scale from zero to at least `peak`.
 pub(super) fn trend(points: &Points, peak: u64, width: u16) -> String {
-    let shown = points
-        .iter()
-        .skip(points.len().saturating_sub(width.into()));
+    let shown = points.iter().skip(points.len().saturating_sub(width.into()));
     // The peak takes part as one more value, whose glyph is dropped.
     let values: Vec<u64> = shown.map(|(_, lag)| *lag).chain([peak]).collect();
     let mut line = sparkline(&values, width.saturating_add(1));
@@ -56,15 +54,9 @@ pub(super) fn render(subject: &str, points: &Points, theme: &Theme, area: Rect, 
     let seconds = span_ms.div_ceil(1000).next_multiple_of(MIN_SECONDS);
     let seconds = seconds.max(MIN_SECONDS);
     let top = round_up(points.iter().map(|(_, lag)| *lag).max().unwrap_or(0));
-    let position = |(at, lag): &(crate::terms::Timestamp, u64)| {
-        (-coordinate(last.0.abs_diff(at.0)), coordinate(*lag))
-    };
+    let position = |(at, lag): &(crate::terms::Timestamp, u64)| (-coordinate(last.0.abs_diff(at.0)), coordinate(*lag));
     let data: Vec<(f64, f64)> = points.iter().map(position).collect();
-    let line = Dataset::default()
-        .marker(Marker::Block)
-        .graph_type(GraphType::Line)
-        .style(style)
-        .data(&data);
+    let line = Dataset::default().marker(Marker::Block).graph_type(GraphType::Line).style(style).data(&data);
     let label = |text: String| Span::styled(text, Style::reset().patch(theme.text));
     let x_axis = Axis::default()
         .style(theme.border)

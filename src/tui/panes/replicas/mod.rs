@@ -64,9 +64,7 @@ pub struct ReplicasPane {
 impl Pane for ReplicasPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let headline = freshness(state).map(|note| notes::span(note, theme));
-        let frame = PaneFrame::of(PaneId::Replicas)
-            .border(theme.key)
-            .headline(headline);
+        let frame = PaneFrame::of(PaneId::Replicas).border(theme.key).headline(headline);
         let Some(sample) = Sample::of(state) else {
             let inner = frame.render(theme, area, buf);
             notes::render(&connection(state), theme, inner, buf);
@@ -96,21 +94,12 @@ impl Pane for ReplicasPane {
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
         let hints: &[_] = match state.view.replicas.page() {
             _ if Sample::of(state).is_none() => &[("r", "Retry"), ("Esc", "Back")],
-            ReplicaPage::Brokers => &[
-                ("Enter", "Partitions"),
-                ("v", "Views"),
-                ("/", "Filter"),
-                ("r", "Refresh"),
-                ("d", "Details"),
-            ],
-            _ => &[
-                ("Esc", "Back"),
-                ("v", "Views"),
-                ("< >", "Sort"),
-                ("/", "Filter"),
-                ("x", "Actions"),
-                ("d", "Details"),
-            ],
+            ReplicaPage::Brokers => {
+                &[("Enter", "Partitions"), ("v", "Views"), ("/", "Filter"), ("r", "Refresh"), ("d", "Details")]
+            }
+            _ => {
+                &[("Esc", "Back"), ("v", "Views"), ("< >", "Sort"), ("/", "Filter"), ("x", "Actions"), ("d", "Details")]
+            }
         };
         let hint = |&(key, label)| KeyHint::new(key, label);
         hints.iter().map(hint).collect()
@@ -130,30 +119,17 @@ fn list_title(state: &State) -> String {
 
 impl ReplicasPane {
     /// Draws the brokers and the state of the cluster, then the selected broker in the space that is left.
-    fn render_brokers(
-        &mut self,
-        tables: Tables<'_>,
-        frame: PaneFrame,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    fn render_brokers(&mut self, tables: Tables<'_>, frame: PaneFrame, area: Rect, buf: &mut Buffer) {
         let Tables { sample, theme } = tables;
         let selected = sample.state.view.replicas.selected_broker();
         let text = sample.cluster_notes();
         let text_height = notes::prose(&text, theme).height(PaneFrame::inner_width(area.width));
         let available = area.height.saturating_sub(2);
-        let table_height = cells(sample.summary.brokers.len() + 1).min(
-            available
-                .saturating_sub(text_height.saturating_add(1))
-                .max(MIN_TABLE_HEIGHT),
-        );
+        let table_height = cells(sample.summary.brokers.len() + 1)
+            .min(available.saturating_sub(text_height.saturating_add(1)).max(MIN_TABLE_HEIGHT));
         let used = table_height.saturating_add(text_height).saturating_add(3);
         // The height changes in steps, so that a line more or less of text rarely moves the frame below.
-        let used = if area.height > 24 {
-            used.next_multiple_of(3)
-        } else {
-            used
-        };
+        let used = if area.height > 24 { used.next_multiple_of(3) } else { used };
         let previewed = selected.filter(|_| area.height.saturating_sub(used) >= MIN_TABLE_HEIGHT);
         let [upper, lower] = notes::split_frames(area, previewed.map_or(area.height, |_| used));
         let inner = frame.render(theme, upper, buf);
@@ -163,23 +139,12 @@ impl ReplicasPane {
         let gap = u16::from(table_height.saturating_add(text_height) < inner.height);
         let heights = [Constraint::Length(table_height), Constraint::Fill(1)];
         let [table, rest] = Layout::vertical(heights).spacing(gap).areas(inner);
-        tables.brokers(
-            &mut self.brokers,
-            selected.map(|(place, _)| place),
-            table,
-            buf,
-        );
+        tables.brokers(&mut self.brokers, selected.map(|(place, _)| place), table, buf);
         notes::render(&text, theme, rest, buf);
     }
 
     /// Draws a list of replicas, and below it the text and the chart of the selected one.
-    fn render_replicas(
-        &mut self,
-        tables: Tables<'_>,
-        frame: PaneFrame,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    fn render_replicas(&mut self, tables: Tables<'_>, frame: PaneFrame, area: Rect, buf: &mut Buffer) {
         let Tables { sample, theme } = tables;
         let view = &sample.state.view.replicas;
         let cursor = view.cursor(sample.facts);
@@ -203,20 +168,14 @@ impl ReplicasPane {
         let wanted = match (is_wide, points.is_empty()) {
             (_, true) => text_height,
             (true, _) => text_height.max(area.height * 2 / 5),
-            (false, _) => text_height
-                .saturating_add(chart::MIN_HEIGHT)
-                .max(area.height / 2),
+            (false, _) => text_height.saturating_add(chart::MIN_HEIGHT).max(area.height / 2),
         };
         let table_height = available.saturating_sub(wanted).max(MIN_TABLE_HEIGHT);
         let table_height = table_height.min(cells(view.order().len() + 1));
         let [upper, lower] = notes::split_frames(area, table_height.saturating_add(2));
 
         let inner = frame.render(theme, upper, buf);
-        let position = format!(
-            "{} of {}",
-            count(place as u64 + 1),
-            count(view.order().len() as u64)
-        );
+        let position = format!("{} of {}", count(place as u64 + 1), count(view.order().len() as u64));
         let detail = PaneFrame::titled(format!("{} on broker {}", row.partition, row.broker))
             .headline(Span::styled(position, theme.text))
             .render(theme, lower, buf);
@@ -230,9 +189,7 @@ impl ReplicasPane {
             let widths = [Constraint::Length(text_width), Constraint::Fill(1)];
             let [left, right] = Layout::horizontal(widths).spacing(1).areas(detail);
             notes::render(&text, theme, left, buf);
-            let divider = Block::new()
-                .borders(Borders::LEFT)
-                .border_style(theme.border);
+            let divider = Block::new().borders(Borders::LEFT).border_style(theme.border);
             let graph = divider.clone().padding(Padding::left(1)).inner(right);
             divider.render(right, buf);
             graph
@@ -258,17 +215,11 @@ fn render_broker(tables: Tables<'_>, id: i32, area: Rect, buf: &mut Buffer) {
         let widths = [Constraint::Fill(1); 2];
         Layout::horizontal(widths).spacing(3).areas(inner)
     } else if inner.height >= 4 * chart::MIN_HEIGHT {
-        Layout::vertical([Constraint::Fill(1); 2])
-            .spacing(1)
-            .areas(inner)
+        Layout::vertical([Constraint::Fill(1); 2]).spacing(1).areas(inner)
     } else {
         [inner, Rect::ZERO]
     };
-    let preview = ReplicaList {
-        indexes: view.order(),
-        cursor: None,
-        is_of_one_broker: true,
-    };
+    let preview = ReplicaList { indexes: view.order(), cursor: None, is_of_one_broker: true };
     tables.replicas(&mut DataTable::default(), preview, list, buf);
     if !graph.is_empty() {
         chart::render(&format!("broker {id}"), &points, theme, graph, buf);

@@ -43,10 +43,7 @@ pub(crate) fn prose(notes: &[Note], theme: &Theme) -> Prose {
     let mut text = Prose::default();
     for note in notes {
         match note.tone {
-            Tone::Next => text.hanging(
-                vec![Span::styled("→ ", theme.key)],
-                with_keys(&note.text, theme),
-            ),
+            Tone::Next => text.hanging(vec![Span::styled("→ ", theme.key)], with_keys(&note.text, theme)),
             tone => text.text(&note.text, style(tone, theme)),
         };
     }
@@ -71,20 +68,12 @@ pub(crate) fn render(notes: &[Note], theme: &Theme, area: Rect, buf: &mut Buffer
 
 /// Returns a frame's title with the filter that is in effect.
 pub(crate) fn with_filter(title: String, filter: &Filter) -> String {
-    if filter.is_active() {
-        format!("{title} /{}/", filter.text())
-    } else {
-        title
-    }
+    if filter.is_active() { format!("{title} /{}/", filter.text()) } else { title }
 }
 
 /// Returns the arrow of the sort column. `descends` is the column's default direction.
 pub(crate) fn sort_order(descends: bool, direction: Direction) -> SortOrder {
-    if descends == (direction == Direction::Natural) {
-        SortOrder::Descending
-    } else {
-        SortOrder::Ascending
-    }
+    if descends == (direction == Direction::Natural) { SortOrder::Descending } else { SortOrder::Ascending }
 }
 
 /// Divides `area` into two frames that share a border. The upper one is `height` lines high.

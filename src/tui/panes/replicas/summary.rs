@@ -45,15 +45,10 @@ impl Summary for ReplicasSummary {
                     rows if width >= SIDE_BY_SIDE => 1 + (rows + 1).max(CHART_HEIGHT),
                     rows => 1 + rows + 1,
                 };
-                cells(sample.summary.brokers.len() + 2)
-                    .saturating_add(text)
-                    .saturating_add(below)
+                cells(sample.summary.brokers.len() + 2).saturating_add(text).saturating_add(below)
             }
         };
-        Height {
-            min: 2,
-            wanted: wanted.max(2),
-        }
+        Height { min: 2, wanted: wanted.max(2) }
     }
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -93,16 +88,9 @@ fn status(state: &State) -> Vec<Note> {
 
 /// Returns the counts and the dangers. The pane itself has the other notes.
 fn sentences(sample: Sample<'_>) -> Vec<Note> {
-    let dangers = sample
-        .risks()
-        .into_iter()
-        .filter(|it| it.tone == Tone::Danger);
+    let dangers = sample.risks().into_iter().filter(|it| it.tone == Tone::Danger);
     let quorum = sample.quorum().filter(|note| note.tone != Tone::Plain);
-    [sample.health()]
-        .into_iter()
-        .chain(dangers)
-        .chain(quorum)
-        .collect()
+    [sample.health()].into_iter().chain(dangers).chain(quorum).collect()
 }
 
 /// Draws each note that fits whole, and returns the area below them.
@@ -120,17 +108,10 @@ fn render_whole(notes: &[Note], theme: &Theme, mut area: Rect, buf: &mut Buffer)
 fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Buffer) {
     let mut troubled = sample.summary.troubled();
     troubled.retain(|_| sample.is_current());
-    let shown = troubled
-        .len()
-        .min(area.height.saturating_sub(1).max(1).into());
+    let shown = troubled.len().min(area.height.saturating_sub(1).max(1).into());
     let row = |index: usize| {
         let cells = troubled.get(index).map(|broker| {
-            let points = sample
-                .state
-                .view
-                .replicas
-                .history()
-                .broker_points(broker.id);
+            let points = sample.state.view.replicas.history().broker_points(broker.id);
             let more = match troubled.len() - shown {
                 hidden @ 1.. if index + 1 == shown => format!("+{hidden} more"),
                 _ => String::new(),
@@ -149,21 +130,10 @@ fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Bu
     let text = || Column::text("");
     let trend = Column::flexible("", 4, TREND_WIDTH).optional(2);
     let columns = [text(), text(), text(), trend, text().optional(1), text()];
-    let [top, rest] =
-        Layout::vertical([Constraint::Length(cells(shown)), Constraint::Fill(1)]).areas(area);
-    let rows = Rows {
-        columns: &columns,
-        len: shown,
-        cursor: None,
-        row,
-    };
+    let [top, rest] = Layout::vertical([Constraint::Length(cells(shown)), Constraint::Fill(1)]).areas(area);
+    let rows = Rows { columns: &columns, len: shown, cursor: None, row };
     DataTable::default().render(&rows, theme, top, buf);
-    render_whole(
-        &[status(sample.state), sentences(sample)].concat(),
-        theme,
-        rest,
-        buf,
-    );
+    render_whole(&[status(sample.state), sentences(sample)].concat(), theme, rest, buf);
 }
 
 /// Fills the rest with the worst partitions and the chart of the worst broker.
@@ -189,11 +159,7 @@ fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
         _ => [area, Rect::ZERO],
     };
     if list.height >= list_height.min(3) && !view.worst().is_empty() {
-        let worst = ReplicaList {
-            indexes: view.worst(),
-            cursor: None,
-            is_of_one_broker: troubled.len() == 1,
-        };
+        let worst = ReplicaList { indexes: view.worst(), cursor: None, is_of_one_broker: troubled.len() == 1 };
         tables.replicas(&mut DataTable::default(), worst, list, buf);
     }
     if let (Some(broker), Some(points), false) = (broker, points, graph.is_empty()) {

@@ -39,22 +39,12 @@ pub(super) fn trend_cell<'a>(points: Points, peak: u64, style: Style) -> Cell<'a
 }
 
 impl<'a> Tables<'a> {
-    pub(super) fn brokers(
-        self,
-        table: &mut DataTable,
-        cursor: Option<usize>,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    pub(super) fn brokers(self, table: &mut DataTable, cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
         // The padding keeps the columns in place while their values change.
         let columns = [
             Column::text("BROKER"),
             Column::text("STATE      "),
-            Column::number(if self.sample.is_current() {
-                "IN SYNC"
-            } else {
-                "LAST ISR"
-            }),
+            Column::number(if self.sample.is_current() { "IN SYNC" } else { "LAST ISR" }),
             Column::flexible("", 6, 20).optional(4),
             Column::number("      LAG"),
             Column::number("RECORDS").optional(3),
@@ -62,20 +52,8 @@ impl<'a> Tables<'a> {
             Column::number("    ETA").optional(1),
         ];
         let brokers = &self.sample.summary.brokers;
-        let row = |index: usize| {
-            Row::new(
-                brokers
-                    .get(index)
-                    .map(|it| self.broker(it))
-                    .unwrap_or_default(),
-            )
-        };
-        let rows = Rows {
-            columns: &columns,
-            len: brokers.len(),
-            cursor,
-            row,
-        };
+        let row = |index: usize| Row::new(brokers.get(index).map(|it| self.broker(it)).unwrap_or_default());
+        let rows = Rows { columns: &columns, len: brokers.len(), cursor, row };
         table.render(&rows, self.theme, area, buf);
     }
 
@@ -92,12 +70,7 @@ impl<'a> Tables<'a> {
             Cell::text(broker.id.to_string(), theme.text)
         };
         let (in_sync, replicas) = (broker.in_sync, broker.replicas);
-        let points = sample
-            .state
-            .view
-            .replicas
-            .history()
-            .broker_points(broker.id);
+        let points = sample.state.view.replicas.history().broker_points(broker.id);
         vec![
             name,
             notes::cell(sample.broker_label(broker), theme),
@@ -110,13 +83,7 @@ impl<'a> Tables<'a> {
         ]
     }
 
-    pub(super) fn replicas(
-        self,
-        table: &mut DataTable,
-        list: ReplicaList<'_>,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    pub(super) fn replicas(self, table: &mut DataTable, list: ReplicaList<'_>, area: Rect, buf: &mut Buffer) {
         let view = &self.sample.state.view.replicas;
         let sort = list.cursor.map(|_| view.sort);
         // `None` is the trend, which cannot be sorted by.
@@ -127,9 +94,7 @@ impl<'a> Tables<'a> {
         }
         let column = |kind: &Option<ReplicaColumn>| match *kind {
             None => Column::flexible("TREND", 8, 32).optional(6),
-            Some(kind) if Some(kind) == sort => {
-                column(kind).sorted(Some(sort_order(kind.descends(), view.direction)))
-            }
+            Some(kind) if Some(kind) == sort => column(kind).sorted(Some(sort_order(kind.descends(), view.direction))),
             Some(kind) => column(kind).optional(self.drop_order(kind)),
         };
         let columns: Vec<Column> = kinds.iter().map(column).collect();
@@ -138,12 +103,7 @@ impl<'a> Tables<'a> {
             let cells = kinds.iter().filter_map(|kind| self.cell(*index?, *kind));
             Row::new(cells.collect())
         };
-        let rows = Rows {
-            columns: &columns,
-            len: list.indexes.len(),
-            cursor: list.cursor,
-            row,
-        };
+        let rows = Rows { columns: &columns, len: list.indexes.len(), cursor: list.cursor, row };
         table.render(&rows, self.theme, area, buf);
     }
 
@@ -190,9 +150,7 @@ fn column(kind: ReplicaColumn) -> Column {
     match kind {
         ReplicaColumn::Partition => Column::name(kind.title()),
         ReplicaColumn::Isr | ReplicaColumn::Note => Column::text(kind.title()),
-        ReplicaColumn::LagBytes | ReplicaColumn::InSyncIn => {
-            Column::number(format!("{:>9}", kind.title()))
-        }
+        ReplicaColumn::LagBytes | ReplicaColumn::InSyncIn => Column::number(format!("{:>9}", kind.title())),
         ReplicaColumn::Rate => Column::number(format!("{:>10}", kind.title())),
         _ => Column::number(kind.title()),
     }

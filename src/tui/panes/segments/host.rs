@@ -43,27 +43,15 @@ impl<'a> HostMap<'a> {
         Self {
             outlook: view.outlook(),
             rows: view.rows(),
-            lists_topics: view.listed_topic().is_none()
-                && (view.form.is_some() || !view.filter.is_active()),
+            lists_topics: view.listed_topic().is_none() && (view.form.is_some() || !view.filter.is_active()),
             ..Self::of_overview(state, facts, theme)
         }
     }
 
     /// Returns the map of the overview, which shows the host as it is.
-    pub(super) fn of_overview(
-        state: &'a State,
-        facts: &'a RetentionFacts,
-        theme: &'a Theme,
-    ) -> Self {
+    pub(super) fn of_overview(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Self {
         let outlook = state.view.segments.actual();
-        Self {
-            state,
-            facts,
-            theme,
-            outlook,
-            rows: &outlook.ranked,
-            lists_topics: outlook.is_by_topic(),
-        }
+        Self { state, facts, theme, outlook, rows: &outlook.ranked, lists_topics: outlook.is_by_topic() }
     }
 
     /// Draws the full pane.
@@ -73,14 +61,8 @@ impl<'a> HostMap<'a> {
         let mut tally = self.outlook.total;
         if let Some(topic) = view.listed_topic() {
             frame = frame.inside(topic);
-            let number = self
-                .outlook
-                .judged
-                .topics
-                .iter()
-                .position(|it| it.topic == topic);
-            tally =
-                number.map_or_else(Tally::default, |it| self.outlook.tally(&HostRow::Topic(it)));
+            let number = self.outlook.judged.topics.iter().position(|it| it.topic == topic);
+            tally = number.map_or_else(Tally::default, |it| self.outlook.tally(&HostRow::Topic(it)));
         }
         if view.filter.is_active() && view.form.is_none() {
             frame = frame.inside(&format!("/{}", view.filter.text()));
@@ -149,10 +131,8 @@ impl<'a> HostMap<'a> {
         let mut detail = Prose::default();
         if let Some(row) = cursor.and_then(|index| self.rows.get(index)) {
             let text = retention_pane::explain_row(self.state, self.facts, self.outlook, row);
-            detail.line(vec![
-                Span::styled(format!("{}: ", self.name(row)), theme.title),
-                Span::styled(text, theme.text),
-            ]);
+            detail
+                .line(vec![Span::styled(format!("{}: ", self.name(row)), theme.title), Span::styled(text, theme.text)]);
         }
         if let Some((_, advice)) = retention_pane::advice::selected(self.state) {
             detail.text(&advice.cause, theme.warn);
@@ -160,31 +140,20 @@ impl<'a> HostMap<'a> {
         }
         add_freed(&mut detail, self.state, None, theme);
         for warning in retention_pane::warnings(self.state, self.facts) {
-            detail.hanging(
-                vec![Span::styled("! ", theme.warn)],
-                with_keys(&warning, theme),
-            );
+            detail.hanging(vec![Span::styled("! ", theme.warn)], with_keys(&warning, theme));
         }
         detail
     }
 
     /// Draws the rows. An area of up to three lines gets no column titles.
-    pub(super) fn render_table(
-        &self,
-        table: &mut DataTable,
-        cursor: Option<usize>,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    pub(super) fn render_table(&self, table: &mut DataTable, cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
         if self.rows.is_empty() {
             let text = if self.facts.host.logs.is_empty() {
                 "No partitions were found in the log dirs. Press r to look again."
             } else {
                 "No partition matches the filter. Press Esc to clear it."
             };
-            Prose::default()
-                .line(with_keys(text, self.theme))
-                .render(area, buf);
+            Prose::default().line(with_keys(text, self.theme)).render(area, buf);
             return;
         }
         let has_titles = area.height > 3;
@@ -200,19 +169,10 @@ impl<'a> HostMap<'a> {
     /// Returns the columns. Titles are padded to the usual content, so that the map keeps its place while the rows scroll.
     fn columns(&self, has_titles: bool, width: u16) -> Vec<Column> {
         // On a wide screen the map keeps almost half of the width. At 80 columns it leaves room for all three sizes.
-        let least_map = if width < 90 {
-            (width / 3).min(24)
-        } else {
-            width / 20 * 9
-        };
+        let least_map = if width < 90 { (width / 3).min(24) } else { width / 20 * 9 };
         let map = |title| Column::flexible(title, least_map, u16::MAX);
         if !has_titles {
-            return vec![
-                Column::name(""),
-                Column::number(""),
-                map(""),
-                Column::number(""),
-            ];
+            return vec![Column::name(""), Column::number(""), map(""), Column::number("")];
         }
         let (name, map_title) = match (self.lists_topics, self.state.view.segments.scale) {
             (true, _) => ("TOPIC", "OLDEST → NEWEST"),
@@ -221,10 +181,7 @@ impl<'a> HostMap<'a> {
         };
         let name_width = match width {
             ..70 => 0,
-            _ => self
-                .outlook
-                .longest_name
-                .min(usize::from(width / 5).max(18)),
+            _ => self.outlook.longest_name.min(usize::from(width / 5).max(18)),
         };
         let size = |title| Column::number(format!("{title:>8}"));
         let mut columns = vec![
@@ -248,29 +205,18 @@ impl<'a> HostMap<'a> {
         };
         let (theme, tally) = (self.theme, self.outlook.tally(row));
         let topic = self.outlook.topic(&self.facts.host, row);
-        let name = topic
-            .filter(|_| self.lists_topics)
-            .unwrap_or_else(|| self.name(row));
+        let name = topic.filter(|_| self.lists_topics).unwrap_or_else(|| self.name(row));
         let numbers = match row {
             HostRow::Log(number) => std::slice::from_ref(number),
-            HostRow::Topic(number) => self
-                .outlook
-                .judged
-                .topics
-                .get(*number)
-                .map(|it| it.logs.as_slice())
-                .unwrap_or_default(),
+            HostRow::Topic(number) => {
+                self.outlook.judged.topics.get(*number).map(|it| it.logs.as_slice()).unwrap_or_default()
+            }
         };
-        let logs = numbers
-            .iter()
-            .filter_map(|it| self.facts.host.logs.get(*it));
+        let logs = numbers.iter().filter_map(|it| self.facts.host.logs.get(*it));
         let torn: u64 = logs.map(|log| torn_bytes(self.state.shown(), log)).sum();
         let mut cells = vec![
             Cell::text(name, theme.text),
-            Cell::text(
-                text::bytes(tally.all().bytes.saturating_add(torn)),
-                theme.text,
-            ),
+            Cell::text(text::bytes(tally.all().bytes.saturating_add(torn)), theme.text),
             self.map_cell(row),
             expired_cell(&tally, has_titles, theme),
         ];
@@ -307,22 +253,14 @@ impl<'a> HostMap<'a> {
         {
             return Cell::drawn(move |width| {
                 // An empty partition is one arrow, not a row full of data.
-                let width = if log.facts.bytes() == 0 {
-                    width.min(1)
-                } else {
-                    width
-                };
+                let width = if log.facts.bytes() == 0 { width.min(1) } else { width };
                 let map = SegmentMap::new(&log.facts, judged, scale, host.now, width);
                 map::partition_spans(&map, theme)
             });
         }
         let tally = self.outlook.tally(row);
         Cell::drawn(move |width| {
-            let width = if tally.all().bytes == 0 {
-                width.min(1)
-            } else {
-                width
-            };
+            let width = if tally.all().bytes == 0 { width.min(1) } else { width };
             map::tally_spans(&tally, width, theme)
         })
     }

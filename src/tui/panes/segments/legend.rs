@@ -34,9 +34,7 @@ pub(super) fn compact_height(tally: &Tally, width: u16) -> u16 {
 }
 
 fn occurring(tally: &Tally) -> impl Iterator<Item = Fate> {
-    Fate::ALL
-        .into_iter()
-        .filter(|&fate| tally.get(fate).segments > 0)
+    Fate::ALL.into_iter().filter(|&fate| tally.get(fate).segments > 0)
 }
 
 /// Returns for each entry whether it starts a line. An entry is never split.

@@ -33,11 +33,7 @@ pub(super) fn style(fate: Fate, theme: &Theme) -> Style {
 
 /// Returns `width` columns of one fate. The active segment is a kept one that ends in an arrow.
 fn run(fate: Fate, width: usize) -> String {
-    let body = glyph(if fate == Fate::Active {
-        Fate::Keep
-    } else {
-        fate
-    });
+    let body = glyph(if fate == Fate::Active { Fate::Keep } else { fate });
     let mut run = body.to_string().repeat(width.saturating_sub(1));
     run.extend((width > 0).then(|| glyph(fate)));
     run
@@ -57,11 +53,7 @@ pub(super) fn base_spans(map: &SegmentMap, theme: &Theme) -> Vec<Span<'static>> 
     })
 }
 
-fn spans_with(
-    map: &SegmentMap,
-    theme: &Theme,
-    run: impl Fn(Fate, usize) -> String,
-) -> Vec<Span<'static>> {
+fn spans_with(map: &SegmentMap, theme: &Theme, run: impl Fn(Fate, usize) -> String) -> Vec<Span<'static>> {
     let mut spans: Vec<Span<'static>> = Vec::new();
     let mut end = 0;
     for block in &map.blocks {

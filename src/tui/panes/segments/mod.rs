@@ -90,22 +90,9 @@ impl Pane for SegmentsPane {
             vec![back]
         } else if view.open.is_some() {
             let batches = KeyHint::new("Enter", "Batches");
-            vec![
-                batches,
-                back,
-                KeyHint::new("T", "Truncate"),
-                retention,
-                scale,
-                settings,
-            ]
+            vec![batches, back, KeyHint::new("T", "Truncate"), retention, scale, settings]
         } else if view.filter.is_active() {
-            vec![
-                open,
-                KeyHint::new("Esc", "Clear filter"),
-                retention,
-                scale,
-                settings,
-            ]
+            vec![open, KeyHint::new("Esc", "Clear filter"), retention, scale, settings]
         } else if view.unfolded.is_some() {
             vec![open, back, retention, scale, settings]
         } else {
@@ -128,11 +115,7 @@ fn headline(tally: &Tally, is_preview: bool, theme: &Theme) -> Span<'static> {
         Fate::Keep => theme.text,
         _ => map::style(fate, theme),
     };
-    if is_preview {
-        Span::styled(format!("Preview: {text}"), style)
-    } else {
-        Span::styled(text, style)
-    }
+    if is_preview { Span::styled(format!("Preview: {text}"), style) } else { Span::styled(text, style) }
 }
 
 /// Adds the steps that change an unexpected verdict.
@@ -155,19 +138,12 @@ fn add_freed(text: &mut Prose, state: &State, topic: Option<&String>, theme: &Th
 fn take_bottom(area: &mut Rect, height: u16) -> Rect {
     let height = height.min(area.height);
     area.height -= height;
-    Rect {
-        y: area.bottom(),
-        height,
-        ..*area
-    }
+    Rect { y: area.bottom(), height, ..*area }
 }
 
 /// Splits `height` lines off the top of `area`, and returns them.
 fn take_top(area: &mut Rect, height: u16) -> Rect {
-    let top = Rect {
-        height: height.min(area.height),
-        ..*area
-    };
+    let top = Rect { height: height.min(area.height), ..*area };
     area.y += top.height;
     area.height -= top.height;
     top

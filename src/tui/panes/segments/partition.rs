@@ -11,9 +11,7 @@ use super::{add_freed, add_steps, headline, legend, map, render_detail, take_top
 use crate::app::state::segments::{SegmentMap, torn_bytes};
 use crate::app::state::{HostRow, RetentionFacts};
 use crate::app::{State, retention_pane};
-use crate::plan::retention::{
-    LogRetention, RetainedLog, RetentionReason, SegmentFacts, StaleSegment,
-};
+use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, SegmentFacts, StaleSegment};
 use crate::present::retention::fate::{Fate, Tally};
 use crate::present::{retention as words, text};
 use crate::tui::kit::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, cells};
@@ -41,19 +39,11 @@ pub(super) struct PartitionView<'a> {
 
 impl<'a> PartitionView<'a> {
     /// Returns the view of the open partition. A form for more than this partition shows the host map instead.
-    pub(super) fn new(
-        state: &'a State,
-        facts: &'a RetentionFacts,
-        theme: &'a Theme,
-    ) -> Option<Self> {
+    pub(super) fn new(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Option<Self> {
         let view = &state.view.segments;
         let (number, log) = view.open_log(facts)?;
         let partition = &log.facts.topic_partition;
-        if view
-            .form
-            .as_ref()
-            .is_some_and(|form| !form.is_only_for(partition))
-        {
+        if view.form.as_ref().is_some_and(|form| !form.is_only_for(partition)) {
             return None;
         }
         Some(Self {
@@ -92,13 +82,7 @@ impl<'a> PartitionView<'a> {
         take_top(&mut area, gap);
         let strip = Strip {
             log,
-            map: SegmentMap::new(
-                log,
-                self.judged,
-                view.scale,
-                self.facts.host.now,
-                area.width,
-            ),
+            map: SegmentMap::new(log, self.judged, view.scale, self.facts.host.now, area.width),
             cursor,
             now: self.facts.host.now,
             theme,
@@ -133,12 +117,7 @@ impl<'a> PartitionView<'a> {
         let mut heading = Prose::default();
         if !is_long {
             let limits = value(words::limits_label(&log.limits));
-            heading.line(vec![
-                label("Size "),
-                value(size),
-                label("   Retention "),
-                limits,
-            ]);
+            heading.line(vec![label("Size "), value(size), label("   Retention "), limits]);
             return heading;
         }
         let place = format!("{size}, in {}", log.facts.log_dir.display());
@@ -178,13 +157,7 @@ impl<'a> PartitionView<'a> {
         facts.leftovers.get(row.checked_sub(facts.segments.len())?)
     }
 
-    fn render_table(
-        &self,
-        table: &mut DataTable,
-        cursor: Option<usize>,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    fn render_table(&self, table: &mut DataTable, cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
         let facts = &self.log.facts;
         let columns = [
             Column::number("BASE OFFSET"),
@@ -200,12 +173,7 @@ impl<'a> PartitionView<'a> {
             (None, Some(file)) => self.stale_row(file),
             (None, None) => Row::new(Vec::new()),
         };
-        let rows = Rows {
-            columns: &columns,
-            len: facts.segments.len() + facts.leftovers.len(),
-            cursor,
-            row,
-        };
+        let rows = Rows { columns: &columns, len: facts.segments.len() + facts.leftovers.len(), cursor, row };
         table.render(&rows, self.theme, area, buf);
     }
 
@@ -239,10 +207,7 @@ impl<'a> PartitionView<'a> {
             none(),
             none(),
             Cell::text("  stale file", theme.warn),
-            Cell::text(
-                format!("{}, not a segment", words::suffix(file.kind)),
-                theme.text,
-            ),
+            Cell::text(format!("{}, not a segment", words::suffix(file.kind)), theme.text),
         ])
     }
 }

@@ -55,10 +55,7 @@ impl Strip<'_> {
         let column = |offset| self.map.column_of(log, offset);
         let start = column(log.log_start_offset).unwrap_or(0);
         let start_label = format!("log start {}", text::offset(log.log_start_offset));
-        let end_label = format!(
-            "high watermark {}",
-            words::high_watermark_text(log.high_watermark)
-        );
+        let end_label = format!("high watermark {}", words::high_watermark_text(log.high_watermark));
         let (start_width, end_width) = (width(&start_label) + 1, width(&end_label) + 1);
         let last = area.width.saturating_sub(1);
         let marked_end = log.high_watermark.offset().and_then(column);
@@ -72,14 +69,7 @@ impl Strip<'_> {
             label(start + 2, &start_label);
             label(end - end_width, &end_label);
         } else if (start_inside || start >= start_width) && fits_after(end, end_width) {
-            label(
-                if start_inside {
-                    start + 2
-                } else {
-                    start - start_width
-                },
-                &start_label,
-            );
+            label(if start_inside { start + 2 } else { start - start_width }, &start_label);
             label(end + 2, &end_label);
         } else if start >= start_width && between > end_width + 1 {
             label(start - start_width, &start_label);
@@ -87,20 +77,10 @@ impl Strip<'_> {
         } else {
             let both = format!("{start_label}, {end_label}");
             let len = width(&both) + 1;
-            label(
-                if fits_after(end, len) {
-                    end + 2
-                } else {
-                    start.saturating_sub(len)
-                },
-                &both,
-            );
+            label(if fits_after(end, len) { end + 2 } else { start.saturating_sub(len) }, &both);
         }
         for x in [Some(start), marked_end.map(|_| end)].into_iter().flatten() {
-            if buf
-                .cell((area.x.saturating_add(x), area.y))
-                .is_some_and(|it| it.symbol() == " ")
-            {
+            if buf.cell((area.x.saturating_add(x), area.y)).is_some_and(|it| it.symbol() == " ") {
                 put(buf, area, (x, 0), "▼", theme.key);
             }
         }
@@ -136,9 +116,5 @@ impl Strip<'_> {
 }
 
 fn age_label(at: Timestamp, now: Timestamp) -> String {
-    if at > now {
-        "future".to_owned()
-    } else {
-        text::age(at, now)
-    }
+    if at > now { "future".to_owned() } else { text::age(at, now) }
 }

@@ -35,17 +35,11 @@ impl Summary for SegmentsSummary {
     fn height(&self, state: &State, width: u16) -> Height {
         if state.shown().retention.is_none() {
             let lines = cells(wrap(&retention_pane::no_facts(state), width).len()).max(2);
-            return Height {
-                min: lines,
-                wanted: lines,
-            };
+            return Height { min: lines, wanted: lines };
         }
         let outlook = state.view.segments.actual();
         let rows = cells(outlook.ranked.len()).clamp(1, MAX_ROWS);
-        Height {
-            min: 2,
-            wanted: rows + 2 + legend::compact_height(&outlook.total, width),
-        }
+        Height { min: 2, wanted: rows + 2 + legend::compact_height(&outlook.total, width) }
     }
 
     fn render(&mut self, state: &State, theme: &Theme, mut area: Rect, buf: &mut Buffer) {
@@ -61,10 +55,7 @@ impl Summary for SegmentsSummary {
         }
         if area.height > 5 {
             let line = take_bottom(&mut area, 1);
-            let hidden = outlook
-                .ranked
-                .len()
-                .saturating_sub(usize::from(area.height) - 1);
+            let hidden = outlook.ranked.len().saturating_sub(usize::from(area.height) - 1);
             let (one, many) = if outlook.is_by_topic() {
                 ("more topic", "more topics")
             } else {

@@ -40,60 +40,15 @@ const TALL: u16 = 32;
 const CONTEXT: usize = 3;
 
 static KEYS: [Binding; 9] = [
-    binding(
-        &[Char('g')],
-        "g",
-        "Go to an offset or a time",
-        act(Action::Choose('g')),
-    ),
-    binding(
-        &[Home],
-        "Home G",
-        "Go to the first or the last record",
-        act(Action::First),
-    ),
-    binding(
-        &[Char('/')],
-        "/",
-        "Search the keys, values and headers from here on",
-        act(Action::OpenFilter),
-    ),
-    binding(
-        &[Char('n')],
-        "n",
-        "Find the next match",
-        act(Action::Choose('n')),
-    ),
-    binding(
-        &[Char(']')],
-        "]",
-        "Go to the next loss, also in another partition",
-        act(Action::Choose(']')),
-    ),
-    binding(
-        &[Char('b')],
-        "b",
-        "Switch between records and batches",
-        act(Action::Choose('b')),
-    ),
-    binding(
-        &[Char('T')],
-        "T",
-        "Truncate the partition here",
-        act(Action::OpenForm(FormKind::Truncate)),
-    ),
-    binding(
-        &[Char('E')],
-        "E",
-        "Export the records from here on",
-        act(Action::Choose('E')),
-    ),
-    binding(
-        &[Char('r')],
-        "r",
-        "Read the records again",
-        act(Action::Refresh),
-    ),
+    binding(&[Char('g')], "g", "Go to an offset or a time", act(Action::Choose('g'))),
+    binding(&[Home], "Home G", "Go to the first or the last record", act(Action::First)),
+    binding(&[Char('/')], "/", "Search the keys, values and headers from here on", act(Action::OpenFilter)),
+    binding(&[Char('n')], "n", "Find the next match", act(Action::Choose('n'))),
+    binding(&[Char(']')], "]", "Go to the next loss, also in another partition", act(Action::Choose(']'))),
+    binding(&[Char('b')], "b", "Switch between records and batches", act(Action::Choose('b'))),
+    binding(&[Char('T')], "T", "Truncate the partition here", act(Action::OpenForm(FormKind::Truncate))),
+    binding(&[Char('E')], "E", "Export the records from here on", act(Action::Choose('E'))),
+    binding(&[Char('r')], "r", "Read the records again", act(Action::Refresh)),
 ];
 
 #[derive(Debug, Default)]
@@ -109,14 +64,8 @@ impl Pane for ViewerPane {
         let Some(viewer) = &state.view.dialogs.viewer else {
             return;
         };
-        let shown = Shown {
-            state,
-            viewer,
-            theme,
-        };
-        let mut frame = PaneFrame::titled(&viewer.partition.name)
-            .border(theme.key)
-            .headline(shown.headline());
+        let shown = Shown { state, viewer, theme };
+        let mut frame = PaneFrame::titled(&viewer.partition.name).border(theme.key).headline(shown.headline());
         let selected = viewer.selected();
         if let Some(entry) = selected {
             frame = frame.inside(&format!("segment {}", text::offset(entry.segment)));
@@ -144,35 +93,18 @@ impl Pane for ViewerPane {
             return;
         };
         let width = PaneFrame::inner_width(area.width);
-        let mut detail = if status.is_empty() {
-            shown.facts(entry)
-        } else {
-            status
-        };
+        let mut detail = if status.is_empty() { shown.facts(entry) } else { status };
         let [low, high] = DETAIL_LINES;
-        let height = detail
-            .height(width)
-            .max(if area.height < TALL { low } else { high });
-        if let (Content::Record(_, data), None, true) =
-            (&entry.content, &viewer.input, area.height >= TALL)
-        {
+        let height = detail.height(width).max(if area.height < TALL { low } else { high });
+        if let (Content::Record(_, data), None, true) = (&entry.content, &viewer.input, area.height >= TALL) {
             detail.text(data.value.preview(), theme.text);
         }
-        let [upper, lower] =
-            split_frames(area, area.height.saturating_sub(height.saturating_add(1)));
+        let [upper, lower] = split_frames(area, area.height.saturating_sub(height.saturating_add(1)));
         let inner = frame.render(theme, upper, buf);
         self.render_rows(shown, inner, buf);
-        let time = entry
-            .timestamp()
-            .map(|it| Span::raw(text::date_time(it, &state.setup.zone)));
+        let time = entry.timestamp().map(|it| Span::raw(text::date_time(it, &state.setup.zone)));
         let below = PaneFrame::titled(format!("Offset {}", text::offset(entry.first)));
-        detail.render(
-            below
-                .headline(time)
-                .border(theme.key)
-                .render(theme, lower, buf),
-            buf,
-        );
+        detail.render(below.headline(time).border(theme.key).render(theme, lower, buf), buf);
     }
 
     fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
@@ -190,9 +122,7 @@ impl Pane for ViewerPane {
             Action::Last => usize::MAX,
             action => return Some(action),
         };
-        Some(Action::MoveBy(
-            line.min(self.record.end).cast_signed() - scroll.cast_signed(),
-        ))
+        Some(Action::MoveBy(line.min(self.record.end).cast_signed() - scroll.cast_signed()))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
@@ -212,24 +142,11 @@ impl Pane for ViewerPane {
             _ if viewer.selected().is_some_and(|it| it.batch().is_none()) => vec![back],
             (.., Grain::Records) => vec![back, hint("Enter", "Open")],
         };
-        let search = if viewer.search.is_empty() {
-            hint("/", "Find")
-        } else {
-            hint("n", "Next")
-        };
-        hints.extend([
-            hint("g", "Go to"),
-            search,
-            hint("T", "Truncate"),
-            hint("E", "Export"),
-        ]);
+        let search = if viewer.search.is_empty() { hint("/", "Find") } else { hint("n", "Next") };
+        hints.extend([hint("g", "Go to"), search, hint("T", "Truncate"), hint("E", "Export")]);
         let has_losses = viewer.account(state).is_some_and(|it| it.entries.len() > 1);
         hints.extend(has_losses.then_some(hint("]", "Next loss")));
-        hints.extend(
-            [hint("b", "Batches or records"), hint("/", "Find")]
-                .into_iter()
-                .filter(|it| *it != search),
-        );
+        hints.extend([hint("b", "Batches or records"), hint("/", "Find")].into_iter().filter(|it| *it != search));
         hints
     }
 }
@@ -239,11 +156,7 @@ impl ViewerPane {
         let viewer = shown.viewer;
         if let Some(page) = viewer.page.as_ref().filter(|it| it.id != self.last.0) {
             // A window that follows the cursor must not move the rows on screen.
-            let line = if matches!(page.purpose, Purpose::Scroll(_)) {
-                self.last.1
-            } else {
-                CONTEXT
-            };
+            let line = if matches!(page.purpose, Purpose::Scroll(_)) { self.last.1 } else { CONTEXT };
             self.table.place(viewer.cursor, line);
             self.last.0 = page.id;
         }
@@ -252,11 +165,7 @@ impl ViewerPane {
             columns: &shown.columns(area.width),
             len: entries.len(),
             cursor: Some(viewer.cursor),
-            row: |at: usize| {
-                entries
-                    .get(at)
-                    .map_or_else(|| Row::new(Vec::new()), |it| shown.row(it, area.width))
-            },
+            row: |at: usize| entries.get(at).map_or_else(|| Row::new(Vec::new()), |it| shown.row(it, area.width)),
         };
         self.table.render(&rows, shown.theme, area, buf);
         self.last.1 = self.table.line_of(viewer.cursor);
@@ -268,32 +177,18 @@ fn status(viewer: &Viewer, theme: &Theme) -> Prose {
     let mut text = Prose::default();
     if let Some((kind, field)) = &viewer.input {
         let (label, help) = match kind {
-            InputKind::GoTo => (
-                "Go to ",
-                "An offset, or a time such as 09:41 or 2026-11-30 09:41:07.",
-            ),
-            InputKind::Search => (
-                "Find ",
-                "Exact text in a key, a value or a header, from the selected row on.",
-            ),
-            InputKind::Export => (
-                "Export to ",
-                "The committed records from the selected row on, as JSON lines.",
-            ),
+            InputKind::GoTo => ("Go to ", "An offset, or a time such as 09:41 or 2026-11-30 09:41:07."),
+            InputKind::Search => ("Find ", "Exact text in a key, a value or a header, from the selected row on."),
+            InputKind::Export => ("Export to ", "The committed records from the selected row on, as JSON lines."),
         };
-        text.hanging(
-            vec![Span::styled(label, theme.key)],
-            field_spans(field, true, theme),
-        );
+        text.hanging(vec![Span::styled(label, theme.key)], field_spans(field, true, theme));
         if viewer.message.is_none() {
             text.text(help, theme.text);
         }
     }
     match (&viewer.message, viewer.reading) {
         (Some(message), _) => text.text(message, theme.warn),
-        (_, Some((_, Purpose::Search))) => {
-            text.line(with_keys("Searching… Press Esc to stop.", theme))
-        }
+        (_, Some((_, Purpose::Search))) => text.line(with_keys("Searching… Press Esc to stop.", theme)),
         (_, Some((_, Purpose::Jump(_)))) => text.text("Reading…", theme.busy),
         _ => &mut text,
     };

@@ -7,9 +7,7 @@ use crate::app::State;
 use crate::app::state::viewer::Viewer;
 use crate::plan::loss::{Copies, Count, LossEntry, RecordState};
 use crate::present::account::count_text;
-use crate::present::records::{
-    Content, Entry, Grain, Payload, loss_labels, offsets_text, readers_text,
-};
+use crate::present::records::{Content, Entry, Grain, Payload, loss_labels, offsets_text, readers_text};
 use crate::present::text;
 use crate::tui::canvas::width;
 use crate::tui::kit::{Cell, Column, Prose, Row, SortOrder};
@@ -38,15 +36,10 @@ impl Shown<'_> {
     pub(super) fn headline(self) -> Option<Span<'static>> {
         let viewer = self.viewer;
         let mut losses = viewer.account(self.state)?.entries.iter();
-        let selected = viewer
-            .selected()
-            .and_then(|it| viewer.loss_of(self.state, it));
+        let selected = viewer.selected().and_then(|it| viewer.loss_of(self.state, it));
         let loss = selected.or_else(|| losses.find(|it| it.partition == viewer.partition.name))?;
         let amount = (loss.count != Count::Unknown).then(|| count_text(loss.count))?;
-        Some(Span::styled(
-            format!("{amount} {}", loss_labels(loss).0),
-            self.style(loss),
-        ))
+        Some(Span::styled(format!("{amount} {}", loss_labels(loss).0), self.style(loss)))
     }
 
     fn is_deleted(self, entry: &Entry) -> bool {
@@ -61,10 +54,7 @@ impl Shown<'_> {
             loss => loss.map(|it| loss_labels(it).0),
         };
         let words: Vec<_> = fate.into_iter().chain(entry.kind()).collect();
-        Span::styled(
-            words.join(", "),
-            loss.map_or(self.theme.warn, |it| self.style(it)),
-        )
+        Span::styled(words.join(", "), loss.map_or(self.theme.warn, |it| self.style(it)))
     }
 
     pub(super) fn columns(self, available: u16) -> Vec<Column> {
@@ -81,14 +71,10 @@ impl Shown<'_> {
                 Column::text("NOTE"),
             ];
         }
-        let keys = self
-            .viewer
-            .entries()
-            .iter()
-            .map(|entry| match &entry.content {
-                Content::Record(_, data) => width(&data.key.preview()),
-                _ => 0,
-            });
+        let keys = self.viewer.entries().iter().map(|entry| match &entry.content {
+            Content::Record(_, data) => width(&data.key.preview()),
+            _ => 0,
+        });
         let key = keys.max().unwrap_or(0).min(available / 4);
         vec![
             offset,
@@ -102,13 +88,9 @@ impl Shown<'_> {
     pub(super) fn row(self, entry: &Entry, available: u16) -> Row<'static> {
         let theme = self.theme;
         let plain = |text: String| Cell::text(text, theme.text);
-        let time = entry
-            .timestamp()
-            .map(|it| text::date_time(it, &self.state.setup.zone));
+        let time = entry.timestamp().map(|it| text::date_time(it, &self.state.setup.zone));
         let time = match time.as_deref().unwrap_or("-") {
-            time if available < WIDE && time.len() > 14 => {
-                time.split_once('-').map_or(time, |it| it.1)
-            }
+            time if available < WIDE && time.len() > 14 => time.split_once('-').map_or(time, |it| it.1),
             time => time,
         };
         let mut cells = vec![plain(text::offset(entry.first)), plain(time.to_owned())];
@@ -139,24 +121,15 @@ impl Shown<'_> {
         let mut facts = Prose::default();
         let mut first = Vec::new();
         if self.is_deleted(entry) {
-            first.push(Span::styled(
-                "This is below the log start offset, so Kafka no longer serves it. ",
-                theme.warn,
-            ));
+            first.push(Span::styled("This is below the log start offset, so Kafka no longer serves it. ", theme.warn));
         } else if let Some(loss) = self.viewer.loss_of(self.state, entry) {
             let offsets = offsets_text(loss.first_offset.unwrap_or(entry.first), loss.last_offset);
-            first.push(Span::styled(
-                format!("{} {offsets}. ", loss_labels(loss).1),
-                self.style(loss),
-            ));
+            first.push(Span::styled(format!("{} {offsets}. ", loss_labels(loss).1), self.style(loss)));
         } else if matches!(entry.content, Content::Damage(_)) {
             let step = "The verdict may not include this damage. Type :verify to check it. ";
             first.push(Span::styled(step, theme.warn));
         }
-        first.push(Span::styled(
-            readers_text(&self.viewer.commits, entry.first),
-            theme.text,
-        ));
+        first.push(Span::styled(readers_text(&self.viewer.commits, entry.first), theme.text));
         if first.iter().any(|it| !it.content.is_empty()) {
             facts.line(first);
         }
@@ -174,18 +147,12 @@ impl Shown<'_> {
         };
         let label = |name: &'static str| Span::styled(name, self.theme.title);
         let time = text::date_time(data.timestamp, &self.state.setup.zone);
-        text.blank().labelled(
-            label("Time"),
-            Span::raw(format!("{time} ({} ms)", data.timestamp.0)),
-        );
+        text.blank().labelled(label("Time"), Span::raw(format!("{time} ({} ms)", data.timestamp.0)));
         if let Some(kind) = entry.kind() {
             text.labelled(label("Note"), Span::styled(kind, self.theme.warn));
         }
         for (name, value) in &data.headers {
-            text.labelled(
-                label("Header"),
-                Span::raw(format!("{}: {}", name.preview(), value.preview())),
-            );
+            text.labelled(label("Header"), Span::raw(format!("{}: {}", name.preview(), value.preview())));
         }
         if let Some(more @ 1..) = data.header_count.checked_sub(data.headers.len()) {
             text.labelled(label("Header"), Span::raw(format!("{more} more")));

@@ -24,9 +24,7 @@ const FULL_SCALE: u32 = 10_000;
 
 /// Returns the bytes that count as 100%. The space that is reserved for root is left out, as in `df`.
 fn capacity(volume: &Volume) -> u64 {
-    volume
-        .space
-        .map_or(0, |it| it.used().saturating_add(it.free))
+    volume.space.map_or(0, |it| it.used().saturating_add(it.free))
 }
 
 /// Returns a sparkline with the change that it shows, in one line of `width` cells.
@@ -42,37 +40,17 @@ pub(super) fn trend(volume: &Volume, width: u16, theme: &Theme) -> Option<Vec<Sp
         _ if is_steady => format!("steady for {span}"),
         change => format!("{change} in {span}"),
     };
-    let subject = if history.measure == Measure::Kafka {
-        "topics "
-    } else {
-        ""
-    };
-    let source = if history.estimated > 0 {
-        " (estimated)"
-    } else {
-        ""
-    };
+    let subject = if history.measure == Measure::Kafka { "topics " } else { "" };
+    let source = if history.estimated > 0 { " (estimated)" } else { "" };
     let label = format!("  {subject}{change}{source}");
-    let length = width
-        .checked_sub(cells(label.len()))?
-        .min(MAX_SPARKLINE_WIDTH);
-    let heights = if is_steady {
-        vec![0; length.into()]
-    } else {
-        history.heights(length)
-    };
+    let length = width.checked_sub(cells(label.len()))?.min(MAX_SPARKLINE_WIDTH);
+    let heights = if is_steady { vec![0; length.into()] } else { history.heights(length) };
     let line = Span::styled(sparkline(&heights, length), used_style(volume, theme));
     (length >= MIN_SPARKLINE_WIDTH).then(|| vec![line, Span::raw(label)])
 }
 
 /// Draws the history under a caption that names its source. A projection continues it as a dotted line.
-pub(super) fn render(
-    volume: &Volume,
-    projection: Option<Projection>,
-    theme: &Theme,
-    area: Rect,
-    buf: &mut Buffer,
-) {
+pub(super) fn render(volume: &Volume, projection: Option<Projection>, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let Some(history) = &volume.history else {
         return;
     };
@@ -82,15 +60,9 @@ pub(super) fn render(
         Measure::Volume => capacity(volume),
         Measure::Kafka => history.range().1,
     };
-    let steps = u32::try_from(history.points.len().saturating_sub(1))
-        .unwrap_or(1)
-        .max(1);
-    let point = |(step, &bytes): (u32, &u64)| {
-        (
-            f64::from(step) / f64::from(steps) - 1.0,
-            f64::from(scaled(bytes, whole)),
-        )
-    };
+    let steps = u32::try_from(history.points.len().saturating_sub(1)).unwrap_or(1).max(1);
+    let point =
+        |(step, &bytes): (u32, &u64)| (f64::from(step) / f64::from(steps) - 1.0, f64::from(scaled(bytes, whole)));
     let points: Vec<(f64, f64)> = (0..).zip(&history.points).map(point).collect();
     let future = projection.map(|it| future(history, it, whole));
     let (bounds, labels) = value_axis(history, whole, future.map(|(_, end)| end));
@@ -101,22 +73,15 @@ pub(super) fn render(
         let dataset = Dataset::default().graph_type(GraphType::Line);
         dataset.data(data).marker(marker).style(style)
     };
-    let datasets = vec![
-        line(&future, Marker::Dot, theme.danger),
-        line(&points, Marker::Block, used_style(volume, theme)),
-    ];
+    let datasets =
+        vec![line(&future, Marker::Dot, theme.danger), line(&points, Marker::Block, used_style(volume, theme))];
     let span = words::span(history.span_seconds);
     let mut times = vec![format!("{span} ago"), "now".to_owned()];
     times.extend(projection.map(|_| format!("+{span}")));
     let end = if projection.is_some() { 1.0 } else { 0.0 };
     let axis = |bounds, labels: Vec<String>| {
-        let labels = labels
-            .into_iter()
-            .map(|it| Line::styled(it, Style::reset()));
-        Axis::default()
-            .style(theme.border)
-            .bounds(bounds)
-            .labels(labels)
+        let labels = labels.into_iter().map(|it| Line::styled(it, Style::reset()));
+        Axis::default().style(theme.border).bounds(bounds).labels(labels)
     };
     Chart::new(datasets)
         .x_axis(axis([-1.0, end], times))
@@ -136,10 +101,7 @@ fn caption(history: &History, projection: Option<Projection>, theme: &Theme) -> 
         _ => "partly estimated",
     };
     let mut prose = Prose::default();
-    prose.line(vec![
-        Span::styled(title, theme.heading()),
-        Span::raw(format!("  {source}")),
-    ]);
+    prose.line(vec![Span::styled(title, theme.heading()), Span::raw(format!("  {source}"))]);
     if let Some(projection) = projection {
         let rate = words::hourly(projection.growth);
         prose.text(format!("• {rate}"), theme.danger);
@@ -157,11 +119,7 @@ fn scaled(part: u64, whole: u64) -> u32 {
 fn future(history: &History, projection: Projection, whole: u64) -> (f64, u32) {
     let seconds = projection.seconds.min(history.span_seconds);
     let time = f64::from(scaled(seconds, history.span_seconds)) / f64::from(FULL_SCALE);
-    let grown = projection
-        .growth
-        .bytes_per_s
-        .unsigned_abs()
-        .saturating_mul(seconds);
+    let grown = projection.growth.bytes_per_s.unsigned_abs().saturating_mul(seconds);
     let current = history.points.last().copied().unwrap_or(0);
     (time, scaled(current.saturating_add(grown), whole))
 }

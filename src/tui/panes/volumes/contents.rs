@@ -16,43 +16,25 @@ use crate::tui::theme::Theme;
 /// The detail area has at least this many lines, so that the table does not jump as the cursor moves.
 const MIN_DETAIL_HEIGHT: u16 = 3;
 
-pub(super) fn render(
-    table: &mut DataTable,
-    state: &State,
-    theme: &Theme,
-    area: Rect,
-    buf: &mut Buffer,
-) {
+pub(super) fn render(table: &mut DataTable, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let view = &state.view.volumes;
     let dir = view.open.iter().map(|dir| words::label(state.shown(), dir));
-    let filter = view
-        .filter
-        .is_active()
-        .then(|| format!("/{}", view.filter.text()));
-    let names = dir
-        .chain(view.path.iter().map(UsageKey::name))
-        .chain(filter);
+    let filter = view.filter.is_active().then(|| format!("/{}", view.filter.text()));
+    let names = dir.chain(view.path.iter().map(UsageKey::name)).chain(filter);
     let top = names.fold(frame(theme), |frame, name| frame.inside(&name));
     let total = format!("{} on disk", text::bytes(view.items_total()));
     let top = top.headline(match view.marked() {
         (0, _) => Span::raw(total),
-        (marks, bytes) => Span::styled(
-            format!("{marks} marked, {}", text::bytes(bytes)),
-            theme.marked,
-        ),
+        (marks, bytes) => Span::styled(format!("{marks} marked, {}", text::bytes(bytes)), theme.marked),
     });
     let cursor = view.item_cursor();
     let Some((item, data)) = cursor.and_then(|at| view.item(at)) else {
         let inner = top.render(theme, area, buf);
-        Prose::default()
-            .text(empty_text(view), theme.text)
-            .render(inner, buf);
+        Prose::default().text(empty_text(view), theme.text).render(inner, buf);
         return;
     };
     let detail = detail(item, data, theme);
-    let height = detail
-        .height(PaneFrame::inner_width(area.width))
-        .max(MIN_DETAIL_HEIGHT);
+    let height = detail.height(PaneFrame::inner_width(area.width)).max(MIN_DETAIL_HEIGHT);
     let [upper, lower] = split(area, area.height.saturating_sub(height.saturating_add(1)));
     let inner = top.render(theme, upper, buf);
     let below = PaneFrame::titled(item.name()).border(theme.key);
@@ -62,9 +44,7 @@ pub(super) fn render(
         len: view.items().len(),
         cursor,
         row: |at: usize| match view.item(at) {
-            Some((item, data)) => {
-                Row::new(cells(item, data, state, theme)).marked(view.is_marked(item))
-            }
+            Some((item, data)) => Row::new(cells(item, data, state, theme)).marked(view.is_marked(item)),
             None => Row::new(Vec::new()),
         },
     };
@@ -76,9 +56,7 @@ fn columns(view: &VolumesView) -> Vec<Column> {
     // The column that decides the order is never dropped.
     let number = |title: &str, column, drop_order| {
         let drop_order = if sort.column == column { 0 } else { drop_order };
-        Column::number(title)
-            .sorted(order(sort, column))
-            .optional(drop_order)
+        Column::number(title).sorted(order(sort, column)).optional(drop_order)
     };
     vec![
         Column::name("NAME").sorted(order(sort, VolumeColumn::Name)),
@@ -104,14 +82,7 @@ fn cells<'a>(item: &UsageItem, data: ItemData, state: &State, theme: &'a Theme) 
     };
     let (bytes, total) = (item.usage.allocated, view.items_total());
     vec![
-        Cell::text(
-            item.name(),
-            if item.note.is_some() {
-                theme.warn
-            } else {
-                theme.text
-            },
-        ),
+        Cell::text(item.name(), if item.note.is_some() { theme.warn } else { theme.text }),
         plain(text::bytes(bytes)),
         Cell::drawn(move |width| parts::size_bar(bytes, total, width, style, theme)),
         parts::share_cell(bytes, total, theme),
@@ -140,16 +111,9 @@ fn detail(item: &UsageItem, data: ItemData, theme: &Theme) -> Prose {
         let size = format!("{size} in .log files, as the other panes show it");
         prose.labelled(label("SIZE"), Span::raw(size));
     } else if file_count(item).is_some() {
-        prose.labelled(
-            label("ON DISK"),
-            Span::raw(format!("{size} allocated by {files}")),
-        );
+        prose.labelled(label("ON DISK"), Span::raw(format!("{size} allocated by {files}")));
     }
-    let style = if item.note.is_some() {
-        theme.warn
-    } else {
-        theme.text
-    };
+    let style = if item.note.is_some() { theme.warn } else { theme.text };
     match &item.key {
         UsageKey::Entry(path) if path.starts_with('/') => prose.text(path.clone(), style),
         _ => prose.text(words::item_note(item), style),

@@ -62,12 +62,9 @@ impl<'a> Page<'a> {
         // The column that decides the order is never dropped.
         let number = |title: &str, column, drop_order| {
             let drop_order = if sort.column == column { 0 } else { drop_order };
-            Column::number(title)
-                .sorted(order(sort, column))
-                .optional(drop_order)
+            Column::number(title).sorted(order(sort, column)).optional(drop_order)
         };
-        let by_name =
-            order(sort, VolumeColumn::Name).filter(|_| sort.direction == Direction::Turned);
+        let by_name = order(sort, VolumeColumn::Name).filter(|_| sort.direction == Direction::Turned);
         vec![
             Column::name("LOG DIR").sorted(by_name),
             Column::text("STATE").sorted(order(sort, VolumeColumn::State)),
@@ -112,10 +109,7 @@ impl<'a> Page<'a> {
     fn volume_cells(&self, row: &VolumeRow, volume: &'a Volume) -> [Cell<'a>; 6] {
         let (world, theme) = (self.state.shown(), self.theme);
         let plain = |text: String| Cell::text(text, theme.text);
-        let first = row
-            .shares_with
-            .as_ref()
-            .filter(|_| !self.state.view.volumes.filter.is_active());
+        let first = row.shares_with.as_ref().filter(|_| !self.state.view.volumes.filter.is_active());
         if let Some(first) = first {
             let text = format!("same volume as {}", words::label(world, first));
             let mut cells = [(); 6].map(|()| plain(String::new()));
@@ -160,10 +154,8 @@ impl<'a> Page<'a> {
         // The table says that a volume is full, and the details have the routine notes.
         let full = row.full_finding();
         let findings = view.notes_of(index).into_iter().flat_map(|it| &it.findings);
-        let findings: Vec<Finding> = findings
-            .filter(|it| it.severity > Severity::Routine && Some(*it) != full.as_ref())
-            .cloned()
-            .collect();
+        let findings: Vec<Finding> =
+            findings.filter(|it| it.severity > Severity::Routine && Some(*it) != full.as_ref()).cloned().collect();
         lines.extend(self.findings(row, &findings, inner.width, available));
         let spare = usize::from(inner.height).saturating_sub(lines.len());
         let rows = [Constraint::Length(cells(lines.len())), Constraint::Fill(1)];
@@ -189,24 +181,14 @@ impl<'a> Page<'a> {
         };
         let size = row.facts.space.map(|space| match space.reserved() {
             0 => text::bytes(space.total),
-            reserved => format!(
-                "{} ({} reserved)",
-                text::bytes(space.total),
-                text::bytes(reserved)
-            ),
+            reserved => format!("{} ({} reserved)", text::bytes(space.total), text::bytes(reserved)),
         });
         let facts = row.facts.fs_type.clone().into_iter().chain(size).chain(age);
         Span::raw(facts.collect::<Vec<_>>().join(", "))
     }
 
     /// Returns the findings that fit whole into `available` lines, worst first, and a line that counts the others.
-    fn findings(
-        &self,
-        row: &VolumeRow,
-        findings: &[Finding],
-        width: u16,
-        available: usize,
-    ) -> Vec<Line<'static>> {
+    fn findings(&self, row: &VolumeRow, findings: &[Finding], width: u16, available: usize) -> Vec<Line<'static>> {
         let theme = self.theme;
         let mut lines = Vec::new();
         let mut shown = 0;
@@ -226,11 +208,7 @@ impl<'a> Page<'a> {
         }
         if let Some(next) = findings.get(shown) {
             let style = theme.severity(next.severity);
-            let count = text::plural(
-                (findings.len() - shown) as u64,
-                "more finding",
-                "more findings",
-            );
+            let count = text::plural((findings.len() - shown) as u64, "more finding", "more findings");
             lines.push(Line::from(vec![
                 Span::styled("Press ", style),
                 Span::styled("d", theme.key.patch(theme.title)),

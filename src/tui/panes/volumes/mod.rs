@@ -78,11 +78,7 @@ impl Pane for VolumesPane {
         if view.open.is_some() {
             contents::render(&mut self.items, state, theme, area, buf);
         } else {
-            let page = dirs::Page {
-                state,
-                facts,
-                theme,
-            };
+            let page = dirs::Page { state, facts, theme };
             page.render(&mut self.dirs, area, buf);
         }
     }
@@ -97,21 +93,12 @@ impl Pane for VolumesPane {
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        keymap::VOLUMES
-            .iter()
-            .chain(&OWN_KEYS)
-            .chain(&keymap::MOVES)
-            .collect()
+        keymap::VOLUMES.iter().chain(&OWN_KEYS).chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
-        let mut hints = vec![
-            KeyHint::new("Enter", "Open"),
-            KeyHint::new("F", "Free space"),
-        ];
-        if state.view.volumes.open.is_none()
-            && state.shown().volumes.iter().any(|it| is_uneven(&it.report))
-        {
+        let mut hints = vec![KeyHint::new("Enter", "Open"), KeyHint::new("F", "Free space")];
+        if state.view.volumes.open.is_none() && state.shown().volumes.iter().any(|it| is_uneven(&it.report)) {
             hints.push(KeyHint::new("b", "Balance"));
         }
         hints.extend(match state.view.volumes.open {
@@ -130,11 +117,7 @@ pub(super) fn frame(theme: &Theme) -> PaneFrame {
 /// Returns the direction in which the table is sorted by `column`, if it is.
 fn order(sort: VolumeSort, column: VolumeColumn) -> Option<SortOrder> {
     let descends = column.descends() == (sort.direction == Direction::Natural);
-    let order = if descends {
-        SortOrder::Descending
-    } else {
-        SortOrder::Ascending
-    };
+    let order = if descends { SortOrder::Descending } else { SortOrder::Ascending };
     (sort.column == column).then_some(order)
 }
 
@@ -142,10 +125,6 @@ fn order(sort: VolumeSort, column: VolumeColumn) -> Option<SortOrder> {
 fn split(area: Rect, height: u16) -> [Rect; 2] {
     let height = height.min(area.height);
     let offset = height.saturating_sub(1);
-    let lower = Rect {
-        y: area.y + offset,
-        height: area.height - offset,
-        ..area
-    };
+    let lower = Rect { y: area.y + offset, height: area.height - offset, ..area };
     [Rect { height, ..area }, lower]
 }

@@ -45,12 +45,7 @@ pub(super) fn used_style(volume: &Volume, theme: &Theme) -> Style {
 fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
     let space = volume.space;
     if volume.has_shrunk {
-        return vec![Part {
-            name: "uncounted",
-            bytes: space.map(|it| it.used()),
-            glyph: '▒',
-            style: theme.dim,
-        }];
+        return vec![Part { name: "uncounted", bytes: space.map(|it| it.used()), glyph: '▒', style: theme.dim }];
     }
     let counted = volume.kafka().saturating_add(volume.other.unwrap_or(0));
     let uncounted = space.map(|it| it.used().saturating_sub(counted));
@@ -61,19 +56,9 @@ fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
         is_large(volume.system).then_some(("system", Some(volume.system), '█', theme.dim)),
         Some(("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
         (volume.other).map(|it| ("other files", Some(it), '▒', theme.busy)),
-        (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some((
-            "uncounted",
-            uncounted,
-            '▒',
-            theme.dim,
-        )),
+        (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some(("uncounted", uncounted, '▒', theme.dim)),
     ];
-    let part = |(name, bytes, glyph, style)| Part {
-        name,
-        bytes,
-        glyph,
-        style,
-    };
+    let part = |(name, bytes, glyph, style)| Part { name, bytes, glyph, style };
     parts.into_iter().flatten().map(part).collect()
 }
 
@@ -81,10 +66,7 @@ fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
 pub(super) fn bar(volume: &Volume, width: u16, theme: &Theme) -> Vec<Span<'static>> {
     let Some(space) = volume.space else {
         let width = usize::from(width);
-        return vec![Span::styled(
-            format!("{:<width$}", "size unknown"),
-            theme.warn,
-        )];
+        return vec![Span::styled(format!("{:<width$}", "size unknown"), theme.warn)];
     };
     let parts = parts(volume, theme).into_iter();
     let parts: Vec<_> = parts
@@ -95,18 +77,10 @@ pub(super) fn bar(volume: &Volume, width: u16, theme: &Theme) -> Vec<Span<'stati
 }
 
 /// Returns the legend of a bar. Names are cut to their first word if that makes it fit into one line.
-pub(super) fn legend(
-    volume: &Volume,
-    has_sizes: bool,
-    width: u16,
-    theme: &Theme,
-) -> Vec<Line<'static>> {
+pub(super) fn legend(volume: &Volume, has_sizes: bool, width: u16, theme: &Theme) -> Vec<Line<'static>> {
     let lines = |name: fn(&'static str) -> &'static str| {
         let mut lines: Vec<Line<'static>> = Vec::new();
-        for part in parts(volume, theme)
-            .into_iter()
-            .filter(|it| it.bytes != Some(0))
-        {
+        for part in parts(volume, theme).into_iter().filter(|it| it.bytes != Some(0)) {
             let mut entry = Line::from(vec![
                 Span::styled(part.glyph.to_string(), part.style),
                 Span::raw(format!(" {}", name(part.name))),
@@ -115,9 +89,7 @@ pub(super) fn legend(
                 entry.push_span(Span::styled(format!(" {}", known(part.bytes)), theme.title));
             }
             match lines.last_mut() {
-                Some(line)
-                    if line.width() + LEGEND_GAP.len() + entry.width() <= usize::from(width) =>
-                {
+                Some(line) if line.width() + LEGEND_GAP.len() + entry.width() <= usize::from(width) => {
                     line.push_span(LEGEND_GAP);
                     line.extend(entry.spans);
                 }
@@ -128,11 +100,7 @@ pub(super) fn legend(
     };
     let full = lines(|name| name);
     let short = lines(|name| name.split(' ').next().unwrap_or(name));
-    if short.len() < full.len() {
-        short
-    } else {
-        full
-    }
+    if short.len() < full.len() { short } else { full }
 }
 
 /// Returns the style of a usage in percent.
@@ -157,17 +125,9 @@ pub(super) fn empty_text(state: &State, theme: &Theme) -> Prose {
     let (text, style) = match error {
         _ if view.is_reading => ("Measuring the volumes.".to_owned(), theme.busy),
         Some(cause) => (format!("Cannot read the volumes: {cause}"), theme.warn),
-        None if state.shown().volumes.is_some() => {
-            ("This broker has no log dirs.".to_owned(), theme.warn)
-        }
-        None if state.shown().broker.is_none() => (
-            "The volumes appear when a broker is open.".to_owned(),
-            theme.text,
-        ),
-        None => (
-            "The volumes are not measured yet. Press r to measure them.".to_owned(),
-            theme.text,
-        ),
+        None if state.shown().volumes.is_some() => ("This broker has no log dirs.".to_owned(), theme.warn),
+        None if state.shown().broker.is_none() => ("The volumes appear when a broker is open.".to_owned(), theme.text),
+        None => ("The volumes are not measured yet. Press r to measure them.".to_owned(), theme.text),
     };
     let mut prose = Prose::default();
     prose.text(text, style);
@@ -192,22 +152,12 @@ pub(super) fn share_cell<'a>(part: u64, whole: u64, theme: &Theme) -> Cell<'a> {
 }
 
 /// Returns when a volume will be full.
-pub(super) fn projection(
-    state: &State,
-    facts: &VolumesFacts,
-    volume: &Volume,
-) -> Option<Projection> {
+pub(super) fn projection(state: &State, facts: &VolumesFacts, volume: &Volume) -> Option<Projection> {
     Projection::of(state, volume.dirs(&facts.report).next()?)
 }
 
 /// Draws the largest topics of a volume, and its history beside them if there is room.
-pub(super) fn pictures(
-    volume: &Volume,
-    projection: Option<Projection>,
-    theme: &Theme,
-    area: Rect,
-    buf: &mut Buffer,
-) {
+pub(super) fn pictures(volume: &Volume, projection: Option<Projection>, theme: &Theme, area: Rect, buf: &mut Buffer) {
     if area.width < SIDE_BY_SIDE || area.height < MIN_CHART_HEIGHT || volume.history.is_none() {
         return largest(volume, theme, area, buf);
     }
@@ -250,11 +200,7 @@ pub(super) fn largest(volume: &Volume, theme: &Theme, area: Rect, buf: &mut Buff
     };
     let rows = Rows {
         columns: &columns,
-        len: volume.largest.len().min(if area.height < TALL {
-            FEW_TOPICS
-        } else {
-            usize::MAX
-        }),
+        len: volume.largest.len().min(if area.height < TALL { FEW_TOPICS } else { usize::MAX }),
         cursor: None,
         row,
     };
@@ -262,15 +208,7 @@ pub(super) fn largest(volume: &Volume, theme: &Theme, area: Rect, buf: &mut Buff
 }
 
 /// Returns a bar whose length compares `bytes` with `whole`. It is lower than a cell, so that rows stay apart.
-pub(super) fn size_bar(
-    bytes: u64,
-    whole: u64,
-    width: u16,
-    style: Style,
-    theme: &Theme,
-) -> Vec<Span<'static>> {
+pub(super) fn size_bar(bytes: u64, whole: u64, width: u16, style: Style, theme: &Theme) -> Vec<Span<'static>> {
     let filled = gauge(bytes, whole, width, style, theme).into_iter().take(1);
-    filled
-        .map(|span| Span::styled("▅".repeat(span.width()), style))
-        .collect()
+    filled.map(|span| Span::styled("▅".repeat(span.width()), style)).collect()
 }

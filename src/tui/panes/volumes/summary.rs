@@ -45,13 +45,7 @@ impl Summary for VolumesSummary {
             Some(_) if width >= CHART_WIDTH => PICTURE_HEIGHT,
             Some(rows) => rows.min(PICTURE_HEIGHT),
         };
-        Height {
-            min: count.clamp(2, 3),
-            wanted: count
-                .saturating_mul(2)
-                .saturating_add(pictures)
-                .saturating_add(4),
-        }
+        Height { min: count.clamp(2, 3), wanted: count.saturating_mul(2).saturating_add(pictures).saturating_add(4) }
     }
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -60,12 +54,7 @@ impl Summary for VolumesSummary {
             parts::empty_text(state, theme).render(area, buf);
             return;
         };
-        let content = Content {
-            state,
-            facts,
-            theme,
-            width: area.width,
-        };
+        let content = Content { state, facts, theme, width: area.width };
         content.render(area, buf);
     }
 }
@@ -95,9 +84,7 @@ impl Content<'_> {
             }
             None => Vec::new(),
         };
-        let has_chart = self.width >= CHART_WIDTH
-            && volumes.len() == 1
-            && area.height >= parts::MIN_CHART_HEIGHT + 7;
+        let has_chart = self.width >= CHART_WIDTH && volumes.len() == 1 && area.height >= parts::MIN_CHART_HEIGHT + 7;
         // A trend starts under its bar, unless that leaves too little of it.
         let indent = Some(self.label_width(&volumes) + 1).filter(|it| *it <= self.width / 7);
         let indent = indent.unwrap_or(0);
@@ -132,9 +119,7 @@ impl Content<'_> {
                 return;
             }
             let title = format!("On {}:", cut_middle(&self.label(volume), self.width / 2));
-            area = Prose::default()
-                .text(title, self.theme.title)
-                .render(area, buf);
+            area = Prose::default().text(title, self.theme.title).render(area, buf);
         }
         if self.width >= CHART_WIDTH {
             let projection = parts::projection(self.state, self.facts, volume);
@@ -153,10 +138,7 @@ impl Content<'_> {
     /// Returns a key that is greater for a volume that needs more attention.
     fn need(&self, volume: &Volume) -> (bool, u64) {
         let is_in_danger = matches!(self.condition(volume), Some((Urgency::Danger, _)));
-        (
-            is_in_danger,
-            volume.space.map_or(u64::MAX, |it| it.used_percent()),
-        )
+        (is_in_danger, volume.space.map_or(u64::MAX, |it| it.used_percent()))
     }
 
     /// Keeps the volumes that fit into `rows`, worst first, and returns a line that counts the others.
@@ -176,9 +158,7 @@ impl Content<'_> {
 
     fn label(&self, volume: &Volume) -> String {
         let row = volume.dirs(&self.facts.report).next();
-        row.map_or_else(String::new, |row| {
-            words::volume_label(self.state.shown(), row)
-        })
+        row.map_or_else(String::new, |row| words::volume_label(self.state.shown(), row))
     }
 
     fn label_width(&self, volumes: &[&Volume]) -> u16 {
@@ -193,10 +173,7 @@ impl Content<'_> {
             let mut line = Line::default();
             if let Some(space) = volume.space {
                 let percent = space.used_percent();
-                line.push_span(Span::styled(
-                    format!(" {percent:>3}%"),
-                    parts::usage_style(percent, theme),
-                ));
+                line.push_span(Span::styled(format!(" {percent:>3}%"), parts::usage_style(percent, theme)));
                 line.push_span(format!(" {:>9} free", text::bytes(space.free)));
             }
             if let Some((urgency, word)) = self.condition(volume) {

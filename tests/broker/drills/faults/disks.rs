@@ -21,8 +21,7 @@ impl Scene {
     /// Puts both log dirs of the victim on a volume that has room for [`Scene::write_a_gibibyte`].
     pub(in crate::drills) fn use_one_large_volume(&mut self) {
         let disks = self.cluster.node(self.victim).disks();
-        self.format_volume(self.victim, &disks, LARGE * 5 / 4)
-            .mount();
+        self.format_volume(self.victim, &disks, LARGE * 5 / 4).mount();
     }
 
     /// Fills the active segments of the new topic `video`. They reach a volume's device, as they would within a minute.
@@ -97,11 +96,10 @@ impl Scene {
         self.cluster.wait_until_fenced();
         let dir = self.cluster.node(1).partition_dir("bulk-0").unwrap();
         self.cluster.client().run("load 30000 bulk-0");
-        self.cluster
-            .wait_until("bulk-0 has outgrown the volume", |_| {
-                let files = filled_segments(&dir).into_iter();
-                files.map(|it| it.metadata().unwrap().len()).sum::<u64>() > SIZE
-            });
+        self.cluster.wait_until("bulk-0 has outgrown the volume", |_| {
+            let files = filled_segments(&dir).into_iter();
+            files.map(|it| it.metadata().unwrap().len()).sum::<u64>() > SIZE
+        });
         self.cluster.client().run("stop");
         self.record(self.victim, "bulk-0 outgrew the volume");
     }

@@ -52,10 +52,7 @@ impl Scene {
         let dir = self.cluster.node(id).partition_dir(partition).unwrap();
         File::create(filled_segments(&dir).last().unwrap()).unwrap();
         File::create(dir.join(format!("{end:020}.log"))).unwrap();
-        self.record(
-            id,
-            &format!("{partition}: the segment before {end} is empty"),
-        );
+        self.record(id, &format!("{partition}: the segment before {end} is empty"));
     }
 
     /// Flips a bit in the victim's metadata log, in or before the batch that creates the last topic.
@@ -65,9 +62,7 @@ impl Scene {
         let topic = |name: &str| memchr::memmem::find(&bytes, name.as_bytes()).unwrap();
         let position = self.random.between(topic("orders"), topic("bulk"));
         // A batch's first bytes are outside its checksum, and Kafka may not notice a change there.
-        let batch = batches(&bytes)
-            .into_iter()
-            .rfind(|it| it.position <= position);
+        let batch = batches(&bytes).into_iter().rfind(|it| it.position <= position);
         let what = self.flip_bit(&file, position.max(batch.unwrap().position + 21));
         self.record(self.victim, &format!("metadata log: {what}"));
     }
@@ -109,11 +104,7 @@ impl Scene {
         };
         let length = usize::try_from(fs::metadata(file).unwrap().len()).unwrap();
         let position = match damage {
-            Damage::LostBatches => {
-                self.random
-                    .pick(&batches(&fs::read(file).unwrap()))
-                    .position
-            }
+            Damage::LostBatches => self.random.pick(&batches(&fs::read(file).unwrap())).position,
             _ => self.random.below(length),
         };
         let what = match damage {

@@ -91,10 +91,7 @@ impl Scene {
         self.write_history(FLOOD, FLOOD_RATE, percent);
         self.start_producer(FLOOD, FLOOD_RATE);
         self.unavoidable = Unavoidable::OldestOfFlood;
-        self.record(
-            self.victim,
-            &format!("{FLOOD} floods the volume, from {percent}%"),
-        );
+        self.record(self.victim, &format!("{FLOOD} floods the volume, from {percent}%"));
     }
 
     /// Fills the victim's volume to `percent` with a heap dump beside its log dirs.
@@ -112,23 +109,19 @@ impl Scene {
     pub(in crate::drills) fn crash_loop(&mut self, ids: &[u32]) {
         let failing = self.load.serving.extract_if(.., |it| ids.contains(&it.0));
         let mut failing: Vec<_> = failing.collect();
-        self.cluster
-            .wait_until("the full brokers are restarted", |cluster| {
-                failing.retain(|(id, process)| {
-                    let node = cluster.node(*id);
-                    let is_restarted = node.process_id() != *process;
-                    if is_restarted {
-                        node.freeze();
-                    }
-                    !is_restarted
-                });
-                failing.is_empty()
+        self.cluster.wait_until("the full brokers are restarted", |cluster| {
+            failing.retain(|(id, process)| {
+                let node = cluster.node(*id);
+                let is_restarted = node.process_id() != *process;
+                if is_restarted {
+                    node.freeze();
+                }
+                !is_restarted
             });
+            failing.is_empty()
+        });
         for id in ids {
-            self.record(
-                *id,
-                "the volume is full, and the broker is in a restart loop",
-            );
+            self.record(*id, "the volume is full, and the broker is in a restart loop");
         }
         self.counts_steps_per_node = ids.len() > 1;
     }
@@ -148,9 +141,8 @@ impl Scene {
             self.start_producer(FLOOD, FLOOD_RATE);
         }
         let before = self.acknowledged(FLOOD);
-        self.cluster.wait_until("the flood continues", |it| {
-            it.client().run(&format!("acknowledged {FLOOD}")) != before
-        });
+        self.cluster
+            .wait_until("the flood continues", |it| it.client().run(&format!("acknowledged {FLOOD}")) != before);
     }
 
     pub(in crate::drills) fn is_under_load(&self) -> bool {
@@ -192,12 +184,7 @@ impl Scene {
             }
         }
         // Consumers cannot read from a broker in a restart loop.
-        for node in self
-            .cluster
-            .nodes
-            .iter_mut()
-            .filter(|it| it.has_failed() && it.is_running())
-        {
+        for node in self.cluster.nodes.iter_mut().filter(|it| it.has_failed() && it.is_running()) {
             node.stop(nix::sys::signal::SIGKILL);
         }
     }
@@ -227,17 +214,10 @@ impl Scene {
     /// Leaves the records and the file times of a producer that has filled the volumes at `rate`.
     fn write_history(&mut self, name: &str, rate: u64, percent: u64) {
         while let room @ 1.. = self.room_below(percent) {
-            self.cluster
-                .client()
-                .run(&format!("history {name} {rate} {room}"));
+            self.cluster.client().run(&format!("history {name} {rate} {room}"));
         }
         let dirs = |node: &Node| ["bulk-0", "bulk-1"].map(|it| node.partition_dir(it).unwrap());
-        for file in self
-            .cluster
-            .brokers()
-            .flat_map(dirs)
-            .flat_map(|it| filled_segments(&it))
-        {
+        for file in self.cluster.brokers().flat_map(dirs).flat_map(|it| filled_segments(&it)) {
             let bytes = fs::read(&file).unwrap();
             let max_timestamp = &bytes[batches(&bytes).pop().unwrap().position + 35..];
             let ms = u64::from_be_bytes(*max_timestamp.first_chunk().unwrap());
@@ -256,10 +236,7 @@ impl Scene {
     }
 }
 
-#[expect(
-    clippy::disallowed_methods,
-    reason = "a real broker uses the wall clock"
-)]
+#[expect(clippy::disallowed_methods, reason = "a real broker uses the wall clock")]
 fn set_age(file: &Path, age: Duration) {
     set_modified(file, SystemTime::now() - age);
 }

@@ -77,11 +77,7 @@ impl Scene {
         }
     }
 
-    pub(super) fn on_advice(
-        &mut self,
-        codes: &'static [&'static str],
-        action: impl FnOnce(&mut Self) + 'static,
-    ) {
+    pub(super) fn on_advice(&mut self, codes: &'static [&'static str], action: impl FnOnce(&mut Self) + 'static) {
         let action = Box::new(action);
         self.remedies.push(Remedy { codes, action });
     }

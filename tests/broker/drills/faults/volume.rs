@@ -24,16 +24,9 @@ impl Volume {
         let mut format = Command::new("mkfs.ext4");
         format.args(["-q", "-b", "4096", "-m", "0", "-N", "4096"]);
         format.args(["-E", "lazy_itable_init=0", "-d"]);
-        format
-            .arg(mount_point)
-            .arg(&image)
-            .arg(format!("{}k", size / 1024));
+        format.arg(mount_point).arg(&image).arg(format!("{}k", size / 1024));
         run(&mut format, "making a file system, which needs e2fsprogs,");
-        Self {
-            mount_point: mount_point.to_owned(),
-            image,
-            fuse_server: None,
-        }
+        Self { mount_point: mount_point.to_owned(), image, fuse_server: None }
     }
 
     pub(super) fn mount(&self) {

@@ -38,19 +38,10 @@ pub(super) fn churn_jar(kafka: &Kafka) -> PathBuf {
 /// Writes the configs of the stopped cluster in `folder`.
 pub(super) fn configure(kafka: &Arc<Kafka>, folder: &Path) -> Cluster {
     let mut cluster = Cluster::at(kafka, Shape::One, folder);
-    cluster.nodes.push(Node::configure(
-        kafka,
-        folder.join("node2"),
-        (2, Role::Broker),
-        1,
-        2,
-    ));
+    cluster.nodes.push(Node::configure(kafka, folder.join("node2"), (2, Role::Broker), 1, 2));
     for node in &cluster.nodes {
         let text = fs::read_to_string(node.config()).unwrap() + SETTINGS;
-        let mut lines: BTreeMap<_, _> = text
-            .split_inclusive('\n')
-            .map(|it| (it.split('=').next(), it))
-            .collect();
+        let mut lines: BTreeMap<_, _> = text.split_inclusive('\n').map(|it| (it.split('=').next(), it)).collect();
         if node.id == 1 {
             // This node forgets the earlier policies of its topics.
             lines.insert(None, "metadata.max.retention.ms=90000\n");
@@ -66,28 +57,17 @@ pub(super) fn age(cluster: &mut Cluster, seed: u64) -> Admin {
     cluster.start_with(&[]);
     let kafka = Arc::clone(&cluster.kafka);
     let small = format!("{}=16384", kafka.segment_key());
-    for topic in [
-        "orders 1,2/2,1",
-        "payments 2,1",
-        "profiles 1,2 cleanup.policy=compact",
-    ] {
+    for topic in ["orders 1,2/2,1", "payments 2,1", "profiles 1,2 cleanup.policy=compact"] {
         cluster.client().run(&format!("create {topic} {small}"));
     }
-    let extras = JvmExtras {
-        jars: vec![churn_jar(&kafka)],
-        ..JvmExtras::default()
-    };
+    let extras = JvmExtras { jars: vec![churn_jar(&kafka)], ..JvmExtras::default() };
     let mut command = kafka.java_with("256m", "Churn", &extras);
     command.arg(cluster.node(1).address()).arg(seed.to_string());
-    command
-        .arg(kafka.segment_key())
-        .arg(kafka.is_4().to_string());
+    command.arg(kafka.segment_key()).arg(kafka.is_4().to_string());
     let mut churn = Admin::spawn(command);
     churn.wait_for("idle", "");
     cluster.wait_until("the cleaner has run", |cluster| {
-        cluster
-            .brokers()
-            .all(|it| it.checkpoint("cleaner-offset-checkpoint", "switched-0") > Some(0))
+        cluster.brokers().all(|it| it.checkpoint("cleaner-offset-checkpoint", "switched-0") > Some(0))
     });
     churn.run("switch");
     churn
@@ -108,28 +88,14 @@ pub(super) fn freeze_at(node: &Node, suffix: &str) {
     let mut events = inotify::Reader::new(&watch, &mut buffer);
     let begin = std::time::Instant::now();
     loop {
-        assert!(
-            begin.elapsed() < STARTUP_TIMEOUT && node.is_running(),
-            "no {suffix}: {}",
-            node.errors()
-        );
-        let mut ready = [rustix::event::PollFd::new(
-            &watch,
-            rustix::event::PollFlags::IN,
-        )];
-        let second = rustix::event::Timespec {
-            tv_sec: 1,
-            tv_nsec: 0,
-        };
-        if events.is_buffer_empty() && rustix::event::poll(&mut ready, Some(&second)).unwrap() == 0
-        {
+        assert!(begin.elapsed() < STARTUP_TIMEOUT && node.is_running(), "no {suffix}: {}", node.errors());
+        let mut ready = [rustix::event::PollFd::new(&watch, rustix::event::PollFlags::IN)];
+        let second = rustix::event::Timespec { tv_sec: 1, tv_nsec: 0 };
+        if events.is_buffer_empty() && rustix::event::poll(&mut ready, Some(&second)).unwrap() == 0 {
             continue;
         }
         let event = events.next().unwrap();
-        if event
-            .file_name()
-            .is_some_and(|it| it.to_bytes().ends_with(suffix.as_bytes()))
-        {
+        if event.file_name().is_some_and(|it| it.to_bytes().ends_with(suffix.as_bytes())) {
             return freeze(node);
         }
     }

@@ -56,8 +56,7 @@ fn run(version: &str) {
     let kafka = Kafka::resolve(version);
     client_jar(&kafka);
     aged::churn_jar(&kafka);
-    let number =
-        |name: &str, default: u64| std::env::var(name).map_or(default, |it| it.parse().unwrap());
+    let number = |name: &str, default: u64| std::env::var(name).map_or(default, |it| it.parse().unwrap());
     let seed = number("KRESCUE_SEED", 1);
     let run = format!("commands_{}", version.replace('.', "_"));
     let label = format!("no_fault.{run}.{seed}");
@@ -105,9 +104,7 @@ impl Drill {
             while !triggers.is_empty() {
                 let trigger = triggers.swap_remove(self.random.below(triggers.len()));
                 let id = *self.random.pick(&[1, 2]);
-                self.cluster
-                    .client()
-                    .run("write 1 0 orders payments profiles");
+                self.cluster.client().run("write 1 0 orders payments profiles");
                 aged::freeze_at(self.cluster.node(id), trigger);
                 aged::freeze(self.cluster.node(3 - id));
                 self.keep(&format!("frozen{trigger}"));
@@ -138,34 +135,23 @@ impl Drill {
         let kind = if kills { "killed" } else { "stopped" };
         self.inspect_now(2, kind);
         self.cluster.wait_until_fenced();
-        let cleaned = |it: &mut Cluster| {
-            it.node(1)
-                .checkpoint("cleaner-offset-checkpoint", "table-0")
-        };
+        let cleaned = |it: &mut Cluster| it.node(1).checkpoint("cleaner-offset-checkpoint", "table-0");
         for _ in 0..3 {
             let before = cleaned(&mut self.cluster);
-            self.cluster
-                .wait_until("the leader compacts", |it| cleaned(it) > before);
+            self.cluster.wait_until("the leader compacts", |it| cleaned(it) > before);
         }
         self.inspect_now(2, kind);
         let node = self.cluster.node(2);
         node.launch(&[]);
         node.wait_until_up().unwrap();
         self.inspect_now(2, "restarted");
-        self.cluster.wait_until("broker 2 is in sync", |it| {
-            it.client()
-                .try_run("isr table-1")
-                .is_ok_and(|isr| isr == "1,2")
-        });
+        self.cluster
+            .wait_until("broker 2 is in sync", |it| it.client().try_run("isr table-1").is_ok_and(|isr| isr == "1,2"));
         self.cluster.client().run("elect-preferred");
     }
 
     fn stop(&mut self, signal: Signal) {
-        self.cluster
-            .nodes
-            .iter_mut()
-            .rev()
-            .for_each(|it| it.stop(signal));
+        self.cluster.nodes.iter_mut().rev().for_each(|it| it.stop(signal));
     }
 
     fn keep(&mut self, kind: &str) {
@@ -189,12 +175,7 @@ impl Drill {
     fn inspect(&mut self, id: u32, name: &str, down_at: Option<&str>) {
         let version = &self.cluster.kafka.version.clone();
         let node = self.cluster.node(id);
-        let moment = Moment {
-            node: &node.folder,
-            version,
-            is_running: node.is_running(),
-            down_at,
-        };
+        let moment = Moment { node: &node.folder, version, is_running: node.is_running(), down_at };
         let name = format!("{name}/node{id}");
         let alarms = moment.false_alarms(&binary(), &self.work.join("answers").join(&name));
         for alarm in &alarms {
@@ -225,13 +206,7 @@ impl Drill {
         for name in frozen.cloned() {
             let has_duplicate = |id: &u32| {
                 let node = &self.work.join(format!("states/{name}/node{id}"));
-                Moment {
-                    node,
-                    version: &self.cluster.kafka.version,
-                    is_running: false,
-                    down_at: None,
-                }
-                .has_duplicate()
+                Moment { node, version: &self.cluster.kafka.version, is_running: false, down_at: None }.has_duplicate()
             };
             match [1, 2].into_iter().find(has_duplicate) {
                 Some(id) => duplicate = Some((name, id)),
@@ -256,15 +231,9 @@ impl Drill {
     fn assert_serves_ledger(&mut self) {
         self.cluster.wait_until_healthy().unwrap();
         self.cluster.client().run("go-on");
-        let evidence = Evidence {
-            reading: self.cluster.read(true),
-            ledger: self.cluster.ledger(),
-            ..Evidence::default()
-        };
+        let evidence =
+            Evidence { reading: self.cluster.read(true), ledger: self.cluster.ledger(), ..Evidence::default() };
         let judgement = judge(&evidence);
-        assert!(
-            judgement.failures.0.is_empty() && judgement.lost + judgement.unreachable == 0,
-            "{judgement:?}"
-        );
+        assert!(judgement.failures.0.is_empty() && judgement.lost + judgement.unreachable == 0, "{judgement:?}");
     }
 }

@@ -29,9 +29,7 @@ impl Shift<'_> {
         let metering = self.metering(id, &command.as_deref().unwrap_or_default().join(" "));
         let mut dashboard = Dashboard::open(&binary(), &options, metering, is_running);
         let key = dashboard.key();
-        if dashboard.verdict.is_some_and(|it| summary["verdict"] != it)
-            || key.is_some() != command.is_some()
-        {
+        if dashboard.verdict.is_some_and(|it| summary["verdict"] != it) || key.is_some() != command.is_some() {
             return Err("the dashboard and preflight disagree".to_owned());
         }
         let (Some(key), Some(command)) = (key, command) else {
@@ -44,21 +42,13 @@ impl Shift<'_> {
         let changes = key.starts_with(':').then(|| temporary_changes(&options));
         let keys = dashboard.apply(&key);
         if is_running && self.scene.unavoidable == Unavoidable::Nothing && keys > MAX_KEYS {
-            self.failures.add(
-                Check::Ends,
-                format!("a step without a loss took {keys} keys"),
-            );
+            self.failures.add(Check::Ends, format!("a step without a loss took {keys} keys"));
         }
         if let Some(changes) = changes {
             // The banner can change for other reasons before the step is done.
-            self.scene.cluster.wait_until("the change is kept", |_| {
-                temporary_changes(&options) < changes
-            });
+            self.scene.cluster.wait_until("the change is kept", |_| temporary_changes(&options) < changes);
             dashboard.wait_for_another_step();
-        } else if command
-            .iter()
-            .any(|it| CLUSTER_COMMANDS.contains(&it.as_str()))
-        {
+        } else if command.iter().any(|it| CLUSTER_COMMANDS.contains(&it.as_str())) {
             dashboard.close_result();
         } else {
             self.scene.cluster.wait_until("the job has ended", |_| {

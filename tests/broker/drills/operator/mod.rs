@@ -110,10 +110,7 @@ impl<'a> Shift<'a> {
     }
 
     fn follows_advice(&self) -> bool {
-        !matches!(
-            self.operator,
-            Operator::Kafka | Operator::Unclean | Operator::Disobedient
-        )
+        !matches!(self.operator, Operator::Kafka | Operator::Unclean | Operator::Disobedient)
     }
 
     fn follow_runbook(&mut self) -> Result<(), DeadEnd> {
@@ -136,11 +133,8 @@ impl<'a> Shift<'a> {
         let address = cluster.node(1).address();
         let mut admin = Admin::start(&cluster.kafka, &address);
         let reading = cluster.read(false);
-        for partition in reading
-            .leaderless
-            .iter()
-            .map(String::as_str)
-            .chain(["__consumer_offsets-0", "__transaction_state-0"])
+        for partition in
+            reading.leaderless.iter().map(String::as_str).chain(["__consumer_offsets-0", "__transaction_state-0"])
         {
             let (topic, number) = partition.rsplit_once('-').unwrap();
             // A partition without a running replica cannot be elected.
@@ -174,8 +168,7 @@ impl<'a> Shift<'a> {
         };
         eprintln!("cold start: {steps}");
         for refill in steps["refills"].as_array().unwrap() {
-            let [from, to] =
-                ["from_dir", "dir"].map(|key| Path::new(refill[key].as_str().unwrap()));
+            let [from, to] = ["from_dir", "dir"].map(|key| Path::new(refill[key].as_str().unwrap()));
             let _ = fs::remove_dir_all(to);
             tree::copy(from, to);
         }
@@ -191,13 +184,9 @@ impl<'a> Shift<'a> {
                 return Ok(());
             };
             for id in &stopped {
-                let Scene {
-                    cluster, damaged, ..
-                } = &mut *self.scene;
+                let Scene { cluster, damaged, .. } = &mut *self.scene;
                 let is_damaged = |name: &str| damaged.contains(&(*id, name.to_owned()));
-                self.meters
-                    .entry(*id)
-                    .or_insert_with(|| Meter::start(cluster.node(*id), is_damaged));
+                self.meters.entry(*id).or_insert_with(|| Meter::start(cluster.node(*id), is_damaged));
             }
             let mut has_started = false;
             for id in &stopped {
@@ -214,9 +203,7 @@ impl<'a> Shift<'a> {
                 command.push("accept-loss".to_owned());
                 self.apply(first, &command)?;
             } else {
-                return Err(format!(
-                    "the nodes {stopped:?} wait for other nodes for ever"
-                ));
+                return Err(format!("the nodes {stopped:?} wait for other nodes for ever"));
             }
         }
     }
@@ -238,16 +225,11 @@ impl<'a> Shift<'a> {
                 assert_eq!(summary["verdict"], "do_not_start");
             } else if self.press_key(id, &summary)? || self.take_step(id, &summary)? {
                 continue;
-            } else if !has_waited
-                && advice.contains("Check again once this broker is out of the ISR")
-            {
+            } else if !has_waited && advice.contains("Check again once this broker is out of the ISR") {
                 self.scene.cluster.wait_until_fenced();
                 has_waited = true;
                 continue;
-            } else if !matches!(
-                summary["verdict"].as_str(),
-                Some("safe_to_start" | "start_with_care")
-            ) {
+            } else if !matches!(summary["verdict"].as_str(), Some("safe_to_start" | "start_with_care")) {
                 return match summary["next_code"].as_str() {
                     Some("other_replicas" | "controller_away") => Ok(false),
                     code => Err(format!(
@@ -268,9 +250,7 @@ impl<'a> Shift<'a> {
                 },
                 _ => {}
             }
-            if std::mem::take(&mut self.scene.recovers_before_start)
-                && !self.meters[&id].is_recovered
-            {
+            if std::mem::take(&mut self.scene.recovers_before_start) && !self.meters[&id].is_recovered {
                 let mut command = self.options(id);
                 command.extend(["recover", "--hand-over", "clean"].map(str::to_owned));
                 self.apply(id, &command)?;
@@ -299,8 +279,7 @@ impl<'a> Shift<'a> {
     fn take_step(&mut self, id: u32, summary: &Value) -> Result<bool, DeadEnd> {
         // The operator does not wait for a broker that is lost for good.
         let has_lost_broker = self.scene.cluster.nodes.iter().any(|node| node.is_gone);
-        let election = (has_lost_broker && summary["next_code"] == "no_leader")
-            .then(|| command_in_text(summary));
+        let election = (has_lost_broker && summary["next_code"] == "no_leader").then(|| command_in_text(summary));
         if let Some(command) = next_command(summary).or(election.flatten()) {
             self.apply(id, &command)?;
             return Ok(true);
@@ -308,12 +287,8 @@ impl<'a> Shift<'a> {
         let code = summary["next_code"].as_str().unwrap_or_default();
         // Another last step before the start keeps its own code.
         let text = summary["next_text"].as_str().unwrap_or_default();
-        if (code == "stop_producers" || text.starts_with("Stop the producers"))
-            && self.scene.pause_flood()
-        {
-            return self
-                .count_step(id, "stop the flood".to_owned())
-                .map(|()| true);
+        if (code == "stop_producers" || text.starts_with("Stop the producers")) && self.scene.pause_flood() {
+            return self.count_step(id, "stop the flood".to_owned()).map(|()| true);
         }
         let remedies = &mut self.scene.remedies;
         let Some(index) = remedies.iter().position(|it| it.codes.contains(&code)) else {
@@ -332,8 +307,7 @@ impl<'a> Shift<'a> {
     fn apply(&mut self, id: u32, command: &[String]) -> Result<(), DeadEnd> {
         self.count_step(id, command.join(" "))?;
         self.read_plan(id, command)?;
-        self.run(id, command, &["--apply", "--yes-to-all", "--json"])
-            .map(drop)
+        self.run(id, command, &["--apply", "--yes-to-all", "--json"]).map(drop)
     }
 
     fn read_plan(&mut self, id: u32, command: &[String]) -> Result<(), DeadEnd> {
@@ -372,8 +346,7 @@ impl<'a> Shift<'a> {
 
     fn note_account(&mut self, summary: &Value, occasion: Occasion) {
         let intact = self.scene.cluster.intact();
-        self.accounts
-            .push(Account::parse(summary, occasion, intact));
+        self.accounts.push(Account::parse(summary, occasion, intact));
     }
 
     fn start(&mut self, id: u32) -> Result<(), DeadEnd> {
@@ -440,11 +413,7 @@ impl<'a> Shift<'a> {
 
 fn next_command(summary: &Value) -> Option<Vec<String>> {
     // krescue asks whether a file or a topic's records may go. The operator agrees, and runs the command in the question.
-    if summary["next_command"].is_null()
-        && matches!(
-            summary["next_code"].as_str(),
-            Some("other_files" | "name_topic")
-        )
+    if summary["next_command"].is_null() && matches!(summary["next_code"].as_str(), Some("other_files" | "name_topic"))
     {
         return command_in_text(summary);
     }
@@ -460,16 +429,8 @@ fn command_in_text(summary: &Value) -> Option<Vec<String>> {
 pub(super) fn options(cluster: &mut Cluster, id: u32) -> Vec<String> {
     let version = cluster.kafka.version.clone();
     let node = cluster.node(id);
-    let [config, state] =
-        [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
-    let options = [
-        "--config",
-        &config,
-        "--state-dir",
-        &state,
-        "--kafka-version",
-        &version,
-    ];
+    let [config, state] = [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
+    let options = ["--config", &config, "--state-dir", &state, "--kafka-version", &version];
     options.map(str::to_owned).to_vec()
 }
 

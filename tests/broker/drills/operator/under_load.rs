@@ -25,9 +25,7 @@ impl Shift<'_> {
                 return Err(format!("the restart loop of {looping:?} does not end"));
             }
             for id in looping {
-                if self.follows_advice()
-                    && self.inspect(id, "status")?["next_code"] == "stop_broker"
-                {
+                if self.follows_advice() && self.inspect(id, "status")?["next_code"] == "stop_broker" {
                     self.count_step(id, "stop the restart loop".to_owned())?;
                     self.scene.cluster.node(id).stop(Signal::SIGKILL);
                 } else {
@@ -39,11 +37,7 @@ impl Shift<'_> {
     }
 
     /// Repeats `command` while its step is to wait for Kafka.
-    pub(super) fn inspect_after_waiting(
-        &mut self,
-        id: u32,
-        command: &str,
-    ) -> Result<Value, DeadEnd> {
+    pub(super) fn inspect_after_waiting(&mut self, id: u32, command: &str) -> Result<Value, DeadEnd> {
         let deadline = Instant::now() + STARTUP_TIMEOUT;
         loop {
             let summary = self.inspect(id, command)?;
@@ -58,10 +52,7 @@ impl Shift<'_> {
     }
 
     /// Checks that work which came to a good `end` lasts, and ends the load. Returns how things stand then.
-    pub(in crate::drills) fn outlast_load(
-        &mut self,
-        mut end: Result<(), DeadEnd>,
-    ) -> Result<(), DeadEnd> {
+    pub(in crate::drills) fn outlast_load(&mut self, mut end: Result<(), DeadEnd>) -> Result<(), DeadEnd> {
         if end.is_ok()
             && self.scene.is_under_load()
             && let Err(text) = self.scene.watch_for_a_minute()
@@ -69,14 +60,8 @@ impl Shift<'_> {
             self.failures.add(Check::Lasts, text);
             end = Err("the fault has come back".to_owned());
         }
-        if end.is_ok()
-            && self.scene.unavoidable == Unavoidable::OldestOfFlood
-            && self.limits.is_empty()
-        {
-            self.failures.add(
-                Check::Lasts,
-                format!("no step limited {FLOOD}, so it will fill the volume again"),
-            );
+        if end.is_ok() && self.scene.unavoidable == Unavoidable::OldestOfFlood && self.limits.is_empty() {
+            self.failures.add(Check::Lasts, format!("no step limited {FLOOD}, so it will fill the volume again"));
         }
         self.scene.end_load(&mut self.failures);
         for (index, since) in &self.limits {

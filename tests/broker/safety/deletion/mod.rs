@@ -50,42 +50,24 @@ fn other_brokers_supply_topic_overrides_but_not_this_brokers_defaults() {
     broker.stop();
     admin.run("set topic lengthened retention.ms 86400000");
     admin.run("set topic shortened retention.ms 1");
-    wait_for(
-        &mut admin,
-        "config topic shortened retention.ms",
-        "DYNAMIC_TOPIC_CONFIG 1",
-    );
+    wait_for(&mut admin, "config topic shortened retention.ms", "DYNAMIC_TOPIC_CONFIG 1");
 
     let config = broker.properties().display().to_string();
     let with_config = ["--config", &config, "--bootstrap", &others];
     let predicted = krescue(broker, &with_config, "segments --json").exits(0);
-    assert_eq!(
-        log(&predicted, "shortened")["settings_source"],
-        "other_brokers"
-    );
-    assert_eq!(
-        log(&predicted, "inherits")["retention_ms"],
-        2160 * 3_600_000_i64
-    );
+    assert_eq!(log(&predicted, "shortened")["settings_source"], "other_brokers");
+    assert_eq!(log(&predicted, "inherits")["retention_ms"], 2160 * 3_600_000_i64);
     let dirs = format!("{0}/data1,{0}/data2", broker.folder().display());
     let without_config = ["--log-dirs", &dirs, "--bootstrap", &others];
     let partial = krescue(broker, &without_config, "segments --json").exits(3);
     assert_eq!(log(&partial, "inherits")["retention_known"], false);
-    let plan = krescue(
-        broker,
-        &without_config,
-        "cleanup --past-retention --quarantine none --json",
-    );
+    let plan = krescue(broker, &without_config, "cleanup --past-retention --quarantine none --json");
     let deleted = plan.lines.iter().filter(|line| line["verdict"] == "delete");
     let deleted: Vec<_> = deleted.map(|line| &line["topic"]).collect();
     assert_eq!(deleted, ["shortened"], "{}{}", plan.out, plan.err);
 
     restart_with_retention(broker);
-    wait_for(
-        &mut admin,
-        "offset shortened 0 earliest",
-        &RECORDS.to_string(),
-    );
+    wait_for(&mut admin, "offset shortened 0 earliest", &RECORDS.to_string());
     for topic in topics {
         let start = admin.run(&format!("offset {topic} 0 earliest"));
         let predicted = log(&predicted, topic)["log_start_offset_after"].to_string();
@@ -99,11 +81,7 @@ fn other_brokers_supply_topic_overrides_but_not_this_brokers_defaults() {
 fn a_sole_eligible_replica_deletes_past_a_stale_high_watermark_checkpoint() {
     let kafka = Kafka::resolve(VERSION);
     let folder = work_folder("deletion-eligible-replica");
-    let mut broker = Broker::create(
-        Arc::clone(&kafka),
-        &folder,
-        &[SMALL_SEGMENTS, RETENTION_PAUSED],
-    );
+    let mut broker = Broker::create(Arc::clone(&kafka), &folder, &[SMALL_SEGMENTS, RETENTION_PAUSED]);
     broker.start();
     let mut admin = Admin::start(&kafka, &broker.bootstrap());
     admin.run("create expired 1 retention.ms=1");
@@ -111,26 +89,15 @@ fn a_sole_eligible_replica_deletes_past_a_stale_high_watermark_checkpoint() {
     broker.stop();
     for dir in ["data1", "data2"].map(|dir| folder.join(dir)) {
         if dir.join("expired-0").exists() {
-            fs::write(
-                dir.join("replication-offset-checkpoint"),
-                "0\n1\nexpired 0 0\n",
-            )
-            .unwrap();
+            fs::write(dir.join("replication-offset-checkpoint"), "0\n1\nexpired 0 0\n").unwrap();
         }
     }
     let config = broker.properties().display().to_string();
     let predicted = krescue(&broker, &["--config", &config], "segments --json").exits(0);
-    assert_eq!(
-        log(&predicted, "expired")["log_start_offset_after"],
-        RECORDS
-    );
+    assert_eq!(log(&predicted, "expired")["log_start_offset_after"], RECORDS);
 
     restart_with_retention(&mut broker);
-    wait_for(
-        &mut admin,
-        "offset expired 0 earliest",
-        &RECORDS.to_string(),
-    );
+    wait_for(&mut admin, "offset expired 0 earliest", &RECORDS.to_string());
     drop((admin, broker));
     fs::remove_dir_all(&folder).unwrap();
 }
@@ -138,11 +105,7 @@ fn a_sole_eligible_replica_deletes_past_a_stale_high_watermark_checkpoint() {
 fn restart_with_retention(broker: &mut Broker) {
     let settings = fs::read_to_string(broker.properties()).unwrap();
     let frequent = "log.initial.task.delay.ms=0\nlog.retention.check.interval.ms=500";
-    fs::write(
-        broker.properties(),
-        settings.replace(RETENTION_PAUSED, frequent),
-    )
-    .unwrap();
+    fs::write(broker.properties(), settings.replace(RETENTION_PAUSED, frequent)).unwrap();
     broker.start();
 }
 

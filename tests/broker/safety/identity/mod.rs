@@ -19,11 +19,7 @@ const VERSION: &str = "4.4.0";
 /// Runs krescue in `folder`.
 fn krescue(folder: &Path, line: &str) -> RunOutput {
     let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-    command
-        .args(["--state-dir", "state"])
-        .args(line.split(' '))
-        .current_dir(folder)
-        .stdin(Stdio::null());
+    command.args(["--state-dir", "state"]).args(line.split(' ')).current_dir(folder).stdin(Stdio::null());
     RunOutput::of(command.output().unwrap())
 }
 
@@ -38,9 +34,7 @@ fn records_are_deleted_only_in_the_cluster_of_the_log_dirs() {
     let seat = running.seat.clone();
     let stopped = Broker::for_member(Arc::clone(&kafka), &folder.join("stopped"), seat, &[]);
     let mut format = kafka.program("kafka.tools.StorageTool");
-    format
-        .args(["format", "-t", STOPPED_ID, "-c"])
-        .arg(stopped.properties());
+    format.args(["format", "-t", STOPPED_ID, "-c"]).arg(stopped.properties());
     format.run("formatting the log dirs");
     running.start();
     let mut admin = Admin::start(&kafka, &running.bootstrap());
@@ -48,17 +42,11 @@ fn records_are_deleted_only_in_the_cluster_of_the_log_dirs() {
     admin.run("produce orders 0 100 10");
     let delete = |host: &str| {
         let line = "delete-records orders-0 --to-offset 50 --apply --yes-to-all";
-        krescue(
-            &folder,
-            &format!("--config {host}/server.properties {line}"),
-        )
+        krescue(&folder, &format!("--config {host}/server.properties {line}"))
     };
 
     let err = delete("stopped").exits(4).err;
-    assert!(
-        err.contains(STOPPED_ID) && err.contains("MkU3OEVBNTcwNTJENDM2Qg"),
-        "{err}"
-    );
+    assert!(err.contains(STOPPED_ID) && err.contains("MkU3OEVBNTcwNTJENDM2Qg"), "{err}");
     assert_eq!(admin.run("offset orders 0 earliest"), "0");
 
     delete("running").exits(0);
@@ -117,19 +105,14 @@ fn topics_and_groups_that_acls_hide_are_unknown() {
 
     let wait = "replicas --wait-in-sync 60s --json";
     let summary = guest(wait).exits(3).lines.pop().unwrap();
-    assert_eq!(
-        summary["hidden_topics"],
-        json!(["__consumer_offsets", "payments"])
-    );
+    assert_eq!(summary["hidden_topics"], json!(["__consumer_offsets", "payments"]));
     assert_eq!(summary["hidden_partitions"], 3);
     let summary = super_user(wait).exits(0).lines.pop().unwrap();
     assert_eq!(summary["partitions"], 4);
 
     // `watch` reads the metadata log on disk, which ACLs do not filter.
     let log = broker.log();
-    let out = guest(&format!("watch --until-in-sync --log {}", log.display()))
-        .exits(0)
-        .out;
+    let out = guest(&format!("watch --until-in-sync --log {}", log.display())).exits(0).out;
     assert!(out.contains("all 4 partitions in sync"), "{out}");
 
     let line = "delete-records orders-0 --to-offset 50 --json";
@@ -149,10 +132,7 @@ fn topics_and_groups_that_acls_hide_are_unknown() {
     let facts = guest(&format!("mirror facts --cluster a={guest_address}"));
     let cluster = &facts.lines[0]["facts"]["clusters"]["a"];
     assert_eq!(cluster["live_groups"], json!(null), "{cluster}");
-    assert!(
-        facts.out.contains("ACLs may hide consumer groups"),
-        "{cluster}"
-    );
+    assert!(facts.out.contains("ACLs may hide consumer groups"), "{cluster}");
     broker.kill();
     fs::remove_dir_all(folder).unwrap();
 }
@@ -167,16 +147,8 @@ fn commits_in_a_topic_that_a_deny_rule_hides_are_unknown() {
     admin.run("produce orders 0 100 10");
     admin.run("commit billing orders 0 10");
     for (rule, commits, exit) in [
-        (
-            "--allow-principal User:guest --cluster --group * --topic *",
-            1,
-            0,
-        ),
-        (
-            "--deny-principal User:guest --topic ord --resource-pattern-type prefixed",
-            0,
-            3,
-        ),
+        ("--allow-principal User:guest --cluster --group * --topic *", 1, 0),
+        ("--deny-principal User:guest --topic ord --resource-pattern-type prefixed", 0, 3),
     ] {
         let mut add = kafka.program("org.apache.kafka.tools.AclCommand");
         add.args(["--bootstrap-server", &broker.bootstrap(), "--add"]);
@@ -184,10 +156,7 @@ fn commits_in_a_topic_that_a_deny_rule_hides_are_unknown() {
         add.run("adding an ACL");
         let deadline = Instant::now() + STARTUP_TIMEOUT;
         loop {
-            let ran = krescue(
-                &folder,
-                "--config server.properties --command-config guest.properties groups --json",
-            );
+            let ran = krescue(&folder, "--config server.properties --command-config guest.properties groups --json");
             let listed = ran.lines.iter().filter(|it| it["kind"] == "commit");
             if (listed.count(), ran.exit) == (commits, exit) {
                 break;

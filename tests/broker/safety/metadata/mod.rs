@@ -11,9 +11,7 @@ use std::fs;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use self::log::{
-    EPOCH, Log, MAGIC, PAYLOAD, SNAPSHOT_193, feature, orphan_partition, segment, topic, unpack,
-};
+use self::log::{EPOCH, Log, MAGIC, PAYLOAD, SNAPSHOT_193, feature, orphan_partition, segment, topic, unpack};
 use crate::support::broker::Broker;
 use crate::support::kafka::Kafka;
 use crate::support::krescue::Target;
@@ -36,20 +34,12 @@ impl Node {
         let home = folder.path().join("node");
         fs::create_dir(&home).unwrap();
         unpack("combined-4.4.0", &home);
-        Self {
-            broker: Broker::at(Kafka::resolve(VERSION), &home, &[]),
-            log: Log::of(&home),
-            folder,
-        }
+        Self { broker: Broker::at(Kafka::resolve(VERSION), &home, &[]), log: Log::of(&home), folder }
     }
 
     /// Returns the findings of `preflight` on the metadata log, and its verdict.
     fn preflight(&self) -> (Vec<Value>, Value) {
-        let target = Target {
-            folder: self.broker.folder(),
-            version: VERSION,
-            now: NOW_MS,
-        };
+        let target = Target { folder: self.broker.folder(), version: VERSION, now: NOW_MS };
         let mut lines = target.run(&["preflight", "--json"]).lines;
         let verdict = lines.pop().unwrap()["verdict"].take();
         lines.retain(|line| line["rule"] == "metadata_log");
@@ -64,12 +54,8 @@ impl Node {
     }
 
     fn stray_dirs(&self) -> Vec<String> {
-        let dirs = ["node/data1", "node/data2"]
-            .map(|dir| fs::read_dir(self.folder.path().join(dir)).unwrap());
-        let names = dirs
-            .into_iter()
-            .flatten()
-            .map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        let dirs = ["node/data1", "node/data2"].map(|dir| fs::read_dir(self.folder.path().join(dir)).unwrap());
+        let names = dirs.into_iter().flatten().map(|entry| entry.unwrap().file_name().into_string().unwrap());
         names.filter(|name| name.ends_with("-stray")).collect()
     }
 
@@ -80,10 +66,7 @@ impl Node {
         assert_eq!(verdict, "do_not_start", "{findings:#?}");
         assert_eq!(findings[0]["at_boot"], "exits", "{findings:#?}");
         let output = self.start();
-        assert!(
-            !output.contains(STARTED) && output.contains(error),
-            "{output}"
-        );
+        assert!(!output.contains(STARTED) && output.contains(error), "{output}");
     }
 
     /// Checks that `preflight` has `warnings` and allows the startup, and that no topic is lost.
@@ -150,14 +133,7 @@ fn the_advised_command_repairs_the_segment_that_holds_the_snapshot_offset() {
     let start = advice.find("tail -c").unwrap();
     let command = advice[start..].split(". ").next().unwrap();
     let mut shell = std::process::Command::new("sh");
-    assert!(
-        shell
-            .args(["-c", command])
-            .current_dir(&node.log.0)
-            .status()
-            .unwrap()
-            .success()
-    );
+    assert!(shell.args(["-c", command]).current_dir(&node.log.0).status().unwrap().success());
     node.log.remove_segments(..193);
     node.log.remove_snapshots_below(193);
     node.assert_starts(0);
@@ -180,8 +156,7 @@ fn a_base_offset_outside_its_segment_ends_the_startup() {
 #[test]
 fn a_gap_that_later_records_depend_on_ends_the_startup() {
     let node = Node::new();
-    node.log
-        .edit(&segment(323), |bytes| drop(bytes.drain(72..313)));
+    node.log.edit(&segment(323), |bytes| drop(bytes.drain(72..313)));
     node.assert_exits("fatal fault");
 }
 

@@ -97,11 +97,7 @@ pub(super) fn harmless() -> Vec<Case> {
 }
 
 fn case(text: &'static str, kind: Kind) -> Case {
-    Case {
-        name: format!("config {text:?}"),
-        kind,
-        change: Box::new(move |node, random| change(node, random, text)),
-    }
+    Case { name: format!("config {text:?}"), kind, change: Box::new(move |node, random| change(node, random, text)) }
 }
 
 fn change(node: &Node, random: &mut Random, text: &str) {

@@ -15,8 +15,7 @@ const BROKER: &str = "process.roles=broker\nnode.id=1\ncontroller.quorum.voters=
     listeners=PLAINTEXT://host:9092\ncontroller.listener.names=CONTROLLER\nlog.dirs=/a\n";
 const CONTROLLER: &str = "process.roles=controller\nnode.id=1\ncontroller.quorum.voters=1@host:9093\n\
     listeners=CONTROLLER://host:9093\ncontroller.listener.names=CONTROLLER\nlog.dirs=/a\n";
-const ZOOKEEPER: &str =
-    "broker.id=1\nzookeeper.connect=host:2181\nlisteners=PLAINTEXT://host:9092\nlog.dirs=/a\n";
+const ZOOKEEPER: &str = "broker.id=1\nzookeeper.connect=host:2181\nlisteners=PLAINTEXT://host:9092\nlog.dirs=/a\n";
 
 /// Changes that are tried on a node of each role, one a line. `|` separates the lines of a change.
 const CHANGES: &str = include_str!("config_changes.txt");
@@ -62,11 +61,7 @@ fn check_table(version: &str) {
         fs::write(&path, &generated).unwrap();
     }
     let committed = fs::read_to_string(&path).unwrap();
-    assert!(
-        committed == generated,
-        "{} is out of date: see the README beside it",
-        path.display()
-    );
+    assert!(committed == generated, "{} is out of date: see the README beside it", path.display());
 }
 
 /// Returns values at and around the limits of each key of the table.
@@ -84,10 +79,7 @@ fn probes(table: &str) -> Vec<String> {
         };
         let mut values: Vec<String> = fixed.iter().map(|value| (*value).to_owned()).collect();
         let bounds = rules.strip_prefix("range=").unwrap_or_default();
-        let limits = bounds
-            .split(',')
-            .flat_map(|range| range.split(".."))
-            .chain([default]);
+        let limits = bounds.split(',').flat_map(|range| range.split("..")).chain([default]);
         for limit in limits.filter_map(|limit| limit.parse::<i128>().ok()) {
             values.extend([limit - 1, limit, limit + 1].map(|value| value.to_string()));
         }
@@ -100,36 +92,22 @@ fn probes(table: &str) -> Vec<String> {
 
 fn compare_with_kafka(version: &str) {
     let table = fs::read_to_string(table_path(version)).unwrap();
-    let mut cases: Vec<(&str, String)> = probes(&table)
-        .into_iter()
-        .map(|it| (COMBINED, it))
-        .collect();
+    let mut cases: Vec<(&str, String)> = probes(&table).into_iter().map(|it| (COMBINED, it)).collect();
     for base in [COMBINED, BROKER, CONTROLLER, ZOOKEEPER] {
-        cases.extend(
-            CHANGES
-                .lines()
-                .map(|change| (base, change.replace('|', "\n"))),
-        );
+        cases.extend(CHANGES.lines().map(|change| (base, change.replace('|', "\n"))));
     }
-    let configs: Vec<String> = cases
-        .iter()
-        .map(|(base, change)| changed(base, change))
-        .collect();
+    let configs: Vec<String> = cases.iter().map(|(base, change)| changed(base, change)).collect();
     let file = work_folder(&format!("config-rules-{version}")).join("configs");
     fs::write(&file, configs.join("\n----\n")).unwrap();
     let answers = rows_of(version, "ConfigOracle.java", &[&file]);
     assert_eq!(answers.len(), configs.len());
     let mut misses = String::new();
     for (((base, change), config), answer) in cases.iter().zip(&configs).zip(&answers) {
-        let issues =
-            ConfigCheck::new(config.as_bytes(), Vec::new()).issues(version.parse().unwrap());
-        let mut rejected = issues
-            .iter()
-            .filter(|issue| issue.kind == ConfigIssueKind::Rejected);
+        let issues = ConfigCheck::new(config.as_bytes(), Vec::new()).issues(version.parse().unwrap());
+        let mut rejected = issues.iter().filter(|issue| issue.kind == ConfigIssueKind::Rejected);
         let agrees = if answer == "accepted" {
             // Kafka 4.0 and 4.1 parse an empty list of roles, but then run neither a broker nor a controller.
-            change == "process.roles="
-                || rejected.all(|issue| CHECKED_LATER.contains(&issue.key.as_str()))
+            change == "process.roles=" || rejected.all(|issue| CHECKED_LATER.contains(&issue.key.as_str()))
         } else if answer.contains(" be found") || answer.contains("ClassNotFound") {
             // Only the broker knows its class path.
             !issues.is_empty()
@@ -139,18 +117,10 @@ fn compare_with_kafka(version: &str) {
         if !agrees {
             let role = base.lines().next().unwrap();
             let texts: Vec<&str> = issues.iter().map(|issue| issue.text.as_str()).collect();
-            writeln!(
-                misses,
-                "{role} with {change:?}: Kafka {answer:.200}; krescue {texts:?}"
-            )
-            .unwrap();
+            writeln!(misses, "{role} with {change:?}: Kafka {answer:.200}; krescue {texts:?}").unwrap();
         }
     }
-    assert!(
-        misses.is_empty(),
-        "Kafka {version}, {} configurations\n{misses}",
-        configs.len()
-    );
+    assert!(misses.is_empty(), "Kafka {version}, {} configurations\n{misses}", configs.len());
 }
 
 macro_rules! releases {

@@ -14,66 +14,38 @@ type Target = (&'static str, fn(&Node, &mut Random) -> PathBuf);
 /// A name, and what is done to the file.
 type Harm = (&'static str, fn(&Path, &mut Random));
 
-const OLD_SEGMENT: Target = ("metadata segment before the snapshot", |node, random| {
-    random.pick(&segments(node).0).clone()
-});
+const OLD_SEGMENT: Target =
+    ("metadata segment before the snapshot", |node, random| random.pick(&segments(node).0).clone());
 const NEW_SEGMENT: Target = ("metadata segment after the snapshot", |node, random| {
     let later = segments(node).1;
     random.pick(&later[..later.len() - 1]).clone()
 });
 const TOPIC_SEGMENT: Target = ("metadata segment with a new topic", |node, random| {
     let name = random.pick(&[b"new-a", b"new-b", b"new-c"]);
-    let has_topic =
-        |path: &PathBuf| memchr::memmem::find(&fs::read(path).unwrap(), *name).is_some();
+    let has_topic = |path: &PathBuf| memchr::memmem::find(&fs::read(path).unwrap(), *name).is_some();
     segments(node).1.into_iter().find(has_topic).unwrap()
 });
-const LAST_SEGMENT: Target = ("last metadata segment", |node, _| {
-    segments(node).1.pop().unwrap()
-});
-const SNAPSHOT: Target = ("newest snapshot", |node, _| {
-    files(node, "checkpoint").pop().unwrap()
-});
-const OLD_SNAPSHOT: Target = ("older snapshot", |node, _| {
-    files(node, "checkpoint").into_iter().nth_back(1).unwrap()
-});
-const METADATA_INDEX: Target = ("metadata index", |node, random| {
-    random.pick(&files(node, "index")).clone()
-});
-const QUORUM_STATE: Target = ("quorum-state", |node, _| {
-    node.path(METADATA).join("quorum-state")
-});
-const METADATA_EPOCHS: Target = ("metadata leader-epoch-checkpoint", |node, _| {
-    node.path(METADATA).join("leader-epoch-checkpoint")
-});
-const METADATA_ID: Target = ("metadata partition.metadata", |node, _| {
-    node.path(METADATA).join("partition.metadata")
-});
-const FIRST_META: Target = ("first meta.properties", |node, _| {
-    node.path("data1/meta.properties")
-});
-const SECOND_META: Target = ("second meta.properties", |node, _| {
-    node.path("data2/meta.properties")
-});
-const RECOVERY_POINTS: Target = ("recovery points", |node, random| {
-    log_dir(node, random).join("recovery-point-offset-checkpoint")
-});
-const LOG_STARTS: Target = ("log start offsets", |node, random| {
-    log_dir(node, random).join("log-start-offset-checkpoint")
-});
-const HIGH_WATERMARKS: Target = ("high watermarks", |node, random| {
-    log_dir(node, random).join("replication-offset-checkpoint")
-});
-const TOPIC_ID: Target = ("partition.metadata", |node, random| {
-    random.pick(&node.partitions()).join("partition.metadata")
-});
-const EPOCHS: Target = ("leader-epoch-checkpoint", |node, random| {
-    random
-        .pick(&node.partitions())
-        .join("leader-epoch-checkpoint")
-});
-const BOOTSTRAP: Target = ("bootstrap.checkpoint", |node, _| {
-    node.path("data1/bootstrap.checkpoint")
-});
+const LAST_SEGMENT: Target = ("last metadata segment", |node, _| segments(node).1.pop().unwrap());
+const SNAPSHOT: Target = ("newest snapshot", |node, _| files(node, "checkpoint").pop().unwrap());
+const OLD_SNAPSHOT: Target = ("older snapshot", |node, _| files(node, "checkpoint").into_iter().nth_back(1).unwrap());
+const METADATA_INDEX: Target = ("metadata index", |node, random| random.pick(&files(node, "index")).clone());
+const QUORUM_STATE: Target = ("quorum-state", |node, _| node.path(METADATA).join("quorum-state"));
+const METADATA_EPOCHS: Target =
+    ("metadata leader-epoch-checkpoint", |node, _| node.path(METADATA).join("leader-epoch-checkpoint"));
+const METADATA_ID: Target = ("metadata partition.metadata", |node, _| node.path(METADATA).join("partition.metadata"));
+const FIRST_META: Target = ("first meta.properties", |node, _| node.path("data1/meta.properties"));
+const SECOND_META: Target = ("second meta.properties", |node, _| node.path("data2/meta.properties"));
+const RECOVERY_POINTS: Target =
+    ("recovery points", |node, random| log_dir(node, random).join("recovery-point-offset-checkpoint"));
+const LOG_STARTS: Target =
+    ("log start offsets", |node, random| log_dir(node, random).join("log-start-offset-checkpoint"));
+const HIGH_WATERMARKS: Target =
+    ("high watermarks", |node, random| log_dir(node, random).join("replication-offset-checkpoint"));
+const TOPIC_ID: Target =
+    ("partition.metadata", |node, random| random.pick(&node.partitions()).join("partition.metadata"));
+const EPOCHS: Target =
+    ("leader-epoch-checkpoint", |node, random| random.pick(&node.partitions()).join("leader-epoch-checkpoint"));
+const BOOTSTRAP: Target = ("bootstrap.checkpoint", |node, _| node.path("data1/bootstrap.checkpoint"));
 
 const REMOVED: Harm = ("removed", |path, _| fs::remove_file(path).unwrap());
 const EMPTIED: Harm = ("emptied", |path, _| fs::write(path, b"").unwrap());
@@ -119,26 +91,19 @@ pub(super) fn metadata_log() -> Vec<Case> {
             (NEW_SEGMENT, &[FLIPPED, REMOVED, EPOCH_FLIPPED]),
             (TOPIC_SEGMENT, &[REMOVED, EMPTIED, ZEROED, OFFSET_FLIPPED]),
             (LAST_SEGMENT, &[TRUNCATED, REMOVED]),
-            (
-                SNAPSHOT,
-                &[FLIPPED, TRUNCATED, EMPTIED, FIRST_BATCH_ONLY, REMOVED],
-            ),
+            (SNAPSHOT, &[FLIPPED, TRUNCATED, EMPTIED, FIRST_BATCH_ONLY, REMOVED]),
             (METADATA_INDEX, &[GARBAGE]),
         ],
     );
     cases.push(case("metadata dir removed", Kind::Fatal, |node| {
         fs::remove_dir_all(node.path(METADATA)).unwrap();
     }));
-    cases.push(case(
-        "snapshots and first segment removed",
-        Kind::Fatal,
-        |node| {
-            let first = segments(node).0.remove(0);
-            for file in files(node, "checkpoint").into_iter().chain([first]) {
-                fs::remove_file(file).unwrap();
-            }
-        },
-    ));
+    cases.push(case("snapshots and first segment removed", Kind::Fatal, |node| {
+        let first = segments(node).0.remove(0);
+        for file in files(node, "checkpoint").into_iter().chain([first]) {
+            fs::remove_file(file).unwrap();
+        }
+    }));
     cases
 }
 
@@ -176,27 +141,19 @@ pub(super) fn harmless() -> Vec<Case> {
             (METADATA_EPOCHS, &[EMPTIED]),
         ],
     );
-    cases.push(case(
-        "stale files and missing checkpoints",
-        Kind::Harmless,
-        |node| {
-            let part = "00000000000000009999-0000000009.checkpoint.part";
-            fs::write(node.path(METADATA).join(part), "half").unwrap();
-            fs::write(node.path("data2/notes.txt"), "a file that Kafka ignores").unwrap();
-            for name in ["recovery-point", "replication", "log-start"] {
-                let _ = fs::remove_file(node.path(&format!("data2/{name}-offset-checkpoint")));
-            }
-        },
-    ));
+    cases.push(case("stale files and missing checkpoints", Kind::Harmless, |node| {
+        let part = "00000000000000009999-0000000009.checkpoint.part";
+        fs::write(node.path(METADATA).join(part), "half").unwrap();
+        fs::write(node.path("data2/notes.txt"), "a file that Kafka ignores").unwrap();
+        for name in ["recovery-point", "replication", "log-start"] {
+            let _ = fs::remove_file(node.path(&format!("data2/{name}-offset-checkpoint")));
+        }
+    }));
     cases
 }
 
 fn case(name: &str, kind: Kind, change: fn(&Node)) -> Case {
-    Case {
-        name: name.to_owned(),
-        kind,
-        change: Box::new(move |node, _| change(node)),
-    }
+    Case { name: name.to_owned(), kind, change: Box::new(move |node, _| change(node)) }
 }
 
 fn combine(kind: Kind, targets: &[(Target, &[Harm])]) -> Vec<Case> {

@@ -56,27 +56,16 @@ fn run(version: &str, group: &str, mut cases: Vec<Case>) {
         };
         if !agrees || verdict == Verdict::Missing {
             let (name, kind) = (&case.name, case.kind);
-            writeln!(
-                misses,
-                "== {name} ({kind:?})\nbroker: {outcome:?}\n{report}"
-            )
-            .unwrap();
+            writeln!(misses, "== {name} ({kind:?})\nbroker: {outcome:?}\n{report}").unwrap();
         }
     }
-    assert!(
-        misses.is_empty(),
-        "Kafka {version}, KRESCUE_SEED={seed}\n{misses}"
-    );
+    assert!(misses.is_empty(), "Kafka {version}, KRESCUE_SEED={seed}\n{misses}");
     node.remove();
 }
 
 #[test]
 fn the_node_is_damaged_in_at_least_60_ways() {
-    let groups = [
-        config_cases::rejected(),
-        file_cases::metadata_log(),
-        file_cases::small_files(),
-    ];
+    let groups = [config_cases::rejected(), file_cases::metadata_log(), file_cases::small_files()];
     let cases = groups.iter().flatten();
     let names: std::collections::BTreeSet<_> = cases.map(|case| &case.name).collect();
     assert!(names.len() >= 60, "{}", names.len());

@@ -74,12 +74,7 @@ impl Node {
         for dir in ["data1", "data2"] {
             tree::copy(&self.source.join(dir), &self.folder.join(dir));
         }
-        Broker::for_member(
-            Arc::clone(&self.kafka),
-            &self.folder,
-            self.seat.clone(),
-            &SETTINGS,
-        );
+        Broker::for_member(Arc::clone(&self.kafka), &self.folder, self.seat.clone(), &SETTINGS);
     }
 
     pub(super) fn remove(&self) {
@@ -124,9 +119,7 @@ impl Node {
     /// Starts the broker and asks it for each topic. Returns why it failed or what it lost.
     pub(super) fn start_and_read(&mut self) -> Result<(), String> {
         let mut command = self.kafka.attached("256m", "kafka.Kafka");
-        command
-            .arg(self.path("server.properties"))
-            .current_dir(&self.folder);
+        command.arg(self.path("server.properties")).current_dir(&self.folder);
         let mut process = Process::spawn(&mut command, &self.path("server.log"));
         let outcome = wait_for_start(&mut process).and_then(|()| self.read_topics(&process));
         process.stop(Signal::SIGKILL);
@@ -135,25 +128,17 @@ impl Node {
 
     fn read_topics(&mut self, process: &Process) -> Result<(), String> {
         // The client would take a minute to give up on a partition without a leader.
-        let signs = [
-            "-stray",
-            "Stopping serving logs in dir",
-            "Error while reading meta.properties",
-        ];
+        let signs = ["-stray", "Stopping serving logs in dir", "Error while reading meta.properties"];
         if let Some(line) = first_line_with(&process.output(), &signs) {
             return Err(format!("started, but: {line}"));
         }
         let bootstrap = format!("127.0.0.1:{}", self.seat.ports().0);
-        let admin = self
-            .admin
-            .get_or_insert_with(|| Admin::start(&self.kafka, &bootstrap));
+        let admin = self.admin.get_or_insert_with(|| Admin::start(&self.kafka, &bootstrap));
         for topic in NEW_TOPICS.into_iter().chain(OLD_TOPICS) {
             for (end, expected) in [("earliest", 0), ("latest", RECORDS)] {
                 let offset = admin.try_run(&format!("offsets {topic} {end}"));
                 if offset != Ok(expected.to_string()) {
-                    return Err(format!(
-                        "started, but the {end} offset of {topic} is {offset:?}"
-                    ));
+                    return Err(format!("started, but the {end} offset of {topic} is {offset:?}"));
                 }
             }
         }
@@ -163,20 +148,14 @@ impl Node {
 
 /// Waits until the broker has started. Returns its error if it gives up or hangs.
 fn wait_for_start(process: &mut Process) -> Result<(), String> {
-    let fatal = [
-        "Exiting Kafka due to fatal",
-        "Encountered fatal fault",
-        "Fatal error during",
-    ];
+    let fatal = ["Exiting Kafka due to fatal", "Encountered fatal fault", "Fatal error during"];
     let deadline = Instant::now() + STARTUP_TIMEOUT;
     let (mut logged, mut last_output) = (0, Instant::now());
     loop {
         let has_ended = process.has_ended();
         let output = process.output();
         if has_ended || first_line_with(&output, &fatal).is_some() {
-            let errors = output
-                .find("] ERROR ")
-                .map_or(output.as_str(), |at| &output[at..]);
+            let errors = output.find("] ERROR ").map_or(output.as_str(), |at| &output[at..]);
             let cause = first_line_with(errors, &["Exception:", "Error:"]);
             return Err(cause.unwrap_or_else(|| errors.chars().take(200).collect()));
         }
@@ -195,9 +174,7 @@ fn wait_for_start(process: &mut Process) -> Result<(), String> {
 }
 
 fn first_line_with(text: &str, words: &[&str]) -> Option<String> {
-    let line = text
-        .lines()
-        .find(|line| words.iter().any(|word| line.contains(word)))?;
+    let line = text.lines().find(|line| words.iter().any(|word| line.contains(word)))?;
     Some(line.chars().take(300).collect())
 }
 
@@ -219,11 +196,7 @@ fn source(kafka: &Arc<Kafka>) -> PathBuf {
 /// Runs a broker that writes a snapshot after every batch, then one that writes none and is killed.
 fn make_source(kafka: &Arc<Kafka>, folder: &Path) {
     let quiet = [SETTINGS[0], SEGMENT_PER_BATCH];
-    let snapshots = [
-        &quiet[..],
-        &["metadata.log.max.record.bytes.between.snapshots=1"],
-    ]
-    .concat();
+    let snapshots = [&quiet[..], &["metadata.log.max.record.bytes.between.snapshots=1"]].concat();
     let mut broker = Broker::create(Arc::clone(kafka), folder, &snapshots);
     broker.start();
     let mut admin = Admin::start(kafka, &broker.bootstrap());

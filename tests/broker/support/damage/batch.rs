@@ -45,16 +45,9 @@ fn edit(
 ) -> Option<String> {
     let (base, mut bytes, batches) = victim.segment_with_batches(random)?;
     let batch = *random.pick(&batches);
-    let what = change(
-        &mut bytes[batch.position..batch.position + batch.length],
-        &batch,
-        random,
-    )?;
+    let what = change(&mut bytes[batch.position..batch.position + batch.length], &batch, random)?;
     fs::write(victim.file(&base, "log"), bytes).unwrap();
-    Some(format!(
-        "{base}.log at {}, offset {}: {what}",
-        batch.position, batch.base_offset
-    ))
+    Some(format!("{base}.log at {}, offset {}: {what}", batch.position, batch.base_offset))
 }
 
 fn flip_bit(bytes: &mut [u8], from: usize, to: usize, random: &mut Random) -> String {
@@ -75,37 +68,19 @@ fn flip_last(victim: &mut Victim, random: &mut Random) -> Option<String> {
 }
 
 fn flip(victim: &mut Victim, random: &mut Random) -> Option<String> {
-    edit(victim, random, |bytes, batch, random| {
-        Some(flip_bit(bytes, 17, batch.length, random))
-    })
+    edit(victim, random, |bytes, batch, random| Some(flip_bit(bytes, 17, batch.length, random)))
 }
 
 /// The fields behind the offset.
 fn flip_header(victim: &mut Victim, random: &mut Random) -> Option<String> {
-    edit(victim, random, |bytes, _, random| {
-        Some(flip_bit(bytes, 8, 61, random))
-    })
+    edit(victim, random, |bytes, _, random| Some(flip_bit(bytes, 8, 61, random)))
 }
 
 fn length(victim: &mut Victim, random: &mut Random) -> Option<String> {
     edit(victim, random, |bytes, batch, random| {
         let real = i32::try_from(batch.length).unwrap() - 12;
-        let value = *random.pick(&[
-            -5,
-            -1,
-            0,
-            13,
-            14,
-            20,
-            48,
-            49,
-            real - 1,
-            real + 1,
-            real + 100,
-            1 << 20,
-            i32::MAX,
-            i32::MIN,
-        ]);
+        let value =
+            *random.pick(&[-5, -1, 0, 13, 14, 20, 48, 49, real - 1, real + 1, real + 100, 1 << 20, i32::MAX, i32::MIN]);
         bytes[8..12].copy_from_slice(&value.to_be_bytes());
         Some(format!("length {real} becomes {value}"))
     })
@@ -120,19 +95,9 @@ fn magic(victim: &mut Victim, random: &mut Random) -> Option<String> {
 
 fn leader_epoch(victim: &mut Victim, random: &mut Random) -> Option<String> {
     edit(victim, random, |bytes, batch, random| {
-        let value = *random.pick(&[
-            -1,
-            0,
-            batch.leader_epoch - 1,
-            batch.leader_epoch + 1,
-            99,
-            i32::MAX,
-        ]);
+        let value = *random.pick(&[-1, 0, batch.leader_epoch - 1, batch.leader_epoch + 1, 99, i32::MAX]);
         bytes[12..16].copy_from_slice(&value.to_be_bytes());
-        Some(format!(
-            "leader epoch {} becomes {value}",
-            batch.leader_epoch
-        ))
+        Some(format!("leader epoch {} becomes {value}", batch.leader_epoch))
     })
 }
 
@@ -146,10 +111,7 @@ fn base_offset(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let value = *random.pick(&[batch.base_offset + by, back, lowest, end, end + 10_000]);
     bytes[batch.position..batch.position + 8].copy_from_slice(&value.to_be_bytes());
     fs::write(victim.file(&base, "log"), bytes).unwrap();
-    Some(format!(
-        "{base}.log at {}: base offset {} becomes {value}",
-        batch.position, batch.base_offset
-    ))
+    Some(format!("{base}.log at {}: base offset {} becomes {value}", batch.position, batch.base_offset))
 }
 
 fn count(victim: &mut Victim, random: &mut Random) -> Option<String> {
@@ -165,10 +127,7 @@ fn missing(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let batch = random.pick(&batches);
     bytes.drain(batch.position..batch.position + batch.length);
     fs::write(victim.file(&base, "log"), bytes).unwrap();
-    Some(format!(
-        "{base}.log without the batch at {}",
-        batch.position
-    ))
+    Some(format!("{base}.log without the batch at {}", batch.position))
 }
 
 fn doubled(victim: &mut Victim, random: &mut Random) -> Option<String> {
@@ -178,10 +137,7 @@ fn doubled(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let copy = bytes[batch.position..end].to_vec();
     bytes.splice(end..end, copy);
     fs::write(victim.file(&base, "log"), bytes).unwrap();
-    Some(format!(
-        "{base}.log with the batch at {} twice",
-        batch.position
-    ))
+    Some(format!("{base}.log with the batch at {} twice", batch.position))
 }
 
 fn swapped(victim: &mut Victim, random: &mut Random) -> Option<String> {
@@ -193,10 +149,7 @@ fn swapped(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let [first, second] = [batches[at], batches[at + 1]];
     bytes[first.position..second.position + second.length].rotate_left(first.length);
     fs::write(victim.file(&base, "log"), bytes).unwrap();
-    Some(format!(
-        "{base}.log with the batch at {} after its next",
-        first.position
-    ))
+    Some(format!("{base}.log with the batch at {} after its next", first.position))
 }
 
 fn forge(
@@ -255,10 +208,7 @@ fn forged_control(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let what = flip_bit(part, 61, batch.length, random);
     seal(part);
     fs::write(victim.file(&base, "log"), bytes).unwrap();
-    Some(format!(
-        "{base}.log, control batch at {}: {what}",
-        batch.position
-    ))
+    Some(format!("{base}.log, control batch at {}: {what}", batch.position))
 }
 
 fn forged_count(victim: &mut Victim, random: &mut Random) -> Option<String> {
@@ -279,22 +229,10 @@ fn overflow(victim: &mut Victim, random: &mut Random) -> Option<String> {
     // One batch, or all from it to the end: then the overflow is real and Kafka splits the segment.
     let from = random.below(batches.len());
     let all = random.one_in(2);
-    let changed = if all {
-        &batches[from..]
-    } else {
-        &batches[from..=from]
-    };
-    shift(
-        &mut bytes,
-        changed,
-        far.wrapping_sub(batches[from].base_offset),
-    );
+    let changed = if all { &batches[from..] } else { &batches[from..=from] };
+    shift(&mut bytes, changed, far.wrapping_sub(batches[from].base_offset));
     fs::write(victim.file(&base, "log"), bytes).unwrap();
-    Some(format!(
-        "{base}.log: offset {far} at {}, {} batches",
-        batches[from].position,
-        changed.len()
-    ))
+    Some(format!("{base}.log: offset {far} at {}, {} batches", batches[from].position, changed.len()))
 }
 
 /// A boot meets it while it opens the segments; where the first batch lies too far already, no piece replaces the whole.
@@ -322,9 +260,7 @@ fn overflow_flushed(victim: &mut Victim, random: &mut Random) -> Option<String> 
     fs::write(victim.file(&base, "log"), &bytes[batches[1].position..]).unwrap();
     let point = batches[from].base_offset + (1 << 32);
     victim.recovery_point = Some(point);
-    Some(format!(
-        "{base}.log: from its second batch, flushed up to {point}"
-    ))
+    Some(format!("{base}.log: from its second batch, flushed up to {point}"))
 }
 
 /// Adds to the offsets of batches; no checksum covers them.

@@ -30,10 +30,7 @@ const DAMAGE_KINDS: [&str; 14] = [
 pub(crate) fn damage_checkpoints(folder: &Path, round: usize, random: &mut Random) -> Vec<String> {
     let mut done = Vec::new();
     for (dir_number, dir) in ["data1", "data2"].into_iter().enumerate() {
-        for (number, name) in [RECOVERY_POINT, LOG_START, CLEANER, HIGH_WATERMARK]
-            .into_iter()
-            .enumerate()
-        {
+        for (number, name) in [RECOVERY_POINT, LOG_START, CLEANER, HIGH_WATERMARK].into_iter().enumerate() {
             // Loading does not read the other two.
             if number > 1 && random.one_in(2) {
                 continue;

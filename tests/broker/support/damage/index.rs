@@ -47,12 +47,7 @@ fn length(path: &PathBuf) -> u64 {
 }
 
 fn set_length(path: &PathBuf, length: u64) {
-    File::options()
-        .write(true)
-        .open(path)
-        .unwrap()
-        .set_len(length)
-        .unwrap();
+    File::options().write(true).open(path).unwrap().set_len(length).unwrap();
 }
 
 fn missing(victim: &mut Victim, random: &mut Random) -> Option<String> {
@@ -62,11 +57,7 @@ fn missing(victim: &mut Victim, random: &mut Random) -> Option<String> {
 }
 
 fn all_missing(victim: &mut Victim, random: &mut Random) -> Option<String> {
-    let choices: [&[&str]; 3] = [
-        &["index"],
-        &["timeindex"],
-        &["index", "timeindex", "txnindex"],
-    ];
+    let choices: [&[&str]; 3] = [&["index"], &["timeindex"], &["index", "timeindex", "txnindex"]];
     let suffixes = random.pick(&choices);
     for suffix in *suffixes {
         for base in victim.bases(suffix) {
@@ -85,8 +76,7 @@ fn emptied(victim: &mut Victim, random: &mut Random) -> Option<String> {
 fn cut(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let (path, entry) = any(victim, random)?;
     let used = Content::read(&path).bytes.len() as u64;
-    let length =
-        u64::try_from(random.between(0, usize::try_from(used).unwrap())).unwrap() / entry * entry;
+    let length = u64::try_from(random.between(0, usize::try_from(used).unwrap())).unwrap() / entry * entry;
     set_length(&path, length);
     Some(format!("{} at {length}", short(&path)))
 }
@@ -123,10 +113,7 @@ fn not_rising(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let first = bytes.get(..entry)?.to_vec();
     let file = File::options().write(true).open(&path).unwrap();
     file.write_all_at(&first, used as u64).unwrap();
-    Some(format!(
-        "{} gets its first entry again at {used}",
-        short(&path)
-    ))
+    Some(format!("{} gets its first entry again at {used}", short(&path)))
 }
 
 fn junk(victim: &mut Victim, random: &mut Random) -> Option<String> {
@@ -135,10 +122,7 @@ fn junk(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let bytes = random.bytes(count);
     let file = File::options().write(true).open(&path).unwrap();
     file.write_all_at(&bytes, 0).unwrap();
-    Some(format!(
-        "{} begins with {count} bytes of junk",
-        short(&path)
-    ))
+    Some(format!("{} begins with {count} bytes of junk", short(&path)))
 }
 
 fn txn_missing(victim: &mut Victim, random: &mut Random) -> Option<String> {
@@ -172,10 +156,7 @@ fn txn_too_low(victim: &mut Victim, random: &mut Random) -> Option<String> {
         bytes.extend(i64::to_be_bytes(value));
     }
     fs::write(&path, bytes).unwrap();
-    Some(format!(
-        "{} ends with an abort below its base",
-        short(&path)
-    ))
+    Some(format!("{} ends with an abort below its base", short(&path)))
 }
 
 fn txn_junk(victim: &mut Victim, random: &mut Random) -> Option<String> {

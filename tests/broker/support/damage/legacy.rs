@@ -9,29 +9,16 @@ use crate::support::random::Random;
 
 pub(crate) const KINDS: &[Kind] = &[
     ("messages-plain", |victim, random| {
-        convert(victim, random, |random| How {
-            codec: Codec::None,
-            harm: Corruption::None,
-            ..How::any(random)
-        })
+        convert(victim, random, |random| How { codec: Codec::None, harm: Corruption::None, ..How::any(random) })
     }),
     ("messages-wrapped", |victim, random| {
-        convert(victim, random, |random| How {
-            harm: Corruption::None,
-            ..How::any(random)
-        })
+        convert(victim, random, |random| How { harm: Corruption::None, ..How::any(random) })
     }),
     ("messages-flipped", |victim, random| {
-        convert(victim, random, |random| How {
-            harm: Corruption::Flip,
-            ..How::any(random)
-        })
+        convert(victim, random, |random| How { harm: Corruption::Flip, ..How::any(random) })
     }),
     ("messages-cut", |victim, random| {
-        convert(victim, random, |random| How {
-            harm: Corruption::Cut,
-            ..How::any(random)
-        })
+        convert(victim, random, |random| How { harm: Corruption::Cut, ..How::any(random) })
     }),
 ];
 
@@ -87,18 +74,10 @@ impl How {
 }
 
 /// Writes some batches of a segment, mostly from its beginning on, as messages with the same offsets.
-fn convert(
-    victim: &Victim,
-    random: &mut Random,
-    how: impl FnOnce(&mut Random) -> How,
-) -> Option<String> {
+fn convert(victim: &Victim, random: &mut Random, how: impl FnOnce(&mut Random) -> How) -> Option<String> {
     let (base, bytes, batches) = victim.segment_with_batches(random)?;
     let how = how(random);
-    let from = if random.one_in(3) {
-        random.below(batches.len())
-    } else {
-        0
-    };
+    let from = if random.one_in(3) { random.below(batches.len()) } else { 0 };
     let until = random.between(from, batches.len() - 1) + 1;
     let mut new = bytes[..batches[from].position].to_vec();
     let mut last = new.len();
@@ -125,9 +104,7 @@ fn convert(
         new.extend(&bytes[behind.position + behind.length..]);
     }
     fs::write(victim.file(&base, "log"), new).unwrap();
-    Some(format!(
-        "{base}.log: batches {from} to {until} as {how:?}{harm}"
-    ))
+    Some(format!("{base}.log: batches {from} to {until} as {how:?}{harm}"))
 }
 
 fn as_messages(batch: &Batch, log: &[u8], how: How) -> Vec<u8> {
@@ -144,11 +121,7 @@ fn as_messages(batch: &Batch, log: &[u8], how: How) -> Vec<u8> {
     }
     // Inside a wrapper of magic 1 offsets count from its first message on.
     let inside = |offset: i64| {
-        let shown = if how.magic == 0 {
-            offset
-        } else {
-            offset - first
-        };
+        let shown = if how.magic == 0 { offset } else { offset - first };
         let value = offset.to_string();
         message((shown, timestamp), how, 0, value.as_bytes())
     };
@@ -159,11 +132,7 @@ fn as_messages(batch: &Batch, log: &[u8], how: How) -> Vec<u8> {
         Codec::Snappy => (2, snappy(&inner)),
         Codec::Lz4 => (3, lz4(&inner, how.magic)),
     };
-    let value = if how.harm == Corruption::NoCodec {
-        inner
-    } else {
-        packed
-    };
+    let value = if how.harm == Corruption::NoCodec { inner } else { packed };
     message((batch.last_offset, timestamp), how, id, &value)
 }
 

@@ -1,9 +1,6 @@
 //! Damage to one partition, drawn from a seed.
 
-#![expect(
-    clippy::unnecessary_wraps,
-    reason = "a kind that always applies has the type of those that do not"
-)]
+#![expect(clippy::unnecessary_wraps, reason = "a kind that always applies has the type of those that do not")]
 
 mod batch;
 mod checkpoints;
@@ -39,15 +36,7 @@ pub(crate) struct Victim {
 
 /// Returns the damage that a crash, a power cut, a failing disk or a person causes. krescue recovers all of it.
 pub(crate) fn common() -> Vec<Kind> {
-    [
-        tail::KINDS,
-        batch::KINDS,
-        index::KINDS,
-        state::KINDS,
-        segment::KINDS,
-        legacy::KINDS,
-    ]
-    .concat()
+    [tail::KINDS, batch::KINDS, index::KINDS, state::KINDS, segment::KINDS, legacy::KINDS].concat()
 }
 
 /// What a power cut does to the end of a log.
@@ -57,14 +46,7 @@ pub(crate) fn tails() -> Vec<Kind> {
 
 /// What no crash leaves: batches, indexes, state files and segments that were forged.
 pub(crate) fn extended() -> Vec<Kind> {
-    [
-        batch::FORGED,
-        index::FORGED,
-        state::FORGED,
-        segment::FORGED,
-        legacy::FORGED,
-    ]
-    .concat()
+    [batch::FORGED, index::FORGED, state::FORGED, segment::FORGED, legacy::FORGED].concat()
 }
 
 /// Returns those of `kinds` whose names contain a word of `KRESCUE_DAMAGE`; all of them where that is not set.
@@ -112,19 +94,13 @@ impl Victim {
             return self.last_segment();
         }
         let point = self.recovery_point.unwrap_or(0);
-        let scanned = segments
-            .iter()
-            .rposition(|base| number(base) <= point)
-            .unwrap_or(0);
+        let scanned = segments.iter().rposition(|base| number(base) <= point).unwrap_or(0);
         let begin = if random.one_in(4) { 0 } else { scanned };
         segments[random.between(begin, segments.len() - 1)].clone()
     }
 
     /// Returns a segment that has batches.
-    pub(crate) fn segment_with_batches(
-        &self,
-        random: &mut Random,
-    ) -> Option<(String, Vec<u8>, Vec<Batch>)> {
+    pub(crate) fn segment_with_batches(&self, random: &mut Random) -> Option<(String, Vec<u8>, Vec<Batch>)> {
         (0..8).find_map(|_| {
             let base = self.any_segment(random);
             let (bytes, found) = self.log(&base);
@@ -140,10 +116,7 @@ impl Victim {
     /// Returns the offset after the last record of the last segment.
     pub(crate) fn log_end(&self) -> i64 {
         let base = self.last_segment();
-        self.log(&base)
-            .1
-            .last()
-            .map_or(number(&base), |batch| batch.last_offset + 1)
+        self.log(&base).1.last().map_or(number(&base), |batch| batch.last_offset + 1)
     }
 }
 
@@ -164,12 +137,7 @@ pub(crate) fn short(path: &Path) -> String {
 }
 
 /// Damages `victim` up to three times, first by `first`; returns what was done.
-pub(crate) fn damage(
-    victim: &mut Victim,
-    kinds: &[Kind],
-    first: usize,
-    random: &mut Random,
-) -> Vec<String> {
+pub(crate) fn damage(victim: &mut Victim, kinds: &[Kind], first: usize, random: &mut Random) -> Vec<String> {
     let count = match random.below(10) {
         0 => 0,
         1..5 => 1,

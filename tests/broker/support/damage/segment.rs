@@ -15,23 +15,13 @@ pub(crate) const KINDS: &[Kind] = &[
     ("leftover-deleted", leftover_deleted),
     ("leftover-tmp", leftover_tmp),
     ("orphan-index", orphan_index),
-    ("dir-delete", |victim, random| {
-        renamed(victim, random, "delete")
-    }),
-    ("dir-stray", |victim, random| {
-        renamed(victim, random, "stray")
-    }),
-    ("dir-future", |victim, random| {
-        renamed(victim, random, "future")
-    }),
+    ("dir-delete", |victim, random| renamed(victim, random, "delete")),
+    ("dir-stray", |victim, random| renamed(victim, random, "stray")),
+    ("dir-future", |victim, random| renamed(victim, random, "future")),
 ];
 
 /// What compaction leaves when it is interrupted, put together in ways it does not.
-pub(crate) const FORGED: &[Kind] = &[
-    ("swap", swap),
-    ("cleaned", cleaned),
-    ("swap-and-cleaned", swap_and_cleaned),
-];
+pub(crate) const FORGED: &[Kind] = &[("swap", swap), ("cleaned", cleaned), ("swap-and-cleaned", swap_and_cleaned)];
 
 const FILES: [&str; 4] = ["log", "index", "timeindex", "txnindex"];
 
@@ -95,11 +85,7 @@ fn gap(victim: &mut Victim, random: &mut Random) -> Option<String> {
 
 fn leftover(victim: &Victim, random: &mut Random, ending: &str) -> String {
     let base = victim.any_segment(random);
-    let target = if random.one_in(2) {
-        base.clone()
-    } else {
-        name(number(&base) + 1)
-    };
+    let target = if random.one_in(2) { base.clone() } else { name(number(&base) + 1) };
     for suffix in FILES {
         let path = victim.file(&base, suffix);
         if path.exists() && !random.one_in(3) {
@@ -114,11 +100,7 @@ fn leftover_deleted(victim: &mut Victim, random: &mut Random) -> Option<String> 
 }
 
 fn leftover_tmp(victim: &mut Victim, random: &mut Random) -> Option<String> {
-    let file = *random.pick(&[
-        "leader-epoch-checkpoint.tmp",
-        "partition.metadata.tmp",
-        "notes.txt",
-    ]);
+    let file = *random.pick(&["leader-epoch-checkpoint.tmp", "partition.metadata.tmp", "notes.txt"]);
     fs::write(victim.path.join(file), "0\n").unwrap();
     Some(file.to_owned())
 }

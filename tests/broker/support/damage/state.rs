@@ -97,27 +97,13 @@ fn hanging_transaction(victim: &mut Victim, random: &mut Random) -> Option<Strin
         return None;
     }
     // One producer; all but its id and its transaction's first offset is zero.
-    let entries = [
-        &1_i32.to_be_bytes()[..],
-        &777_777_i64.to_be_bytes(),
-        &[0; 30],
-        &first.to_be_bytes(),
-    ]
-    .concat();
-    let bytes = [
-        &[0, 1][..],
-        &crc32c::crc32c(&entries).to_be_bytes(),
-        &entries,
-    ]
-    .concat();
+    let entries = [&1_i32.to_be_bytes()[..], &777_777_i64.to_be_bytes(), &[0; 30], &first.to_be_bytes()].concat();
+    let bytes = [&[0, 1][..], &crc32c::crc32c(&entries).to_be_bytes(), &entries].concat();
     fs::write(victim.file(&snapshot, "snapshot"), bytes).unwrap();
     log[near.position + 8..near.position + 12].fill(0);
     fs::write(victim.file(&base, "log"), log).unwrap();
     victim.recovery_point = Some(number(&snapshot));
-    Some(format!(
-        "from {first} on; {base}.log has length 0 at {}",
-        near.position
-    ))
+    Some(format!("from {first} on; {base}.log has length 0 at {}", near.position))
 }
 
 fn epochs(victim: &Victim) -> Vec<(i32, i64)> {
@@ -161,12 +147,8 @@ fn epochs_stale(victim: &mut Victim, random: &mut Random) -> Option<String> {
 
 fn epochs_beyond_end(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let mut epochs = epochs(victim);
-    let next =
-        epochs.last().map_or(0, |last| last.0) + i32::try_from(random.between(1, 3)).unwrap();
-    epochs.push((
-        next,
-        victim.log_end() + i64::try_from(random.below(50)).unwrap(),
-    ));
+    let next = epochs.last().map_or(0, |last| last.0) + i32::try_from(random.between(1, 3)).unwrap();
+    epochs.push((next, victim.log_end() + i64::try_from(random.below(50)).unwrap()));
     Some(write_epochs(victim, &epochs))
 }
 
@@ -179,15 +161,8 @@ fn epochs_high(victim: &mut Victim, random: &mut Random) -> Option<String> {
 }
 
 fn epochs_malformed(victim: &mut Victim, random: &mut Random) -> Option<String> {
-    let text = *random.pick(&[
-        "0\n1\nx 0\n",
-        "0\n2\n0 0\n",
-        "1\n1\n0 0\n",
-        "0\n1\n0\n",
-        "0\n1\n-1 0\n",
-        "junk\n",
-        "0\n\n",
-    ]);
+    let text =
+        *random.pick(&["0\n1\nx 0\n", "0\n2\n0 0\n", "1\n1\n0 0\n", "0\n1\n0\n", "0\n1\n-1 0\n", "junk\n", "0\n\n"]);
     fs::write(victim.path.join("leader-epoch-checkpoint"), text).unwrap();
     Some(text.replace('\n', " / "))
 }

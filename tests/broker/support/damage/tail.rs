@@ -18,11 +18,7 @@ pub(crate) const KINDS: &[Kind] = &[
 
 /// Mostly the last segment; else one before it.
 fn segment(victim: &Victim, random: &mut Random) -> String {
-    if random.one_in(5) {
-        victim.any_segment(random)
-    } else {
-        victim.last_segment()
-    }
+    if random.one_in(5) { victim.any_segment(random) } else { victim.last_segment() }
 }
 
 /// Returns a segment and the position after its last batch.
@@ -36,10 +32,7 @@ fn cut(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let (base, end) = end(victim, random)?;
     let most = if random.one_in(4) { end } else { end.min(1500) };
     let lost = random.between(1, most);
-    let file = File::options()
-        .write(true)
-        .open(victim.file(&base, "log"))
-        .unwrap();
+    let file = File::options().write(true).open(victim.file(&base, "log")).unwrap();
     file.set_len((end - lost) as u64).unwrap();
     Some(format!("{base}.log loses {lost} of {end} bytes"))
 }
@@ -48,10 +41,7 @@ fn zeroed(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let (base, end) = end(victim, random)?;
     let count = random.between(1, end.min(5000));
     write(victim, &base, end - count, &vec![0; count]);
-    Some(format!(
-        "{base}.log has zeros from {} to {end}",
-        end - count
-    ))
+    Some(format!("{base}.log has zeros from {} to {end}", end - count))
 }
 
 fn page_zeroed(victim: &mut Victim, random: &mut Random) -> Option<String> {
@@ -86,12 +76,7 @@ fn preallocated(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let base = segment(victim, random);
     let path = victim.file(&base, "log");
     let length = fs::metadata(&path).unwrap().len() + random.between(1, 64) as u64 * 16_384;
-    File::options()
-        .write(true)
-        .open(path)
-        .unwrap()
-        .set_len(length)
-        .unwrap();
+    File::options().write(true).open(path).unwrap().set_len(length).unwrap();
     Some(format!("{base}.log grown to {length} bytes"))
 }
 
@@ -112,10 +97,7 @@ fn torn_append(victim: &mut Victim, random: &mut Random) -> Option<String> {
     next[..8].copy_from_slice(&end.to_be_bytes());
     next.truncate(random.between(1, model.length - 1));
     append(victim, &base, &next);
-    Some(format!(
-        "first {} bytes of a next batch after {base}.log",
-        next.len()
-    ))
+    Some(format!("first {} bytes of a next batch after {base}.log", next.len()))
 }
 
 /// Writes after the last batch: over the zeros of a preallocated file, else at the end.
@@ -123,18 +105,11 @@ fn append(victim: &Victim, base: &str, bytes: &[u8]) {
     let (_, batches) = victim.log(base);
     let length = fs::metadata(victim.file(base, "log")).unwrap().len();
     let end = batches.last().map_or(0, |last| last.position + last.length);
-    let at = if batches.is_empty() {
-        usize::try_from(length).unwrap()
-    } else {
-        end
-    };
+    let at = if batches.is_empty() { usize::try_from(length).unwrap() } else { end };
     write(victim, base, at, bytes);
 }
 
 fn write(victim: &Victim, base: &str, at: usize, bytes: &[u8]) {
-    let file = File::options()
-        .write(true)
-        .open(victim.file(base, "log"))
-        .unwrap();
+    let file = File::options().write(true).open(victim.file(base, "log")).unwrap();
     file.write_all_at(bytes, at as u64).unwrap();
 }

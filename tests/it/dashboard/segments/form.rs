@@ -19,10 +19,7 @@ use crate::dashboard::session::Session;
 /// Returns the cleanups that were asked for since the last call.
 fn cleanups(session: &mut Session) -> Vec<CleanupRequest> {
     let cleanup = |effect| match effect {
-        Effect::Plan(PlanRequest {
-            scope: Scope::Cleanup(request),
-            ..
-        }) => Some(request),
+        Effect::Plan(PlanRequest { scope: Scope::Cleanup(request), .. }) => Some(request),
         _ => None,
     };
     session.take().into_iter().filter_map(cleanup).collect()
@@ -33,10 +30,7 @@ fn one_day(names: &[&str], copies: Copies) -> CleanupRequest {
     CleanupRequest {
         ask: CleanupAsk::Shorten(Shorten {
             names: names.iter().map(|name| (*name).to_owned()).collect(),
-            limits: WhatIf {
-                retention_ms: Some(86_400_000),
-                retention_bytes: None,
-            },
+            limits: WhatIf { retention_ms: Some(86_400_000), retention_bytes: None },
             copies,
         }),
         on: None,
@@ -57,20 +51,11 @@ fn widen(session: &mut Session) {
 fn the_form_never_opens_on_all_topics() {
     for keys in ["W", ":retention\n", "4W", "5W", "7W", "3/nothing\nW"] {
         let mut facts = facts();
-        facts.host.logs.push(log(
-            "__consumer_offsets-0",
-            0,
-            &[(2000, 90), (1, 0)],
-            &LogConfig::default(),
-        ));
+        facts.host.logs.push(log("__consumer_offsets-0", 0, &[(2000, 90), (1, 0)], &LogConfig::default()));
         let mut session = with_facts(facts);
         session.type_keys(keys);
         session.type_keys("1d\n");
-        assert_eq!(
-            cleanups(&mut session),
-            [one_day(&["clicks"], Copies::Kept)],
-            "{keys:?}"
-        );
+        assert_eq!(cleanups(&mut session), [one_day(&["clicks"], Copies::Kept)], "{keys:?}");
     }
 }
 
@@ -80,10 +65,7 @@ fn the_form_opens_on_the_partition_of_the_record_viewer() {
     session.type_keys("2:orders-2\nV");
     assert!(!session.screen(120, 32).contains("┌ 2 Recovery"));
     session.type_keys("W1d\n");
-    assert_eq!(
-        cleanups(&mut session),
-        [one_day(&["orders-2"], Copies::Kept)]
-    );
+    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::Kept)]);
 }
 
 #[test]
@@ -97,10 +79,7 @@ fn one_key_from_the_overview_shows_what_one_day_would_free() {
         session.assert_readable("1000 MiB in 10 segments, up to 10,000 records");
         session.assert_readable("300 MiB of that has already expired.");
         let screen = session.screen(80, 24);
-        assert!(
-            screen.contains("Preview: retention would delete 1000 MiB"),
-            "{screen}"
-        );
+        assert!(screen.contains("Preview: retention would delete 1000 MiB"), "{screen}");
         assert_eq!(map_of(&screen, "760 MiB"), "▇▇▇▇▇▇▇▅");
     }
 }
@@ -110,18 +89,9 @@ fn the_form_proposes_the_current_values_and_typing_replaces_them() {
     let mut session = on_pane();
     session.type_keys("\nw");
     let screen = session.screen(120, 32);
-    assert!(
-        line_with(&screen, "Scope  ").contains("orders-2"),
-        "{screen}"
-    );
-    assert!(
-        line_with(&screen, "Retention time").contains("7 days"),
-        "{screen}"
-    );
-    assert!(
-        line_with(&screen, "Retention size").contains("700 MiB"),
-        "{screen}"
-    );
+    assert!(line_with(&screen, "Scope  ").contains("orders-2"), "{screen}");
+    assert!(line_with(&screen, "Retention time").contains("7 days"), "{screen}");
+    assert!(line_with(&screen, "Retention size").contains("700 MiB"), "{screen}");
     session.type_keys("2d");
     assert_shows(&mut session, "retention would delete 600 MiB");
     keep("segments-what-if", &mut session);
@@ -136,9 +106,7 @@ fn a_longer_retention_says_what_would_stay() {
     let mut session = on_pane();
     session.type_keys("W30d");
     session.assert_readable("200 MiB would no longer expire.");
-    session.assert_readable(
-        "There is nothing to delete. To change the setting, start the broker first.",
-    );
+    session.assert_readable("There is nothing to delete. To change the setting, start the broker first.");
 }
 
 #[test]
@@ -176,12 +144,7 @@ fn esc_leaves_no_trace() {
 #[test]
 fn a_limit_for_one_partition_leaves_the_rest_of_its_topic_alone() {
     let mut facts = facts();
-    let sibling = log(
-        "orders-3",
-        1,
-        &[(10, 90), (10, 40), (10, 0)],
-        &LogConfig::default(),
-    );
+    let sibling = log("orders-3", 1, &[(10, 90), (10, 40), (10, 0)], &LogConfig::default());
     facts.host.logs.push(sibling);
     let mut session = with_facts(facts);
     session.type_keys("3\nW1d");
@@ -193,10 +156,7 @@ fn a_limit_for_one_partition_leaves_the_rest_of_its_topic_alone() {
     assert_shows(&mut session, "720 MiB in 9 segments");
     session.press(KeyCode::Left);
     session.type_keys("\n");
-    assert_eq!(
-        cleanups(&mut session),
-        [one_day(&["orders-2"], Copies::Kept)]
-    );
+    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::Kept)]);
 }
 
 #[test]
@@ -252,11 +212,7 @@ fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
         let space = VolumeUpdate::BackupSpace(mib << 20);
         session.event(Event::VolumeUpdate(Box::new(space)));
         session.type_keys("W1d");
-        session.assert_readable(if copies == Copies::None {
-            "cannot be undone"
-        } else {
-            "Copying takes about 8 s."
-        });
+        session.assert_readable(if copies == Copies::None { "cannot be undone" } else { "Copying takes about 8 s." });
         session.type_keys("\n");
         assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], copies)]);
     }
@@ -270,10 +226,7 @@ fn the_segments_are_read_when_the_form_opens_and_while_it_is_open() {
     session.type_keys("W1d");
     assert!(is_read(&mut session));
     let mut fewer = facts();
-    fewer
-        .host
-        .logs
-        .retain(|log| log.facts.dir_name != "orders-2");
+    fewer.host.logs.retain(|log| log.facts.dir_name != "orders-2");
     session.event(Event::Retention(Ok(Arc::new(fewer))));
     session.assert_readable("This broker holds no segments of orders-2.");
     session.later(5_000);
@@ -289,10 +242,7 @@ fn a_failed_plan_returns_to_the_form_with_the_reason() {
     session.event(Event::PlanFailed(cause.to_owned()));
     session.assert_readable(cause);
     session.type_keys(" \n");
-    assert_eq!(
-        cleanups(&mut session),
-        [one_day(&["orders-2"], Copies::None)]
-    );
+    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::None)]);
 }
 
 #[test]
@@ -310,9 +260,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
     session.press(KeyCode::Right);
     session.press(KeyCode::Right);
     session.type_keys("\n");
-    session.assert_readable(
-        "krescue changes one topic at a time. On Scope, press ← or type its name.",
-    );
+    session.assert_readable("krescue changes one topic at a time. On Scope, press ← or type its name.");
     assert_eq!(session.take_acts(), []);
     session.press(KeyCode::Left);
     session.assert_readable("Changes the topic on all brokers.");
@@ -327,10 +275,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
 
 #[test]
 fn on_a_running_broker_only_the_plan_bounds_the_lost_records() {
-    for (keys, amount) in [
-        ("W1d", "whole segments on this broker"),
-        ("W9999d", "nothing on this broker"),
-    ] {
+    for (keys, amount) in [("W1d", "whole segments on this broker"), ("W9999d", "nothing on this broker")] {
         let mut session = on_pane();
         set_presence(&mut session, Presence::Running { pid: Some(7) });
         session.type_keys(keys);
@@ -345,9 +290,7 @@ fn no_plan_is_made_on_a_guess() {
     let why = "the lock file cannot be read".to_owned();
     set_presence(&mut session, Presence::Unknown { why });
     session.type_keys("W1d\n");
-    session.assert_readable(
-        "it is unknown whether the broker is running: the lock file cannot be read",
-    );
+    session.assert_readable("it is unknown whether the broker is running: the lock file cannot be read");
     assert_eq!(cleanups(&mut session), []);
 
     let mut facts = facts();
@@ -372,24 +315,14 @@ fn a_form_that_opens_before_the_facts_arrive_keeps_what_was_typed() {
 #[test]
 fn up_and_down_never_change_the_scope_and_left_never_widens_it() {
     use KeyCode::{Char, Down, Left, Up};
-    for keys in [
-        [Down; 3],
-        [Up; 3],
-        [Char('j'); 3],
-        [Char('k'); 3],
-        [Up, Left, Left],
-    ] {
+    for keys in [[Down; 3], [Up; 3], [Char('j'); 3], [Char('k'); 3], [Up, Left, Left]] {
         let mut session = on_pane();
         session.type_keys("W1d");
         for key in keys {
             session.press(key);
         }
         session.type_keys("\n");
-        assert_eq!(
-            cleanups(&mut session),
-            [one_day(&["orders-2"], Copies::Kept)],
-            "{keys:?}"
-        );
+        assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::Kept)], "{keys:?}");
     }
 }
 

@@ -5,12 +5,10 @@ use std::sync::Arc;
 
 use krescue::app::Event;
 use krescue::app::state::RetentionFacts;
-use krescue::cluster::{
-    CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable,
-};
+use krescue::cluster::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable};
 use krescue::plan::retention::{
-    BrokerRules, CheckpointTimes, FactSources, HighWatermark, HostRetention, LogFacts, LogRole,
-    Placement, RetainedLog, RetentionLimits, SegmentFacts, TimeSource,
+    BrokerRules, CheckpointTimes, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, Placement, RetainedLog,
+    RetentionLimits, SegmentFacts, TimeSource,
 };
 use krescue::present::facts::Presence;
 use krescue::terms::{Offset, Timestamp, TopicPartition};
@@ -22,12 +20,7 @@ pub(super) const HOUR: i64 = 3_600_000;
 pub(super) const MIB: u64 = 1 << 20;
 
 /// Returns a partition whose segments have 1,000 offsets each. `segments` gives each one's size in MiB and age in hours.
-pub(super) fn log(
-    name: &str,
-    dir: usize,
-    segments: &[(u64, i64)],
-    config: &LogConfig,
-) -> RetainedLog {
+pub(super) fn log(name: &str, dir: usize, segments: &[(u64, i64)], config: &LogConfig) -> RetainedLog {
     let (topic, number) = name.rsplit_once('-').unwrap();
     let segments: Vec<SegmentFacts> = (0..)
         .zip(segments)
@@ -62,10 +55,7 @@ pub(super) fn log(
         },
         config: Arc::new(*config),
         leads: Some(dir == 1),
-        placement: Some(Placement {
-            partitions: 12,
-            replicas: 3,
-        }),
+        placement: Some(Placement { partitions: 12, replicas: 3 }),
         gave_up: None,
     }
 }
@@ -73,9 +63,7 @@ pub(super) fn log(
 /// Returns a broker's settings and the overrides of its topics.
 fn settings() -> SettingsTable {
     let pairs = |of: &[(&str, &str)]| -> BTreeMap<String, String> {
-        let owned = of
-            .iter()
-            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
+        let owned = of.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
         owned.collect()
     };
     let properties = pairs(&[("log.retention.hours", "24"), ("log.roll.hours", "6")]);
@@ -87,15 +75,8 @@ fn settings() -> SettingsTable {
         server_properties: &properties,
         moment: ConfigPhase::Running,
     };
-    let own = pairs(&[
-        ("retention.bytes", "734003200"),
-        ("retention.ms", "604800000"),
-    ]);
-    SettingsTable::new(
-        &levels,
-        BTreeMap::from([("orders".to_owned(), own)]),
-        BTreeMap::new(),
-    )
+    let own = pairs(&[("retention.bytes", "734003200"), ("retention.ms", "604800000")]);
+    SettingsTable::new(&levels, BTreeMap::from([("orders".to_owned(), own)]), BTreeMap::new())
 }
 
 /// Returns five partitions. Under a limit of 168 hours, two segments of orders-2 and one of clicks-0 can be deleted.
@@ -106,16 +87,7 @@ pub(in crate::dashboard) fn facts() -> RetentionFacts {
     let mut compact = LogConfig::default();
     compact.cleanup_policy.value = CleanupPolicy::Compact;
     compact.cleanup_policy.source = ConfigSource::Topic;
-    let aged = [
-        (100, 200),
-        (100, 180),
-        (100, 166),
-        (100, 150),
-        (100, 140),
-        (100, 90),
-        (100, 40),
-        (60, 1),
-    ];
+    let aged = [(100, 200), (100, 180), (100, 166), (100, 150), (100, 140), (100, 90), (100, 40), (60, 1)];
     let mut future = log("clicks-0", 1, &aged[..5], &LogConfig::default());
     future.facts.segments[1].largest_timestamp = Timestamp(1_924_992_000_000);
     let mut lagging = log("clicks-10", 1, &aged[..4], &LogConfig::default());
@@ -147,10 +119,7 @@ pub(in crate::dashboard) fn facts() -> RetentionFacts {
 
 /// Returns when the broker last wrote the checkpoints of a log dir.
 fn times() -> CheckpointTimes {
-    CheckpointTimes {
-        high_watermarks: Some(Timestamp(NOW.0 - 4_000)),
-        log_starts: Some(Timestamp(NOW.0 - 58_000)),
-    }
+    CheckpointTimes { high_watermarks: Some(Timestamp(NOW.0 - 4_000)), log_starts: Some(Timestamp(NOW.0 - 58_000)) }
 }
 
 /// Returns the overview of a stopped broker whose segments were read.

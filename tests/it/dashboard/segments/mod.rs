@@ -15,8 +15,7 @@ use krescue::cluster::LogConfig;
 use krescue::engine::JobOutcome;
 use krescue::plan::StopState;
 use krescue::plan::retention::{
-    BrokerRules, CleanerGaveUp, FactSources, HighWatermark, RetentionLimits, StaleSegment,
-    StaleSegmentKind,
+    BrokerRules, CleanerGaveUp, FactSources, HighWatermark, RetentionLimits, StaleSegment, StaleSegmentKind,
 };
 use krescue::present::facts::Presence;
 use krescue::terms::{Offset, Timestamp};
@@ -110,10 +109,7 @@ fn a_refresh_logs_only_new_findings_and_a_failed_one_marks_the_map_as_outdated()
 
 #[test]
 fn a_recording_says_why_it_has_no_map() {
-    let setup = Setup {
-        subject: Subject::Recording,
-        ..setup()
-    };
+    let setup = Setup { subject: Subject::Recording, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
     session.event(Event::Opened(Box::new(broker())));
     list(&mut session);
@@ -139,13 +135,7 @@ fn the_host_map_ranks_partitions_by_what_is_deleted() {
     keep("segments-host", &mut session);
     session.type_keys("/-\n");
     let screen = session.screen(200, 50);
-    let names = [
-        "orders-2 ",
-        "clicks-0 ",
-        "clicks-10 ",
-        "users-0 ",
-        "audit-0 ",
-    ];
+    let names = ["orders-2 ", "clicks-0 ", "clicks-10 ", "users-0 ", "audit-0 "];
     assert!(names.map(|name| screen.find(name).unwrap()).is_sorted());
     assert_eq!(map_of(&screen, "orders-2 "), "▇▇▅▅▃▃▃▶");
     assert_eq!(map_of(&screen, "clicks-0 "), "▇▒▃▃▶");
@@ -164,10 +154,7 @@ fn size_is_the_bytes_of_the_log_files() {
     let mut session = with_facts(facts);
     session.type_keys("3");
     let row = line_with(&session.screen(120, 32), "› orders ");
-    assert!(
-        row.contains("orders 760 MiB") && row.contains("▶ 200 MiB"),
-        "{row}"
-    );
+    assert!(row.contains("orders 760 MiB") && row.contains("▶ 200 MiB"), "{row}");
     session.type_keys("\n");
     assert_shows(&mut session, "760 MiB in 8 segments");
 }
@@ -220,10 +207,7 @@ fn unknown_retention_is_never_shown_as_safe() {
     session.type_keys("3");
     let screen = session.screen(120, 32);
     assert_eq!(map_of(&screen, "› audit "), "··▶");
-    assert!(
-        line_with(&screen, "› audit ").contains("▶ unknown"),
-        "{screen}"
-    );
+    assert!(line_with(&screen, "› audit ").contains("▶ unknown"), "{screen}");
     session.type_keys("\n");
     session.assert_readable(
         "so Kafka may delete this segment. Start krescue with --config FILE or --topic-config FILE to supply them.",
@@ -249,10 +233,7 @@ fn the_filter_applies_to_this_pane_and_esc_drops_it() {
     session.type_keys("/clicks\n");
     assert_eq!(session.state.view.pane, PaneId::Segments);
     let screen = session.screen(120, 32);
-    assert!(
-        screen.contains("› clicks-0") && !screen.contains("users-0"),
-        "{screen}"
-    );
+    assert!(screen.contains("› clicks-0") && !screen.contains("users-0"), "{screen}");
     session.press(KeyCode::Esc);
     assert_eq!(session.state.view.pane, PaneId::Segments);
     assert_shows(&mut session, "users ");
@@ -263,32 +244,19 @@ fn the_filter_applies_to_this_pane_and_esc_drops_it() {
 #[test]
 fn a_large_host_is_listed_by_topic() {
     let mut facts = facts();
-    let big = |number| {
-        log(
-            &format!("big-{number}"),
-            0,
-            &[(4, 200), (4, 1)],
-            &LogConfig::default(),
-        )
-    };
+    let big = |number| log(&format!("big-{number}"), 0, &[(4, 200), (4, 1)], &LogConfig::default());
     facts.host.logs.extend((0..200).map(big));
     let mut session = with_facts(facts);
     session.type_keys("3");
     let screen = session.screen(120, 32);
     assert!(line_with(&screen, "› big").contains("800 MiB"), "{screen}");
-    assert!(
-        screen.contains("TOPIC") && !screen.contains("big-0"),
-        "{screen}"
-    );
+    assert!(screen.contains("TOPIC") && !screen.contains("big-0"), "{screen}");
     session.type_keys("\nj\n");
     assert_shows(&mut session, "3 Segments › big-1 ");
     session.press(KeyCode::Esc);
     session.press(KeyCode::Esc);
     let screen = session.screen(120, 32);
-    assert!(
-        screen.contains("› big ") && !screen.contains("big-1"),
-        "{screen}"
-    );
+    assert!(screen.contains("› big ") && !screen.contains("big-1"), "{screen}");
 }
 
 #[test]
@@ -298,10 +266,7 @@ fn a_partition_shows_its_segments_with_marks_and_a_time_axis() {
     keep("segments-log", &mut session);
     let screen = session.screen(80, 24);
     assert_eq!(map_of(&screen, "▇▇"), "▇▇▅▅▃▃▃▶");
-    assert_eq!(
-        line_with(&screen, "log start"),
-        "│ ▼ log start 0 high watermark 8,000 (checkpointed) ▼ │"
-    );
+    assert_eq!(line_with(&screen, "log start"), "│ ▼ log start 0 high watermark 8,000 (checkpointed) ▼ │");
     assert!(line_with(&screen, "┬").contains('▲'), "{screen}");
     assert!(line_with(&screen, " ago").contains("1 h"), "{screen}");
     session.assert_readable("Kafka deletes this segment at its next retention check.");
@@ -341,10 +306,7 @@ fn the_marks_are_labeled_wherever_they_stand() {
             let mut session = with_facts(facts);
             session.type_keys("3:orders-2\n");
             let marks = line_with(&session.screen(80, 24), "log start ");
-            assert!(
-                marks.contains("(expected)") && marks.contains('▼'),
-                "{marks}"
-            );
+            assert!(marks.contains("(expected)") && marks.contains('▼'), "{marks}");
         }
     }
 }
@@ -369,10 +331,7 @@ fn each_fact_is_shown_with_its_source_and_age() {
     let screen = session.screen(200, 50);
     let files = "(checkpointed, 4 s ago). Log start offset 0 (checkpointed, 58 s ago). Settings from the metadata log, 34 s ago.";
     assert!(screen.contains(files), "{screen}");
-    asked.sources = FactSources {
-        silence: Some("no broker answers".to_owned()),
-        ..facts().sources
-    };
+    asked.sources = FactSources { silence: Some("no broker answers".to_owned()), ..facts().sources };
     answer(&mut session, asked);
     session.press(KeyCode::Esc);
     session.assert_readable("Could not ask the brokers: no broker answers");
@@ -411,18 +370,14 @@ fn stale_files_and_a_failed_cleaner_are_explained() {
     );
     session.type_keys("G");
     keep("segments-leftovers", &mut session);
-    session.assert_readable(
-        "This .swap file is 2 h 5 min old. At the next startup, it replaces the segments",
-    );
+    session.assert_readable("This .swap file is 2 h 5 min old. At the next startup, it replaces the segments");
     session.type_keys("k");
     session.assert_readable("is 3 min 20 s old. Its removal is overdue");
     session.type_keys("k");
     session.assert_readable("Kafka removes it in 40 s (file.delete.delay.ms).");
     facts.host.is_served = false;
     answer(&mut session, facts);
-    session.assert_readable(
-        "The broker stopped before removing it. Kafka removes it at the next startup.",
-    );
+    session.assert_readable("The broker stopped before removing it. Kafka removes it at the next startup.");
 }
 
 #[test]
@@ -437,10 +392,7 @@ fn every_setting_of_a_topic_is_shown_with_the_level_that_set_it() {
         "file.delete.delay.ms 60000 default",
     ] {
         let screen = session.screen(200, 60);
-        assert!(
-            crate::support::terminal::shows_whole(&screen, text),
-            "{text}\n{screen}"
-        );
+        assert!(crate::support::terminal::shows_whole(&screen, text), "{text}\n{screen}");
     }
     session.press(KeyCode::Esc);
     assert!(!session.screen(200, 50).contains("Settings of orders"));
@@ -463,11 +415,7 @@ fn the_map_fills_any_width_and_ends_with_the_active_segment() {
             for width in 2..100 {
                 let map = view.map(&facts, 0, width);
                 let ends = (map[0], map[usize::from(width) - 1]);
-                assert_eq!(
-                    ends,
-                    (MapCell::Of(Delete), MapCell::Of(Keep)),
-                    "{count} in {width}"
-                );
+                assert_eq!(ends, (MapCell::Of(Delete), MapCell::Of(Keep)), "{count} in {width}");
             }
         }
     }
@@ -477,21 +425,12 @@ fn the_map_fills_any_width_and_ends_with_the_active_segment() {
 fn any_size_and_any_name_can_be_drawn() {
     let mut facts = facts();
     let name = format!("{}-0", "日本".repeat(60));
-    facts
-        .host
-        .logs
-        .push(log(&name, 0, &[(900, 300), (0, 0)], &LogConfig::default()));
-    facts
-        .host
-        .logs
-        .push(log("empty-0", 0, &[], &LogConfig::default()));
+    facts.host.logs.push(log(&name, 0, &[(900, 300), (0, 0)], &LogConfig::default()));
+    facts.host.logs.push(log("empty-0", 0, &[], &LogConfig::default()));
     for keys in ["", "3", "3\n", "3G\n", "3W1d", "3\nW1d"] {
         let mut session = with_facts(facts.clone());
         session.type_keys(keys);
-        for (width, height) in [0, 1, 39, 40, 41, 57, 80]
-            .into_iter()
-            .flat_map(|w| (0..20).map(move |h| (w, h)))
-        {
+        for (width, height) in [0, 1, 39, 40, 41, 57, 80].into_iter().flat_map(|w| (0..20).map(move |h| (w, h))) {
             let lines = session.screen(width, height).lines().count();
             assert_eq!(lines, usize::from(height));
         }

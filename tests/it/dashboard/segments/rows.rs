@@ -18,14 +18,8 @@ fn with_partitions(names: &[impl AsRef<str>]) -> Session {
     }
     for name in names.iter().map(AsRef::as_ref) {
         let segments = [(4, 200), (4, 100), (4, 1)];
-        facts
-            .host
-            .logs
-            .push(log(name, 0, &segments, &LogConfig::default()));
-        dirs[0].partitions.push(PartitionFacts {
-            dir_name: name.to_owned(),
-            ..Default::default()
-        });
+        facts.host.logs.push(log(name, 0, &segments, &LogConfig::default()));
+        dirs[0].partitions.push(PartitionFacts { dir_name: name.to_owned(), ..Default::default() });
     }
     let mut session = with_facts(facts);
     session.event(Event::Listed(dirs));
@@ -47,10 +41,7 @@ fn enter_leads_from_topics_to_partitions_to_segments_and_esc_returns_to_the_row(
     ] {
         session.type_keys(keys);
         let screen = session.screen(80, 24);
-        assert!(
-            screen.contains(shown) && !screen.contains(hidden),
-            "{keys:?}\n{screen}"
-        );
+        assert!(screen.contains(shown) && !screen.contains(hidden), "{keys:?}\n{screen}");
     }
 }
 
@@ -88,26 +79,16 @@ fn a_name_that_starts_with_a_key_can_be_typed() {
 #[test]
 fn a_long_name_keeps_what_tells_it_apart_even_from_names_that_are_not_on_screen() {
     let name = |(tenant, version)| {
-        format!(
-            "prod.eu-west-1.payments.authorization.tenant-{tenant:03}.state-changed.enriched.avro.v{version}-3"
-        )
+        format!("prod.eu-west-1.payments.authorization.tenant-{tenant:03}.state-changed.enriched.avro.v{version}-3")
     };
     let all = (0..50).flat_map(|tenant| [(tenant, 1), (tenant, 2)]);
     let mut session = with_partitions(&all.map(name).collect::<Vec<_>>());
     session.type_keys("/017.*v2\n");
-    for (keys, mark) in [
-        ("", "│ › "),
-        ("\n", "┌ 3 Segments"),
-        ("x", "Actions for"),
-        ("", "Truncate "),
-    ] {
+    for (keys, mark) in [("", "│ › "), ("\n", "┌ 3 Segments"), ("x", "Actions for"), ("", "Truncate ")] {
         session.type_keys(keys);
         for width in 80..=160 {
             let line = line_with(&session.screen(width, 24), mark);
-            assert!(
-                line.contains("017") && line.contains("v2-3"),
-                "{width}: {line}"
-            );
+            assert!(line.contains("017") && line.contains("v2-3"), "{width}: {line}");
         }
     }
 }

@@ -32,11 +32,7 @@ fn the_forecast_follows_the_load_up_and_down() {
     let free = write(&mut session, 3_000, 0);
     assert!(!has_forecast(&mut session));
     let free = write(&mut session, free, 20);
-    let texts = [
-        "DISK FILLING",
-        "will be full in 2 min at",
-        "data1 is full in 2 min",
-    ];
+    let texts = ["DISK FILLING", "will be full in 2 min at", "data1 is full in 2 min"];
     assert_shows(&mut session, (80, 24), &texts);
     let free = write(&mut session, free, 2);
     assert_shows(&mut session, (80, 24), &["will be full in 19 min at"]);
@@ -63,10 +59,7 @@ fn growth_is_uncounted_until_a_prompt_walk_shows_whose_it_is() {
     let mut session = with_volumes(vec![volume(0, 1_600_000, orders(200_000))]);
     let topic_cells = |session: &mut Session| {
         let screen = session.screen(200, 50);
-        let bar = screen
-            .lines()
-            .find(|line| line.contains("data1 █"))
-            .unwrap();
+        let bar = screen.lines().find(|line| line.contains("data1 █")).unwrap();
         bar.matches('█').count()
     };
     let before = topic_cells(&mut session);

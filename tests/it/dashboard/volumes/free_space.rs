@@ -8,24 +8,19 @@ use krescue::app::state::{Overlay, VolumeUpdate, WorkKind};
 use krescue::app::{Effect, Event, PaneId, Scope};
 use krescue::log::{Finding, FindingCode, Severity, Usage, UsageKind};
 use krescue::plan::cleanup::{
-    Alternative, AlternativeAction, CleanupGoal, Deletion, DeletionCost, FreeableLog,
-    FreeableSegment, GroupCommits, StaleFiles, StaleProof, plan_cleanup,
+    Alternative, AlternativeAction, CleanupGoal, Deletion, DeletionCost, FreeableLog, FreeableSegment, GroupCommits,
+    StaleFiles, StaleProof, plan_cleanup,
 };
 use krescue::plan::retention::WhatIf;
 use krescue::plan::volumes::FileUsage;
 use krescue::plan::{Class, PlanKind, Verdict};
-use krescue::present::cleanup::offer::{
-    CleanupCandidates, FreeLine, FreeOffer, KeptLeftover, free_lines,
-};
-use krescue::present::cleanup::request::{
-    CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat,
-};
+use krescue::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer, KeptLeftover, free_lines};
+use krescue::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
 use krescue::terms::{Offset, Timestamp, TopicPartition};
 
 use super::super::fixtures::{NOW, dirs, listed, plan_of_indexes, with_plan};
 use super::{
-    GIB, ID, MIB, Session, assert_shows, facts, keep, on_pane, orders, start_broker, update,
-    volume, with_volumes,
+    GIB, ID, MIB, Session, assert_shows, facts, keep, on_pane, orders, start_broker, update, volume, with_volumes,
 };
 
 fn segment(number: i64, past_retention: bool) -> FreeableSegment {
@@ -46,9 +41,7 @@ fn log(name: &str, past: i64, all: i64) -> FreeableLog {
         topic_partition: TopicPartition::new(name, 0),
         log_start_offset: Offset(0),
         log_end_offset: None,
-        segments: (0..all)
-            .map(|number| segment(number, number < past))
-            .collect(),
+        segments: (0..all).map(|number| segment(number, number < past)).collect(),
         mirrors: vec![],
         unknown_mirrors: vec![],
         presumed_past: 0,
@@ -115,10 +108,7 @@ fn offer(target: u64) -> FreeOffer {
             Alternative {
                 class: Class::B,
                 freed: 78 * GIB,
-                act: AlternativeAction::Move {
-                    partition: TopicPartition::new("telemetry", 4),
-                    to: dirs()[1].clone(),
-                },
+                act: AlternativeAction::Move { partition: TopicPartition::new("telemetry", 4), to: dirs()[1].clone() },
             },
         ],
         kept: vec![KeptLeftover {
@@ -171,14 +161,7 @@ fn offer_free(dir: usize, target: u64) -> Effect {
 #[test]
 fn the_proposed_amount_loses_no_record() {
     let mut session = form();
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &[
-            "Amount    71.0 GiB",
-            "Frees 71.0 GiB. No record is deleted.",
-        ],
-    );
+    assert_shows(&mut session, (80, 24), &["Amount    71.0 GiB", "Frees 71.0 GiB. No record is deleted."]);
     session.press(KeyCode::Enter);
     assert_eq!(requested(&mut session).ask, CleanupAsk::Free(71 * GIB));
 }
@@ -187,16 +170,8 @@ fn the_proposed_amount_loses_no_record() {
 fn typing_replaces_the_proposal_and_shows_the_effect_without_reading_again() {
     for (typed, bytes, effect) in [
         ("500k", 512_000, "Frees 71.0 GiB. No record is deleted."),
-        (
-            "73 GiB",
-            73 * GIB,
-            "Frees 73.0 GiB. Only records past retention are deleted.",
-        ),
-        (
-            "75.5GiBA",
-            151 * GIB / 2,
-            "Frees 76.0 GiB. 2.00 GiB of valid records are lost.",
-        ),
+        ("73 GiB", 73 * GIB, "Frees 73.0 GiB. Only records past retention are deleted."),
+        ("75.5GiBA", 151 * GIB / 2, "Frees 76.0 GiB. 2.00 GiB of valid records are lost."),
     ] {
         let mut session = form();
         session.type_keys(typed);
@@ -229,10 +204,7 @@ fn an_amount_selects_valid_records_only_on_request() {
 #[test]
 fn a_bad_amount_gets_a_plain_error_and_no_plan() {
     for (typed, error) in [
-        (
-            "lots",
-            "\"lots\" is not a size. Type a number and a unit, such as 500k or 1.5 GiB.",
-        ),
+        ("lots", "\"lots\" is not a size. Type a number and a unit, such as 500k or 1.5 GiB."),
         ("0", "The amount must be more than 0."),
     ] {
         let mut session = form();
@@ -260,10 +232,7 @@ fn the_form_works_before_the_volumes_are_known_and_during_a_scan() {
     assert_eq!(session.take_acts(), []);
     session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
     assert_eq!(session.take_acts(), [offer_free(0, 512_000)]);
-    update(
-        &mut session,
-        VolumeUpdate::Candidates(Arc::new(candidates())),
-    );
+    update(&mut session, VolumeUpdate::Candidates(Arc::new(candidates())));
     session.event(Event::FreeOffer(Ok(Arc::new(offer(512_000)))));
     assert_eq!(requested(&mut session).ask, CleanupAsk::Free(512_000));
 }
@@ -298,10 +267,7 @@ fn esc_leaves_no_trace() {
     session.take();
     session.press(KeyCode::Esc);
     assert!(session.state.view.overlays.is_empty());
-    assert_eq!(
-        session.state.view.pending,
-        krescue::app::state::Pending::Nothing
-    );
+    assert_eq!(session.state.view.pending, krescue::app::state::Pending::Nothing);
     session.type_keys("1F");
     answer(&mut session, offer(180 * GIB));
     session.type_keys("90g");
@@ -317,10 +283,7 @@ fn a_start_outdates_the_form_and_w_leads_to_retention() {
     start_broker(&mut session);
     session.assert_readable("The broker is running now.");
     session.type_keys("W");
-    assert!(!matches!(
-        session.state.view.top(),
-        Some(Overlay::FreeSpace(_))
-    ));
+    assert!(!matches!(session.state.view.top(), Some(Overlay::FreeSpace(_))));
     assert_eq!(session.state.view.pane, PaneId::Segments);
 }
 
@@ -341,23 +304,12 @@ fn the_suggested_commands_can_be_read_whole() {
 fn the_form_is_usable_before_the_other_ways_are_found() {
     let mut session = on_pane(false);
     session.type_keys("F");
-    let first = FreeOffer {
-        costless: vec![],
-        ways: vec![],
-        ..offer(180 * GIB)
-    };
+    let first = FreeOffer { costless: vec![], ways: vec![], ..offer(180 * GIB) };
     answer(&mut session, first);
     session.type_keys("73g");
     assert!(!session.screen(200, 50).contains("krescue move"));
-    update(
-        &mut session,
-        VolumeUpdate::Alternatives(Box::new(offer(180 * GIB))),
-    );
-    assert_shows(
-        &mut session,
-        (200, 50),
-        &["krescue move", "Frees 73.0 GiB."],
-    );
+    update(&mut session, VolumeUpdate::Alternatives(Box::new(offer(180 * GIB))));
+    assert_shows(&mut session, (200, 50), &["krescue move", "Frees 73.0 GiB."]);
 }
 
 #[test]
@@ -384,18 +336,10 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     session.type_keys("jj");
     session.assert_readable("the followers delete the same records");
     session.type_keys("kd");
-    assert_shows(
-        &mut session,
-        (120, 32),
-        &["still unread by billing (at 1200)"],
-    );
+    assert_shows(&mut session, (120, 32), &["still unread by billing (at 1200)"]);
     session.type_keys("k\n");
     // Without a change it is the plan of `cleanup --free`.
-    let want = CleanupRequest {
-        ask: CleanupAsk::Free(76 * GIB),
-        on: Some(dirs()[0].clone()),
-        copies: Copies::Kept,
-    };
+    let want = CleanupRequest { ask: CleanupAsk::Free(76 * GIB), on: Some(dirs()[0].clone()), copies: Copies::Kept };
     assert_eq!(requested(&mut session), want);
     // Keep the valid records, and make no backup.
     session.type_keys("jj n");
@@ -403,9 +347,7 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     session.press(KeyCode::Enter);
     let request = requested(&mut session);
     assert_eq!(request.copies, Copies::None);
-    let CleanupAsk::Marked(choices) = request.ask else {
-        panic!("{:?}", request.ask)
-    };
+    let CleanupAsk::Marked(choices) = request.ask else { panic!("{:?}", request.ask) };
     let what: Vec<FreeWhat> = choices.iter().map(|choice| choice.what).collect();
     let leftover = FreeWhat::Leftover(UsageKind::DeleteDirs);
     assert_eq!(what, [leftover, FreeWhat::Segments(3)]);
@@ -436,10 +378,7 @@ fn what_is_marked_in_the_pane_is_selected_first() {
     answer(&mut session, offer(2 * GIB));
     let screen = session.screen(120, 32);
     let marked: Vec<&str> = screen.lines().filter(|line| line.contains("[x]")).collect();
-    assert!(
-        matches!(marked.as_slice(), [only] if only.contains("2 of 20 segments    audit-0")),
-        "{screen}"
-    );
+    assert!(matches!(marked.as_slice(), [only] if only.contains("2 of 20 segments    audit-0")), "{screen}");
 }
 
 #[test]
@@ -462,11 +401,7 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
         kind: UsageKind::Topics,
         base_offset: Some(base),
         is_log: true,
-        usage: Usage {
-            files: 1,
-            len: GIB,
-            allocated: GIB,
-        },
+        usage: Usage { files: 1, len: GIB, allocated: GIB },
         written_at: NOW,
     };
     session.event(Event::Files {
@@ -478,11 +413,7 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
     answer(&mut session, offer(180 * GIB));
     session.assert_readable("Not selected: 00000000000000003000.");
     session.press(KeyCode::Enter);
-    let want = FreeChoice {
-        log_dir: dirs()[0].clone(),
-        dir_name: "audit-0".to_owned(),
-        what: FreeWhat::Segments(2),
-    };
+    let want = FreeChoice { log_dir: dirs()[0].clone(), dir_name: "audit-0".to_owned(), what: FreeWhat::Segments(2) };
     assert_eq!(requested(&mut session).ask, CleanupAsk::Marked(vec![want]));
 }
 
@@ -517,9 +448,7 @@ fn the_menu_of_the_pane_offers_cleanups() {
     session.take();
     session.type_keys("xs");
     let effects = session.take_acts();
-    let [Effect::Plan(request)] = effects.as_slice() else {
-        panic!("{effects:?}")
-    };
+    let [Effect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
     let want = Scope::Cleanup(CleanupRequest {
         ask: CleanupAsk::Leftovers,
         on: Some(dirs()[0].clone()),
@@ -528,10 +457,7 @@ fn the_menu_of_the_pane_offers_cleanups() {
     assert_eq!(request.scope, want);
     session.type_keys(":cleanup past-retention orders\n");
     let effects = session.take_acts();
-    assert!(
-        matches!(effects.as_slice(), [Effect::Plan(_)]),
-        "{effects:?}"
-    );
+    assert!(matches!(effects.as_slice(), [Effect::Plan(_)]), "{effects:?}");
 }
 
 #[test]
@@ -555,10 +481,7 @@ fn a_plan_without_a_backup_says_that_the_loss_is_final() {
     let mut session = with_plan(plan);
     session.type_keys(":plan\n");
     let screen = session.screen(200, 50);
-    assert!(
-        screen.contains("None. The plan cannot be undone."),
-        "{screen}"
-    );
+    assert!(screen.contains("None. The plan cannot be undone."), "{screen}");
     assert!(!screen.contains("No data loss"), "{screen}");
 }
 
@@ -566,13 +489,9 @@ fn a_plan_without_a_backup_says_that_the_loss_is_final() {
 fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
     let mut all = candidates();
     all.groups = GroupCommits::default();
-    all.logs
-        .extend((0..40).map(|it| log(&format!("t{it}"), 0, 1)));
+    all.logs.extend((0..40).map(|it| log(&format!("t{it}"), 0, 1)));
     let mut offer = offer(180 * GIB);
-    offer.notes = vec![
-        all.groups.gaps().unwrap(),
-        "Topic old was deleted.".to_owned(),
-    ];
+    offer.notes = vec![all.groups.gaps().unwrap(), "Topic old was deleted.".to_owned()];
     let mut session = on_pane(false);
     session.type_keys("F");
     update(&mut session, VolumeUpdate::Candidates(Arc::new(all)));
@@ -581,22 +500,12 @@ fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
     let screen = session.screen(200, 50);
     assert!(!folded.iter().any(|it| screen.contains(it)), "{screen}");
     assert_eq!(screen.matches("DATA LOSS").count(), 1, "{screen}");
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["Topic old was deleted.", "41 with data loss"],
-    );
+    assert_shows(&mut session, (80, 24), &["Topic old was deleted.", "41 with data loss"]);
     session.type_keys("d");
     assert_shows(&mut session, (200, 50), &folded);
     session.type_keys("d80gA");
     assert_shows(&mut session, (200, 50), &folded[..2]);
-    assert_eq!(
-        session
-            .screen(200, 50)
-            .matches("[x] 1.00 GiB  DATA LOSS")
-            .count(),
-        6
-    );
+    assert_eq!(session.screen(200, 50).matches("[x] 1.00 GiB  DATA LOSS").count(), 6);
 }
 
 #[test]

@@ -12,8 +12,8 @@ use krescue::app::state::{Overlay, VolumeUpdate};
 use krescue::app::{Effect, Event, volume_pane};
 use krescue::log::{Usage, UsageByKind, UsageKind};
 use krescue::plan::volumes::{
-    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts,
-    UsedSample, VolumeFacts, VolumeReport, Written,
+    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts,
+    VolumeReport, Written,
 };
 use krescue::present::facts::{BrokerFacts, Presence};
 use krescue::present::volumes::VolumesFacts;
@@ -29,17 +29,9 @@ const ID: &str = "3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5";
 
 fn used(kind: UsageKind, name: &str, mib: u64) -> LogUsage {
     let mut usage = UsageByKind::default();
-    let files = Usage {
-        files: 2 + mib / 512,
-        len: mib * MIB,
-        allocated: mib * MIB,
-    };
+    let files = Usage { files: 2 + mib / 512, len: mib * MIB, allocated: mib * MIB };
     usage.add(kind, files);
-    let indexes = Usage {
-        files: 2,
-        len: 20 * MIB,
-        allocated: 8192,
-    };
+    let indexes = Usage { files: 2, len: 20 * MIB, allocated: 8192 };
     usage.add(kind, indexes);
     LogUsage {
         name: name.to_owned(),
@@ -50,10 +42,7 @@ fn used(kind: UsageKind, name: &str, mib: u64) -> LogUsage {
         indexes,
         holes: 0,
         written_at: Some(Timestamp(NOW.0 - 40_000)),
-        written: Written {
-            minutes: mib * 1024,
-            day: mib * MIB / 20,
-        },
+        written: Written { minutes: mib * 1024, day: mib * MIB / 20 },
         elsewhere: false,
         error: None,
         gaps: krescue::log::GapSearch::default(),
@@ -77,16 +66,7 @@ fn volume(dir: usize, free_mib: u64, logs: Vec<LogUsage>) -> VolumeFacts {
         }),
         device_bytes: None,
         problems: vec![],
-        usage: DirUsage {
-            logs,
-            own: Usage {
-                files: 6,
-                len: 900,
-                allocated: 24_576,
-            },
-            foreign: vec![],
-            is_whole: true,
-        },
+        usage: DirUsage { logs, own: Usage { files: 6, len: 900, allocated: 24_576 }, foreign: vec![], is_whole: true },
         held: vec![],
     }
 }
@@ -114,11 +94,7 @@ pub(super) fn facts(offline: bool) -> VolumesFacts {
     }
     first.usage.foreign.push(ForeignEntry {
         name: "java_pid812.hprof".to_owned(),
-        usage: Usage {
-            files: 1,
-            len: 4 * GIB,
-            allocated: 4 * GIB,
-        },
+        usage: Usage { files: 1, len: 4 * GIB, allocated: 4 * GIB },
         stops_boot: false,
     });
     first.held.push(OpenDeletedFiles {
@@ -131,10 +107,7 @@ pub(super) fn facts(offline: bool) -> VolumesFacts {
     let second = volume(
         1,
         820_000,
-        vec![
-            used(UsageKind::Topics, "clicks-0", 500_000),
-            used(UsageKind::Topics, "clicks-10", 500_000),
-        ],
+        vec![used(UsageKind::Topics, "clicks-0", 500_000), used(UsageKind::Topics, "clicks-10", 500_000)],
     );
     let samples = [0, 1].map(|dir: u64| UsedSample {
         at: Timestamp(NOW.0 - 600_000),
@@ -184,19 +157,13 @@ pub(super) fn fill_in(session: &mut Session, seconds: u64) {
 }
 
 fn start_broker(session: &mut Session) {
-    session.event(Event::Opened(Box::new(BrokerFacts {
-        presence: Presence::Running { pid: Some(812) },
-        ..broker()
-    })));
+    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
 }
 
 /// Measures the first volume with this much free space.
 fn measure(session: &mut Session, free_mib: u64) {
     let space = volume(0, free_mib, vec![]).space.unwrap();
-    let (at, dirs) = (
-        session.state.now,
-        BTreeMap::from([(dirs()[0].clone(), space)]),
-    );
+    let (at, dirs) = (session.state.now, BTreeMap::from([(dirs()[0].clone(), space)]));
     update(session, VolumeUpdate::Space { at, dirs });
 }
 
@@ -222,9 +189,7 @@ fn the_next_replica_goes_to_the_first_dir_where_all_are_cordoned() {
         let logs = ["a-0", "b-0"].map(|name| used(UsageKind::Topics, name, 1));
         let mut volumes = [volume(0, 9, logs.to_vec()), volume(1, 9, vec![])];
         for (volume, cordoned) in volumes.iter_mut().zip(cordoned) {
-            volume
-                .problems
-                .extend(cordoned.then_some(DirProblem::Cordoned));
+            volume.problems.extend(cordoned.then_some(DirProblem::Cordoned));
         }
         let report = VolumeReport::of(volumes.into(), &[], NOW, 100);
         let takes: Vec<bool> = report.rows.iter().map(|row| row.takes_next).collect();
@@ -240,14 +205,7 @@ fn the_pane_shows_a_bar_for_each_volume_and_the_sizes_of_the_selected_one() {
     let mut session = on_pane(true);
     keep("volumes", &mut session);
     for size in SIZES {
-        let texts = [
-            "data1 is offline",
-            "█ topics 1.52 TiB",
-            "▓ stale",
-            "90.8 GiB",
-            "0 B  100%",
-            "56%",
-        ];
+        let texts = ["data1 is offline", "█ topics 1.52 TiB", "▓ stale", "90.8 GiB", "0 B  100%", "56%"];
         assert_shows(&mut session, size, &texts);
     }
 }
@@ -257,11 +215,7 @@ fn the_overview_shows_the_usage_of_each_volume_at_every_size() {
     let mut session = on_pane(false);
     session.type_keys("1");
     for size in SIZES {
-        assert_shows(
-            &mut session,
-            size,
-            &["data1 is full", "100%       0 B free", "56%   800 GiB free"],
-        );
+        assert_shows(&mut session, size, &["data1 is full", "100%       0 B free", "56%   800 GiB free"]);
     }
     keep("overview-volumes", &mut session);
 }
@@ -276,10 +230,7 @@ fn enter_drills_down_to_the_segments_of_a_partition() {
     assert!(screen.contains("data1 › topics"), "{screen}");
     session.take();
     session.type_keys("\nj\n");
-    let wanted = Effect::ListFiles {
-        dir: dirs()[0].clone(),
-        name: "orders-2".to_owned(),
-    };
+    let wanted = Effect::ListFiles { dir: dirs()[0].clone(), name: "orders-2".to_owned() };
     assert_eq!(session.take_acts(), [wanted]);
     assert!(session.screen(80, 24).contains("Listing the files"));
     let file = |base: i64, suffix: &str, mib: u64| FileUsage {
@@ -287,21 +238,13 @@ fn enter_drills_down_to_the_segments_of_a_partition() {
         kind: UsageKind::Topics,
         base_offset: Some(base),
         is_log: suffix == "log",
-        usage: Usage {
-            files: 1,
-            len: mib * MIB,
-            allocated: mib * MIB,
-        },
+        usage: Usage { files: 1, len: mib * MIB, allocated: mib * MIB },
         written_at: Timestamp(NOW.0 - 3_600_000),
     };
     session.event(Event::Files {
         dir: dirs()[0].clone(),
         name: "orders-2".to_owned(),
-        files: Ok(vec![
-            file(0, "log", 1024),
-            file(0, "index", 1),
-            file(48_211_904, "log", 600),
-        ]),
+        files: Ok(vec![file(0, "log", 1024), file(0, "index", 1), file(48_211_904, "log", 600)]),
     });
     keep("volumes-segments", &mut session);
     for place in ["data1 › topics › orders ─", "data1 › topics ─", "› data1 ─"] {
@@ -316,30 +259,20 @@ fn a_selected_partition_shows_its_allocated_bytes_and_its_log_bytes() {
     let mut session = with_volumes(vec![volume(
         0,
         9000,
-        vec![
-            used(UsageKind::Topics, "payments-1", 2),
-            used(UsageKind::Topics, "payments-2", 1),
-        ],
+        vec![used(UsageKind::Topics, "payments-1", 2), used(UsageKind::Topics, "payments-2", 1)],
     )]);
     session.type_keys("4\nj\n\nj");
     session.assert_readable("1.00 MiB in .log files");
     session.assert_readable("1.00 MiB allocated by 4 files, with indexes");
     // The indexes are 20 MiB long and almost empty.
     let screen = session.screen(200, 50);
-    assert!(
-        !screen.contains("21.0 MiB") && !screen.contains("22.0 MiB"),
-        "{screen}"
-    );
+    assert!(!screen.contains("21.0 MiB") && !screen.contains("22.0 MiB"), "{screen}");
     let mut sparse = used(UsageKind::Topics, "payments-1", 0);
     sparse.data.len = 256 << 10;
     let mut session = with_volumes(vec![volume(0, 9000, vec![sparse])]);
     session.type_keys("4\n");
     session.type_keys("/topics\n");
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["ON DISK    8.00 KiB", "SIZE       256 KiB"],
-    );
+    assert_shows(&mut session, (80, 24), &["ON DISK    8.00 KiB", "SIZE       256 KiB"]);
 }
 
 #[test]
@@ -404,16 +337,9 @@ fn samples_give_a_history_and_the_time_until_the_volume_is_full() {
         session.later(60_000);
     }
     let headline = "data1 is full in 3 h";
-    assert_shows(
-        &mut session,
-        (120, 32),
-        &[headline, "55.6 GiB free", "▇█  +2.92 GiB in 10 min"],
-    );
+    assert_shows(&mut session, (120, 32), &[headline, "55.6 GiB free", "▇█  +2.92 GiB in 10 min"]);
     let (_, text) = volume_pane::trouble(&session.state.world).unwrap();
-    assert_eq!(
-        text,
-        "data1 will be full in 3 h (55.6 GiB free, +17.5 GiB/h)"
-    );
+    assert_eq!(text, "data1 will be full in 3 h (55.6 GiB free, +17.5 GiB/h)");
     session.type_keys("4");
     for size in SIZES {
         let texts = [headline, "USED  measured", "• +17.5 GiB/h", "10 min ago"];
@@ -445,11 +371,7 @@ fn log_dirs_on_one_file_system_have_one_bar() {
     assert_shows(&mut session, (120, 32), &["data1+data2 █", "LARGEST"]);
     assert_eq!(count(&mut session), 1);
     session.type_keys("4");
-    assert_shows(
-        &mut session,
-        (120, 32),
-        &["same volume as data1", "█ topics 292 GiB"],
-    );
+    assert_shows(&mut session, (120, 32), &["same volume as data1", "█ topics 292 GiB"]);
     assert_eq!(count(&mut session), 1);
 }
 
@@ -459,9 +381,7 @@ fn only_proved_bytes_are_promised() {
         let mut second = volume(1, 9000, orders(200_000));
         second.volume = Some("disk 0".to_owned());
         let mut session = with_volumes(vec![volume(0, 9000, orders(100_000)), second]);
-        let proved = proved
-            .iter()
-            .map(|&(dir, gib)| (dirs()[dir].clone(), gib * GIB));
+        let proved = proved.iter().map(|&(dir, gib)| (dirs()[dir].clone(), gib * GIB));
         update(&mut session, VolumeUpdate::Reclaimable(proved.collect()));
         session.type_keys("4F");
         match session.state.view.overlays.last() {
@@ -480,43 +400,23 @@ fn the_verdict_gets_the_worst_problem() {
     let trouble = |session: &Session| volume_pane::trouble(&session.state.world).unwrap().1;
     assert_eq!(trouble(&on_pane(false)), "data1 is full (0 B free)");
     let offline = trouble(&on_pane(true));
-    assert!(
-        offline.starts_with("data1 is offline since 2026-"),
-        "{offline}"
-    );
+    assert!(offline.starts_with("data1 is offline since 2026-"), "{offline}");
     assert!(offline.ends_with("No space left on device"), "{offline}");
 }
 
 #[test]
 fn failures_and_their_remedies_are_shown_in_full() {
-    let failing = |problem| VolumeFacts {
-        problems: vec![problem],
-        ..volume(0, 9000, orders(100))
-    };
-    let missing = |cause: &str| VolumeFacts {
-        space: None,
-        ..failing(DirProblem::Missing {
-            cause: cause.to_owned(),
-        })
-    };
+    let failing = |problem| VolumeFacts { problems: vec![problem], ..volume(0, 9000, orders(100)) };
+    let missing = |cause: &str| VolumeFacts { space: None, ..failing(DirProblem::Missing { cause: cause.to_owned() }) };
     let mut no_inodes = volume(0, 9000, orders(100));
     no_inodes.space.as_mut().unwrap().free_inodes = Some(0);
     let last = "blk_update_request: I/O error, dev sdb, sector 81920".to_owned();
     let cases = [
         ("read-only", failing(DirProblem::ReadOnly)),
         ("failing", failing(DirProblem::Failing { errors: 7, last })),
-        (
-            "offline",
-            failing(DirProblem::Offline {
-                since: None,
-                cause: None,
-            }),
-        ),
+        ("offline", failing(DirProblem::Offline { since: None, cause: None })),
         ("missing", missing("No such file or directory (os error 2)")),
-        (
-            "unknown",
-            missing("cannot list /var/lib/kafka/data1: Permission denied (os error 13)"),
-        ),
+        ("unknown", missing("cannot list /var/lib/kafka/data1: Permission denied (os error 13)")),
         ("out of inodes", no_inodes),
     ];
     for (word, facts) in cases {
@@ -537,11 +437,7 @@ fn findings_that_do_not_fit_are_counted_and_open_with_i() {
     };
     let mut session = with_volumes(vec![volume(0, 9000, (0..30).map(unreadable).collect())]);
     session.type_keys("4");
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["Press d to read", "more findings"],
-    );
+    assert_shows(&mut session, (80, 24), &["Press d to read", "more findings"]);
     session.type_keys("i");
     session.assert_readable("orders-7: cannot read file 7 of this partition.");
 }
@@ -568,11 +464,7 @@ fn sorting_keeps_the_selection() {
 fn the_filter_applies_to_this_pane() {
     let mut session = many_topics();
     session.type_keys("/topic7\n");
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["4 Volumes › data1 › topics › /topic7", "› topic7 "],
-    );
+    assert_shows(&mut session, (80, 24), &["4 Volumes › data1 › topics › /topic7", "› topic7 "]);
     assert!(!session.screen(80, 24).contains("topic60"));
 }
 
@@ -588,10 +480,7 @@ fn any_size_and_any_name_can_be_drawn() {
         session.type_keys(keys);
         for width in [0, 1, 5, 20, 41, 76, 90, 200] {
             for height in [0, 1, 4, 7, 9, 13, 18, 60] {
-                assert_eq!(
-                    session.screen(width, height).lines().count(),
-                    usize::from(height)
-                );
+                assert_eq!(session.screen(width, height).lines().count(), usize::from(height));
             }
         }
     }
@@ -603,10 +492,7 @@ fn the_bar_names_no_files_between_a_cleanup_and_the_next_count() {
     assert_shows(&mut session, (120, 32), &["▓"]);
     measure(&mut session, 93_000);
     let screen = session.screen(120, 32);
-    assert!(
-        !screen.contains('▓') && screen.contains("▒ uncounted"),
-        "{screen}"
-    );
+    assert!(!screen.contains('▓') && screen.contains("▒ uncounted"), "{screen}");
     session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
     assert_shows(&mut session, (120, 32), &["▓"]);
 }

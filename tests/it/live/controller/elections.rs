@@ -45,9 +45,7 @@ impl Cluster {
         let state = Arc::new(Mutex::new(State {
             partitions: vec![(-1, ASSIGNMENT.to_vec()); partitions],
             running: vec![2, 3, 4],
-            ports: listeners
-                .each_ref()
-                .map(|it| it.local_addr().unwrap().port()),
+            ports: listeners.each_ref().map(|it| it.local_addr().unwrap().port()),
             fails,
         }));
         for (id, listener) in (1..).zip(listeners) {
@@ -61,11 +59,7 @@ impl Cluster {
         }
         let folder = TempDir::new().unwrap();
         std::fs::create_dir(folder.path().join("data")).unwrap();
-        std::fs::write(
-            folder.path().join("data/meta.properties"),
-            "version=1\nnode.id=9\ncluster.id=mock\n",
-        )
-        .unwrap();
+        std::fs::write(folder.path().join("data/meta.properties"), "version=1\nnode.id=9\ncluster.id=mock\n").unwrap();
         Self { state, folder }
     }
 
@@ -74,10 +68,7 @@ impl Cluster {
     }
 
     fn run(&self, line: &str) -> RunOutput {
-        let line = format!(
-            "--log-dirs data --bootstrap 127.0.0.1:{} {line} --json",
-            self.state().ports[1]
-        );
+        let line = format!("--log-dirs data --bootstrap 127.0.0.1:{} {line} --json", self.state().ports[1]);
         run(self.folder.path(), &line.split(' ').collect::<Vec<_>>())
     }
 
@@ -102,23 +93,11 @@ fn serve(mut stream: TcpStream, id: i32, state: &Mutex<State>) -> io::Result<()>
             return Ok(());
         }
         let frame = if key == API_VERSIONS {
-            let apis = [
-                (LIST_OFFSETS, 6),
-                (METADATA, 10),
-                (ELECT, 2),
-                (REASSIGN, 0),
-                (REASSIGNMENTS, 0),
-                (QUORUM, 99),
-            ];
-            let apis =
-                apis.map(|(key, version)| fields![short(key), short(version), short(version)]);
+            let apis = [(LIST_OFFSETS, 6), (METADATA, 10), (ELECT, 2), (REASSIGN, 0), (REASSIGNMENTS, 0), (QUORUM, 99)];
+            let apis = apis.map(|(key, version)| fields![short(key), short(version), short(version)]);
             fields![correlation, short(0), list(apis), int(0)]
         } else {
-            fields![
-                fields![correlation],
-                int(0),
-                state.answer(id, key, body(&request))
-            ]
+            fields![fields![correlation], int(0), state.answer(id, key, body(&request))]
         };
         stream.write_all(&[int(frame.len().try_into().unwrap()), frame].concat())?;
     }
@@ -132,9 +111,7 @@ impl State {
             METADATA => return self.metadata(body[0] == 0),
             REASSIGNMENTS => return [short(0), vec![0], list([])].concat(),
             LIST_OFFSETS => {
-                let answer = |it: &[u8]| {
-                    fields![it[..4], short(0), long(-1), long((100 * id).into()), int(1)]
-                };
+                let answer = |it: &[u8]| fields![it[..4], short(0), long(-1), long((100 * id).into()), int(1)];
                 return of_t(entries(&body[8..], 17).into_iter().map(answer).collect());
             }
             REASSIGN => (entries(&body[7..], 22), vec![0]),
@@ -151,10 +128,7 @@ impl State {
                 REASSIGN => *replicas = entry[5..21].chunks(4).map(number).collect(),
                 _ if *leader >= 0 => code = ELECTION_NOT_NEEDED,
                 _ => {
-                    *leader = *replicas
-                        .iter()
-                        .find(|id| self.running.contains(id))
-                        .unwrap();
+                    *leader = *replicas.iter().find(|id| self.running.contains(id)).unwrap();
                 }
             }
             fields![entry[..4], short(code), [0]]
@@ -163,35 +137,14 @@ impl State {
     }
 
     fn metadata(&self, has_topics: bool) -> Vec<u8> {
-        let brokers = (1..)
-            .zip(self.ports)
-            .filter(|(id, _)| self.running.contains(id));
-        let brokers =
-            brokers.map(|(id, port)| fields![int(id), text("127.0.0.1"), int(port.into()), [0]]);
-        let partitions = (0..)
-            .zip(&self.partitions)
-            .map(|(number, (leader, replicas))| {
-                let replicas = list(replicas.iter().copied().map(int));
-                fields![
-                    short(0),
-                    int(number),
-                    int(*leader),
-                    int(1),
-                    replicas,
-                    list([]),
-                    list([])
-                ]
-            });
-        let topic = has_topics.then(|| {
-            fields![
-                short(0),
-                text("t"),
-                [7; 16],
-                [0],
-                long_list(&partitions.collect::<Vec<_>>()),
-                int(0)
-            ]
+        let brokers = (1..).zip(self.ports).filter(|(id, _)| self.running.contains(id));
+        let brokers = brokers.map(|(id, port)| fields![int(id), text("127.0.0.1"), int(port.into()), [0]]);
+        let partitions = (0..).zip(&self.partitions).map(|(number, (leader, replicas))| {
+            let replicas = list(replicas.iter().copied().map(int));
+            fields![short(0), int(number), int(*leader), int(1), replicas, list([]), list([])]
         });
+        let topic = has_topics
+            .then(|| fields![short(0), text("t"), [7; 16], [0], long_list(&partitions.collect::<Vec<_>>()), int(0)]);
         [list(brokers), text("mock"), int(4), list(topic), int(0)].concat()
     }
 }
@@ -199,11 +152,7 @@ impl State {
 /// Encodes a list whose length takes two bytes.
 fn long_list(items: &[Vec<u8>]) -> Vec<u8> {
     let length = [(items.len() + 1) % 128 + 128, (items.len() + 1) / 128];
-    [
-        length.map(|it| u8::try_from(it).unwrap()).to_vec(),
-        items.concat(),
-    ]
-    .concat()
+    [length.map(|it| u8::try_from(it).unwrap()).to_vec(), items.concat()].concat()
 }
 
 /// Decodes a list of items of `size` bytes, whose length takes one or two bytes.
@@ -236,10 +185,7 @@ fn the_operator_can_name_the_best_replica_that_answers_or_one_that_does_not() {
         let plan = &ran.kind("live_plan")[0];
         assert_eq!(plan["class"], "C");
         assert_eq!(plan["elections"][0]["unanswered"], json!([4]));
-        assert_eq!(
-            ran.summary()["loss_account"]["entries"][0]["first_offset"],
-            first_offset
-        );
+        assert_eq!(ran.summary()["loss_account"]["entries"][0]["first_offset"], first_offset);
         cluster.assert_leader(broker);
     }
 }

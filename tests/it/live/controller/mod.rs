@@ -61,12 +61,7 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
     match key {
         FETCH if let Some(batch) = &controller.batch => {
             let records = list(batch.iter().map(|it| vec![*it]));
-            [
-                short(0),
-                int(0),
-                of_t(fields![int(0), short(0), [0; 25], int(-1), records]),
-            ]
-            .concat()
+            [short(0), int(0), of_t(fields![int(0), short(0), [0; 25], int(-1), records])].concat()
         }
         FETCH => {
             let index = usize::from(id == 3);
@@ -83,25 +78,12 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
                 fields![[1, 0, 13], int(epoch), long(end)]
             });
             let offsets = [long(0), long(0), long(0)].concat();
-            let partition = [
-                int(0),
-                short(code),
-                offsets,
-                vec![0],
-                int(-1),
-                vec![0],
-                diverging,
-            ];
+            let partition = [int(0), short(code), offsets, vec![0], int(-1), vec![0], diverging];
             [short(0), int(0), of_t(partition.concat())].concat()
         }
         REASSIGNMENTS => {
             let ids = |all: &[i32]| list(all.iter().copied().map(int));
-            let partition = fields![
-                int(0),
-                ids(&script.replicas),
-                ids(&controller.adding),
-                list([])
-            ];
+            let partition = fields![int(0), ids(&script.replicas), ids(&controller.adding), list([])];
             let running = (!controller.adding.is_empty()).then(|| of_t(partition));
             [short(0), vec![0], running.unwrap_or_else(|| list([]))].concat()
         }

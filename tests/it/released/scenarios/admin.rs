@@ -63,8 +63,7 @@ fn saved_group_offsets_are_read() {
 fn the_audit_of_every_admin_change_is_listed() {
     for archive in archives("live") {
         for host in ["leader", "target"] {
-            let (_, ran) =
-                archive.with_files(&[host], &format!("--state-dir {host}/state audit --json"));
+            let (_, ran) = archive.with_files(&[host], &format!("--state-dir {host}/state audit --json"));
             archive.assert_same_lines(&ran, "audit", &format!("{host}-audit"));
         }
     }
@@ -78,11 +77,7 @@ fn the_last_running_broker_is_found_and_its_throttle_is_reported() {
             archive.restore("leader");
             let arguments = ["--state-dir", "/srv/leader/state", "status", "--json"];
             let ran = run(tempfile::tempdir().unwrap().path(), &arguments);
-            assert_eq!(
-                ran.lines()[0]["config"],
-                "/srv/leader/server.properties",
-                "{ran:?}"
-            );
+            assert_eq!(ran.lines()[0]["config"], "/srv/leader/server.properties", "{ran:?}");
             assert!(ran.out.contains("--remove-throttle"), "{ran:?}");
         }
     }

@@ -3,9 +3,7 @@
 use krescue::engine::{VerifyStore, volume_samples};
 use serde_json::Value;
 
-use super::{
-    archives, archives_since, assert_done, assert_history, assert_includes, folder, on_host,
-};
+use super::{archives, archives_since, assert_done, assert_history, assert_includes, folder, on_host};
 use crate::released::archive::Archive;
 use crate::released::inside_alone;
 
@@ -41,8 +39,7 @@ fn a_status_line_is_merged() {
 #[test]
 fn mirror_facts_give_the_same_offsets() {
     for archive in archives("facts") {
-        let command =
-            "--now 1796079275020 mirror translate --all --facts primary.json secondary.json --json";
+        let command = "--now 1796079275020 mirror translate --all --facts primary.json secondary.json --json";
         let (_, ran) = archive.with_files(&["primary.json", "secondary.json"], command);
         archive.assert_same_lines(&ran, "translation", "translate");
     }
@@ -96,9 +93,7 @@ fn the_gaps_of_an_evacuated_copy_are_still_reported() {
         for archive in archives_since("753c681c", "bad-sectors") {
             archive.restore("copied");
             let codes = |lines: Vec<Value>| -> Vec<Value> {
-                let own = lines
-                    .iter()
-                    .filter(|it| it["kind"] == "finding" && it["partition"] == "invoices-0");
+                let own = lines.iter().filter(|it| it["kind"] == "finding" && it["partition"] == "invoices-0");
                 own.map(|it| it["code"].clone()).collect()
             };
             let today = || codes(on_host("copied", "preflight").lines());
@@ -127,29 +122,21 @@ fn known_damage_is_still_reported() {
         for archive in archives("facts") {
             archive.restore("host");
             let mut released = archive.expected_lines("preflight").into_iter();
-            let released = released
-                .find(|line| line["code"] == "crc_mismatch")
-                .unwrap();
+            let released = released.find(|line| line["code"] == "crc_mismatch").unwrap();
             let today = on_host("host", "preflight").finding("crc_mismatch");
             for field in ["partition", "file", "position", "offset", "lost_bytes"] {
                 assert_eq!(today[field], released[field], "{field}");
             }
             // The batch is below the recovery point, so only the stored file can name it.
             std::fs::remove_dir_all(folder("host").join("state/damage")).unwrap();
-            assert!(
-                !on_host("host", "preflight")
-                    .codes()
-                    .contains(&"crc_mismatch".to_owned())
-            );
+            assert!(!on_host("host", "preflight").codes().contains(&"crc_mismatch".to_owned()));
         }
     }
 }
 
 fn json_lines(text: &str) -> Vec<Value> {
     let lines = text.lines().filter(|line| !line.is_empty());
-    lines
-        .map(|line| serde_json::from_str(line).unwrap())
-        .collect()
+    lines.map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 #[test]

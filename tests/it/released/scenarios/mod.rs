@@ -26,9 +26,7 @@ fn archives(name: &str) -> impl Iterator<Item = Archive> {
 /// Opens the archive `name` of the release `first` and of each later one.
 fn archives_since(first: &str, name: &str) -> impl Iterator<Item = Archive> {
     let at = RELEASES.iter().position(|it| *it == first).unwrap();
-    RELEASES[at..]
-        .iter()
-        .map(move |commit| Archive::open(&format!("{commit}/{name}")))
+    RELEASES[at..].iter().map(move |commit| Archive::open(&format!("{commit}/{name}")))
 }
 
 fn folder(host: &str) -> PathBuf {
@@ -39,11 +37,7 @@ fn folder(host: &str) -> PathBuf {
 fn on_host(host: &str, command: &str) -> RunOutput {
     // A cleanup is applied only by the real clock, and the follower's files were written by it.
     let by_real_clock = command.starts_with("cleanup") || host == "follower";
-    let clock = if by_real_clock {
-        ""
-    } else {
-        "--now 1796041076517"
-    };
+    let clock = if by_real_clock { "" } else { "--now 1796041076517" };
     let line = format!(
         "--config {ROOT}/{host}/server.properties --state-dir {ROOT}/{host}/state --kafka-version 4.4.0 {clock} \
          {command} --json"
@@ -73,10 +67,7 @@ fn assert_includes(read: &Value, stored: &Value) {
     match (read, stored) {
         (Value::Object(_), Value::Object(fields)) => {
             for (name, value) in fields {
-                assert!(
-                    value.is_null() || !read[name].is_null(),
-                    "{name} is lost in {read}"
-                );
+                assert!(value.is_null() || !read[name].is_null(), "{name} is lost in {read}");
                 assert_includes(&read[name], value);
             }
         }
@@ -94,25 +85,19 @@ fn assert_includes(read: &Value, stored: &Value) {
 ///
 /// Opening checks the hash, which covers the steps. The file also has the verdict and the findings of each partition.
 fn open_whole(archive: &Archive, host: &str, hash: &str) -> RecoveryPlan {
-    let stored = PlanStore::new(&folder(host).join("state"))
-        .find(hash)
-        .unwrap();
+    let stored = PlanStore::new(&folder(host).join("state")).find(hash).unwrap();
     assert_eq!(stored.hash, hash);
     let mut packed = archive.bytes(&format!("{host}/state/plans/{hash}/plan.jsonl.lz4"));
     let mut lines = Vec::<Value>::new();
     while !packed.is_empty() {
         let mut line = String::new();
-        FrameDecoder::new(&mut packed)
-            .read_to_string(&mut line)
-            .unwrap();
+        FrameDecoder::new(&mut packed).read_to_string(&mut line).unwrap();
         lines.push(serde_json::from_str(&line).unwrap());
     }
     let mut written = lines.remove(0);
     for chunk in &lines {
         let dir = usize::try_from(chunk[0].as_u64().unwrap()).unwrap();
-        let partitions = written["log_dirs"][dir]["partitions"]
-            .as_array_mut()
-            .unwrap();
+        let partitions = written["log_dirs"][dir]["partitions"].as_array_mut().unwrap();
         partitions.extend(chunk[1].as_array().unwrap().iter().map(|row| {
             // A row is an array. In the plan, the verdict's fields are those of the partition.
             let mut partition = row[2].clone();

@@ -4,8 +4,7 @@ use krescue::plan::PlanKind;
 use krescue::plan::metadata::MetadataMethod;
 
 use super::{
-    archives, archives_since, assert_done, assert_history, assert_includes, assert_log_dirs,
-    on_host, open_whole,
+    archives, archives_since, assert_done, assert_history, assert_includes, assert_log_dirs, on_host, open_whole,
 };
 use crate::released::archive::Archive;
 use crate::released::inside_alone;
@@ -13,17 +12,11 @@ use crate::released::inside_alone;
 fn apply(archive: &Archive, host: &str) {
     let command = archive.text("expected/command.txt").trim();
     let hash = archive.plan_hash(&format!("{host}-plan"));
-    assert_done(
-        host,
-        &on_host(host, &format!("{command} --apply --yes {hash}")),
-    );
+    assert_done(host, &on_host(host, &format!("{command} --apply --yes {hash}")));
     let account = format!("{host}/state/plans/{hash}/loss.json");
     if archive.has(&account) {
         let audit = on_host(host, "audit").kind("audit").pop().unwrap();
-        assert_includes(
-            &audit["loss_account"],
-            &serde_json::from_str(archive.text(&account)).unwrap(),
-        );
+        assert_includes(&audit["loss_account"], &serde_json::from_str(archive.text(&account)).unwrap());
     }
 }
 
@@ -45,8 +38,7 @@ fn check_applied(first: &str, name: &str, has_undo: bool) {
             archive.restore("applied");
             assert_history(&archive, "applied");
             if has_undo {
-                let [applied, undo] =
-                    ["applied-plan", "undo-plan"].map(|name| archive.plan_hash(name));
+                let [applied, undo] = ["applied-plan", "undo-plan"].map(|name| archive.plan_hash(name));
                 let plan = open_whole(&archive, "applied", &undo);
                 assert_eq!(plan.undoes.as_ref(), Some(&applied));
                 let ran = on_host("applied", &format!("undo {applied} --apply --yes {undo}"));

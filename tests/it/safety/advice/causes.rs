@@ -40,10 +40,7 @@ fn watch_quotes_each_cause_and_gives_its_step() {
     for (fault, cause, step) in FAULTS {
         for version in VERSIONS {
             let plain = real(version, fault);
-            let composed = format!(
-                "kafka-1  | {}\n",
-                plain.trim_end().replace('\n', "\nkafka-1  | ")
-            );
+            let composed = format!("kafka-1  | {}\n", plain.trim_end().replace('\n', "\nkafka-1  | "));
             for log in [plain, composed] {
                 let (text, next) = outcome(log, 1);
                 assert!(text.contains(cause), "{version} {fault}: {text}");
@@ -58,10 +55,7 @@ fn preflight_gives_the_same_step() {
     let host = Host::new();
     for (fault, _, step) in FAULTS {
         // A log that names other log dirs is another broker's.
-        let log = real("4.4.0", fault).replace(
-            &format!("/srv/{fault}"),
-            host.path("data1").to_str().unwrap(),
-        );
+        let log = real("4.4.0", fault).replace(&format!("/srv/{fault}"), host.path("data1").to_str().unwrap());
         fs::write(host.path("logs/server.log"), log).unwrap();
         let next = host.preflight(3)["next_text"].to_string();
         assert!(next.contains(step), "{fault}: {next}");
@@ -115,21 +109,12 @@ fn an_unknown_error_takes_no_cause_from_the_errors_around_it() {
         let log = real(version, "unknown");
         let fatal = log.lines().find(|it| it.contains(" ERROR ")).unwrap();
         let (time, _) = fatal.split_once(" ERROR ").unwrap();
-        let earlier = format!(
-            "{time} ERROR No report was sent (a.Plugin)\njava.io.IOException: Permission denied\n{fatal}"
-        );
+        let earlier =
+            format!("{time} ERROR No report was sent (a.Plugin)\njava.io.IOException: Permission denied\n{fatal}");
         for log in [&log, &log.replace(fatal, &earlier)] {
             let summary = watch_with(log, &["--json"]).exits(1).summary();
-            assert!(
-                summary["text"]
-                    .to_string()
-                    .contains("class java.lang.Runtime"),
-                "{summary}"
-            );
-            assert!(
-                summary["next"].is_null() && summary["losses"] == 0,
-                "{summary}"
-            );
+            assert!(summary["text"].to_string().contains("class java.lang.Runtime"), "{summary}");
+            assert!(summary["next"].is_null() && summary["losses"] == 0, "{summary}");
         }
     }
 }

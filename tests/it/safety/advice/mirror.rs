@@ -20,14 +20,7 @@ impl Clusters {
         let home = tempfile::tempdir().unwrap();
         let packed = include_bytes!("../../../golden/mirror/policy-split-3.9.1.tar.zst");
         krescue::disk::unpack(packed, home.path()).unwrap();
-        let words = [
-            "mirror",
-            "facts",
-            "--cluster",
-            "east=east",
-            "--cluster",
-            "west=west",
-        ];
+        let words = ["mirror", "facts", "--cluster", "east=east", "--cluster", "west=west"];
         let facts = serde_json::from_str(&run(home.path(), &words).exits(0).out).unwrap();
         Self { home, facts }
     }
@@ -66,10 +59,7 @@ impl Clusters {
     /// Runs `failover --csv` and returns the file of group `billing` too.
     fn failover(&self) -> (RunOutput, Option<String>) {
         let ran = self.run(&["failover", "east->west", "--csv", "csv"]);
-        (
-            ran,
-            fs::read_to_string(self.home.path().join("csv/billing.csv")).ok(),
-        )
+        (ran, fs::read_to_string(self.home.path().join("csv/billing.csv")).ok())
     }
 
     fn lint_codes(&self) -> Vec<String> {
@@ -134,23 +124,13 @@ fn a_partition_on_another_broker_of_the_target_is_kept() {
 fn a_csv_that_could_not_be_checked_gets_a_warning() {
     let mut clusters = Clusters::corrected();
     clusters.cluster("west")["metadata"] = Value::Null;
-    assert!(has(
-        &clusters.failover().0.exits(3).codes(),
-        "target_topics_unknown"
-    ));
+    assert!(has(&clusters.failover().0.exits(3).codes(), "target_topics_unknown"));
 }
 
 #[test]
 fn translate_leaves_out_a_topic_that_the_target_lacks() {
     let mut clusters = Clusters::corrected();
-    assert_eq!(
-        clusters
-            .run(&["translate", "billing"])
-            .exits(0)
-            .kind("translation")
-            .len(),
-        1
-    );
+    assert_eq!(clusters.run(&["translate", "billing"]).exits(0).kind("translation").len(), 1);
     clusters.remove_topic("west", "orders");
     let ran = clusters.run(&["translate", "billing"]).exits(3);
     assert_eq!(ran.kind("translation"), Vec::<Value>::new());
@@ -162,22 +142,13 @@ fn the_policy_of_the_checkpoint_connector_does_not_rename_the_copies() {
     let mut clusters = Clusters::corrected();
     remove(clusters.connector("Source"), POLICY);
     let (ran, _) = clusters.failover();
-    assert_eq!(
-        ran.kind("mirrored_partition")[0]["remote_topic"],
-        "east.orders"
-    );
+    assert_eq!(ran.kind("mirrored_partition")[0]["remote_topic"], "east.orders");
 }
 
 #[test]
 fn lint_reports_different_policy_classes() {
-    let finding = Clusters::new()
-        .run(&["lint"])
-        .exits(3)
-        .finding("E-POLICY-SPLIT");
-    assert!(
-        finding["text"].as_str().unwrap().contains(POLICY),
-        "{finding}"
-    );
+    let finding = Clusters::new().run(&["lint"]).exits(3).finding("E-POLICY-SPLIT");
+    assert!(finding["text"].as_str().unwrap().contains(POLICY), "{finding}");
     assert!(!has(&Clusters::corrected().lint_codes(), "E-POLICY-SPLIT"));
 }
 
@@ -186,10 +157,7 @@ fn lint_reports_different_separators() {
     let mut clusters = Clusters::corrected();
     clusters.connector("Checkpoint")["replication.policy.separator"] = json!("_");
     let finding = clusters.run(&["lint"]).finding("E-POLICY-SPLIT");
-    assert!(
-        finding["text"].as_str().unwrap().contains("separator"),
-        "{finding}"
-    );
+    assert!(finding["text"].as_str().unwrap().contains("separator"), "{finding}");
 }
 
 #[test]
@@ -222,26 +190,17 @@ fn lint_takes_the_heartbeat_replication_factor_from_the_heartbeat_connector() {
     assert!(has(&clusters.lint_codes(), "E-RF"));
     clusters.connector("Heartbeat")["heartbeats.topic.replication.factor"] = json!("1");
     let codes = clusters.lint_codes();
-    assert!(
-        !has(&codes, "E-RF") && has(&codes, "I-POLICY-SPLIT"),
-        "{codes:?}"
-    );
+    assert!(!has(&codes, "E-RF") && has(&codes, "I-POLICY-SPLIT"), "{codes:?}");
 }
 
 #[test]
 fn lint_has_no_checkpoint_error_without_a_checkpoint_connector() {
     let mut clusters = Clusters::new();
-    remove(
-        clusters.connectors(),
-        "east->west.MirrorCheckpointConnector",
-    );
+    remove(clusters.connectors(), "east->west.MirrorCheckpointConnector");
     clusters.remove_topic("west", "east.checkpoints.internal");
     let codes = clusters.lint_codes();
     assert!(has(&codes, "I-CP-OFF"), "{codes:?}");
-    assert!(
-        !has(&codes, "E-RF") && !has(&codes, "W-CP-GONE"),
-        "{codes:?}"
-    );
+    assert!(!has(&codes, "E-RF") && !has(&codes, "W-CP-GONE"), "{codes:?}");
 }
 
 #[test]
@@ -259,11 +218,7 @@ fn a_custom_policy_is_no_all_clear() {
     for connector in ["Source", "Checkpoint"] {
         clusters.connector(connector)[POLICY] = json!("com.example.Policy");
     }
-    for command in [
-        &["flows"][..],
-        &["failover", "east->west"],
-        &["promote", "east->west"],
-    ] {
+    for command in [&["flows"][..], &["failover", "east->west"], &["promote", "east->west"]] {
         assert_eq!(clusters.run(command).exits(3).codes(), ["lag_incomplete"]);
     }
 }
@@ -274,10 +229,7 @@ fn topics_behind_a_custom_filter_are_reported_as_not_counted() {
     clusters.run(&["flows"]).exits(0);
     clusters.connector("Source")["topic.filter.class"] = json!("com.example.Filter");
     let finding = clusters.run(&["flows"]).exits(3).finding("lag_incomplete");
-    assert!(
-        finding["text"].as_str().unwrap().contains("orders"),
-        "{finding}"
-    );
+    assert!(finding["text"].as_str().unwrap().contains("orders"), "{finding}");
 }
 
 #[test]

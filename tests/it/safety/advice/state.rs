@@ -29,11 +29,7 @@ fn with_damaged_audit(options: &[&str]) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
     fs::create_dir(home.path().join("kept")).unwrap();
     fs::write(home.path().join("kept/audit.jsonl"), "{\"at\":\n").unwrap();
-    run(
-        home.path(),
-        &[&["--state-dir", "kept", "audit"], options].concat(),
-    )
-    .exits(0)
+    run(home.path(), &[&["--state-dir", "kept", "audit"], options].concat()).exits(0)
 }
 
 #[test]

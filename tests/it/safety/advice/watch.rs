@@ -12,8 +12,7 @@ use crate::support::program::{NO_BROKER, RunOutput, program, run_output};
 
 const BEGIN: &str = "INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)";
 const LOADING: &str = "INFO Loading logs from log dirs ArrayBuffer(/data) (kafka.log.LogManager)";
-const STARTED: &str =
-    "INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
+const STARTED: &str = "INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
 const UNKNOWN_ERROR: &str = "ERROR The plugin failed (com.example.Plugin)";
 const UNKNOWN_EXCEPTION: &str = "com.example.PluginException: license expired";
 
@@ -27,10 +26,7 @@ fn damaged(name: &str) -> String {
 fn log_with_step(step: usize, lines: &[&str]) -> String {
     let line = |(number, line): (usize, &&str)| {
         let (minutes, seconds) = (number * step / 60, number * step % 60);
-        if ["INFO ", "ERROR ", "FATAL "]
-            .iter()
-            .any(|level| line.starts_with(level))
-        {
+        if ["INFO ", "ERROR ", "FATAL "].iter().any(|level| line.starts_with(level)) {
             format!("[2026-12-20 09:{minutes:02}:{seconds:02},000] {line}\n")
         } else {
             format!("{line}\n")
@@ -48,15 +44,8 @@ pub(super) fn watch_with(log: impl AsRef<[u8]>, arguments: &[&str]) -> RunOutput
     let path = home.path().join("server.log");
     fs::write(&path, log).unwrap();
     let mut command = program(home.path());
-    command
-        .args([NO_BROKER, "watch", "--log", "-"])
-        .args(arguments);
-    run_output(
-        command
-            .stdin(fs::File::open(path).unwrap())
-            .output()
-            .unwrap(),
-    )
+    command.args([NO_BROKER, "watch", "--log", "-"]).args(arguments);
+    run_output(command.stdin(fs::File::open(path).unwrap()).output().unwrap())
 }
 
 /// Returns the text and the next step of the summary.
@@ -73,19 +62,13 @@ fn failure_code(log: impl AsRef<[u8]>) -> serde_json::Value {
 
 #[test]
 fn no_real_fatal_error_is_reported_as_a_kill() {
-    let fatal: Vec<_> = logs()
-        .iter()
-        .filter(|(name, _)| name.contains("-fatal-"))
-        .collect();
+    let fatal: Vec<_> = logs().iter().filter(|(name, _)| name.contains("-fatal-")).collect();
     assert!(fatal.len() > 30);
     for (name, bytes) in fatal {
         let summary = watch_with(bytes, &["--json"]).exits(1).summary();
         assert_eq!(summary["outcome"], "failed", "{name}: {summary}");
         let text = summary["text"].as_str().unwrap();
-        assert!(
-            text.contains("Exception") || text.contains("Error:"),
-            "{name}: {text}"
-        );
+        assert!(text.contains("Exception") || text.contains("Error:"), "{name}: {text}");
         assert!(!text.contains("NotControllerException"), "{name}: {text}");
     }
 }
@@ -100,10 +83,7 @@ fn a_log_that_breaks_off_after_an_error_names_that_error() {
 #[test]
 fn a_failed_rethrow_does_not_hide_the_original_error() {
     let (text, _) = outcome(&logs()["4.4.0-fatal-oom.log"], 1);
-    assert!(
-        text.ends_with("OutOfMemoryError: Java heap space"),
-        "{text}"
-    );
+    assert!(text.ends_with("OutOfMemoryError: Java heap space"), "{text}");
     assert!(!text.contains("ClassCastException"), "{text}");
 }
 
@@ -138,10 +118,7 @@ fn the_root_cause_is_reported_and_selects_the_next_step() {
         ]),
         1,
     );
-    assert!(
-        text.contains("keystore; caused by: java.nio.file.AccessDeniedException"),
-        "{text}"
-    );
+    assert!(text.contains("keystore; caused by: java.nio.file.AccessDeniedException"), "{text}");
     assert!(next.contains("cannot access that file"), "{next}");
 }
 
@@ -163,10 +140,7 @@ fn an_unrelated_earlier_error_does_not_replace_the_fatal_one() {
         ]),
         1,
     );
-    assert!(
-        text.starts_with("the startup failed: Exiting Kafka"),
-        "{text}"
-    );
+    assert!(text.starts_with("the startup failed: Exiting Kafka"), "{text}");
     assert!(next.contains("the port is taken"), "{next}");
 }
 
@@ -208,20 +182,13 @@ fn a_fatal_error_after_the_start_is_a_failure() {
         ]),
         1,
     );
-    assert!(
-        text.starts_with("the broker started and then died"),
-        "{text}"
-    );
+    assert!(text.starts_with("the broker started and then died"), "{text}");
     assert!(next.contains("a volume is full"), "{next}");
 }
 
 #[test]
 fn a_crash_loop_names_the_error_instead_of_a_kill() {
-    let ran = watch_with(
-        log(&[UNKNOWN_ERROR, UNKNOWN_EXCEPTION]).repeat(3),
-        &["--json"],
-    )
-    .exits(1);
+    let ran = watch_with(log(&[UNKNOWN_ERROR, UNKNOWN_EXCEPTION]).repeat(3), &["--json"]).exits(1);
     let progress = ran.kind("progress").pop().unwrap();
     let text = progress["crash_loop"].as_str().unwrap();
     assert!(text.contains("each with an error"), "{text}");
@@ -238,23 +205,16 @@ fn a_diverged_metadata_log_gets_a_next_step() {
         1,
     );
     assert!(next.contains("krescue metadata repair --refetch"), "{next}");
-    assert!(
-        next.contains("Never empty the log of the only controller"),
-        "{next}"
-    );
+    assert!(next.contains("Never empty the log of the only controller"), "{next}");
 }
 
 #[test]
 fn a_hang_after_a_bad_snapshot_is_reported_with_its_first_error() {
     for version in ["3.9.1", "4.4.0"] {
-        for (damage, exception) in [
-            ("truncated", "that broker was not registered"),
-            ("empty", "NoSuchElementException"),
-        ] {
-            let (text, next) = outcome(
-                damaged(&format!("{version}-broker-only-snapshot-{damage}")),
-                1,
-            );
+        for (damage, exception) in
+            [("truncated", "that broker was not registered"), ("empty", "NoSuchElementException")]
+        {
+            let (text, next) = outcome(damaged(&format!("{version}-broker-only-snapshot-{damage}")), 1);
             assert!(text.starts_with("the startup hangs"), "{text}");
             assert!(text.contains(exception), "{text}");
             assert!(next.contains("krescue metadata check"), "{next}");
@@ -267,18 +227,10 @@ fn watch_ends_on_a_hang_although_the_log_stays_open() {
     let home = tempfile::tempdir().unwrap();
     let mut command = program(home.path());
     command.args([NO_BROKER, "watch", "--log", "-", "--json"]);
-    let mut child = command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let mut input = child.stdin.take().unwrap();
-    input
-        .write_all(damaged("3.9.1-broker-only-snapshot-empty").as_bytes())
-        .unwrap();
-    let summary = run_output(child.wait_with_output().unwrap())
-        .exits(1)
-        .summary();
+    input.write_all(damaged("3.9.1-broker-only-snapshot-empty").as_bytes()).unwrap();
+    let summary = run_output(child.wait_with_output().unwrap()).exits(1).summary();
     assert_eq!(summary["outcome"], "hung");
     drop(input);
 }
@@ -290,10 +242,7 @@ fn a_signal_that_ends_a_hang_is_not_the_cause() {
     let mut boots = Boots::default();
     LogReader::new().feed(text.as_bytes(), |event| boots.take(event));
     let end = &boots.last().unwrap().end;
-    assert!(
-        matches!(end, Some(BootEnd::Died { cause }) if cause.contains("hangs")),
-        "{end:?}"
-    );
+    assert!(matches!(end, Some(BootEnd::Died { cause }) if cause.contains("hangs")), "{end:?}");
 }
 
 #[test]

@@ -41,9 +41,7 @@ impl Node {
     }
 
     fn preflight(&self, version: &str) -> RunOutput {
-        self.run(&format!(
-            "--config server.properties --kafka-version {version} preflight --structure --json"
-        ))
+        self.run(&format!("--config server.properties --kafka-version {version} preflight --structure --json"))
     }
 }
 
@@ -55,9 +53,5 @@ fn config_findings(ran: &RunOutput) -> Vec<Value> {
 }
 
 fn text_of(finding: &Value) -> String {
-    format!(
-        "{} {}",
-        finding["text"].as_str().unwrap(),
-        finding["next"].as_str().unwrap()
-    )
+    format!("{} {}", finding["text"].as_str().unwrap(), finding["next"].as_str().unwrap())
 }

@@ -22,25 +22,14 @@ fn assert_suggests(node: &Node, words: &str, log_dir: &str) {
     assert_ne!(ran.exit, 0, "{said}");
     let advice = format!("--log-dirs {} instead", node.path(log_dir).display());
     assert!(said.contains(&advice), "{words}: {said}");
-    for harmful in [
-        "format",
-        "Move it",
-        "move it",
-        "Move the directory",
-        "from log.dirs",
-        "SAFE TO START",
-    ] {
+    for harmful in ["format", "Move it", "move it", "Move the directory", "from log.dirs", "SAFE TO START"] {
         assert!(!said.contains(harmful), "{words}: {said}");
     }
 }
 
 #[test]
 fn preflight_suggests_the_log_dir_inside() {
-    assert_suggests(
-        &mounted("kafka-log1", ""),
-        "--log-dirs mount preflight",
-        "mount/kafka-log1",
-    );
+    assert_suggests(&mounted("kafka-log1", ""), "--log-dirs mount preflight", "mount/kafka-log1");
 }
 
 #[test]
@@ -52,30 +41,14 @@ fn a_log_dir_two_levels_down_is_found() {
 #[test]
 fn the_other_commands_suggest_it_too() {
     let node = mounted("kafka-log1", "");
-    for command in [
-        "scan",
-        "verify",
-        "recover",
-        "cleanup --leftovers",
-        "segments",
-        "volumes",
-        "status",
-    ] {
-        assert_suggests(
-            &node,
-            &format!("--log-dirs mount {command}"),
-            "mount/kafka-log1",
-        );
+    for command in ["scan", "verify", "recover", "cleanup --leftovers", "segments", "volumes", "status"] {
+        assert_suggests(&node, &format!("--log-dirs mount {command}"), "mount/kafka-log1");
     }
 }
 
 #[test]
 fn scan_suggests_it_beside_a_log_dir_that_is_right() {
-    assert_suggests(
-        &mounted("kafka-log1", ""),
-        "--log-dirs data1,mount scan",
-        "mount/kafka-log1",
-    );
+    assert_suggests(&mounted("kafka-log1", ""), "--log-dirs data1,mount scan", "mount/kafka-log1");
 }
 
 #[test]
@@ -103,19 +76,9 @@ fn fix_changes_nothing_in_the_mount_point() {
 #[test]
 fn a_formatted_mount_point_does_not_get_the_advice_to_move_the_data_away() {
     let node = mounted("kafka-log1", "");
-    fs::copy(
-        node.path("mount/kafka-log1/meta.properties"),
-        node.path("mount/meta.properties"),
-    )
-    .unwrap();
+    fs::copy(node.path("mount/kafka-log1/meta.properties"), node.path("mount/meta.properties")).unwrap();
     let ran = node.run("--log-dirs mount preflight --structure --json");
     let findings = ran.kind("finding");
-    let finding = findings
-        .iter()
-        .find(|line| line["file"] == "kafka-log1")
-        .unwrap();
-    assert!(
-        text_of(finding).contains("name it as the log dir"),
-        "{finding}"
-    );
+    let finding = findings.iter().find(|line| line["file"] == "kafka-log1").unwrap();
+    assert!(text_of(finding).contains("name it as the log dir"), "{finding}");
 }

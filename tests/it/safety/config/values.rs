@@ -34,21 +34,11 @@ fn a_valid_configuration_has_no_finding() {
 #[test]
 fn a_value_with_a_unit_is_fatal_and_names_key_file_and_line() {
     let node = Node::with("log.retention.ms=7d");
-    let finding = only_finding(
-        &node,
-        "4.4.0",
-        "fatal",
-        &["log.retention.ms=\"7d\"", "unit"],
-    );
+    let finding = only_finding(&node, "4.4.0", "fatal", &["log.retention.ms=\"7d\"", "unit"]);
     assert_eq!(finding["code"], "config_invalid");
     assert_eq!(finding["at_boot"], "exits");
     assert_eq!(finding["line"], Node::LINES + 1);
-    assert!(
-        finding["file"]
-            .as_str()
-            .unwrap()
-            .ends_with("/server.properties")
-    );
+    assert!(finding["file"].as_str().unwrap().ends_with("/server.properties"));
 }
 
 #[test]
@@ -88,21 +78,13 @@ fn an_override_replaces_the_value_of_the_file() {
     let overrides = [("num.partitions", "3"), ("num.io.threads", "many")];
     let overrides = overrides.map(|(key, value)| (key.to_owned(), value.to_owned()));
     let issues = ConfigCheck::new(&file, overrides.into()).issues(KafkaVersion::new(4, 4, 0));
-    let found: Vec<_> = issues
-        .iter()
-        .map(|it| (it.key.as_str(), it.origin))
-        .collect();
+    let found: Vec<_> = issues.iter().map(|it| (it.key.as_str(), it.origin)).collect();
     assert_eq!(found, [("num.io.threads", ConfigOrigin::Override)]);
 }
 
 #[test]
 fn a_value_that_recovery_needs_is_a_finding_and_not_a_usage_error() {
-    only_finding(
-        &Node::with("log.segment.bytes=1G"),
-        "4.4.0",
-        "fatal",
-        &["log.segment.bytes"],
-    );
+    only_finding(&Node::with("log.segment.bytes=1G"), "4.4.0", "fatal", &["log.segment.bytes"]);
 }
 
 #[test]
@@ -118,26 +100,14 @@ fn a_malformed_escape_is_a_finding() {
 
 #[test]
 fn a_listener_has_its_own_values() {
-    let node = Node::with(
-        "listener.name.plaintext.max.connections=many\nlistener.name.unused.max.connections=many",
-    );
-    only_finding(
-        &node,
-        "4.4.0",
-        "fatal",
-        &["listener.name.plaintext.max.connections"],
-    );
+    let node = Node::with("listener.name.plaintext.max.connections=many\nlistener.name.unused.max.connections=many");
+    only_finding(&node, "4.4.0", "fatal", &["listener.name.plaintext.max.connections"]);
 }
 
 #[test]
 fn a_controller_that_is_not_a_voter_is_fatal() {
     let node = Node::with("controller.quorum.voters=2@127.0.0.1:0");
-    only_finding(
-        &node,
-        "4.4.0",
-        "fatal",
-        &["controller.quorum.voters", "node.id"],
-    );
+    only_finding(&node, "4.4.0", "fatal", &["controller.quorum.voters", "node.id"]);
 }
 
 #[test]
@@ -162,9 +132,7 @@ fn the_value_of_a_file_provider_is_checked_and_not_printed() {
 
 #[test]
 fn a_missing_file_of_a_provider_is_fatal() {
-    let node = Node::with(&format!(
-        "{FILE_PROVIDER}\nssl.key.password=${{file:{{home}}/gone:key}}"
-    ));
+    let node = Node::with(&format!("{FILE_PROVIDER}\nssl.key.password=${{file:{{home}}/gone:key}}"));
     only_finding(&node, "4.4.0", "fatal", &["/gone", "does not exist"]);
 }
 
@@ -188,10 +156,7 @@ fn the_authorizer_of_zookeeper_mode_is_replaced_on_a_kraft_node() {
     let node = Node::with("authorizer.class.name=kafka.security.authorizer.AclAuthorizer");
     for (version, severity) in [("3.9.1", "fatal"), ("4.4.0", "warning")] {
         let finding = only_finding(&node, version, severity, &["AclAuthorizer"]);
-        assert!(
-            finding["next"].to_string().contains("StandardAuthorizer"),
-            "{finding}"
-        );
+        assert!(finding["next"].to_string().contains("StandardAuthorizer"), "{finding}");
     }
 }
 
@@ -202,16 +167,8 @@ fn a_plugin_is_looked_for_in_the_jars_of_the_installation() {
     for dir in ["config", "libs"] {
         fs::create_dir(node.path(dir)).unwrap();
     }
-    fs::rename(
-        node.path("server.properties"),
-        node.path("config/server.properties"),
-    )
-    .unwrap();
-    fs::write(
-        node.path("libs/reporter.jar"),
-        "PK\x01\x02com/example/Reporter.class",
-    )
-    .unwrap();
+    fs::rename(node.path("server.properties"), node.path("config/server.properties")).unwrap();
+    fs::write(node.path("libs/reporter.jar"), "PK\x01\x02com/example/Reporter.class").unwrap();
     let ran = node.run("--config config/server.properties preflight --structure --json");
     assert_eq!(config_findings(&ran), [Value::Null; 0]);
 }
@@ -229,25 +186,15 @@ fn without_a_known_release_only_what_all_releases_reject_is_fatal() {
     fs::remove_dir_all(node.path("data1/__cluster_metadata-0")).unwrap();
     let ran = node.run("--config server.properties preflight --structure --json");
     let findings = config_findings(&ran);
-    let severities: Vec<_> = findings
-        .iter()
-        .map(|it| (&it["line"], &it["severity"]))
-        .collect();
-    assert_eq!(
-        severities,
-        [(&8.into(), &"fatal".into()), (&7.into(), &"warning".into())]
-    );
+    let severities: Vec<_> = findings.iter().map(|it| (&it["line"], &it["severity"])).collect();
+    assert_eq!(severities, [(&8.into(), &"fatal".into()), (&7.into(), &"warning".into())]);
     assert!(text_of(&findings[1]).contains("--kafka-version"));
 }
 
 #[test]
 fn without_a_file_the_output_says_that_the_configuration_was_not_checked() {
     let ran = Node::with("").run("--log-dirs data1,data2 preflight --structure");
-    assert!(
-        ran.out.contains("configuration was not checked"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("configuration was not checked"), "{}", ran.out);
 }
 
 #[test]
@@ -256,33 +203,20 @@ fn status_counts_a_bad_value() {
         let ran = Node::with(lines).run("--config server.properties status --json");
         ran.lines()[0]["preflight"]["fatal"].clone()
     };
-    assert_eq!(
-        (fatal(""), fatal("log.retention.ms=7d")),
-        (0.into(), 1.into())
-    );
+    assert_eq!((fatal(""), fatal("log.retention.ms=7d")), (0.into(), 1.into()));
 }
 
 #[test]
 fn a_file_without_any_sign_of_a_mode_is_a_warning() {
     let node = Node::with("");
-    let text = format!(
-        "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={}\n",
-        node.path("data1").display()
-    );
+    let text = format!("node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={}\n", node.path("data1").display());
     fs::write(node.path("server.properties"), text).unwrap();
-    only_finding(
-        &node,
-        "4.4.0",
-        "warning",
-        &["neither process.roles nor zookeeper.connect"],
-    );
+    only_finding(&node, "4.4.0", "warning", &["neither process.roles nor zookeeper.connect"]);
 }
 
 #[test]
 fn a_log_dir_that_was_dropped_from_the_list_is_a_loss() {
-    let ran = Node::with("log.dirs={home}/data1")
-        .preflight("4.4.0")
-        .exits(3);
+    let ran = Node::with("log.dirs={home}/data1").preflight("4.4.0").exits(3);
     let mut findings = ran.kind("finding");
     findings.retain(|line| line["severity"] == "loss");
     assert_eq!(findings.len(), 1, "{findings:#?}");
@@ -309,11 +243,7 @@ fn a_missing_partition_dir_with_records_is_a_loss() {
 fn a_missing_partition_dir_that_may_be_new_is_a_warning() {
     let node = Node::with("");
     for name in ["recovery-point", "replication"] {
-        fs::write(
-            node.path(&format!("data1/{name}-offset-checkpoint")),
-            "0\n0\n",
-        )
-        .unwrap();
+        fs::write(node.path(&format!("data1/{name}-offset-checkpoint")), "0\n0\n").unwrap();
     }
     let findings = without_orders_1(&node);
     assert_eq!(findings.len(), 1, "{findings:#?}");

@@ -33,25 +33,11 @@ fn krescue(tree: &Tree, words: &str) -> RunOutput {
 fn assert_fix_writes_version_0(options: &str) {
     let tree = broker();
     tree.write("d1/meta.properties", "version=x\n");
-    krescue(
-        &tree,
-        &format!("{options} preflight --fix --apply --yes-to-all"),
-    )
-    .exits(0);
+    krescue(&tree, &format!("{options} preflight --fix --apply --yes-to-all")).exits(0);
     let written = fs::read_to_string(tree.path("d1/meta.properties")).unwrap();
-    let mut lines: Vec<&str> = written
-        .lines()
-        .filter(|line| !line.starts_with('#'))
-        .collect();
+    let mut lines: Vec<&str> = written.lines().filter(|line| !line.starts_with('#')).collect();
     lines.sort_unstable();
-    assert_eq!(
-        lines,
-        [
-            "broker.id=1",
-            "cluster.id=MkU3OEVBNTcwNTJENDM2Qg",
-            "version=0"
-        ]
-    );
+    assert_eq!(lines, ["broker.id=1", "cluster.id=MkU3OEVBNTcwNTJENDM2Qg", "version=0"]);
 }
 
 #[test]
@@ -66,11 +52,7 @@ fn fix_writes_version_0_without_the_configuration() {
 
 #[test]
 fn a_healthy_broker_is_assumed_to_be_3_9_and_needs_no_metadata_log() {
-    let ran = krescue(
-        &broker(),
-        "--config server.properties preflight --structure --json",
-    )
-    .exits(0);
+    let ran = krescue(&broker(), "--config server.properties preflight --structure --json").exits(0);
     assert_eq!(ran.kind("run")[0]["kafka_version"], "3.9.0");
     assert!(!ran.out.contains("__cluster_metadata"), "{}", ran.out);
 }
@@ -79,11 +61,7 @@ fn a_healthy_broker_is_assumed_to_be_3_9_and_needs_no_metadata_log() {
 fn a_file_of_version_1_is_fatal() {
     let tree = broker();
     tree.add_log_dir("d2", 2);
-    let ran = krescue(
-        &tree,
-        "--config server.properties preflight --structure --json",
-    )
-    .exits(3);
+    let ran = krescue(&tree, "--config server.properties preflight --structure --json").exits(3);
     let finding = ran.finding("meta_properties");
     assert_eq!(finding["severity"], "fatal");
     assert!(text_of(&finding).contains("version=1"), "{finding}");
@@ -100,11 +78,7 @@ fn files_that_cannot_be_fixed_get_no_advice_to_format() {
 
 #[test]
 fn a_failed_disk_gets_no_advice_about_formatting_or_the_metadata_log() {
-    let ran = krescue(
-        &broker(),
-        "--config server.properties preflight --failed d1",
-    )
-    .exits(3);
+    let ran = krescue(&broker(), "--config server.properties preflight --failed d1").exits(3);
     for kraft_only in ["kafka-storage", "metadata.log.dir"] {
         assert!(!ran.out.contains(kraft_only), "{}", ran.out);
     }

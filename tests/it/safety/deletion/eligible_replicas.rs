@@ -34,8 +34,7 @@ impl StoppedNode {
 
     fn run(&self, command: &str) -> RunOutput {
         let now = &self.live["at_ms"];
-        let line =
-            format!("--log-dirs data1,data2,data3 --kafka-version 4.4.0 --now {now} {command}");
+        let line = format!("--log-dirs data1,data2,data3 --kafka-version 4.4.0 --now {now} {command}");
         run(self.home.path(), &line.split(' ').collect::<Vec<_>>())
     }
 

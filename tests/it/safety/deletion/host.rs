@@ -28,17 +28,10 @@ impl Host {
         let home = tempfile::tempdir().unwrap();
         let crashed_at = krescue::demo::write_crashed(home.path()).unwrap().now.0;
         let now = crashed_at + 30 * DAY_MS;
-        let host = Self {
-            home,
-            crashed_at,
-            now,
-        };
+        let host = Self { home, crashed_at, now };
         // No command is to reach a broker that runs on this machine.
         let config = fs::read_to_string(host.path("server.properties")).unwrap();
-        host.write(
-            "server.properties",
-            &config.replace(":9092", ":0").replace(":9093", ":0"),
-        );
+        host.write("server.properties", &config.replace(":9092", ":0").replace(":9093", ":0"));
         host.set_last_write(now);
         host
     }
@@ -69,14 +62,8 @@ impl Host {
     }
 
     pub(super) fn run(&self, options: &str, command: &str) -> RunOutput {
-        let line = format!(
-            "--kafka-version 4.4.0 --now {} {options} {command}",
-            self.now
-        );
-        run(
-            self.home.path(),
-            &line.split_whitespace().collect::<Vec<_>>(),
-        )
+        let line = format!("--kafka-version 4.4.0 --now {} {options} {command}", self.now);
+        run(self.home.path(), &line.split_whitespace().collect::<Vec<_>>())
     }
 }
 

@@ -14,10 +14,7 @@ const PAGE: usize = 4096;
 fn full_volume(stale_bytes: usize) -> Tree {
     let tree = Tree::t4();
     tree.write("d1/.kafka_cleanshutdown", "");
-    tree.write(
-        "d1/t-0/00000000000000000007.log.deleted",
-        vec![7; stale_bytes],
-    );
+    tree.write("d1/t-0/00000000000000000007.log.deleted", vec![7; stale_bytes]);
     mount_tmpfs(&tree.path("volume"), "size=2m");
     copy_tree(&tree.path("d1"), &tree.path("volume/d1"));
     let mut filler = fs::File::create(tree.path("volume/filler")).unwrap();
@@ -74,12 +71,7 @@ fn a_cleanup_reports_a_shortage_only_if_the_verdict_after_it_does() {
     for (pages, is_short) in [(3, true), (6, false)] {
         let tree = full_volume(pages * PAGE);
         let ran = cleanup(&tree, "--apply --yes-to-all").exits(0);
-        assert_eq!(
-            ran.out.contains("Kafka needs about"),
-            is_short,
-            "{}",
-            ran.out
-        );
+        assert_eq!(ran.out.contains("Kafka needs about"), is_short, "{}", ran.out);
         let ran = run(&tree.path("."), &["--log-dirs", "volume/d1", "preflight"]);
         assert_eq!(ran.out.contains("[no_space]"), is_short, "{}", ran.out);
     }
@@ -114,14 +106,7 @@ fn startup_needs_no_new_blocks_for_the_files_that_it_replaces() {
         for text in ["\"no_space\"", "(2.40 MiB of that is headroom)"] {
             assert_eq!(out.contains(text), is_short, "{bytes} bytes: {text}");
         }
-        let words = [
-            "--log-dirs",
-            "volume/d1",
-            "--kafka-version",
-            "4.4.0",
-            "scan",
-            "--json",
-        ];
+        let words = ["--log-dirs", "volume/d1", "--kafka-version", "4.4.0", "scan", "--json"];
         let ran = run(&tree.path("."), &words);
         assert!(ran.lines().len() > 300, "{}", ran.err);
         assert!(!ran.out.contains("too little for the startup"));

@@ -2,9 +2,7 @@
 
 use std::fs;
 
-use super::host::{
-    CONFIG, DIRS_ONLY, FREE_ALL, Host, PAST_RETENTION, topics_deleted_from, verdicts,
-};
+use super::host::{CONFIG, DIRS_ONLY, FREE_ALL, Host, PAST_RETENTION, topics_deleted_from, verdicts};
 
 const CACHE: &str = "data2/remote-log-index-cache";
 
@@ -12,8 +10,7 @@ const CACHE: &str = "data2/remote-log-index-cache";
 fn deletes_orders(host: &Host, options: &str, more: &str) -> [bool; 2] {
     host.write("topics", &format!("orders retention.ms=86400000,{more}\n"));
     let options = format!("{options} --topic-config topics");
-    [PAST_RETENTION, FREE_ALL]
-        .map(|command| topics_deleted_from(&host.run(&options, command)).contains("orders"))
+    [PAST_RETENTION, FREE_ALL].map(|command| topics_deleted_from(&host.run(&options, command)).contains("orders"))
 }
 
 fn with_index_cache(host: Host) -> Host {
@@ -94,8 +91,7 @@ fn emptying_the_index_cache_keeps_the_sign() {
     let host = with_index_cache(Host::new());
     let index = format!("{CACHE}/0_x.index");
     host.write(&index, "cached");
-    let command =
-        format!("{DIRS_ONLY} --kafka-version 4.4.0 cleanup --leftovers --apply --yes-to-all");
+    let command = format!("{DIRS_ONLY} --kafka-version 4.4.0 cleanup --leftovers --apply --yes-to-all");
     let words: Vec<_> = command.split(' ').collect();
     crate::support::program::run(&host.path("."), &words).exits(0);
     assert!(!host.path(&index).exists());

@@ -32,8 +32,7 @@ fn is_reported(text: &str, code: &str, words: &str) {
 
 #[test]
 fn a_byte_order_mark_is_ignored() {
-    let text =
-        format!("\u{feff}Topic: orders\tPartitionCount: 3\tConfigs: retention.ms={NINETY_DAYS}\n");
+    let text = format!("\u{feff}Topic: orders\tPartitionCount: 3\tConfigs: retention.ms={NINETY_DAYS}\n");
     assert_eq!(retention_of_orders(&text), NINETY_DAYS);
 }
 
@@ -48,20 +47,12 @@ fn kafka_configs_output_is_used_and_topics_of_other_brokers_raise_no_alarm() {
 
 #[test]
 fn a_partition_name_is_reported() {
-    is_reported(
-        "orders-0 retention.ms=-1",
-        "topic_config_unused",
-        "write orders.",
-    );
+    is_reported("orders-0 retention.ms=-1", "topic_config_unused", "write orders.");
 }
 
 #[test]
 fn a_misspelled_topic_is_reported() {
-    is_reported(
-        "ordres retention.ms=-1",
-        "topic_config_unused",
-        "topics line 2",
-    );
+    is_reported("ordres retention.ms=-1", "topic_config_unused", "topics line 2");
 }
 
 #[test]
@@ -75,11 +66,7 @@ fn a_misspelled_key_is_reported() {
 
 #[test]
 fn an_invalid_value_is_reported() {
-    is_reported(
-        "orders retention.ms=90d",
-        "topic_config_unknown",
-        "topics line 2",
-    );
+    is_reported("orders retention.ms=90d", "topic_config_unknown", "topics line 2");
 }
 
 #[test]
@@ -96,8 +83,7 @@ fn a_colon_after_the_topic_is_an_error() {
 
 #[test]
 fn a_kafka_configs_line_without_its_heading_is_an_error() {
-    let text =
-        "  retention.ms=-1 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=-1}\n";
+    let text = "  retention.ms=-1 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=-1}\n";
     let ran = with_file(text, PAST_RETENTION).exits(2);
     assert!(ran.err.contains("topics line 1"), "{}", ran.err);
 }

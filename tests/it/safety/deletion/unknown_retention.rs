@@ -4,9 +4,7 @@ use std::fs::File;
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use super::host::{
-    CONFIG, DIRS_ONLY, FREE_ALL, Host, PAST_RETENTION, topics_deleted_from, verdicts,
-};
+use super::host::{CONFIG, DIRS_ONLY, FREE_ALL, Host, PAST_RETENTION, topics_deleted_from, verdicts};
 use crate::cli::watch::{BEGUN, say};
 use crate::support::fake_broker::FakeBroker;
 use crate::support::program::program;
@@ -68,9 +66,7 @@ fn free_offers_a_topic_of_unknown_retention_only_as_data_loss() {
 
 #[test]
 fn segments_predicts_no_deletion_by_an_assumed_limit() {
-    let ran = Host::new()
-        .run(DIRS_ONLY, "segments orders-0 --json")
-        .exits(3);
+    let ran = Host::new().run(DIRS_ONLY, "segments orders-0 --json").exits(3);
     assert_eq!(verdicts(&ran), ["held retention_unknown"; 2]);
     let log = &ran.kind("retention")[0];
     assert_eq!(log["retention_known"], false);
@@ -94,9 +90,7 @@ fn a_what_if_limit_replaces_an_unknown_one() {
 
 #[test]
 fn server_properties_alone_do_not_rule_out_topic_overrides() {
-    let ran = Host::without_metadata()
-        .run(CONFIG, PAST_RETENTION)
-        .exits(3);
+    let ran = Host::without_metadata().run(CONFIG, PAST_RETENTION).exits(3);
     assert!(topics_deleted_from(&ran).is_empty());
     let next = ran.finding("retention_unknown")["next"].to_string();
     assert!(next.contains("--topic-config FILE"), "{next}");
@@ -132,8 +126,5 @@ fn watch_predicts_no_first_pass_by_an_assumed_limit() {
     drop(broker);
     watch.wait().unwrap();
     let line = line.unwrap();
-    assert!(
-        line.contains("is unknown") && !line.contains("retention deletes"),
-        "{line}"
-    );
+    assert!(line.contains("is unknown") && !line.contains("retention deletes"), "{line}");
 }

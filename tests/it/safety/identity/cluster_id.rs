@@ -21,10 +21,7 @@ fn run_named(cluster: &Scripted, line: &str) -> RunOutput {
 /// Makes the host's `server.properties` name `address` as its listener.
 fn set_listener(cluster: &Scripted, address: &str) {
     let log_dir = cluster.tree.path("d1");
-    let text = format!(
-        "node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}\n",
-        log_dir.display()
-    );
+    let text = format!("node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}\n", log_dir.display());
     cluster.tree.write("server.properties", text);
 }
 
@@ -61,10 +58,7 @@ refused_on_another_cluster! {
 fn another_cluster_at_the_configured_listener_is_refused() {
     let cluster = other_cluster();
     set_listener(&cluster, &cluster.address());
-    assert_refused(
-        &cluster,
-        cluster.run(&format!("{DELETE} --apply --yes-to-all")),
-    );
+    assert_refused(&cluster, cluster.run(&format!("{DELETE} --apply --yes-to-all")));
 }
 
 #[test]
@@ -78,13 +72,7 @@ fn another_cluster_in_the_client_configuration_is_refused() {
 #[test]
 fn log_dirs_without_a_configuration_are_compared() {
     let cluster = other_cluster();
-    let words = [
-        "--log-dirs",
-        "d1",
-        "--bootstrap",
-        &cluster.address(),
-        "replicas",
-    ];
+    let words = ["--log-dirs", "d1", "--bootstrap", &cluster.address(), "replicas"];
     assert_refused(&cluster, run(&cluster.tree.path("."), &words));
 }
 
@@ -177,9 +165,7 @@ fn recover_does_not_ask_another_cluster_about_replicas() {
 #[test]
 fn replicas_in_an_unconfirmed_cluster_are_no_evidence_for_a_truncation() {
     let cluster = Scripted::start();
-    cluster
-        .tree
-        .write("d1/meta.properties", "version=0\nbroker.id=1\n");
+    cluster.tree.write("d1/meta.properties", "version=0\nbroker.id=1\n");
     let ran = run_named(&cluster, "truncate t-0 --to-offset 100");
     let err = ran.exits(4).err;
     assert!(err.contains("this may be the last copy"), "{err}");

@@ -9,14 +9,7 @@ fn replicas_pane(cluster: &Scripted) -> Terminal {
     let path = |name| cluster.tree.path(name).display().to_string();
     let (config, recording) = (path("server.properties"), path("recording"));
     let address = cluster.address();
-    let words = [
-        "--config",
-        &config,
-        "--bootstrap",
-        &address,
-        "--record",
-        &recording,
-    ];
+    let words = ["--config", &config, "--bootstrap", &address, "--record", &recording];
     let mut terminal = Terminal::krescue(&words, &cluster.tree.path("."), (200, 40));
     terminal.see("t-0");
     terminal.type_keys("5");
@@ -33,9 +26,7 @@ fn the_dashboard_does_not_read_another_cluster() {
     let cluster = Scripted::start();
     cluster.script().cluster_id = OTHER_ID;
     let mut terminal = replicas_pane(&cluster);
-    terminal.wait_for("both ids", |screen| {
-        screen.contains(OTHER_ID) && screen.contains(OUR_ID)
-    });
+    terminal.wait_for("both ids", |screen| screen.contains(OTHER_ID) && screen.contains(OUR_ID));
     quit(terminal);
     assert_eq!(cluster.script().reads, 0);
 }

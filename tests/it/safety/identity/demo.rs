@@ -29,12 +29,7 @@ impl Demo {
         let words = [&["--bootstrap", &address, "demo"], scenario].concat();
         let mut terminal = Terminal::krescue(&words, temp.path(), (160, 40));
         terminal.see("Demo: ");
-        Self {
-            terminal,
-            production,
-            address,
-            temp,
-        }
+        Self { terminal, production, address, temp }
     }
 
     fn folder(&self) -> PathBuf {

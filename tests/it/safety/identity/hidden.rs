@@ -49,10 +49,7 @@ fn a_broker_whose_disk_is_unknown_is_not_in_sync_for_a_restricted_client() {
 fn describe_on_all_topics_is_enough_to_be_in_sync() {
     let cluster = Scripted::start();
     cluster.script().may_describe_cluster = false;
-    let out = cluster
-        .run("replicas --broker 2 --wait-in-sync 1h")
-        .exits(0)
-        .out;
+    let out = cluster.run("replicas --broker 2 --wait-in-sync 1h").exits(0).out;
     assert!(out.contains("all in sync"), "{out}");
 }
 
@@ -72,8 +69,7 @@ fn unknown_groups(may_describe_cluster: bool, line: &str) -> serde_json::Value {
     cluster.run(line).exits(3).lines()[0]["groups_unasked"].clone()
 }
 
-const HIDDEN_GROUPS: &str =
-    "ACLs may hide consumer groups: this client has no Describe permission on the cluster";
+const HIDDEN_GROUPS: &str = "ACLs may hide consumer groups: this client has no Describe permission on the cluster";
 
 #[test]
 fn delete_records_reports_that_groups_may_be_hidden() {
@@ -102,25 +98,14 @@ fn mirror_does_not_take_hidden_groups_for_none() {
     let facts = &ran.lines()[0]["facts"]["clusters"]["a"];
     assert_eq!(facts["live_groups"], json!(null));
     let finding = json!({"place": "groups", "text": HIDDEN_GROUPS});
-    assert!(
-        facts["findings"].as_array().unwrap().contains(&finding),
-        "{facts}"
-    );
+    assert!(facts["findings"].as_array().unwrap().contains(&finding), "{facts}");
 }
 
 #[test]
 fn a_failover_warns_that_groups_may_be_hidden() {
     let cluster = without_permissions();
-    cluster
-        .tree
-        .write("mm2.properties", "clusters=a,b\na->b.enabled=true\n");
-    let sources = format!(
-        "--mm2 mm2.properties --cluster a=./d1 --cluster b={}",
-        cluster.address()
-    );
-    let out = cluster
-        .run(&format!("mirror failover a->b {sources}"))
-        .exits(3)
-        .out;
+    cluster.tree.write("mm2.properties", "clusters=a,b\na->b.enabled=true\n");
+    let sources = format!("--mm2 mm2.properties --cluster a=./d1 --cluster b={}", cluster.address());
+    let out = cluster.run(&format!("mirror failover a->b {sources}")).exits(3).out;
     assert!(out.contains(&format!("b groups: {HIDDEN_GROUPS}")), "{out}");
 }

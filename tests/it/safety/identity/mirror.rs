@@ -13,28 +13,14 @@ fn facts(cluster: &Scripted, id: &'static str, sources: &str) -> RunOutput {
 
 #[test]
 fn another_cluster_under_its_own_alias_is_read() {
-    let ran = facts(
-        &Scripted::start(),
-        OTHER_ID,
-        "--cluster a=./d1 --cluster b=LIVE",
-    );
-    assert_eq!(
-        ran.exits(0).lines()[0]["facts"]["clusters"]["b"]["cluster_id"],
-        OTHER_ID
-    );
+    let ran = facts(&Scripted::start(), OTHER_ID, "--cluster a=./d1 --cluster b=LIVE");
+    assert_eq!(ran.exits(0).lines()[0]["facts"]["clusters"]["b"]["cluster_id"], OTHER_ID);
 }
 
 #[test]
 fn log_dirs_and_brokers_of_one_cluster_share_an_alias() {
-    let ran = facts(
-        &Scripted::start(),
-        OUR_ID,
-        "--cluster a=./d1 --cluster a=LIVE",
-    );
-    assert_eq!(
-        ran.exits(0).lines()[0]["facts"]["clusters"]["a"]["cluster_id"],
-        OUR_ID
-    );
+    let ran = facts(&Scripted::start(), OUR_ID, "--cluster a=./d1 --cluster a=LIVE");
+    assert_eq!(ran.exits(0).lines()[0]["facts"]["clusters"]["a"]["cluster_id"], OUR_ID);
 }
 
 #[test]

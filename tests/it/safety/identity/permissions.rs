@@ -84,14 +84,7 @@ impl Drop for Host {
 #[track_caller]
 fn assert_unknown(status: &Value) {
     assert_eq!(status["preflight"]["fatal"], 0, "{status}");
-    for field in [
-        "crash_cost_bytes",
-        "scan_bytes",
-        "bytes",
-        "segments",
-        "logs",
-        "ends",
-    ] {
+    for field in ["crash_cost_bytes", "scan_bytes", "bytes", "segments", "logs", "ends"] {
         assert_eq!(status[field], json!(null), "{field}");
     }
     assert_eq!(status["verdict"], "start_with_care", "{status}");
@@ -131,10 +124,7 @@ fn status_in_text_names_no_fatal_finding() {
     let out = Host::with_closed(&["d1", "d2"]).run("status").exits(3).out;
     assert!(out.contains("[unreadable]"), "{out}");
     assert!(out.contains("as root or as the broker's user"), "{out}");
-    assert!(
-        !out.contains("Startup failures") && !out.contains("repair"),
-        "{out}"
-    );
+    assert!(!out.contains("Startup failures") && !out.contains("repair"), "{out}");
 }
 
 #[test]
@@ -166,10 +156,7 @@ fn assert_only_unknown(host: &Host, line: &str) {
     let ran = host.run(line).exits(3);
     assert_eq!(ran.finding("unreadable")["severity"], "warning");
     for finding in ran.kind("finding") {
-        assert!(
-            finding["severity"] != "fatal" && finding["severity"] != "loss",
-            "{finding}"
-        );
+        assert!(finding["severity"] != "fatal" && finding["severity"] != "loss", "{finding}");
     }
 }
 
@@ -215,21 +202,13 @@ fn the_dashboard_shows_a_closed_log_dir_as_unknown() {
         return;
     };
     let mut command = portable_pty::CommandBuilder::new("setpriv");
-    command.args([
-        "--reuid=65534",
-        "--regid=65534",
-        "--clear-groups",
-        "./krescue",
-    ]);
+    command.args(["--reuid=65534", "--regid=65534", "--clear-groups", "./krescue"]);
     command.args(["--log-dirs", "d1,d2", "--state-dir", "out/state"]);
     command.cwd(host.tree.path("."));
     let mut terminal = crate::support::terminal::Terminal::open(command, (200, 40));
     terminal.see("t-0");
     let screen = terminal.see("d2 cannot be read");
-    assert!(
-        !screen.contains("fail") && !screen.contains("missing"),
-        "{screen}"
-    );
+    assert!(!screen.contains("fail") && !screen.contains("missing"), "{screen}");
     terminal.type_keys("q");
     assert!(terminal.end());
 }

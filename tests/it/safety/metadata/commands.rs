@@ -21,10 +21,7 @@ fn with_separate_metadata_dir() -> Node {
     node.log = moved;
     let meta = "version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\ndirectory.id=J8aAPcfLQt2bqs1JT_rMgQ\n";
     fs::write(node.path("metadata/meta.properties"), meta).unwrap();
-    let more = format!(
-        "controller.quorum.voters=1@127.0.0.1:0\nmetadata.log.dir={}",
-        node.path("metadata").display()
-    );
+    let more = format!("controller.quorum.voters=1@127.0.0.1:0\nmetadata.log.dir={}", node.path("metadata").display());
     node.configure("broker,controller", &more, &["data1", "data2"]);
     node
 }
@@ -63,11 +60,7 @@ fn verify_without_a_selection_includes_the_metadata_log() {
     let ran = node.run(&["verify", "--json"]).exits(3);
     Found::only(&ran).is(DAMAGED, "loss");
     let logs = ran.kind("verified");
-    let bad: Vec<_> = logs
-        .iter()
-        .filter(|log| log["good"] == false)
-        .map(|log| &log["dir_name"])
-        .collect();
+    let bad: Vec<_> = logs.iter().filter(|log| log["good"] == false).map(|log| &log["dir_name"]).collect();
     assert_eq!(bad, ["__cluster_metadata-0"]);
     assert_eq!(logs.len(), 34);
 }
@@ -75,9 +68,7 @@ fn verify_without_a_selection_includes_the_metadata_log() {
 #[test]
 fn verify_counts_the_segments_of_an_undamaged_metadata_log() {
     let node = Node::only_voter();
-    let ran = node
-        .run(&["verify", "--json", "--partition", "__cluster_metadata-0"])
-        .exits(0);
+    let ran = node.run(&["verify", "--json", "--partition", "__cluster_metadata-0"]).exits(0);
     let logs = ran.kind("verified");
     assert_eq!(logs.len(), 1);
     assert_eq!(logs[0]["segments"], 16);
@@ -147,10 +138,7 @@ fn log_dirs_without_the_metadata_log_leave_it_not_checked() {
 #[test]
 fn verify_says_that_the_log_dirs_do_not_hold_the_metadata_log() {
     let node = Node::only_voter();
-    let out = node
-        .run_on(&["--log-dirs", "data2"], &["verify"])
-        .exits(0)
-        .out;
+    let out = node.run_on(&["--log-dirs", "data2"], &["verify"]).exits(0).out;
     assert!(out.contains("The metadata log was not checked"), "{out}");
 }
 
@@ -158,11 +146,7 @@ fn verify_says_that_the_log_dirs_do_not_hold_the_metadata_log() {
 fn a_copy_named_with_log_dirs_is_checked_in_place_of_the_configured_log() {
     let node = Node::only_voter();
     node.log.flip(&segment(35), PAYLOAD, 1);
-    node.configure(
-        "broker,controller",
-        "controller.quorum.voters=1@127.0.0.1:0",
-        &["elsewhere"],
-    );
+    node.configure("broker,controller", "controller.quorum.voters=1@127.0.0.1:0", &["elsewhere"]);
     let ran = node.run(&["--log-dirs", "data1,data2", "preflight", "--json"]);
     Found::only(&ran.exits(3)).is(DAMAGED, "loss");
 }
@@ -180,35 +164,18 @@ fn give_to_nobody(path: &Path) {
 #[test]
 fn an_unreadable_segment_leaves_the_log_not_checked() {
     let node = Node::only_voter();
-    fs::set_permissions(
-        node.log.0.join(segment(35)),
-        fs::Permissions::from_mode(0o000),
-    )
-    .unwrap();
+    fs::set_permissions(node.log.0.join(segment(35)), fs::Permissions::from_mode(0o000)).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
     if nix::unistd::geteuid().is_root() {
         // Root can read every file, and the user nobody may be unable to reach the build directory.
         // A copy made by this process could still be open in a forked child, and fail with ETXTBSY.
-        let copied = Command::new("cp")
-            .arg(env!("CARGO_BIN_EXE_krescue"))
-            .arg(node.path("krescue"))
-            .status();
+        let copied = Command::new("cp").arg(env!("CARGO_BIN_EXE_krescue")).arg(node.path("krescue")).status();
         assert!(copied.unwrap().success());
         give_to_nobody(&node.path("."));
         command = Command::new(node.path("krescue"));
         command.uid(NOBODY).gid(NOBODY);
     }
-    command
-        .env_clear()
-        .env("HOME", node.path("."))
-        .current_dir(node.path("."));
-    command.args([
-        "--config",
-        "server.properties",
-        "--kafka-version",
-        "4.4.0",
-        "preflight",
-        "--json",
-    ]);
+    command.env_clear().env("HOME", node.path(".")).current_dir(node.path("."));
+    command.args(["--config", "server.properties", "--kafka-version", "4.4.0", "preflight", "--json"]);
     assert_not_checked(&run_output(command.output().unwrap()).exits(3));
 }

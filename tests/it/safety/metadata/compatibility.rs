@@ -20,10 +20,7 @@ fn broker_of_3_7() -> Node {
     node.remove_all_partitions();
     node.log.remove_where(|_, _| true);
     node.log.remove("leader-epoch-checkpoint");
-    node.log.write(
-        &segment(0),
-        super::log::batch(0, 1, &feature("metadata.version", 19)),
-    );
+    node.log.write(&segment(0), super::log::batch(0, 1, &feature("metadata.version", 19)));
     fs::remove_file(node.path("data1/bootstrap.checkpoint")).unwrap();
     node
 }
@@ -43,10 +40,7 @@ fn a_metadata_version_above_the_release_stops_the_startup() {
 fn a_metadata_version_above_the_release_stops_a_broker() {
     let mut node = Node::broker_only();
     node.release = Some("3.8.1");
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .says("metadata.version to level 21")
-        .advises("Kafka 3.9 or newer");
+    node.finding().stops_startup(INCOMPATIBLE).says("metadata.version to level 21").advises("Kafka 3.9 or newer");
 }
 
 #[test]
@@ -60,29 +54,21 @@ fn a_newer_release_loads_an_older_metadata_version() {
 fn a_metadata_version_below_the_release_stops_the_startup() {
     let node = Node::only_voter();
     node.log.append(&feature("metadata.version", 6));
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .at(&segment(347), 360, 352)
-        .advises("kafka-features.sh upgrade");
+    node.finding().stops_startup(INCOMPATIBLE).at(&segment(347), 360, 352).advises("kafka-features.sh upgrade");
 }
 
 #[test]
 fn a_feature_level_above_the_release_stops_the_startup() {
     let node = Node::only_voter();
     node.log.append(&feature("group.version", 2));
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .at(&segment(347), 360, 352)
-        .says("group.version to level 2");
+    node.finding().stops_startup(INCOMPATIBLE).at(&segment(347), 360, 352).says("group.version to level 2");
 }
 
 #[test]
 fn an_unknown_feature_stops_the_startup() {
     let node = Node::only_voter();
     node.log.append(&feature("future.version", 1));
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .at(&segment(347), 360, 352);
+    node.finding().stops_startup(INCOMPATIBLE).at(&segment(347), 360, 352);
 }
 
 #[test]
@@ -97,9 +83,7 @@ fn an_assumed_release_turns_an_unsupported_level_into_a_warning() {
     let mut node = Node::only_voter();
     node.release = None;
     node.log.append(&feature("metadata.version", 40));
-    node.finding()
-        .is(INCOMPATIBLE, "warning")
-        .advises("--kafka-version");
+    node.finding().is(INCOMPATIBLE, "warning").advises("--kafka-version");
 }
 
 #[test]
@@ -114,60 +98,42 @@ fn a_release_newer_than_krescue_turns_an_unsupported_level_into_a_warning() {
 fn a_record_of_an_unknown_type_stops_the_startup() {
     let node = Node::only_voter();
     node.log.append(&[1, 99, 0, 0]);
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .at(&segment(347), 360, 352)
-        .says("type 99");
+    node.finding().stops_startup(INCOMPATIBLE).at(&segment(347), 360, 352).says("type 99");
 }
 
 #[test]
 fn a_record_of_an_unknown_version_with_a_known_layout_is_a_warning() {
     let node = Node::only_voter();
     node.log.append(&topic("new", 9));
-    node.finding()
-        .is(INCOMPATIBLE, "warning")
-        .at(&segment(347), 360, 352)
-        .says("version 9");
+    node.finding().is(INCOMPATIBLE, "warning").at(&segment(347), 360, 352).says("version 9");
 }
 
 #[test]
 fn a_record_that_cannot_be_parsed_stops_the_startup() {
     let node = Node::only_voter();
     node.log.append(&[1, 2, 0, 50]);
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .at(&segment(347), 360, 352)
-        .says("cannot be parsed");
+    node.finding().stops_startup(INCOMPATIBLE).at(&segment(347), 360, 352).says("cannot be parsed");
 }
 
 #[test]
 fn a_partition_of_an_unknown_topic_stops_the_startup() {
     let node = Node::only_voter();
     node.log.append(&orphan_partition());
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .at(&segment(347), 360, 352)
-        .says("does not exist");
+    node.finding().stops_startup(INCOMPATIBLE).at(&segment(347), 360, 352).says("does not exist");
 }
 
 #[test]
 fn a_second_topic_of_the_same_name_stops_the_startup() {
     let node = Node::controller_only();
     node.log.append(&topic("orders", 0));
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .at(&segment(347), 360, 352)
-        .says("already exists");
+    node.finding().stops_startup(INCOMPATIBLE).at(&segment(347), 360, 352).says("already exists");
 }
 
 #[test]
 fn the_end_of_a_transaction_that_never_began_stops_the_startup() {
     let node = Node::only_voter();
     node.log.append(&[1, 24, 0, 0]);
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .at(&segment(347), 360, 352)
-        .says("transaction");
+    node.finding().stops_startup(INCOMPATIBLE).at(&segment(347), 360, 352).says("transaction");
 }
 
 #[test]
@@ -181,19 +147,14 @@ fn a_transaction_that_is_still_open_is_safe() {
 fn other_voters_in_quorum_state_stop_kafka_3_7() {
     let node = broker_of_3_7();
     node.log.write("quorum-state", state(-1, 8));
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .in_file("quorum-state")
-        .says("[8]");
+    node.finding().stops_startup(INCOMPATIBLE).in_file("quorum-state").says("[8]");
 }
 
 #[test]
 fn a_vote_of_a_broker_stops_kafka_3_7() {
     let node = broker_of_3_7();
     node.log.write("quorum-state", state(9, 9));
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .says("holds a vote");
+    node.finding().stops_startup(INCOMPATIBLE).says("holds a vote");
 }
 
 #[test]
@@ -214,22 +175,14 @@ fn other_voters_in_quorum_state_are_safe_on_a_newer_broker() {
 fn other_voters_in_quorum_state_are_a_warning_on_a_newer_controller() {
     let node = Node::only_voter();
     node.log.write("quorum-state", state(-1, 8));
-    node.finding()
-        .is(INCOMPATIBLE, "warning")
-        .in_file("quorum-state");
+    node.finding().is(INCOMPATIBLE, "warning").in_file("quorum-state");
 }
 
 #[test]
 fn a_static_quorum_configured_as_dynamic_has_no_voter() {
     let node = Node::only_voter();
-    node.configure(
-        "broker,controller",
-        "controller.quorum.bootstrap.servers=127.0.0.1:0",
-        &["data1", "data2"],
-    );
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .advises("controller.quorum.voters");
+    node.configure("broker,controller", "controller.quorum.bootstrap.servers=127.0.0.1:0", &["data1", "data2"]);
+    node.finding().stops_startup(INCOMPATIBLE).advises("controller.quorum.voters");
 }
 
 #[test]
@@ -237,7 +190,5 @@ fn the_only_dynamic_voter_needs_its_directory_id() {
     let node = Node::standalone_controller();
     let meta = "version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\ndirectory.id=OkcsOx5scsnh4fD_o7MdGQ\n";
     fs::write(node.path("data1/meta.properties"), meta).unwrap();
-    node.finding()
-        .stops_startup(INCOMPATIBLE)
-        .in_file("meta.properties");
+    node.finding().stops_startup(INCOMPATIBLE).in_file("meta.properties");
 }

@@ -14,10 +14,7 @@ pub(crate) const PAYLOAD: usize = 70;
 
 /// Unpacks one archive of `tests/golden/damaged-metadata` into `folder`.
 pub(crate) fn unpack(name: &str, folder: &Path) {
-    let archive = format!(
-        "{}/tests/golden/damaged-metadata/{name}.tar.zst",
-        env!("CARGO_MANIFEST_DIR")
-    );
+    let archive = format!("{}/tests/golden/damaged-metadata/{name}.tar.zst", env!("CARGO_MANIFEST_DIR"));
     krescue::disk::unpack(&fs::read(archive).unwrap(), folder).unwrap();
 }
 
@@ -91,33 +88,12 @@ impl Log {
 /// Returns a batch of one record without a key. `value` has at most 57 bytes.
 pub(crate) fn batch(offset: i64, epoch: i32, value: &[u8]) -> Vec<u8> {
     let varint = |number: usize| u8::try_from(number * 2).unwrap();
-    let record = [
-        &[varint(value.len() + 6), 0, 0, 0, 1, varint(value.len())],
-        value,
-        &[0],
-    ]
-    .concat();
+    let record = [&[varint(value.len() + 6), 0, 0, 0, 1, varint(value.len())], value, &[0]].concat();
     let timestamp = 1_798_262_000_000_i64.to_be_bytes();
-    let checked = [
-        &[0; 6][..],
-        &timestamp,
-        &timestamp,
-        &[0xff; 14],
-        &1_i32.to_be_bytes(),
-        &record,
-    ]
-    .concat();
+    let checked = [&[0; 6][..], &timestamp, &timestamp, &[0xff; 14], &1_i32.to_be_bytes(), &record].concat();
     let length = i32::try_from(checked.len() + 9).unwrap().to_be_bytes();
     let crc = crc32c::crc32c(&checked).to_be_bytes();
-    [
-        &offset.to_be_bytes()[..],
-        &length,
-        &epoch.to_be_bytes(),
-        &[2],
-        &crc,
-        &checked,
-    ]
-    .concat()
+    [&offset.to_be_bytes()[..], &length, &epoch.to_be_bytes(), &[2], &crc, &checked].concat()
 }
 
 fn compact(text: &str) -> Vec<u8> {
@@ -137,16 +113,5 @@ pub(crate) fn topic(name: &str, version: u8) -> Vec<u8> {
 /// Returns the value of a `PartitionRecord` for a topic id that no log has.
 pub(crate) fn orphan_partition() -> Vec<u8> {
     let brokers = [2, 0, 0, 0, 1];
-    [
-        &[1, 3, 0][..],
-        &[0; 4],
-        &[9; 16],
-        &brokers,
-        &brokers,
-        &[1, 1],
-        &[0, 0, 0, 1],
-        &[0; 8],
-        &[0],
-    ]
-    .concat()
+    [&[1, 3, 0][..], &[0; 4], &[9; 16], &brokers, &brokers, &[1, 1], &[0, 0, 0, 1], &[0; 8], &[0]].concat()
 }

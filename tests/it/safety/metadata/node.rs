@@ -42,11 +42,7 @@ impl Node {
     /// A broker that is the only voter of a static quorum.
     pub(super) fn only_voter() -> Self {
         let node = Self::unpacked("combined-4.4.0", "4.4.0");
-        node.configure(
-            "broker,controller",
-            "controller.quorum.voters=1@127.0.0.1:0",
-            &["data1", "data2"],
-        );
+        node.configure("broker,controller", "controller.quorum.voters=1@127.0.0.1:0", &["data1", "data2"]);
         node
     }
 
@@ -54,11 +50,7 @@ impl Node {
     pub(super) fn controller_only() -> Self {
         let node = Self::unpacked("combined-4.4.0", "4.4.0");
         node.remove_all_partitions();
-        node.configure(
-            "controller",
-            "controller.quorum.voters=1@127.0.0.1:0",
-            &["data1"],
-        );
+        node.configure("controller", "controller.quorum.voters=1@127.0.0.1:0", &["data1"]);
         node
     }
 
@@ -70,9 +62,7 @@ impl Node {
         node.configure("broker,controller", &voters, &["data1", "data2"]);
         node.log.edit("quorum-state", |bytes| {
             let text = String::from_utf8(bytes.clone()).unwrap();
-            *bytes = text
-                .replace("}]", r#"},{"voterId":2},{"voterId":3}]"#)
-                .into_bytes();
+            *bytes = text.replace("}]", r#"},{"voterId":2},{"voterId":3}]"#).into_bytes();
         });
         node
     }
@@ -88,11 +78,7 @@ impl Node {
     /// The only controller of a dynamic quorum.
     pub(super) fn standalone_controller() -> Self {
         let node = Self::unpacked("controller-4.4.0", "4.4.0");
-        node.configure(
-            "controller",
-            "controller.quorum.bootstrap.servers=127.0.0.1:0",
-            &["data1"],
-        );
+        node.configure("controller", "controller.quorum.bootstrap.servers=127.0.0.1:0", &["data1"]);
         node
     }
 
@@ -119,10 +105,7 @@ impl Node {
             "controller" => CONTROLLER_LISTENER.to_owned(),
             _ => format!("{BROKER_LISTENER},{CONTROLLER_LISTENER}"),
         };
-        let log_dirs: Vec<String> = log_dirs
-            .iter()
-            .map(|dir| self.path(dir).display().to_string())
-            .collect();
+        let log_dirs: Vec<String> = log_dirs.iter().map(|dir| self.path(dir).display().to_string()).collect();
         let text = format!(
             "process.roles={roles}\nnode.id=1\nlisteners={listeners}\ncontroller.listener.names=CONTROLLER\n\
              listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\nlog.dirs={}\n{more}\n",
@@ -134,25 +117,17 @@ impl Node {
     pub(super) fn remove_partitions(&self, names: &[&str]) {
         for name in names {
             let path = |dir: &str| self.path(dir).join(name);
-            fs::remove_dir_all(path("data1"))
-                .or_else(|_| fs::remove_dir_all(path("data2")))
-                .unwrap();
+            fs::remove_dir_all(path("data1")).or_else(|_| fs::remove_dir_all(path("data2"))).unwrap();
         }
     }
 
     /// Removes everything that only a broker with partitions writes.
     pub(super) fn remove_all_partitions(&self) {
-        let kept = [
-            "meta.properties",
-            "bootstrap.checkpoint",
-            "__cluster_metadata-0",
-        ];
+        let kept = ["meta.properties", "bootstrap.checkpoint", "__cluster_metadata-0"];
         let dirs = ["data1", "data2"].map(|dir| fs::read_dir(self.path(dir)).unwrap());
         for entry in dirs.into_iter().flatten().map(Result::unwrap) {
             if !kept.iter().any(|name| entry.file_name() == *name) {
-                fs::remove_dir_all(entry.path())
-                    .or_else(|_| fs::remove_file(entry.path()))
-                    .unwrap();
+                fs::remove_dir_all(entry.path()).or_else(|_| fs::remove_file(entry.path())).unwrap();
             }
         }
     }
@@ -166,10 +141,7 @@ impl Node {
         let release = self.release.map(|release| ["--kafka-version", release]);
         let release = release.as_ref().map_or(&[][..], |words| &words[..]);
         let now = ["--now", "2026-12-26T08:00:00Z"];
-        run(
-            self.folder.path(),
-            &[target, release, &now, arguments].concat(),
-        )
+        run(self.folder.path(), &[target, release, &now, arguments].concat())
     }
 
     pub(super) fn run(&self, arguments: &[&str]) -> RunOutput {
@@ -185,19 +157,14 @@ impl Node {
     pub(super) fn assert_safe(&self) {
         let ran = self.preflight().exits(0);
         assert_eq!(ran.summary()["verdict"], "safe_to_start", "{}", ran.out);
-        self.run(&["verify", "--partition", "__cluster_metadata-0"])
-            .exits(0);
+        self.run(&["verify", "--partition", "__cluster_metadata-0"]).exits(0);
     }
 
     /// Returns the one finding of `preflight`, after checking that `verify` reports the same.
     #[track_caller]
     pub(super) fn finding(&self) -> Found {
         let found = Found::only(&self.preflight().exits(3));
-        let verified = Found::only(
-            &self
-                .run(&["verify", "--json", "--partition", "__cluster_metadata-0"])
-                .exits(3),
-        );
+        let verified = Found::only(&self.run(&["verify", "--json", "--partition", "__cluster_metadata-0"]).exits(3));
         for field in ["code", "severity", "file", "position", "offset"] {
             assert_eq!(verified.0[field], found.0[field], "{field} of {verified:?}");
         }
@@ -221,11 +188,7 @@ impl Found {
 
     #[track_caller]
     pub(super) fn is(&self, code: &str, severity: &str) -> &Self {
-        assert_eq!(
-            [&self.0["code"], &self.0["severity"]],
-            [code, severity],
-            "{self:#?}"
-        );
+        assert_eq!([&self.0["code"], &self.0["severity"]], [code, severity], "{self:#?}");
         self
     }
 
@@ -244,11 +207,7 @@ impl Found {
 
     #[track_caller]
     pub(super) fn at(&self, file: &str, position: u64, offset: u64) -> &Self {
-        assert_eq!(
-            [&self.0["position"], &self.0["offset"]],
-            [position, offset],
-            "{self:#?}"
-        );
+        assert_eq!([&self.0["position"], &self.0["offset"]], [position, offset], "{self:#?}");
         self.in_file(file)
     }
 

@@ -22,19 +22,14 @@ fn an_empty_quorum_state_stops_the_startup_and_may_be_removed() {
 fn a_truncated_quorum_state_stops_a_broker() {
     let node = Node::broker_only();
     node.log.truncate("quorum-state", 40);
-    node.finding()
-        .stops_startup("metadata_log")
-        .in_file("quorum-state");
+    node.finding().stops_startup("metadata_log").in_file("quorum-state");
 }
 
 #[test]
 fn a_quorum_state_with_a_misspelled_field_stops_the_startup() {
     let node = Node::only_voter();
     node.log.flip("quorum-state", 3, 1);
-    node.finding()
-        .stops_startup("metadata_log")
-        .in_file("quorum-state")
-        .says("clusterId");
+    node.finding().stops_startup("metadata_log").in_file("quorum-state").says("clusterId");
 }
 
 #[test]
@@ -65,10 +60,7 @@ fn an_empty_leader_epoch_checkpoint_is_safe() {
 fn a_zeroed_leader_epoch_checkpoint_stops_the_startup() {
     let node = Node::only_voter();
     node.log.write(EPOCHS, [0; 20]);
-    node.finding()
-        .stops_startup(DAMAGED)
-        .in_file(EPOCHS)
-        .advises("Move leader-epoch-checkpoint out");
+    node.finding().stops_startup(DAMAGED).in_file(EPOCHS).advises("Move leader-epoch-checkpoint out");
 }
 
 #[test]
@@ -89,21 +81,14 @@ fn a_zeroed_leader_epoch_checkpoint_stops_a_broker() {
 fn an_empty_partition_metadata_stops_the_startup() {
     let node = Node::only_voter();
     node.log.write("partition.metadata", []);
-    node.finding()
-        .stops_startup(DAMAGED)
-        .in_file("partition.metadata");
+    node.finding().stops_startup(DAMAGED).in_file("partition.metadata");
 }
 
 #[test]
 fn another_topic_id_stops_the_startup() {
     let node = Node::only_voter();
-    node.log.write(
-        "partition.metadata",
-        "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAABAQ",
-    );
-    node.finding()
-        .stops_startup(DAMAGED)
-        .in_file("partition.metadata");
+    node.log.write("partition.metadata", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAABAQ");
+    node.finding().stops_startup(DAMAGED).in_file("partition.metadata");
 }
 
 #[test]
@@ -117,9 +102,7 @@ fn a_missing_partition_metadata_is_safe() {
 fn an_empty_bootstrap_checkpoint_stops_the_startup() {
     let node = Node::broker_only();
     fs::write(node.path("data1/bootstrap.checkpoint"), []).unwrap();
-    node.finding()
-        .stops_startup(DAMAGED)
-        .in_file("bootstrap.checkpoint");
+    node.finding().stops_startup(DAMAGED).in_file("bootstrap.checkpoint");
 }
 
 #[test]
@@ -133,7 +116,5 @@ fn a_missing_bootstrap_checkpoint_is_safe() {
 fn a_snapshot_name_without_an_offset_stops_the_startup() {
     let node = Node::only_voter();
     node.log.write("backup.checkpoint", []);
-    node.finding()
-        .stops_startup("foreign_name")
-        .in_file("backup.checkpoint");
+    node.finding().stops_startup("foreign_name").in_file("backup.checkpoint");
 }

@@ -22,10 +22,7 @@ fn a_flipped_bit_in_the_newest_snapshot_stops_the_startup() {
     let node = Node::only_voter();
     node.log.flip(SNAPSHOT_193, 1000, 1);
     let found = node.finding();
-    found
-        .stops_startup(DAMAGED)
-        .in_file(SNAPSHOT_193)
-        .advises(&format!("move {SNAPSHOT_193} out"));
+    found.stops_startup(DAMAGED).in_file(SNAPSHOT_193).advises(&format!("move {SNAPSHOT_193} out"));
     assert_eq!(found.0["position"], 83);
 }
 
@@ -33,29 +30,21 @@ fn a_flipped_bit_in_the_newest_snapshot_stops_the_startup() {
 fn a_truncated_newest_snapshot_stops_the_startup() {
     let node = Node::only_voter();
     node.log.truncate(SNAPSHOT_193, 2017);
-    node.finding()
-        .stops_startup(DAMAGED)
-        .in_file(SNAPSHOT_193)
-        .advises(&format!("move {SNAPSHOT_193} out"));
+    node.finding().stops_startup(DAMAGED).in_file(SNAPSHOT_193).advises(&format!("move {SNAPSHOT_193} out"));
 }
 
 #[test]
 fn an_empty_newest_snapshot_stops_the_startup() {
     let node = Node::only_voter();
     node.log.write(SNAPSHOT_193, []);
-    node.finding()
-        .stops_startup(DAMAGED)
-        .in_file(SNAPSHOT_193)
-        .says("is empty");
+    node.finding().stops_startup(DAMAGED).in_file(SNAPSHOT_193).says("is empty");
 }
 
 #[test]
 fn a_snapshot_without_its_header_stops_the_startup() {
     let node = Node::only_voter();
     node.log.edit(SNAPSHOT_193, |bytes| drop(bytes.drain(..83)));
-    node.finding()
-        .stops_startup(DAMAGED)
-        .says("snapshot header");
+    node.finding().stops_startup(DAMAGED).says("snapshot header");
 }
 
 #[test]
@@ -84,9 +73,7 @@ fn two_damaged_snapshots_must_both_be_removed() {
     let node = Node::only_voter();
     node.log.write(SNAPSHOT_193, []);
     node.log.write(SNAPSHOT_162, []);
-    node.finding()
-        .stops_startup(DAMAGED)
-        .advises(&format!("move {SNAPSHOT_162} and {SNAPSHOT_193} out"));
+    node.finding().stops_startup(DAMAGED).advises(&format!("move {SNAPSHOT_162} and {SNAPSHOT_193} out"));
 }
 
 #[test]
@@ -94,19 +81,14 @@ fn a_damaged_snapshot_must_stay_if_the_log_after_the_older_one_has_a_gap() {
     let node = Node::only_voter();
     node.log.write(SNAPSHOT_193, []);
     node.log.remove_segments(157..=157);
-    node.finding()
-        .stops_startup(DAMAGED)
-        .advises("Stop all broker-only nodes");
+    node.finding().stops_startup(DAMAGED).advises("Stop all broker-only nodes");
 }
 
 #[test]
 fn a_flipped_bit_in_the_only_snapshot_stops_the_startup() {
     let node = with_one_snapshot();
     node.log.flip(SNAPSHOT_193, 1000, 1);
-    node.finding()
-        .stops_startup(DAMAGED)
-        .in_file(SNAPSHOT_193)
-        .advises("Stop all broker-only nodes");
+    node.finding().stops_startup(DAMAGED).in_file(SNAPSHOT_193).advises("Stop all broker-only nodes");
 }
 
 #[test]
@@ -128,10 +110,7 @@ fn a_truncated_only_snapshot_without_later_records_makes_everything_stray() {
     let node = with_one_snapshot();
     node.log.remove_segments(..);
     node.log.truncate(SNAPSHOT_193, 2017);
-    node.finding()
-        .is(DAMAGED, "loss")
-        .in_file(SNAPSHOT_193)
-        .says("33 partition dirs");
+    node.finding().is(DAMAGED, "loss").in_file(SNAPSHOT_193).says("33 partition dirs");
 }
 
 #[test]
@@ -162,8 +141,7 @@ fn a_corrupt_older_snapshot_is_safe() {
 #[test]
 fn a_leftover_partial_snapshot_is_safe() {
     let node = Node::only_voter();
-    node.log
-        .write("00000000000000000340-0000000003.checkpoint.part", "partial");
+    node.log.write("00000000000000000340-0000000003.checkpoint.part", "partial");
     node.assert_safe();
 }
 
@@ -180,12 +158,8 @@ fn a_log_that_is_older_than_a_downloaded_snapshot_is_ignored() {
     let node = Node::only_voter();
     node.remove_partitions(&["late-0", "late-1", "last-0"]);
     // Replaying the log after offset 100 would create the snapshot's topics a second time.
-    node.log.write(
-        "00000000000000000100-0000000009.checkpoint",
-        node.log.read(SNAPSHOT_193),
-    );
-    node.log
-        .remove_where(|offset, name| offset > 100 && name.contains(".checkpoint"));
+    node.log.write("00000000000000000100-0000000009.checkpoint", node.log.read(SNAPSHOT_193));
+    node.log.remove_where(|offset, name| offset > 100 && name.contains(".checkpoint"));
     node.log.remove("leader-epoch-checkpoint");
     node.assert_safe();
 }

@@ -18,11 +18,7 @@ fn log_of(segments: &[&[i64]], recovery_point: i64) -> Tree {
     tree.add_partition("d1", "t-0", 0);
     for bases in segments {
         let batches = bases.iter().map(|base| BatchSpec::new(*base).encode());
-        fs::write(
-            tree.t0(bases[0], "log"),
-            batches.collect::<Vec<_>>().concat(),
-        )
-        .unwrap();
+        fs::write(tree.t0(bases[0], "log"), batches.collect::<Vec<_>>().concat()).unwrap();
         for kind in ["index", "timeindex"] {
             fs::write(tree.t0(bases[0], kind), "").unwrap();
         }
@@ -212,12 +208,6 @@ fn a_crash_before_the_log_start_offset_was_checkpointed_is_no_epoch_problem() {
 fn a_wrong_leader_epoch_after_the_log_start_offset_is_still_found() {
     let tree = with_log_start();
     tree.edit(&tree.t0(0, "log"), |bytes| bytes[70 * BATCH + 15] ^= 64);
-    let found: Vec<_> = verify(&tree)
-        .iter()
-        .map(|it| (it.code, it.offset))
-        .collect();
-    assert_eq!(
-        found,
-        [(FindingCode::LeaderEpochsChanged, Some(Offset(700)))]
-    );
+    let found: Vec<_> = verify(&tree).iter().map(|it| (it.code, it.offset)).collect();
+    assert_eq!(found, [(FindingCode::LeaderEpochsChanged, Some(Offset(700)))]);
 }

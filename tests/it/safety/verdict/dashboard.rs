@@ -4,8 +4,7 @@ use super::Crashed;
 use crate::support::fake_broker::unreachable_cluster;
 use crate::support::terminal::{Terminal, confirm};
 
-const LOSS: &str =
-    "DO NOT START  Kafka would delete at least 208 records of payments-1 and orders-2";
+const LOSS: &str = "DO NOT START  Kafka would delete at least 208 records of payments-1 and orders-2";
 const PARTITIONS: [&str; 2] = ["payments-1 ", "notifications-0 "];
 
 /// Opens the dashboard and waits for the end of the automatic check.
@@ -40,36 +39,20 @@ fn preview(terminal: &mut Terminal, command: &str) {
 fn recovery_pane(terminal: &mut Terminal) -> String {
     // The overview comes first, so that what follows is a new frame. Its footer is drawn last.
     terminal.type_keys("1");
-    let is_overview = |screen: &str| {
-        screen
-            .lines()
-            .last()
-            .is_some_and(|it| it.contains("Next pane"))
-    };
+    let is_overview = |screen: &str| screen.lines().last().is_some_and(|it| it.contains("Next pane"));
     terminal.wait_for("overview", is_overview);
     terminal.type_keys("2");
-    terminal.wait_for("recovery pane", |screen| {
-        !is_overview(screen) && screen.contains("q Quit")
-    })
+    terminal.wait_for("recovery pane", |screen| !is_overview(screen) && screen.contains("q Quit"))
 }
 
 /// Returns the verdict and the rows of the damaged partitions.
 fn host(screen: &str) -> Vec<String> {
     let rows = PARTITIONS.map(|name| {
-        let mut lines = screen
-            .lines()
-            .skip(4)
-            .map(|line| line.trim_start_matches(['│', '┃', ' ', '›']));
-        lines
-            .find(|line| line.starts_with(name))
-            .unwrap_or_else(|| panic!("{screen}"))
+        let mut lines = screen.lines().skip(4).map(|line| line.trim_start_matches(['│', '┃', ' ', '›']));
+        lines.find(|line| line.starts_with(name)).unwrap_or_else(|| panic!("{screen}"))
     });
     let verdict = screen.lines().nth(1).unwrap().trim();
-    [verdict]
-        .into_iter()
-        .chain(rows)
-        .map(str::to_owned)
-        .collect()
+    [verdict].into_iter().chain(rows).map(str::to_owned).collect()
 }
 
 fn assert_changes_nothing(broker: &Crashed, command: &str) {
@@ -103,14 +86,7 @@ fn a_cleanup_preview_changes_nothing() {
 #[test]
 fn an_undo_preview_changes_nothing() {
     let broker = Crashed::new();
-    let apply = [
-        "recover",
-        "--partition",
-        "orders-1",
-        "--apply",
-        "--yes-to-all",
-        "--json",
-    ];
+    let apply = ["recover", "--partition", "orders-1", "--apply", "--yes-to-all", "--json"];
     let summary = broker.run(&apply).summary();
     let hash = summary["plan"].as_str().unwrap();
     assert_changes_nothing(&broker, &format!("undo {}", &hash[..8]));
@@ -135,9 +111,7 @@ fn an_applied_cleanup_keeps_the_verdict() {
     confirm(&mut terminal);
     terminal.see("Freed ");
     terminal.type_keys("7");
-    let screen = terminal.wait_for("second check", |screen| {
-        screen.matches("Checked 19 partitions").count() == 2
-    });
+    let screen = terminal.wait_for("second check", |screen| screen.matches("Checked 19 partitions").count() == 2);
     assert!(screen.contains(LOSS), "{screen}");
 }
 
@@ -145,10 +119,7 @@ fn an_applied_cleanup_keeps_the_verdict() {
 fn a_scan_keeps_what_the_preflight_rules_found() {
     let broker = Crashed::recovered();
     // Only a preflight rule reads this file.
-    let quorum = broker
-        .0
-        .path()
-        .join("data1/__cluster_metadata-0/quorum-state");
+    let quorum = broker.0.path().join("data1/__cluster_metadata-0/quorum-state");
     std::fs::write(quorum, "{").unwrap();
     let verdict = "DO NOT START  Kafka would fail to start";
     let mut terminal = open(&broker);
@@ -172,8 +143,5 @@ fn a_batch_that_was_left_is_the_verdict_before_and_after_a_scan() {
     let screen = recovery_pane(&mut terminal);
     assert!(screen.contains(verdict), "{screen}");
     let mut below_verdict = screen.lines().skip(4);
-    assert!(
-        below_verdict.any(|line| line.contains("333 to 334")),
-        "{screen}"
-    );
+    assert!(below_verdict.any(|line| line.contains("333 to 334")), "{screen}");
 }

@@ -22,9 +22,7 @@ fn alarms(tree: &Tree) -> Vec<String> {
         run_on(tree, &words).kind("finding")
     });
     let serious = findings.filter(|it| it["severity"] != "routine" && !it["partition"].is_null());
-    let mut codes: Vec<_> = serious
-        .map(|it| it["code"].as_str().unwrap().to_owned())
-        .collect();
+    let mut codes: Vec<_> = serious.map(|it| it["code"].as_str().unwrap().to_owned()).collect();
     codes.sort();
     codes.dedup();
     codes
@@ -32,11 +30,7 @@ fn alarms(tree: &Tree) -> Vec<String> {
 
 fn rename(tree: &Tree, base: i64, kinds: &[&str], suffix: &str) {
     for kind in kinds {
-        fs::rename(
-            tree.t0(base, kind),
-            tree.t0(base, &format!("{kind}.{suffix}")),
-        )
-        .unwrap();
+        fs::rename(tree.t0(base, kind), tree.t0(base, &format!("{kind}.{suffix}"))).unwrap();
     }
 }
 
@@ -87,18 +81,8 @@ fn an_empty_dir_is_new_unless_a_checkpoint_shows_records() {
     let tree = Tree::t4();
     fs::create_dir(tree.path("d1/u-0")).unwrap();
     assert_eq!(alarms(&tree), [""; 0]);
-    tree.write(
-        "d1/replication-offset-checkpoint",
-        "0\n2\nt 0 4000\nu 0 7\n",
-    );
-    assert_eq!(
-        alarms(&tree),
-        [
-            "end_below_high_watermark",
-            "partition_metadata",
-            "stray_partition"
-        ]
-    );
+    tree.write("d1/replication-offset-checkpoint", "0\n2\nt 0 4000\nu 0 7\n");
+    assert_eq!(alarms(&tree), ["end_below_high_watermark", "partition_metadata", "stray_partition"]);
 }
 
 #[test]
@@ -107,10 +91,7 @@ fn a_running_broker_may_be_creating_an_empty_partition_again() {
     fs::create_dir(tree.path("d1/u-0")).unwrap();
     tree.write("d1/u-0/leader-epoch-checkpoint", "");
     tree.write("d1/u-0/00000000000000000000.log", "");
-    tree.write(
-        "d1/replication-offset-checkpoint",
-        "0\n2\nt 0 4000\nu 0 7\n",
-    );
+    tree.write("d1/replication-offset-checkpoint", "0\n2\nt 0 4000\nu 0 7\n");
     let _lock = hold_lock_as_broker(&tree.path("d1"));
     assert_eq!(alarms(&tree), [""; 0]);
     fs::remove_file(tree.path("d1/t-0/partition.metadata")).unwrap();
@@ -126,18 +107,12 @@ fn a_recreated_topic_does_not_inherit_the_high_watermark() {
     tree.write("d1/recovery-point-offset-checkpoint", "0\n0\n");
     let written_at = |file: &str, seconds: u64| {
         let time = UNIX_EPOCH + Duration::from_secs(1_700_000_000 + seconds);
-        File::open(tree.path(file))
-            .unwrap()
-            .set_modified(time)
-            .unwrap();
+        File::open(tree.path(file)).unwrap().set_modified(time).unwrap();
     };
     // Second 0 is 22:13:20 UTC.
     let formatted_at = |time: &str| {
         let text = fs::read_to_string(tree.path("d1/meta.properties")).unwrap();
-        let keys: String = text
-            .split_inclusive('\n')
-            .filter(|it| !it.starts_with('#'))
-            .collect();
+        let keys: String = text.split_inclusive('\n').filter(|it| !it.starts_with('#')).collect();
         tree.write("d1/meta.properties", format!("#\n#{time} 2023\n{keys}"));
         written_at("d1/meta.properties", 0);
     };
@@ -169,14 +144,8 @@ fn a_clean_stop_needs_no_recovery() {
     let tree = Tree::t4();
     tree.write("d1/.kafka_cleanshutdown", "");
     rename(&tree, 0, &["log", "index", "timeindex"], "deleted");
-    assert_eq!(
-        run_on(&tree, &["recover", "--json"]).exits(0).summary()["steps"],
-        0
-    );
-    assert_ne!(
-        run_on(&tree, &["recover", "--json", "--like-kafka"]).summary()["steps"],
-        0
-    );
+    assert_eq!(run_on(&tree, &["recover", "--json"]).exits(0).summary()["steps"], 0);
+    assert_ne!(run_on(&tree, &["recover", "--json", "--like-kafka"]).summary()["steps"], 0);
 }
 
 #[test]
@@ -184,34 +153,17 @@ fn files_that_change_under_a_live_scan_neither_fake_nor_hide_damage() {
     let tree = Tree::t4();
     tree.add_partition("d1", "u-0", 1);
     corrupt(&tree, 2500);
-    let mut spec = PlanSpec::new(
-        vec![tree.path("d1")],
-        KafkaVersion::NEWEST_KNOWN,
-        Timestamp(1_700_000_400_000),
-    );
+    let mut spec = PlanSpec::new(vec![tree.path("d1")], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_400_000));
     (spec.reading, spec.verify, spec.threads) = (Reading::Everything, true, 1.try_into().ok());
-    spec.beside = BrokerActivity::LiveBroker {
-        bytes_per_second: Some(150_000),
-    };
+    spec.beside = BrokerActivity::LiveBroker { bytes_per_second: Some(150_000) };
     let scan = start_plan(spec).unwrap();
-    assert!(
-        scan.events()
-            .iter()
-            .any(|it| matches!(it, JobEvent::Segment { .. }))
-    );
+    assert!(scan.events().iter().any(|it| matches!(it, JobEvent::Segment { .. })));
     for base in [0, 1000] {
         rename(&tree, base, &["log", "index", "timeindex"], "deleted");
     }
-    fs::rename(
-        tree.path("d1/u-0"),
-        tree.path(&format!("d1/u-0.{:032x}-delete", 7)),
-    )
-    .unwrap();
+    fs::rename(tree.path("d1/u-0"), tree.path(&format!("d1/u-0.{:032x}-delete", 7))).unwrap();
     let plan = scan.join().unwrap().plan;
-    let serious = plan
-        .partitions()
-        .flat_map(|it| &it.findings)
-        .filter(|it| it.severity > Severity::Routine);
+    let serious = plan.partitions().flat_map(|it| &it.findings).filter(|it| it.severity > Severity::Routine);
     let found: Vec<_> = serious.map(|it| (it.code, it.offset)).collect();
     assert_eq!(found, [(FindingCode::CrcMismatch, Some(Offset(2500)))]);
 }
@@ -220,11 +172,7 @@ fn files_that_change_under_a_live_scan_neither_fake_nor_hide_damage() {
 fn an_export_follows_the_segments_that_kafka_renames() {
     let tree = Tree::t4();
     let mut command = program(&tree.path("."));
-    let mut export = command
-        .args(["--log-dirs", "d1", "export", "t-0"])
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
+    let mut export = command.args(["--log-dirs", "d1", "export", "t-0"]).stdout(Stdio::piped()).spawn().unwrap();
     // The full pipe holds the export back.
     let mut lines = BufReader::new(export.stdout.take().unwrap()).lines();
     lines.next().unwrap().unwrap();

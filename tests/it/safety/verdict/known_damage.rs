@@ -99,10 +99,7 @@ fn damage_stays_visible_when_its_segment_grows() {
 fn damage_follows_a_partition_to_another_log_dir() {
     let tree = verified();
     fs::rename(tree.path("d1"), tree.path("d2")).unwrap();
-    let ran = crate::support::program::run(
-        &tree.path("."),
-        &["--log-dirs", "d2", "preflight", "--json"],
-    );
+    let ran = crate::support::program::run(&tree.path("."), &["--log-dirs", "d2", "preflight", "--json"]);
     assert_eq!(damage(&ran), [json!([1500, 1509, 1510])]);
 }
 
@@ -175,17 +172,10 @@ fn a_record_that_does_not_parse_is_replaced_by_the_next_verify() {
 fn the_account_of_a_cleanup_has_the_cut_that_a_check_found() {
     let broker = Crashed::new();
     let cuts = || {
-        let summary = broker
-            .run(&["cleanup", "--on", "data1", "--stale-files", "--json"])
-            .summary();
-        let entries = summary["loss_account"]["entries"]
-            .as_array()
-            .unwrap()
-            .iter();
-        let cuts = entries
-            .filter(|it| it["cause"] == "startup_recovery" && it["partition"] == "payments-1");
-        cuts.map(|it| it["first_offset"].clone())
-            .collect::<Vec<_>>()
+        let summary = broker.run(&["cleanup", "--on", "data1", "--stale-files", "--json"]).summary();
+        let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
+        let cuts = entries.filter(|it| it["cause"] == "startup_recovery" && it["partition"] == "payments-1");
+        cuts.map(|it| it["first_offset"].clone()).collect::<Vec<_>>()
     };
     broker.run(&["preflight"]).exits(3);
     assert_eq!(cuts(), [333]);

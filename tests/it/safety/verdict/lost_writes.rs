@@ -18,10 +18,7 @@ fn an_empty_newest_segment_after_a_crash_is_a_sign_of_lost_writes() {
     }
     assert!(warns(&tree, &["preflight"]));
     assert!(run_on(&tree, &["preflight"]).out.contains("power cut"));
-    tree.write(
-        "d1/.kafka_cleanshutdown",
-        r#"{"version":0,"brokerEpoch":7}"#,
-    );
+    tree.write("d1/.kafka_cleanshutdown", r#"{"version":0,"brokerEpoch":7}"#);
     assert!(!warns(&tree, &["preflight"]));
 }
 
@@ -75,14 +72,7 @@ fn before_kafka_3_7_an_empty_marker_is_kafkas_only_right_after_its_checkpoints()
     for (seconds, is_warned) in [(1, false), (90, true)] {
         let written = marker.modified().unwrap() - std::time::Duration::from_secs(seconds);
         checkpoint.set_modified(written).unwrap();
-        let words = [
-            "--log-dirs",
-            "d1",
-            "--kafka-version",
-            "3.6.2",
-            "preflight",
-            "--json",
-        ];
+        let words = ["--log-dirs", "d1", "--kafka-version", "3.6.2", "preflight", "--json"];
         let summary = run(&tree.path("."), &words).summary();
         let unchecked = summary["loss_account"]["unchecked"].as_array().unwrap();
         assert_eq!(unchecked.contains(&json!("lost_writes")), is_warned);

@@ -86,6 +86,5 @@ fn corrupt(tree: &Tree, offset: i64) {
 fn damage(ran: &RunOutput) -> Vec<Value> {
     let findings = ran.kind("finding");
     let all = findings.iter().filter_map(|line| line.get("damage"));
-    all.map(|it| json!([it["first_offset"], it["last_offset"], it["resume_offset"]]))
-        .collect()
+    all.map(|it| json!([it["first_offset"], it["last_offset"], it["resume_offset"]])).collect()
 }

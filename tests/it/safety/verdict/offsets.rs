@@ -20,11 +20,7 @@ fn every_command_gives_the_offsets_in_text_and_never_zero_records() {
     let broker = Crashed::new();
     for command in ["scan", "verify", "recover", "preflight"] {
         let out = broker.run(&[command]).exits(3).out;
-        for text in [
-            "offsets 333 to 334",
-            "resume at offset 335",
-            "batch at offset 247 (",
-        ] {
+        for text in ["offsets 333 to 334", "resume at offset 335", "batch at offset 247 ("] {
             assert!(out.contains(text), "{command}: {text}\n{out}");
         }
         assert!(!out.contains(" 0 records"), "{command}\n{out}");
@@ -98,10 +94,7 @@ fn the_verdict_names_records_that_are_lost_already_beside_those_that_kafka_would
     tree.write("d1/replication-offset-checkpoint", high_watermarks);
     let out = run_on(&tree, &["preflight"]).exits(3).out;
     let verdict = out.lines().next().unwrap();
-    for text in [
-        "Kafka would delete 2,500 records",
-        "This broker has lost at least 60 records of short-0.",
-    ] {
+    for text in ["Kafka would delete 2,500 records", "This broker has lost at least 60 records of short-0."] {
         assert!(verdict.contains(text), "{out}");
     }
 }

@@ -7,8 +7,7 @@ use super::{Crashed, first_line};
 #[test]
 fn the_verdict_comes_first_and_names_the_largest_loss() {
     let ran = Crashed::new().run(&["preflight"]).exits(3);
-    let expected =
-        "DO NOT START: Kafka would delete at least 208 records of payments-1 and orders-2.";
+    let expected = "DO NOT START: Kafka would delete at least 208 records of payments-1 and orders-2.";
     assert!(first_line(&ran).starts_with(expected), "{}", ran.out);
 }
 
@@ -62,10 +61,7 @@ fn json_keeps_a_line_for_every_finding_and_adds_the_verdict() {
 fn a_fully_checked_host_without_problems_is_safe_to_start() {
     let broker = Crashed::recovered();
     let ran = broker.run(&["preflight"]).exits(0);
-    assert_eq!(
-        first_line(&ran),
-        "SAFE TO START: no problems in what Kafka reads at startup."
-    );
+    assert_eq!(first_line(&ran), "SAFE TO START: no problems in what Kafka reads at startup.");
     let ran = broker.run(&["preflight", "--json"]).exits(0);
     assert_eq!(ran.summary()["verdict"], "safe_to_start");
 }

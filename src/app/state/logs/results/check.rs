@@ -22,9 +22,7 @@ use crate::present::health::diagnosis::Diagnosis;
 use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::{HostReport, Stage};
 use crate::present::next_step::NextStep;
-use crate::present::start_verdict::{
-    Assessment, PartitionFindings, known_damage, partition_problems, problem_of,
-};
+use crate::present::start_verdict::{Assessment, PartitionFindings, known_damage, partition_problems, problem_of};
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::{Timestamp, permission_denied};
 
@@ -153,9 +151,7 @@ impl Logs {
 
     /// Checks whether the preflight rules and a scan have covered the host since its last change.
     pub(crate) fn is_checked(&self) -> bool {
-        self.rule_results().is_some()
-            && self.results.summary.is_some()
-            && self.results.check.stage == CheckStage::Done
+        self.rule_results().is_some() && self.results.summary.is_some() && self.results.check.stage == CheckStage::Done
     }
 
     /// Checks whether the check has yet to give its verdict or its next step.
@@ -200,9 +196,7 @@ impl Logs {
 
     /// Checks whether the next step is to wait until Kafka has moved or deleted segments.
     pub(crate) fn is_kafka_freeing_space(&self) -> bool {
-        let code = self
-            .report()
-            .and_then(|it| it.next.as_ref()?.code.as_deref());
+        let code = self.report().and_then(|it| it.next.as_ref()?.code.as_deref());
         code == Some(NextStep::FREEING_SPACE)
     }
 
@@ -225,20 +219,13 @@ impl Logs {
 
     /// Returns what a start of the broker would lose, once the check knows it.
     pub(crate) fn start_loss(&self) -> Option<&crate::plan::loss::LossAccount> {
-        Some(
-            &self
-                .report()
-                .filter(|it| it.stage > Stage::Rules && self.is_checked())?
-                .loss,
-        )
+        Some(&self.report().filter(|it| it.stage > Stage::Rules && self.is_checked())?.loss)
     }
 
     /// Checks whether the leader is proved to have every record that Kafka's recovery would delete from `row`.
     pub(crate) fn is_refetched(&self, row: &LogRow) -> bool {
-        matches!(
-            row.status(),
-            Status::NeedsDecision | Status::Postponed | Status::ToTrim
-        ) && self.derived().refetched.contains(&row.dir_name)
+        matches!(row.status(), Status::NeedsDecision | Status::Postponed | Status::ToTrim)
+            && self.derived().refetched.contains(&row.dir_name)
     }
 
     pub(crate) fn is_at_gate(&self) -> bool {
@@ -281,11 +268,7 @@ impl Logs {
     /// Returns the newest check of the current process's startup.
     pub(crate) fn startup_check(&self) -> Option<&StartupCheck> {
         let pid = self.lifecycle()?.pid;
-        self.results
-            .check
-            .startup
-            .as_ref()
-            .filter(|it| it.pid == pid)
+        self.results.check.startup.as_ref().filter(|it| it.pid == pid)
     }
 
     pub(crate) fn on_startup_checked(&mut self, check: StartupCheck) {
@@ -388,18 +371,13 @@ impl Logs {
             let problems = self.problems();
             let assessment = match &self.results.check.source {
                 Source::Rows => Assessment::of(&problems),
-                Source::Report(Some(report)) if report.verdict().is_some() => {
-                    report.assessment.clone()
-                }
+                Source::Report(Some(report)) if report.verdict().is_some() => report.assessment.clone(),
                 Source::Report(_) => Assessment::of(&[not_covered()]),
             };
             Derived {
                 reason: start_reason(self, &assessment),
                 damage: known_damage(&problems).or_else(|| known_damage(&self.report()?.problems)),
-                refetched: self
-                    .report()
-                    .map(|it| it.loss.refetched_partitions())
-                    .unwrap_or_default(),
+                refetched: self.report().map(|it| it.loss.refetched_partitions()).unwrap_or_default(),
                 assessment,
             }
         })
@@ -418,16 +396,10 @@ impl Logs {
                 of_dirs.collect()
             }
         };
-        let rows = self
-            .rows()
-            .filter(|row| row.findings.iter().any(is_problem));
-        let mut of_rows =
-            partition_problems(rows.filter_map(|row| self.findings_of(row)), &problems);
+        let rows = self.rows().filter(|row| row.findings.iter().any(is_problem));
+        let mut of_rows = partition_problems(rows.filter_map(|row| self.findings_of(row)), &problems);
         of_rows.retain(|problem| self.is_current(problem));
-        if !self
-            .rule_results()
-            .is_some_and(|rules| rules.is_broker_user)
-        {
+        if !self.rule_results().is_some_and(|rules| rules.is_broker_user) {
             of_rows.iter_mut().for_each(mark_unknown_if_denied);
         }
         problems.extend(of_rows);
@@ -438,21 +410,14 @@ impl Logs {
     }
 
     fn findings_of<'a>(&'a self, row: &'a LogRow) -> Option<PartitionFindings<'a>> {
-        Some(PartitionFindings {
-            log_dir: &self.dir_of(row)?.path,
-            dir_name: &row.dir_name,
-            findings: &row.findings,
-        })
+        Some(PartitionFindings { log_dir: &self.dir_of(row)?.path, dir_name: &row.dir_name, findings: &row.findings })
     }
 
     /// Of an outdated row, only the damage that a recovery leaves in place is still known.
     fn is_current(&self, problem: &Problem) -> bool {
         let dir = problem.dir.as_deref().and_then(|dir| self.dir_at(dir));
-        let id = dir
-            .zip(problem.partition.as_deref())
-            .and_then(|(dir, name)| self.id(dir, name));
-        problem.finding.survives_startup()
-            || id.is_none_or(|id| !self.results.check.outdated.contains(&id))
+        let id = dir.zip(problem.partition.as_deref()).and_then(|(dir, name)| self.id(dir, name));
+        problem.finding.survives_startup() || id.is_none_or(|id| !self.results.check.outdated.contains(&id))
     }
 }
 

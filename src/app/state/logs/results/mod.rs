@@ -76,18 +76,12 @@ impl Logs {
     }
 
     fn begin_scan(&mut self, request: &PlanRequest) {
-        self.results.depth = if request.verifies {
-            Depth::Everything
-        } else {
-            Depth::AsStartup
-        };
+        self.results.depth = if request.verifies { Depth::Everything } else { Depth::AsStartup };
         let is_preview = request.truncation.is_some() || request.on_loss != OnLoss::Ask;
         self.results.reach = match &request.scope {
             Scope::All if !is_preview => None,
             Scope::Logs(logs) if !is_preview => {
-                let ids = logs
-                    .iter()
-                    .map(|(dir, name)| self.id(self.dir_at(dir)?, name));
+                let ids = logs.iter().map(|(dir, name)| self.id(self.dir_at(dir)?, name));
                 Some(ids.flatten().collect())
             }
             _ => Some(HashSet::new()),
@@ -97,9 +91,7 @@ impl Logs {
             if self.results.reaches(row.id) {
                 let state = row.state.replace(LogState::Waiting);
                 let findings = Vec::new();
-                self.results
-                    .pending
-                    .insert(row.id, Pending { state, findings });
+                self.results.pending.insert(row.id, Pending { state, findings });
                 row.boot = None;
                 (row.segments_read, row.bytes_read) = (0, 0);
             }
@@ -171,12 +163,7 @@ impl Logs {
 
     /// Checks whether `event` repeats what the preflight rules have reported about a log dir.
     pub(crate) fn is_repeated(&self, event: &JobEvent) -> bool {
-        let JobEvent::Finding {
-            log_dir,
-            dir_name: None,
-            finding,
-        } = event
-        else {
+        let JobEvent::Finding { log_dir, dir_name: None, finding } = event else {
             return false;
         };
         let mut dirs = self.dirs.iter();
@@ -224,10 +211,7 @@ impl Logs {
         self.results.before_job = None;
         self.results.before_job = Some(Box::new(self.clone()));
         // A repair or a cleanup says nothing about what startup does to a partition that was scanned.
-        if matches!(
-            plan.act,
-            PlanKind::Mend | PlanKind::Metadata(_) | PlanKind::CleanUp
-        ) {
+        if matches!(plan.act, PlanKind::Mend | PlanKind::Metadata(_) | PlanKind::CleanUp) {
             let unscanned = self.rows().filter(|row| row.verdict.is_none());
             self.results.reach = Some(unscanned.map(|row| row.id).collect());
             return;
@@ -347,12 +331,8 @@ impl Logs {
             };
             dir.stop = Some(planned.stop);
             dir.hand_over = Some(planned.hand_over);
-            dir.findings
-                .retain(|it| is_problem(it) && !planned.findings.contains(it));
-            let new = planned
-                .findings
-                .iter()
-                .filter(|it| !is_reported(&dir.findings, it));
+            dir.findings.retain(|it| is_problem(it) && !planned.findings.contains(it));
+            let new = planned.findings.iter().filter(|it| !is_reported(&dir.findings, it));
             let new: Vec<Finding> = new.cloned().collect();
             dir.findings.splice(..0, new);
         }
@@ -382,9 +362,7 @@ fn take_partition(row: &mut LogRow, log: &PartitionPlan) {
 /// Keeps the damage that a verify found where startup does not read. A read-only session cannot record it in the state
 /// dir, so a later scan does not report it again.
 fn keep_damage(row: &mut LogRow, mut before: Vec<Finding>) {
-    before.retain(|old| {
-        old.survives_startup() && row.findings.iter().all(|new| new.damage != old.damage)
-    });
+    before.retain(|old| old.survives_startup() && row.findings.iter().all(|new| new.damage != old.damage));
     row.findings.extend(before);
 }
 
@@ -404,9 +382,7 @@ fn is_recovery(plan: &RecoveryPlan) -> bool {
 
 /// Checks whether a plan covers a partition. Every plan skips the metadata log, so that entry is never stale.
 fn is_selected(log: &PartitionPlan) -> bool {
-    !matches!(log.verdict, Verdict::Skipped { .. })
-        || !log.segments.is_empty()
-        || log.dir_name == METADATA_LOG
+    !matches!(log.verdict, Verdict::Skipped { .. }) || !log.segments.is_empty() || log.dir_name == METADATA_LOG
 }
 
 /// Checks whether a finding shows that startup removes bytes, before the plan's steps are known.

@@ -19,9 +19,7 @@ use crate::format::control_record::decode_end_txn_marker;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::record_batch::BatchHeader;
-use crate::log::{
-    BatchWalk, DamagedRange, Doubt, Found, SegmentContext, SegmentSource as _, shows_compaction,
-};
+use crate::log::{BatchWalk, DamagedRange, Doubt, Found, SegmentContext, SegmentSource as _, shows_compaction};
 use crate::plan::Content;
 use crate::plan::salvage::{Aborts, RangeRepair, Refusal, SalvagedRange, Transactions};
 use crate::terms::Offset;
@@ -104,15 +102,9 @@ struct Current<'a> {
 impl<'a> Inspection<'a> {
     pub(super) fn new(driver: &LogDriver<'a>, spec: &'a SalvageSpec, is_only_copy: bool) -> Self {
         let (reader, target) = (driver.reader, driver.target);
-        let names = target
-            .entries
-            .iter()
-            .map(|it| PartitionFile::parse(&it.stamp.name));
+        let names = target.entries.iter().map(|it| PartitionFile::parse(&it.stamp.name));
         let snapshots = names.filter_map(|name| match name {
-            PartitionFile::Segment {
-                offset,
-                kind: FileKind::Snapshot,
-            } => Some(offset),
+            PartitionFile::Segment { offset, kind: FileKind::Snapshot } => Some(offset),
             _ => None,
         });
         Self {
@@ -122,10 +114,7 @@ impl<'a> Inspection<'a> {
             cache: driver.cache,
             skipped: 0,
             donors: Donors::new(reader, target, spec),
-            log: SegmentContext {
-                keeps_ambiguous: spec.keeps_ambiguous,
-                ..target.log_context(reader.storage)
-            },
+            log: SegmentContext { keeps_ambiguous: spec.keeps_ambiguous, ..target.log_context(reader.storage) },
             kept: Vec::new(),
             snapshots: snapshots.collect(),
             before: None,
@@ -153,33 +142,19 @@ impl<'a> Inspection<'a> {
         (self.before, self.before_place) = (Some(start.before), Some(start.before_place));
         self.snapshots.retain(|it| *it >= end);
         let epochs = self.log.epochs.iter();
-        self.seen_epochs
-            .extend(epochs.filter(|it| it.start_offset < end));
+        self.seen_epochs.extend(epochs.filter(|it| it.start_offset < end));
         self.transactions.start_with(&start.producers);
         self.aborts.start_with(&start.producers);
         // Compaction works from the start of a log, so it has reached these segments before any later one.
-        let earlier = target
-            .segments
-            .get(start.skipped.saturating_sub(2)..start.skipped);
+        let earlier = target.segments.get(start.skipped.saturating_sub(2)..start.skipped);
         self.is_dense = self.is_dense
             && !shows_compaction(&start.before, start.before.base_offset)
-            && !was_compacted(
-                self.reader.storage,
-                &target.path(),
-                earlier.unwrap_or_default(),
-                end,
-            );
+            && !was_compacted(self.reader.storage, &target.path(), earlier.unwrap_or_default(), end);
     }
 
     /// Reads the log from the snapshot before the offset `suspect`, or all of it if that is `None`.
-    pub(super) fn read_log(
-        &mut self,
-        source: Source<'_>,
-        suspect: Option<Offset>,
-    ) -> Result<(), Failure> {
-        if let Some(start) =
-            suspect.and_then(|it| PassStart::find(self.reader.storage, self.target, it))
-        {
+    pub(super) fn read_log(&mut self, source: Source<'_>, suspect: Option<Offset>) -> Result<(), Failure> {
+        if let Some(start) = suspect.and_then(|it| PassStart::find(self.reader.storage, self.target, it)) {
             self.skip_to(&start);
         }
         let mut snapshots = self.snapshots.clone().into_iter().peekable();
@@ -234,11 +209,7 @@ impl<'a> Inspection<'a> {
         let mut segment = Current {
             context,
             file: file.remembering(known.unwrap_or_default()),
-            damaged: DamagedSegment {
-                base_offset,
-                len,
-                ..DamagedSegment::default()
-            },
+            damaged: DamagedSegment { base_offset, len, ..DamagedSegment::default() },
             next,
         };
         let mut walk = BatchWalk::new(context);
@@ -249,9 +220,7 @@ impl<'a> Inspection<'a> {
                 Found::Batch { position, header } => {
                     self.on_valid(&mut segment, position, &header);
                     if position - counted >= PROGRESS_STEP {
-                        source
-                            .counter
-                            .fetch_add(position - counted, Ordering::Relaxed);
+                        source.counter.fetch_add(position - counted, Ordering::Relaxed);
                         self.reader.pace.acquire(position - counted);
                         counted = position;
                         self.check_cancelled()?;
@@ -259,8 +228,7 @@ impl<'a> Inspection<'a> {
                 }
                 Found::Legacy { position, .. } => {
                     let offset = segment.file.read(position, 8).first_chunk();
-                    self.end =
-                        offset.map_or(self.end, |it| Offset(i64::from_be_bytes(*it)).plus(1));
+                    self.end = offset.map_or(self.end, |it| Offset(i64::from_be_bytes(*it)).plus(1));
                     self.legacy.get_or_insert_with(|| {
                         Refusal::beyond_repair(format!(
                             "{name} has a message in a format from before Kafka 0.11 at byte {position}"
@@ -276,16 +244,13 @@ impl<'a> Inspection<'a> {
         source.counter.fetch_add(len - counted, Ordering::Relaxed);
         self.reader.pace.acquire(len - counted);
         segment.damaged.unreadable = segment.file.unreadable().to_vec();
-        let is_damaged =
-            !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty();
+        let is_damaged = !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty();
         if is_damaged {
             self.segments.push(segment.damaged);
         }
         if !is_known && (is_damaged || !reads_all) {
             let valid = segment.file.into_valid();
-            self.cache
-                .batches
-                .insert(base_offset, is_damaged, &valid, valid.heap_bytes());
+            self.cache.batches.insert(base_offset, is_damaged, &valid, valid.heap_bytes());
         }
         self.check_cancelled()
     }
@@ -294,21 +259,13 @@ impl<'a> Inspection<'a> {
     /// is deleted. `is_lost` says that other files prove a loss, even in a compacted log.
     ///
     /// At the end of the log, a replica fetches such offsets again. They are lost only if there is no other copy.
-    fn on_end(
-        &mut self,
-        segment: &mut Current<'_>,
-        is_lost: bool,
-        name: &str,
-    ) -> Result<(), Failure> {
+    fn on_end(&mut self, segment: &mut Current<'_>, is_lost: bool, name: &str) -> Result<(), Failure> {
         let context = segment.context;
         let checkpointed = context.checkpoints.into_iter().flatten().max();
         let from = self.end.max(self.target.inputs.log_start_or_zero());
         let epoch = self.before.map(|it| it.partition_leader_epoch);
         let range = DamagedRange::missing(context, self.end, epoch);
-        if let Some(next) = context
-            .next_base
-            .filter(|it| from < *it && self.is_dense && !is_lost)
-        {
+        if let Some(next) = context.next_base.filter(|it| from < *it && self.is_dense && !is_lost) {
             let (storage, target) = (self.reader.storage, self.target);
             self.is_dense = !was_compacted(storage, &target.path(), &target.segments, next);
         }
@@ -316,12 +273,8 @@ impl<'a> Inspection<'a> {
             Some(next) if self.end < next && (is_lost || self.is_dense && from < next) => {
                 self.on_damage(segment, range, name)
             }
-            None if checkpointed > Some(from) && self.is_only_copy => {
-                self.on_damage(segment, range, name)
-            }
-            None if checkpointed > Some(from)
-                && (self.spec.is_standalone || self.spec.from.is_some()) =>
-            {
+            None if checkpointed > Some(from) && self.is_only_copy => self.on_damage(segment, range, name),
+            None if checkpointed > Some(from) && (self.spec.is_standalone || self.spec.from.is_some()) => {
                 self.copy(segment, &range).map(drop)
             }
             _ => Ok(()),
@@ -339,20 +292,11 @@ impl<'a> Inspection<'a> {
         let size = header.size();
         if !segment.file.is_readable(position..position + size) {
             let offsets = Some([header.base_offset, header.last_offset()]);
-            let repair = RangeRepair::Correct {
-                corrections: Vec::new(),
-            };
+            let repair = RangeRepair::Correct { corrections: Vec::new() };
             self.add_range(segment, position..position + size, offsets, repair);
         }
         let is_marker = header.attributes.is_control() && size <= MAX_CONTROL_BATCH;
-        self.on_batch(
-            header,
-            if is_marker {
-                segment.file.read(position, size)
-            } else {
-                &[]
-            },
-        );
+        self.on_batch(header, if is_marker { segment.file.read(position, size) } else { &[] });
         self.before_place = Some((segment.context.base_offset, position));
     }
 
@@ -364,21 +308,11 @@ impl<'a> Inspection<'a> {
         self.aborts.on_batch(header, marker.flatten());
         self.before_place = None;
         let (epoch, start_offset) = (header.partition_leader_epoch, header.base_offset);
-        if self
-            .seen_epochs
-            .last()
-            .map_or(epoch.0 >= 0, |it| it.epoch < epoch)
-        {
-            self.seen_epochs.push(EpochEntry {
-                epoch,
-                start_offset,
-            });
+        if self.seen_epochs.last().map_or(epoch.0 >= 0, |it| it.epoch < epoch) {
+            self.seen_epochs.push(EpochEntry { epoch, start_offset });
         }
         let offsets = u64::from(header.last_offset_delta.unsigned_abs()) + 1;
-        self.min_bytes_per_offset = self
-            .min_bytes_per_offset
-            .min(header.size() / offsets)
-            .max(1);
+        self.min_bytes_per_offset = self.min_bytes_per_offset.min(header.size() / offsets).max(1);
         self.is_dense &= !shows_compaction(header, self.end);
         self.before = Some(*header);
         self.end = header.next_offset();

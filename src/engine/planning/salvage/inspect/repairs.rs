@@ -12,9 +12,7 @@ use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::record_batch::{BatchHeader, MAGIC, UncheckedBatch};
-use crate::log::{
-    Corrected, Correction, DamagedRange, Defect, SegmentSource as _, correct, header_at, valid_at,
-};
+use crate::log::{Corrected, Correction, DamagedRange, Defect, SegmentSource as _, correct, header_at, valid_at};
 use crate::plan::Content;
 use crate::plan::salvage::{
     Gap, Neighbor, RangeRepair, Refusal, SalvagedRange, check_ambiguous, check_large_correction,
@@ -33,15 +31,12 @@ impl Inspection<'_> {
         name: &str,
     ) -> Result<(), Failure> {
         if range.gave_up {
-            let cause = format!(
-                "{name} has too many false batch headers after byte {} to search them all",
-                range.position
-            );
+            let cause =
+                format!("{name} has too many false batch headers after byte {} to search them all", range.position);
             return Err(Refusal::beyond_repair(cause).into());
         }
         // A startup can have indexed a wrong base offset.
-        segment.damaged.needs_indexes |=
-            !matches!(range.defect, Defect::Invalid | Defect::Epoch(_));
+        segment.damaged.needs_indexes |= !matches!(range.defect, Defect::Invalid | Defect::Epoch(_));
         let has_offsets = range.resume_offset.is_none_or(|it| it > range.first_offset);
         if has_offsets && !range.is_torn_tail(segment.context) && self.copy(segment, &range)? {
             return Ok(());
@@ -61,14 +56,10 @@ impl Inspection<'_> {
                 self.add_correction(segment, range.position, &corrected);
                 range
                     .after_first(&corrected.header)
-                    .map(|rest| DamagedRange {
-                        epoch_before: Some(corrected.header.partition_leader_epoch),
-                        ..rest
-                    })
+                    .map(|rest| DamagedRange { epoch_before: Some(corrected.header.partition_leader_epoch), ..rest })
             } else {
                 if !self.spec.drops_ambiguous {
-                    let refusal =
-                        check_ambiguous(&mut segment.file, &range, name, self.spec.keeps_ambiguous);
+                    let refusal = check_ambiguous(&mut segment.file, &range, name, self.spec.keeps_ambiguous);
                     if refusal.as_ref() != self.refusals.last() {
                         self.refusals.extend(refusal);
                     }
@@ -81,8 +72,7 @@ impl Inspection<'_> {
             self.assessed.push(AssessedRange {
                 segment: segment.context.base_offset,
                 range: whole,
-                stored_offset: header_at(&mut segment.file, whole.position)
-                    .map(|it| it.base_offset),
+                stored_offset: header_at(&mut segment.file, whole.position).map(|it| it.base_offset),
                 next_offset: self.end,
                 is_repairable,
             });
@@ -91,11 +81,7 @@ impl Inspection<'_> {
     }
 
     /// Repairs a range from a donor. Returns `false` if none can be asked.
-    pub(super) fn copy(
-        &mut self,
-        segment: &mut Current<'_>,
-        range: &DamagedRange,
-    ) -> Result<bool, Failure> {
+    pub(super) fn copy(&mut self, segment: &mut Current<'_>, range: &DamagedRange) -> Result<bool, Failure> {
         if !self.donors.are_given() {
             return Ok(false);
         }
@@ -103,8 +89,7 @@ impl Inspection<'_> {
             let at = self.target.segments.binary_search_by_key(&base, |it| it.0);
             let (_, len) = *self.target.segments.get(at.ok()?)?;
             let name = segment_file_name(base, FileKind::Log);
-            let mut file =
-                SegmentFile::open(self.reader.storage, &self.target.path().join(name), len).ok()?;
+            let mut file = SegmentFile::open(self.reader.storage, &self.target.path().join(name), len).ok()?;
             let header = valid_at(&mut file, position, len).filter(|it| it.base_offset >= base)?;
             Some(Neighbor::new(header, file.read(position, header.size())))
         };
@@ -114,17 +99,11 @@ impl Inspection<'_> {
             let read = place.and_then(|(base, position)| neighbor(base, position));
             header.map(|header| read.unwrap_or_else(|| Neighbor::new(header, &[])))
         };
-        let after = known(
-            range.after,
-            Some((segment.context.base_offset, range.end())),
-        );
+        let after = known(range.after, Some((segment.context.base_offset, range.end())));
         let wanted = Wanted {
             segment: segment.context,
             range,
-            neighbors: [
-                known(self.before, self.before_place),
-                after.or_else(|| neighbor(segment.next?.0, 0)),
-            ],
+            neighbors: [known(self.before, self.before_place), after.or_else(|| neighbor(segment.next?.0, 0))],
         };
         let copied = self.donors.copy(wanted, &mut segment.file);
         self.check_cancelled()?;
@@ -133,14 +112,10 @@ impl Inspection<'_> {
         };
         let lookup = self.reader.contents.lookup();
         for content in &copied.contents {
-            let bytes =
-                lookup(content).map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
+            let bytes = lookup(content).map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
             let mut rest = &*bytes;
             while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
-                self.on_batch(
-                    batch.header(),
-                    rest.get(..rest.len() - after.len()).unwrap_or_default(),
-                );
+                self.on_batch(batch.header(), rest.get(..rest.len() - after.len()).unwrap_or_default());
                 rest = after;
             }
         }
@@ -149,24 +124,14 @@ impl Inspection<'_> {
         segment.damaged.needs_indexes |= len + copied.tail != range.len;
         let place = range.position..range.end() - segment.damaged.tail;
         let offsets = [range.first_offset, self.end.plus(-1)];
-        let repair = RangeRepair::Copy {
-            donor: copied.donor,
-            is_proven: copied.is_proven,
-        };
+        let repair = RangeRepair::Copy { donor: copied.donor, is_proven: copied.is_proven };
         self.add_range(segment, place.clone(), Some(offsets), repair);
-        segment
-            .damaged
-            .replacements
-            .push((place, Replacement::Bytes(copied.contents)));
+        segment.damaged.replacements.push((place, Replacement::Bytes(copied.contents)));
         Ok(true)
     }
 
     fn add_correction(&mut self, segment: &mut Current<'_>, position: u64, corrected: &Corrected) {
-        let Corrected {
-            header,
-            bytes,
-            corrections,
-        } = corrected;
+        let Corrected { header, bytes, corrections } = corrected;
         if !self.spec.accepts_large_correction {
             self.refusals.extend(check_large_correction(corrected));
         }
@@ -175,31 +140,18 @@ impl Inspection<'_> {
             _ => None,
         });
         for place in std::iter::once(position..position + HEADER_UP_TO_MAGIC as u64).chain(bits) {
-            let new = bytes
-                .as_slice()
-                .read(place.start - position, place.end - place.start)
-                .to_vec();
-            segment
-                .damaged
-                .replacements
-                .push((place, Replacement::Bytes(vec![Content::new(new)])));
+            let new = bytes.as_slice().read(place.start - position, place.end - place.start).to_vec();
+            segment.damaged.replacements.push((place, Replacement::Bytes(vec![Content::new(new)])));
         }
         let offsets = Some([header.base_offset, header.last_offset()]);
-        let repair = RangeRepair::Correct {
-            corrections: corrections.clone(),
-        };
+        let repair = RangeRepair::Correct { corrections: corrections.clone() };
         self.add_range(segment, position..position + header.size(), offsets, repair);
         self.on_batch(header, bytes);
     }
 
     /// Drops a range. If its first batch ends at another header, only that batch is dropped and the rest is returned.
-    fn drop_start(
-        &mut self,
-        segment: &mut Current<'_>,
-        whole: &DamagedRange,
-    ) -> Option<DamagedRange> {
-        let header =
-            header_at(&mut segment.file, whole.position).filter(|_| !whole.starts_foreign());
+    fn drop_start(&mut self, segment: &mut Current<'_>, whole: &DamagedRange) -> Option<DamagedRange> {
+        let header = header_at(&mut segment.file, whole.position).filter(|_| !whole.starts_foreign());
         let rest = header.and_then(|header| {
             let rest = whole.after_first(&header)?;
             let next = header_at(&mut segment.file, rest.position)?;
@@ -219,39 +171,19 @@ impl Inspection<'_> {
         });
         self.is_end_assumed = range.resume_offset.is_none();
         self.end = range.resume_offset.unwrap_or_else(|| {
-            let known = self
-                .log
-                .checkpoints
-                .iter()
-                .flatten()
-                .chain(self.snapshots.last());
+            let known = self.log.checkpoints.iter().flatten().chain(self.snapshots.last());
             // No checkpoint knows the newest records, but an unreadable end had at least one.
             let least = range.first_offset.plus(i64::from(range.is_unreadable));
             known.fold(least, |end, it| end.max(*it))
         });
-        let offsets =
-            (range.first_offset < self.end).then(|| [range.first_offset, self.end.plus(-1)]);
+        let offsets = (range.first_offset < self.end).then(|| [range.first_offset, self.end.plus(-1)]);
         let replacement = offsets.map_or(Replacement::Bytes(Vec::new()), |[_, last]| {
             let gaps = &mut self.transactions.gaps;
-            gaps.push(Gap::new(
-                segment.context,
-                &range,
-                header,
-                last,
-                self.before.as_ref(),
-                self.min_bytes_per_offset,
-            ));
+            gaps.push(Gap::new(segment.context, &range, header, last, self.before.as_ref(), self.min_bytes_per_offset));
             Replacement::Gap(gaps.len() - 1)
         });
         let place = range.position..range.end();
-        self.add_range(
-            segment,
-            place.clone(),
-            offsets,
-            RangeRepair::Drop {
-                markers: Vec::new(),
-            },
-        );
+        self.add_range(segment, place.clone(), offsets, RangeRepair::Drop { markers: Vec::new() });
         segment.damaged.replacements.push((place, replacement));
         segment.damaged.needs_indexes = true;
         rest
@@ -269,11 +201,7 @@ impl Inspection<'_> {
             file: segment_file_name(segment.context.base_offset, FileKind::Log),
             position,
             len,
-            checksum: crc32c(
-                segment
-                    .file
-                    .read(position, len.min(SalvagedRange::CHECKED_BYTES)),
-            ),
+            checksum: crc32c(segment.file.read(position, len.min(SalvagedRange::CHECKED_BYTES))),
             offsets,
             repair,
         });
