@@ -1,4 +1,4 @@
-# Shared by offline.sh and live.sh, which take the same arguments: KRESCUE COMMIT [KAFKA_CLASS_PATH].
+# Shared by offline.sh, live.sh and running.sh, which take the same arguments: KRESCUE COMMIT [KAFKA_CLASS_PATH].
 # shellcheck shell=bash
 set -euo pipefail
 if [ -z "${IN_NAMESPACE:-}" ]; then
@@ -28,11 +28,15 @@ begin() {
   mkdir expected
 }
 
-# Packs /srv except for expected/, with the inode number and the modification time of each file.
+# Packs /srv except for expected/, with the inode number and the modification time of each file. The tests' tar
+# reader takes no symbolic links, so those are only in stamps.txt, as "NAME -> TARGET".
 freeze() {
   cd /srv
-  find . -mindepth 1 ! -path './expected*' -printf '%i %T@ %P\n' | sort -n >"$scratch/stamps.txt"
-  tar -cSf "$scratch/all.tar" --format=gnu --hard-dereference --sort=name --exclude=expected -C "$scratch" stamps.txt -C /srv -- *
+  find . -mindepth 1 ! -path './expected*' \( -type l -printf '%i %T@ %P -> %l\n' -o -printf '%i %T@ %P\n' \) |
+    sort -n >"$scratch/stamps.txt"
+  find . -type l -printf '%P\n' >"$scratch/links"
+  tar -cSf "$scratch/all.tar" --format=gnu --hard-dereference --sort=name --exclude=expected -X "$scratch/links" \
+    -C "$scratch" stamps.txt -C /srv -- *
 }
 
 # Adds expected/ and writes the archive $1.
@@ -58,7 +62,7 @@ configure() {
     "log.dirs=$PWD/data1,$PWD/data2" "$@" >server.properties
 }
 
-checksums() { find data1 data2 -type f ! -name .lock -print0 | LC_ALL=C sort -z | xargs -0 sha256sum; }
+checksums() { find data1 data2 -xtype f ! -name .lock -print0 | LC_ALL=C sort -z | xargs -0 sha256sum; }
 plan_of() { tail -n 1 "/srv/expected/$1.jsonl" | jq -er .plan; }
 
 # Keeps what the history commands print for the host in the current folder.
@@ -78,7 +82,8 @@ eventually() {
 }
 
 # Records the dashboard of the host in the current folder to /srv/$1. The keys come from standard input.
+# What it draws is in $scratch/screen.
 record() {
   TERM=xterm script -qec "stty rows 40 cols 120; krescue --config $PWD/server.properties --state-dir $PWD/state \
-    --kafka-version 4.4.0 --record /srv/$1" /dev/null >/dev/null
+    --kafka-version 4.4.0 --record /srv/$1" /dev/null >"$scratch/screen"
 }

@@ -1,27 +1,7 @@
 #!/usr/bin/env bash
 # Writes live.tar.zst with a build of the released COMMIT and real Kafka 4.4.0 nodes. See README.md.
 # Usage, as root: live.sh KRESCUE COMMIT KAFKA_CLASS_PATH
-. "$(dirname "$0")/common.sh"
-clock=()
-
-mkdir /usr/local/bin/libs
-IFS=: read -ra jars <<<"$3"
-ln -s "${jars[@]}" /usr/local/bin/libs
-java=(java -Xmx400m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp '/usr/local/bin/libs/*')
-printf '%s\n' rootLogger.level=INFO rootLogger.appenderRef.out.ref=Out appender.out.type=Console appender.out.name=Out \
-  appender.out.layout.type=PatternLayout 'appender.out.layout.pattern=[%d] %p %m (%c)%n' >/usr/local/bin/log4j2.properties
-
-tool() { "${java[@]}" "org.apache.kafka.tools.$1" --bootstrap-server 127.0.0.1:9092 "${@:2}"; }
-
-# Starts the node in the current folder, and sets $pid.
-start() {
-  "${java[@]}" -Dlog4j2.configurationFile=/usr/local/bin/log4j2.properties kafka.Kafka "$PWD/server.properties" \
-    >"$PWD/server.log" 2>&1 &
-  pid=$!
-  eventually grep -q 'Kafka Server started' server.log
-}
-crash() { kill -KILL "$1" && { wait "$1" 2>/dev/null || true; }; }
-settings=(log.retention.ms=-1 log.cleaner.enable=false log.index.size.max.bytes=4800)
+. "$(dirname "$0")/kafka.sh"
 
 # An apply deletes its admin plan, so a state dir of their own keeps the plans.
 keep_plan() { cp -a --parents state/live/*/"$(plan_of "$1").json" /srv/planned; }
@@ -57,7 +37,7 @@ admin producer-quota quota --client-id loud --producer-rate 1MiB/s
 admin move-replica move invoices-0 --to /srv/leader/data1
 # The record of the throttle is kept from being deleted, as after a reboot during the balance.
 throttle=state/live/throttles/$(sed -n s/^cluster.id=//p data1/meta.properties | tr -d '\n' | sha256sum | cut -c -16)-1.json
-under=(strace -f -o /dev/null -P "$PWD/$throttle" -e "inject=unlink,unlinkat:retval=0")
+under=(strace -f -o /dev/null -P "${throttle##*/}" -e "inject=unlink,unlinkat:retval=0")
 admin balance balance --tolerance 1 --throttle 50MiB/s
 under=()
 test -s "$throttle"

@@ -39,6 +39,11 @@ with_bad_index() {
 with_lost_bytes() { undamaged && overwrite data1/orders-1/00000000000000000000.log 9000 'sixteen bad bytes'; }
 with_donor() { with_lost_bytes && mkdir donor && cp -a "$scratch/crashed/data1/orders-1" donor && find donor -name '*index' -delete; }
 without_tail() { with_donor && cp -a donor/orders-1/*.log data1/orders-1 && truncate -s 0 "$(find data1/orders-1 -name '*.log' | sort | tail -n 1)"; }
+with_link_and_hole() {
+  local active=data1/orders-1/00000000000000000154
+  undamaged && printf 'a torn batch' >>$active.log && truncate -s 256K $active.log
+  printf 12345 >linked.timeindex && ln -sf "$PWD/linked.timeindex" $active.timeindex
+}
 with_second_dir() { copy_broker crashed data1/sessions-0 data2/invoices-0; }
 with_heap_dump_and_backup() {
   undamaged && on_host truncate orders-1 --to-offset 100 --apply --yes-to-all >/dev/null
@@ -90,7 +95,8 @@ scenario() {
   list_history applied
   if [ -n "${kill_at:-}" ]; then
     cd /srv/killed
-    under=(strace -f -o /dev/null -P "$PWD/$kill_at" -e "inject=unlink,unlinkat,rename,renameat,renameat2:signal=KILL")
+    # krescue names the file relative to its open folder.
+    under=(strace -f -o /dev/null -P "${kill_at##*/}" -e "inject=unlink,unlinkat,rename,renameat,renameat2:signal=KILL")
     if apply killed 2>/dev/null; then echo "the job was not killed" >&2 && exit 1; fi
     under=()
     list_history killed
@@ -116,6 +122,7 @@ scenario recover-undecided crashed recover
 scenario recover-cut-here crashed recover --decide payments-1=cut-here
 scenario recover-leave crashed recover --decide payments-1=leave
 scenario recover-salvage crashed recover --decide payments-1=salvage
+scenario recover-link-and-hole with_link_and_hole recover
 scenario truncate undamaged "truncate orders-1 --to-offset 100"
 scenario mend-checkpoint with_bad_checkpoint "preflight --fix"
 scenario mend-index with_bad_index "verify --fix"
@@ -189,6 +196,30 @@ if [ "${ONLY:-facts}" = facts ]; then
   "${mirror[@]}" translate --all --facts primary.json secondary.json --json >expected/translate.jsonl || [ $? = 3 ]
   freeze
   finish facts
+fi
+
+# What one command leaves for a later one: the reasons against a start, a list of partitions, and the place of a backup.
+if [ "${ONLY:-remembered}" = remembered ]; then
+  begin
+  mkdir /srv/banned && cd /srv/banned && copy_third_broker data1/payments-1
+  on_host preflight --json >../expected/preflight.jsonl
+  test -s state/do-not-start-*.json
+  stat -c '%i %s %.9Z' data1/payments-1/*.log data1/replication-offset-checkpoint >../expected/change-times.txt
+  mkdir /srv/listed && cd /srv/listed && voter
+  on_host recover --hand-over clean --apply --yes-to-all >/dev/null
+  for dir in data?/{orders,late}-?; do printf '%034d' 0 >"$dir/00000000000000000000.txnindex"; done
+  on_host verify --json >../expected/verify.jsonl
+  test -s state/partitions-*.txt
+  mkdir /srv/backed-up && cd /srv/backed-up && voter
+  on_host metadata backup --to backups >/dev/null
+  rm -r $metadata
+  freeze
+  cd /srv/listed
+  grep -Eo '@[0-9a-f]{16}' ../expected/verify.jsonl | tail -n 1 >../expected/list.txt
+  on_host verify "$(cat ../expected/list.txt)" --fix --apply --yes-to-all --json >/dev/null
+  checksums >../expected/listed-applied.sha256
+  cd /srv/backed-up && on_host metadata check --json >../expected/metadata-check.jsonl
+  finish remembered
 fi
 
 # A cleanup is applied only by the real clock.

@@ -5,18 +5,24 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::{env, fs};
 
-use serde_json::Value;
+use krescue::engine::LiveStore;
+use serde_json::{Value, json};
 
 use super::groups::with_groups;
 use super::leaders::{control, leaderless, remote};
 use super::scripted::Scripted;
+use crate::support::program::RunOutput;
 
-const RELEASES: [&str; 1] = ["753c681c"];
+const RELEASES: [&str; 2] = ["753c681c", "fc862af5"];
 const STATE_DIR: &str = "state/krescue";
 
 const RESET: &str = "groups --reset";
 const CANCEL: &str = "replicas --cancel-reassignment t-0";
 const DELETE: &str = "delete-records t-0 --to-offset 80";
+const ELECT_BROKER: &str = "elect --broker 2";
+const RESET_PARTITION: &str = "groups t-0 --group billing --reset";
+const KEEP_CONFIGS: &str = "retention t --keep";
+const KEEP_QUOTA: &str = "quota --keep";
 
 fn without_leader() -> Scripted {
     let cluster = leaderless([50, 100]);
@@ -41,6 +47,19 @@ fn with_reassignment() -> Scripted {
     cluster
 }
 
+fn with_frozen_replica() -> Scripted {
+    let cluster = without_leader();
+    cluster.script().frozen = Some(3);
+    cluster
+}
+
+fn with_hidden_transactions() -> Scripted {
+    const TOPIC_DENIED: i16 = 29;
+    let cluster = without_leader();
+    control(&cluster, |it| it.producers_error = TOPIC_DENIED);
+    cluster
+}
+
 fn fixture(commit: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/released/{commit}/mock/{name}"))
 }
@@ -52,7 +71,13 @@ fn copy(from: &Path, to: &Path) {
 
 /// Returns a cluster for each release, whose host has that release's state dir `name`.
 fn restored(name: &str, start: fn() -> Scripted) -> impl Iterator<Item = Scripted> {
-    RELEASES.into_iter().map(move |commit| {
+    restored_since(RELEASES[0], name, start)
+}
+
+/// Works like [`restored`], for the release `first` and each later one.
+fn restored_since(first: &str, name: &str, start: fn() -> Scripted) -> impl Iterator<Item = Scripted> {
+    let at = RELEASES.iter().position(|it| *it == first).unwrap();
+    RELEASES[at..].iter().map(move |commit| {
         let cluster = start();
         copy(&fixture(commit, name), &cluster.tree.path(STATE_DIR));
         cluster
@@ -61,10 +86,14 @@ fn restored(name: &str, start: fn() -> Scripted) -> impl Iterator<Item = Scripte
 
 /// Applies the only plan in the folder `plans` by its hash, and returns the summary.
 fn apply(cluster: &Scripted, plans: &str, command: &str) -> Value {
+    try_apply(cluster, plans, command).exits(0).summary()
+}
+
+fn try_apply(cluster: &Scripted, plans: &str, command: &str) -> RunOutput {
     let dir = cluster.tree.path(&format!("{STATE_DIR}/live/{plans}"));
     let file = fs::read_dir(dir).unwrap().next().unwrap().unwrap().path();
     let hash = file.file_stem().unwrap().display();
-    remote(cluster, &format!("{command} --apply --yes {hash} --json")).exits(0).summary()
+    remote(cluster, &format!("{command} --apply --yes {hash} --json"))
 }
 
 #[test]
@@ -122,6 +151,44 @@ fn the_audit_shows_a_cut_until_a_reset_has_settled_it() {
 }
 
 #[test]
+fn the_election_of_a_named_broker_is_read_and_is_stale_once_every_replica_answers() {
+    for cluster in restored_since("fc862af5", "elect-broker", || leaderless([50, 40])) {
+        let ran = try_apply(&cluster, "cluster-plans", ELECT_BROKER).exits(4);
+        assert_eq!(ran.kind("live_plan")[0]["elections"][0]["unanswered"], json!([3]));
+        assert_eq!(ran.summary()["error_code"], "plan_stale");
+    }
+}
+
+#[test]
+fn the_audit_shows_that_transactions_were_unchecked() {
+    for cluster in restored_since("fc862af5", "unchecked", after_election) {
+        let entry = remote(&cluster, "audit --json").exits(0).kind("audit").pop().unwrap();
+        assert_eq!(entry["loss_account"]["unchecked"], json!(["transactions"]));
+    }
+}
+
+#[test]
+fn the_reset_of_a_named_partition_is_applied() {
+    for cluster in restored_since("fc862af5", "reset-partition", || with_groups(100)) {
+        apply(&cluster, "cluster-plans", RESET_PARTITION);
+        assert_eq!(cluster.script().commits, [("billing", 100), ("slow", 50)]);
+    }
+}
+
+#[test]
+fn a_temporary_change_is_kept() {
+    for (name, command) in [("keep-configs", KEEP_CONFIGS), ("keep-quota", KEEP_QUOTA)] {
+        for cluster in restored_since("fc862af5", name, || with_groups(100)) {
+            let store = LiveStore::new(&cluster.tree.path(STATE_DIR));
+            assert_eq!(store.active_changes().len(), 1);
+            apply(&cluster, "cluster-plans", command);
+            assert!(store.active_changes().is_empty());
+            assert!(cluster.script().changes.is_empty());
+        }
+    }
+}
+
+#[test]
 #[ignore = "writes the fixtures of the commit KRESCUE_COMMIT with its program KRESCUE_PROGRAM"]
 fn writes_the_state_dirs_of_a_release() {
     let [commit, program] = ["KRESCUE_COMMIT", "KRESCUE_PROGRAM"].map(|it| env::var(it).unwrap());
@@ -140,6 +207,13 @@ fn writes_the_state_dirs_of_a_release() {
         (without_leader(), "elected", &elect, 0),
         (without_leader(), "settled", &elect, 0),
         (after_election(), "settled", &reset, 0),
+        (with_frozen_replica(), "elect-broker", ELECT_BROKER, 3),
+        (with_hidden_transactions(), "unchecked", &elect, 0),
+        (with_groups(100), "reset-partition", RESET_PARTITION, 3),
+        (with_groups(100), "keep-configs", "retention t --set retention.ms=1h --apply --yes-to-all", 0),
+        (with_groups(100), "keep-configs", KEEP_CONFIGS, 3),
+        (with_groups(100), "keep-quota", "quota --producer-rate 1MiB/s --apply --yes-to-all", 0),
+        (with_groups(100), "keep-quota", KEEP_QUOTA, 3),
     ] {
         assert_eq!(start(&cluster, name, line).wait().unwrap().code(), Some(exit), "{line}");
     }

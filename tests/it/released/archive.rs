@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{MetadataExt as _, symlink};
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -17,6 +17,9 @@ use crate::support::program::{RunOutput, run};
 
 /// Where the files were written.
 pub(super) const ROOT: &str = "/srv";
+
+/// Separates a symbolic link from its target in `stamps.txt`.
+const ARROW: &str = " -> ";
 
 /// JSON fields that may differ: text for people, and an age by the wall clock.
 const UNSTABLE: [&str; 4] = ["text", "next", "cause", "age_s"];
@@ -76,7 +79,8 @@ impl Archive {
             let time = Duration::new(seconds.parse().unwrap(), fraction[..9].parse().unwrap());
             (inode.parse::<u64>().unwrap(), UNIX_EPOCH + time, name)
         });
-        let mut stamps: Vec<_> = stamps.filter(|(_, _, name)| Path::new(name).starts_with(host)).collect();
+        let stamps = stamps.filter(|(_, _, name)| Path::new(name).starts_with(host));
+        let (links, mut stamps): (Vec<_>, Vec<_>) = stamps.partition(|(_, _, name)| name.contains(ARROW));
         // A file may be older than its folder, so all are created side by side and moved afterwards.
         let staged = |inode: u64| root.join(inode.to_string());
         let mut last = fs::metadata(root).unwrap().ino();
@@ -103,6 +107,9 @@ impl Archive {
             } else {
                 fs::rename(staged(inode), root.join(name)).unwrap();
             }
+        }
+        for (name, target) in links.iter().filter_map(|(_, _, link)| link.split_once(ARROW)) {
+            symlink(target, root.join(name)).unwrap();
         }
         for &(inode, time, name) in &stamps {
             if staged(inode).exists() {

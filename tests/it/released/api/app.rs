@@ -1,4 +1,4 @@
-//! The public items of `krescue::app` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::app` at commit `fc862af5`. Generated: do not edit.
 
 use jiff::tz::{TimeZone};
 use krescue::app::{Action, Effect, Event, Level, PaneId, PlanRequest, Scope, State};
@@ -663,24 +663,24 @@ implements!(VolumeUpdate: Auto + Clone + Debug);
 fields!(VolumesView { open: Option<PathBuf>, path: Vec<UsageKey>, of_dirs: VolumeSort, of_items: VolumeSort, filter:
     Filter, is_reading: bool, error: Option<String>, files: Option<FilesOfLog>; .. });
 implements!(VolumesView: Auto + Clone + Debug + Default);
+signature!(VolumesView::covers => fn(&VolumesView, &VolumeReport, &FreeLine) -> bool);
+signature!(VolumesView::is_marked => fn(&VolumesView, &UsageItem) -> bool);
+signature!(VolumesView::marked => fn(&VolumesView) -> (u64, u64));
+signature!(VolumesView::toggle_mark => fn(&mut VolumesView, &VolumeReport));
 signature!(VolumesView::back => fn(&mut VolumesView, Option<&VolumeReport>) -> bool);
 signature!(VolumesView::columns => fn(&VolumesView) -> &'static [VolumeColumn]);
-signature!(VolumesView::covers => fn(&VolumesView, &VolumeReport, &FreeLine) -> bool);
 compiles!(fn pin<'a>(this: &VolumesView, report: &'a VolumeReport) -> Option<&'a VolumeRow> { VolumesView::dir(this,
     report) });
 signature!(VolumesView::dir_cursor => fn(&VolumesView, &VolumeReport) -> Option<usize>);
 signature!(VolumesView::dirs => for<'this> fn(&'this VolumesView) -> &'this [usize]);
 signature!(VolumesView::enter => fn(&mut VolumesView, &VolumeReport) -> Option<(PathBuf, String)>);
-signature!(VolumesView::is_marked => fn(&VolumesView, &UsageItem) -> bool);
 signature!(VolumesView::item_cursor => fn(&VolumesView) -> Option<usize>);
 signature!(VolumesView::items => for<'this> fn(&'this VolumesView) -> &'this [UsageItem]);
-signature!(VolumesView::marked => fn(&VolumesView) -> (u64, u64));
 signature!(VolumesView::move_by => fn(&mut VolumesView, &VolumeReport, isize));
 signature!(VolumesView::refresh => fn(&mut VolumesView, Option<&VolumesFacts>));
 signature!(VolumesView::sort => fn(&VolumesView) -> VolumeSort);
 signature!(VolumesView::sort_beside => fn(&mut VolumesView, isize));
 signature!(VolumesView::sort_mut => for<'this> fn(&'this mut VolumesView) -> &'this mut VolumeSort);
-signature!(VolumesView::toggle_mark => fn(&mut VolumesView, &VolumeReport));
 signature!(VolumesView::touch => fn(&mut VolumesView));
 
 fields!(WhatIfEdit { ms: Input, bytes: Input, field: WhatIfField, reach: WhatIfExtent });

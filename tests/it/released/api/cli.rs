@@ -1,4 +1,4 @@
-//! The public items of `krescue::cli` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::cli` at commit `fc862af5`. Generated: do not edit.
 
 use clap::{CommandFactory, Error, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::{Shell};

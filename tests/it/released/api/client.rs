@@ -1,4 +1,4 @@
-//! The public items of `krescue::client` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::client` at commit `fc862af5`. Generated: do not edit.
 
 use bytes::{Bytes};
 use kafka_protocol::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse, AlterPartitionReassignmentsRequest,

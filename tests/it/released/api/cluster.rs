@@ -1,4 +1,4 @@
-//! The public items of `krescue::cluster` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::cluster` at commit `fc862af5`. Generated: do not edit.
 
 use krescue::cluster::{Bootstrap, BrokerImage, CleanupPolicy, ConfigKey, ConfigLevels, ConfigPhase, ConfigSource,
     ConfigUnit, EffectiveSetting, FoldError, FoldFinding, FoldedDir, FollowedDir, ImageFold, InvalidConfig,

@@ -1,4 +1,4 @@
-//! The public items of `krescue::dashboard` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::dashboard` at commit `fc862af5`. Generated: do not edit.
 
 use krescue::dashboard::{Opening, Show};
 use krescue::ops::{Context};

@@ -1,4 +1,4 @@
-//! The public items of `krescue::disk` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::disk` at commit `fc862af5`. Generated: do not edit.
 
 use krescue::demo::{DemoError};
 use krescue::disk::{DeletedOpenFile, DiskAction, DiskError, EntryKind, FileStat, Inheritance, Listed, LockError,

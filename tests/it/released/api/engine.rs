@@ -1,4 +1,4 @@
-//! The public items of `krescue::engine` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::engine` at commit `fc862af5`. Generated: do not edit.
 
 use krescue::cluster::{Bootstrap, FoldedDir, FollowedDir, MetadataImage};
 use krescue::disk::{DiskError, Storage};

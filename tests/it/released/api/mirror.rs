@@ -1,4 +1,4 @@
-//! The public items of `krescue::mirror` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::mirror` at commit `fc862af5`. Generated: do not edit.
 
 use foldhash::{HashMap};
 use krescue::format::batch::{Frame};

@@ -1,4 +1,4 @@
-//! The public items of `krescue::observe` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::observe` at commit `fc862af5`. Generated: do not edit.
 
 use krescue::client::{Client, ClientError, ClusterMetadata, KafkaError, LogDirReport};
 use krescue::mirror::{ClusterFacts, DetailRequest, Thinning};

@@ -1,4 +1,4 @@
-//! The public items of `krescue::ops` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::ops` at commit `fc862af5`. Generated: do not edit.
 
 use clap::{Args, FromArgMatches};
 use krescue::cli::args::{GlobalArgs};

@@ -1,4 +1,4 @@
-//! The public items of `krescue::present` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::present` at commit `fc862af5`. Generated: do not edit.
 
 use jiff::tz::{TimeZone};
 use krescue::app::{Event};

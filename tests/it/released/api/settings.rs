@@ -1,4 +1,4 @@
-//! The public items of `krescue::settings` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::settings` at commit `fc862af5`. Generated: do not edit.
 
 use krescue::format::properties::{Properties};
 use krescue::ops::{ErrorCode, OpError};

@@ -1,4 +1,4 @@
-//! The public items of `krescue::tui` at commit `753c681c`. Generated: do not edit.
+//! The public items of `krescue::tui` at commit `fc862af5`. Generated: do not edit.
 
 use crossterm::event::{KeyCode, KeyEvent};
 use krescue::app::{Action, Level, State};

@@ -232,8 +232,17 @@ def trait_pins(syntax: Syntax, item: Json, paths: list[str]) -> Iterator[str]:
             bounds = caller.bounds(inner(member)["bounds"])
             yield f"compiles!(fn needs<T: {bounds}>() {{}} fn pin<This: {name}>() {{ needs::<{path}>(); }});"
     impls = [inner(crate.items[impl]) for impl in definition["implementations"]]
+    impls = [it for it in impls if not is_private_blanket(crate, it)]
     foreign = [it for it in impls if crate.summaries[it["for"]["resolved_path"]["id"]]["crate_id"] != 0]
     yield from impl_pins(syntax, foreign)
+
+
+def is_private_blanket(crate: Crate, impl: Json) -> bool:
+    """Checks for `impl<T: Private> Trait for T`, which no type of another crate can use."""
+    parameters = [it for it in impl["generics"]["params"] if it["name"] == impl["for"].get("generic")]
+    bounds = [bound for it in parameters for bound in it["kind"]["type"]["bounds"]]
+    traits = [it["trait_bound"]["trait"]["id"] for it in bounds if "trait_bound" in it]
+    return any(it not in crate.paths and crate.summaries.get(it, {}).get("crate_id", 0) == 0 for it in traits)
 
 
 def outside_impl(syntax: Syntax, name: str, supertraits: str, members: list[Json]) -> str:

@@ -3,6 +3,8 @@
 mod admin;
 mod facts;
 mod plans;
+mod remembered;
+mod running;
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -16,7 +18,7 @@ use super::archive::{Archive, ROOT};
 use crate::support::program::{RunOutput, run};
 
 /// The released commits, oldest first.
-const RELEASES: [&str; 2] = ["1abdcf8b", "753c681c"];
+const RELEASES: [&str; 3] = ["1abdcf8b", "753c681c", "fc862af5"];
 
 /// Opens the archive `name` of every release.
 fn archives(name: &str) -> impl Iterator<Item = Archive> {
@@ -35,8 +37,8 @@ fn folder(host: &str) -> PathBuf {
 
 /// Runs `command` with the options under which the files of `host` were written.
 fn on_host(host: &str, command: &str) -> RunOutput {
-    // A cleanup is applied only by the real clock, and the follower's files were written by it.
-    let by_real_clock = command.starts_with("cleanup") || host == "follower";
+    // A cleanup is applied only by the real clock, and the files of real brokers were written by it.
+    let by_real_clock = command.starts_with("cleanup") || matches!(host, "follower" | "broker");
     let clock = if by_real_clock { "" } else { "--now 1796041076517" };
     let line = format!(
         "--config {ROOT}/{host}/server.properties --state-dir {ROOT}/{host}/state --kafka-version 4.4.0 {clock} \

@@ -103,6 +103,11 @@ scenarios! {
     salvage_refill: PlanKind::Salvage, undo: true;
 }
 
+scenarios! {
+    since "fc862af5";
+    recover_link_and_hole: PlanKind::Recover, undo: true;
+}
+
 #[test]
 fn an_original_with_bad_sectors_is_put_back() {
     if inside_alone() {
