@@ -47,12 +47,9 @@ impl Invocation {
     /// Parses the command line, whose first word is the program's name.
     pub(in crate::cli) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
         let words: Vec<OsString> = words.into_iter().flat_map(split_positional_alias).collect();
-        let mut parser = help::parser().color(color_for_help(&words));
-        if words.iter().any(|it| it == "-h") {
-            parser = help::with_short_overview(parser);
-        }
-        let words = super::words::normalize(&parser, words)?;
-        let matches = parser.try_get_matches_from_mut(&words).map_err(|error| with_hint(error, &parser, &words))?;
+        let mut grammar = help::grammar();
+        let words = super::words::normalize(&grammar, words)?;
+        let matches = grammar.try_get_matches_from_mut(&words).or_else(|_| parse_with_help(&words))?;
         let names = matches.subcommand().and_then(|(_, it)| it.try_get_many::<String>(NAMES).ok()?);
         Ok(Self {
             name: matches.subcommand_name().unwrap_or_default().to_owned(),
@@ -74,7 +71,7 @@ impl Invocation {
 
     fn parse_incomplete(words: &[OsString]) -> Option<Self> {
         let optional = |group| move |command: clap::Command| command.mut_group(group, |it| it.required(false));
-        let parser = help::parser()
+        let parser = help::grammar()
             .mut_subcommand("undo", |undo| undo.mut_arg("plan", |it| it.required(false)))
             .mut_subcommand("cleanup", optional("goal"))
             .mut_subcommand("truncate", optional("TargetArgs"));
@@ -184,6 +181,15 @@ impl Invocation {
             columns: terminal_columns(io::stdout()),
         }
     }
+}
+
+/// Parses a command line that asks for help or is wrong, with the parser that has the texts for both.
+fn parse_with_help(words: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    let mut parser = help::parser().color(color_for_help(words));
+    if words.iter().any(|it| it == "-h") {
+        parser = help::with_short_overview(parser);
+    }
+    parser.try_get_matches_from_mut(words).map_err(|error| with_hint(error, &parser, words))
 }
 
 /// Splits `--topic=orders` into two words, because such an alias takes no value of its own.

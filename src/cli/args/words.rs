@@ -52,7 +52,7 @@ impl Word<'_> {
 
 /// Rewrites a command line of krescue. It is public for the fuzzer.
 pub fn normalized(words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
-    static PARSER: LazyLock<Command> = LazyLock::new(crate::cli::help::parser);
+    static PARSER: LazyLock<Command> = LazyLock::new(crate::cli::help::grammar);
     normalize(&PARSER, words)
 }
 

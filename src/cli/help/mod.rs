@@ -19,12 +19,18 @@ const FOOTER: &str = "Global options: krescue help options. JSON fields: krescue
 pub(super) const POSITIONAL_ALIASES: [(&str, &str); 4] =
     [("retention", "topic"), ("replicas", "topic"), ("dump", "files"), ("mirror translate", "group")];
 
-/// Returns every command and option with its help, for the manual and for completions.
-pub(super) fn documented() -> Command {
-    with_pages(Invocation::command(), "")
+/// Returns every command and option without the help pages, which cost more time than all the rest of parsing.
+pub(super) fn grammar() -> Command {
+    with_added_arguments(Invocation::command(), "")
 }
 
-/// Returns the parser. It lists the global options only at the top level, so that the help of a command stays short.
+/// Returns every command and option with its help, for the manual and for completions.
+pub(super) fn documented() -> Command {
+    with_pages(grammar(), "", &pages())
+}
+
+/// Returns the parser that prints help and errors. It lists the global options only at the top level, so that the help
+/// of a command stays short.
 pub(super) fn parser() -> Command {
     let root = documented();
     let overview = overview::overview(&root);
@@ -52,11 +58,19 @@ pub(super) fn topic(name: &str) -> Option<StyledStr> {
     }
 }
 
-/// Adds the page and the aliases of `command`, and of its subcommands. `path` is its name without `krescue`.
-fn with_pages(mut command: Command, path: &str) -> Command {
-    if let Some(text) = page(if path.is_empty() { "krescue" } else { path }) {
+/// Adds the page of `command`, and of its subcommands. `path` is its name without `krescue`.
+fn with_pages(mut command: Command, path: &str, pages: &[(&str, &str)]) -> Command {
+    if let Some(text) = page(pages, if path.is_empty() { "krescue" } else { path }) {
         command = command.after_help(with_headings(&text));
     }
+    command.mut_subcommands(|inner| {
+        let path = format!("{path} {}", inner.get_name());
+        with_pages(inner, path.trim_start(), pages)
+    })
+}
+
+/// Adds the aliases and the shared arguments of `command`, and of its subcommands.
+fn with_added_arguments(mut command: Command, path: &str) -> Command {
     for (_, name) in POSITIONAL_ALIASES.iter().filter(|(of, _)| *of == path) {
         // The option takes no value, so the word after it is parsed as the positional argument.
         let alias = Arg::new("positional_alias").long(*name);
@@ -64,7 +78,7 @@ fn with_pages(mut command: Command, path: &str) -> Command {
     }
     with_shared_arguments(command, path).mut_subcommands(|inner| {
         let path = format!("{path} {}", inner.get_name());
-        with_pages(inner, path.trim_start())
+        with_added_arguments(inner, path.trim_start())
     })
 }
 
@@ -74,15 +88,16 @@ fn with_footer(command: Command) -> Command {
     command.after_help(text).mut_subcommands(with_footer)
 }
 
-fn pages() -> impl Iterator<Item = (&'static str, &'static str)> {
+/// Returns the title and the text of each page.
+fn pages() -> Vec<(&'static str, &'static str)> {
     let pages = PAGES.trim_start_matches("== ").split("\n== ");
-    pages.filter_map(|page| page.trim_end().split_once('\n'))
+    pages.filter_map(|page| page.trim_end().split_once('\n')).collect()
 }
 
 /// Returns a page with its shared paragraphs filled in.
-fn page(name: &str) -> Option<String> {
-    let (_, text) = pages().find(|(title, _)| *title == name)?;
-    let shared = pages().filter(|(title, _)| title.starts_with('{'));
+fn page(pages: &[(&str, &str)], name: &str) -> Option<String> {
+    let &(_, text) = pages.iter().find(|(title, _)| *title == name)?;
+    let shared = pages.iter().filter(|(title, _)| title.starts_with('{'));
     Some(shared.fold(text.to_owned(), |text, (title, body)| text.replace(title, body)))
 }
 
