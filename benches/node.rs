@@ -64,7 +64,7 @@ fn main() {
     };
     let measure = |words: &str| {
         let seconds = cold_seconds(krescue().args(words.split(' ')), folder);
-        let counts = counts_text(&Reads::of(&binary, folder, words).0);
+        let counts = counts_text(&Reads::of(Reads::tracer(&binary, folder), words).0);
         println!("{words}: {seconds:.2} s, {:.2} x find; {counts}", seconds / find);
         seconds
     };

@@ -187,11 +187,11 @@ fn nothing_is_moved_while_the_isr_is_unknown() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_volumes_pane_plans_and_applies_a_balance() {
-    use crate::support::terminal::{Terminal, confirm};
+    use crate::support::terminal::confirm;
 
     let host = Host::new(false);
     let config = host.broker.config.to_str().unwrap();
-    let mut terminal = Terminal::krescue(&["--config", config], host.home.path(), (120, 40));
+    let mut terminal = crate::support::program::open_terminal(&["--config", config], host.home.path(), (120, 40));
     terminal.see("DO NOT START");
     terminal.type_keys("4");
     terminal.see("LOG DIR");

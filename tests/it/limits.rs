@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write as _;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use flate2::write::GzEncoder;
 use krescue::format::legacy_message::NewMessage;
@@ -18,6 +17,7 @@ use krescue::terms::{Offset, Timestamp};
 use self::defined::*;
 use crate::support::fixture::segment;
 use crate::support::program::run;
+use crate::support::test_host::{self, BINARY};
 use crate::support::volumes::fast_tempdir;
 
 /// The start of each row of the manual that has a size, and its limits. A limit that is missing here is dead code.
@@ -176,12 +176,9 @@ fn memory_does_not_grow_with_the_text_of_a_batch() {
         let dump = format!("dump --records {SEGMENT}");
         for command in ["--log-dirs data --state-dir state export t-0", &dump] {
             let out = home.path().join("out");
-            let ran = Command::new("sh")
+            let ran = test_host::command("sh", home.path())
                 .args(["-c", &format!("ulimit -c 0; ulimit -d 48000; exec \"$0\" {command}")])
-                .arg(env!("CARGO_BIN_EXE_krescue"))
-                .env_clear()
-                .current_dir(home.path())
-                .stdin(Stdio::null())
+                .arg(BINARY)
                 .stdout(fs::File::create(&out).unwrap())
                 .output()
                 .unwrap();

@@ -13,6 +13,7 @@ use crate::support::alarms::Moment;
 use crate::support::fixture::{TOPIC_ID, Tree, file_name, modified, set_modified};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::ports::stop_listening;
+use crate::support::program::program;
 use crate::support::program::{RunOutput, run};
 
 /// One node of an unpacked state.
@@ -38,7 +39,8 @@ impl Node {
     fn alarms(&self) -> BTreeSet<String> {
         let now = self.now_ms();
         let moment = Moment { node: &self.folder, version: self.version, is_running: false, down_at: Some(&now) };
-        moment.false_alarms(env!("CARGO_BIN_EXE_krescue").as_ref(), &self.folder.with_extension("answers"))
+        let home = &self.folder;
+        moment.false_alarms(&|| program(home), &self.folder.with_extension("answers"))
     }
 
     fn check_metadata(&self) -> RunOutput {

@@ -18,6 +18,7 @@ use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::namespace::needs_root;
 use crate::support::program::{program, run_output};
+use crate::support::test_host::{NOBODY, program_as};
 use crate::support::volumes::on_another_volume;
 
 /// Returns a log whose recovery truncates, rewrites, deletes and creates files.
@@ -160,12 +161,11 @@ fn a_state_dir_of_another_user_is_an_error_that_names_it() {
     let state = tree.path("state");
     let plan = stored(&state, spec(&tree));
     std::fs::set_permissions(&state, std::fs::Permissions::from_mode(0o700)).unwrap();
-    let krescue = tree.path("krescue");
-    crate::support::program::copy_program(&krescue);
+
     let before = contents(&tree.path("d1"));
     let common = ["--log-dirs", "d1", "--state-dir", state.to_str().unwrap()];
     for words in [&["jobs"][..], &["recover", "--apply", "--yes", &plan.hash]] {
-        let output = as_nobody(&krescue).args(common).args(words).current_dir(&home).env_clear().output();
+        let output = program_as(NOBODY, &home).args(common).args(words).output();
         let ran = run_output(output.unwrap());
         assert!(matches!(ran.exit, 1 | 4), "{words:?}: {ran:?}");
         assert!(ran.err.contains("/state"), "{words:?}: {ran:?}");

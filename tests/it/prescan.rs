@@ -12,8 +12,10 @@ use serde_json::{Value, json};
 
 use crate::support::fixture::{BatchSpec, Tree, segment};
 use crate::support::namespace::{inside, mount, mount_tmpfs, needs_root};
-use crate::support::program::{RunOutput, copy_program, program, run};
+use crate::support::program::{RunOutput, program, run};
 use crate::support::skip::skip;
+use crate::support::test_host::{self, BINARY, NOBODY, program_as};
+use crate::support::tools::can_trace;
 use crate::support::volumes::{on_another_volume, remount_tmpfs};
 
 const GLOBAL: &str = "--state-dir state --kafka-version 4.4.0 --json";
@@ -41,13 +43,12 @@ impl Service {
 
     /// Starts it under `strace`, which writes to the file `calls`.
     fn traced(tree: &Tree, tracing: &str, options: &str) -> Option<Self> {
-        if !Command::new("strace").arg("true").output().is_ok_and(|it| it.status.success()) {
-            skip("strace");
+        if !can_trace() {
             return None;
         }
-        let mut command = Command::new("strace");
+        let mut command = test_host::command("strace", &tree.path("."));
         command.args(["-y", "-s0", "-o", "calls"]).args(tracing.split(' '));
-        command.arg(env!("CARGO_BIN_EXE_krescue"));
+        command.arg(BINARY);
         Some(Self::spawn(command, tree, options))
     }
 
@@ -260,13 +261,12 @@ fn it_needs_neither_root_nor_write_access_to_the_log_dirs() {
         return;
     }
     let tree = Tree::t4();
-    copy_program(&tree.path("krescue"));
+
     fs::create_dir_all(tree.path("state")).unwrap();
     for dir in [".", "state"] {
         std::os::unix::fs::chown(tree.path(dir), Some(65534), None).unwrap();
     }
-    let mut command = Command::new(tree.path("krescue"));
-    command.env_clear().uid(65534).gid(65534);
+    let command = program_as(NOBODY, &tree.path("."));
     let pass = Service::spawn(command, &tree, ONCE).pass();
     assert_eq!(bytes(&pass), json!([segment(3000).len(), 0]));
 }

@@ -17,7 +17,9 @@ use crate::support::apply::{apply, contents, copy_tree, stored};
 use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::preload::FAILING_LIBC;
 use crate::support::program::{RunOutput, program, run, run_output};
+use crate::support::test_host::preload;
 use crate::support::volumes::{fast_tempdir, remount_tmpfs};
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
@@ -352,16 +354,6 @@ fn a_quarantine_that_is_no_dir_is_named_and_nothing_is_changed() {
     assert!(*calls.lock().unwrap() > 20, "the quarantine's calls are the storage's");
 }
 
-/// Compiles `support/failing_libc.rs` into `folder`.
-pub(crate) fn failing_libc(folder: &Path) -> PathBuf {
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/support/failing_libc.rs");
-    let library = folder.join("failing.so");
-    let mut rustc = std::process::Command::new("rustc");
-    rustc.args(["--edition=2024", "--crate-type=cdylib", source, "-o"]);
-    run_output(rustc.arg(&library).output().unwrap()).exits(0);
-    library
-}
-
 #[test]
 fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
     const WORDS: &str = "--log-dirs d1 --kafka-version 4.4.0 --now 1700000100000 --state-dir state \
@@ -369,8 +361,7 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
     let words: Vec<&str> = WORDS.split(' ').collect();
     let tree = Tree::t4_unflushed();
     tree.tear_tail(100);
-    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let library = failing_libc(folder.path());
+
     let (mut end, mut told) = (None, 0);
     // Calls count from 1: the first run is without a fault.
     for at in 0.. {
@@ -380,8 +371,7 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
         let counter = home.join("calls");
         std::fs::write(&counter, "").unwrap();
         let mut command = program(home);
-        command
-            .env("LD_PRELOAD", &library)
+        preload(&mut command, FAILING_LIBC)
             .env("FAIL_BELOW", home.join("state"))
             .env("FAIL_COUNTER", &counter)
             .env("FAIL_AT", at.to_string());

@@ -110,14 +110,12 @@ fn the_audit_and_the_metrics_escape_the_name_of_a_log_dir() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_draws_no_control_character() {
-    use crate::support::terminal::Terminal;
-
     let home = clusters(&[]);
     let dir = home.path().join("a\u{202e}\x1b[2J\x07b");
     fs::rename(home.path().join("primary/data1"), &dir).unwrap();
     let state = home.path().join("state");
     let words = ["--log-dirs", dir.to_str().unwrap(), "--state-dir", state.to_str().unwrap()];
-    let mut terminal = Terminal::krescue(&words, home.path(), (200, 50));
+    let mut terminal = crate::support::program::open_terminal(&words, home.path(), (200, 50));
     let screen = terminal.wait_for("the log dir", |screen| screen.contains("[2J"));
     assert!(!screen.contains('\u{202e}'), "{screen}");
 }

@@ -5,7 +5,8 @@ use std::fs;
 use crate::corpus::corpus;
 use crate::damage::{Damage, damaged};
 use crate::log;
-use crate::product::{Node, library, run};
+use crate::product::{Node, run};
+use crate::test_host::preload;
 
 #[test]
 fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finished() {
@@ -19,7 +20,7 @@ fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finishe
         Damage::DeleteIndexes(Some(bases[2]), vec!["txnindex"]),
     ];
     let before = damaged(partition, &damages);
-    let killing = library("tests/judge/killing_libc.rs", "judge-killing.so");
+
     let mut finished = None;
     // The first run is not killed.
     for number in 0.. {
@@ -36,7 +37,7 @@ fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finishe
         let counter = node.home.path().join("counter");
         fs::write(&counter, "").unwrap();
         let mut killed = salvage(&apply);
-        killed.env("LD_PRELOAD", &killing).env("KILL_COUNTER", &counter);
+        preload(&mut killed, "judge/killing_libc.rs").env("KILL_COUNTER", &counter);
         // The job outlives a killed command. Both inherit this pipe, which ends when both have.
         let (ended, inherited) = nix::unistd::pipe().unwrap();
         run(killed.env("KILL_AT", number.to_string()));

@@ -15,9 +15,19 @@ mod golden_archive;
 mod intact;
 mod kills;
 mod log;
+#[expect(dead_code, reason = "the integration tests use the rest")]
+#[path = "../it/support/namespace.rs"]
+mod namespace;
+#[path = "../it/support/preload.rs"]
+mod preload;
 mod product;
 #[path = "../it/support/random.rs"]
 mod random;
+#[path = "../it/support/skip.rs"]
+mod skip;
+#[expect(dead_code, reason = "the integration tests use the rest")]
+#[path = "../it/support/test_host.rs"]
+mod test_host;
 mod traces;
 
 use std::collections::BTreeMap;

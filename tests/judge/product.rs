@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, OnceLock, RwLock};
+use std::sync::{Arc, RwLock};
 
 use base64::Engine as _;
 use krescue::disk::DiskAction;
@@ -21,6 +21,8 @@ use tempfile::TempDir;
 use crate::corpus::{CHECKPOINTS, Partition};
 use crate::faults::{Fault, FaultyStorage};
 use crate::log::{self, Files};
+use crate::preload::FAILING_LIBC;
+use crate::test_host::{self, BINARY, preload};
 
 /// Until it calls exec, a child process holds the files that this one has open, and an apply refuses such a log dir.
 pub(crate) static SPAWNING: RwLock<()> = RwLock::new(());
@@ -96,15 +98,6 @@ fn write(dir: &Path, files: &Files) {
     for (name, bytes) in files {
         fs::write(dir.join(name), bytes).unwrap();
     }
-}
-
-/// Compiles a library to preload.
-pub(crate) fn library(source: &str, name: &str) -> PathBuf {
-    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    let mut rustc = Command::new("rustc");
-    rustc.args(["--edition=2024", "--crate-type=cdylib", "-o"]).arg(&path);
-    assert!(run(rustc.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(source))).status.success());
-    path
 }
 
 pub(crate) fn run(command: &mut Command) -> std::process::Output {
@@ -236,20 +229,17 @@ impl<'a> Node<'a> {
 
     /// Returns the command line for this node, without a command.
     pub(crate) fn command(&self) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-        command.env_clear().env("HOME", self.home.path()).current_dir(self.home.path());
+        let mut command = test_host::command(BINARY, self.home.path());
         command.args(["--log-dirs", "data", "--state-dir", "state"]);
         command.args(["--kafka-version", self.partition.version, "--now", &self.now().0.to_string()]);
         command
     }
 
     pub(crate) fn export(&self, options: &[&str]) -> Exported {
-        static FAILING: OnceLock<PathBuf> = OnceLock::new();
         let mut command = self.command();
         command.args(["export", "--json", "--base64"]).args(options).arg(self.dir());
         if let Some((path, _, position)) = &self.bad_sector {
-            let failing = FAILING.get_or_init(|| library("tests/it/support/failing_libc.rs", "judge-failing.so"));
-            command.env("LD_PRELOAD", failing).env("FAIL_BELOW", path);
+            preload(&mut command, FAILING_LIBC).env("FAIL_BELOW", path);
             command.env("FAIL_POSITION", position.to_string());
         }
         let output = run(&mut command);

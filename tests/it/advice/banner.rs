@@ -10,9 +10,9 @@ use super::broker::{Broker, delete_segment};
 use super::damage::damage;
 use crate::live::leaders::{assign, leaderless};
 use crate::live::scripted::Scripted;
+use crate::support::program::open_terminal;
 use crate::support::program::run;
 use crate::support::random::Random;
-use crate::support::terminal::Terminal;
 
 /// Compares the two front ends, and returns the verdict.
 fn assert_same(case: &str, home: &Path, config: &Path) -> String {
@@ -23,7 +23,7 @@ fn assert_same(case: &str, home: &Path, config: &Path) -> String {
     let verdict = summary["verdict"].as_str().unwrap();
     let step = summary["next_text"].as_str().unwrap();
 
-    let mut terminal = Terminal::krescue(&options, home, (400, 24));
+    let mut terminal = open_terminal(&options, home, (400, 24));
     let squeeze = |text: &str| text.to_lowercase().split_whitespace().collect::<String>();
     let label = verdict.replace('_', "");
     let key = if summary["next_command"].is_null() { "" } else { "press R to" };

@@ -134,7 +134,7 @@ impl Broker {
         let paths = ["server.properties", "kept"].map(|it| self.path(it));
         let [config, state] = paths.each_ref().map(|it| it.to_str().unwrap());
         let words = ["--config", config, "--state-dir", state, "--kafka-version", "4.4.0"];
-        crate::support::terminal::Terminal::krescue(&words, self.home(), size)
+        crate::support::program::open_terminal(&words, self.home(), size)
     }
 
     pub(super) fn home(&self) -> &Path {

@@ -10,7 +10,7 @@ use crate::support::apply::contents;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, needs_root};
 use crate::support::program::RunOutput;
-use crate::support::skip::skip;
+use crate::support::tools::can_mount_image;
 
 const EVERYTHING: &str = "--free 1g --quarantine none";
 
@@ -34,11 +34,7 @@ fn enlarge(broker: &Broker) {
 
 /// Returns a broker whose log dirs are made by `mkdir` on one new file system, which is mounted on `disk`.
 fn on_file_system(mkfs: &str, mkdir: &str) -> Option<Broker> {
-    if !inside() || !needs_root() {
-        return None;
-    }
-    if Command::new(mkfs).arg("-V").output().is_err() {
-        skip(mkfs);
+    if !needs_root() || !inside() || !can_mount_image(mkfs) {
         return None;
     }
     let broker = Broker::sole();

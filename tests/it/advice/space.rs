@@ -99,10 +99,7 @@ fn no_confirmation_is_asked_for_a_plan_that_lacks_space() {
         return;
     }
     let broker = full();
-    let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
-    command.env_clear();
-    command.env("XDG_STATE_HOME", broker.home().join("state"));
-    command.cwd(broker.home());
+    let mut command = crate::support::test_host::for_terminal(&crate::support::program::program(broker.home()));
     command.args(Broker::options());
     command.args(RECOVERY.split(' ').chain(["--apply"]));
     let mut terminal = Terminal::open(command, (200, 200));

@@ -9,6 +9,7 @@ use std::os::unix::fs::symlink;
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::namespace::{can_mount, inside, mount_tmpfs, unshare};
 use crate::support::program::{RunOutput, run};
+use crate::support::test_host::{BINARY, NOBODY, isolated, program_as};
 
 fn scan(tree: &Tree, dirs: &str) -> RunOutput {
     let before = tree.fingerprint("d1");
@@ -224,10 +225,10 @@ fn a_file_that_vanishes_behind_a_plan() {
 
 /// Runs a shell with mounts of its own.
 fn with_mounts(tree: &Tree, script: &str) -> RunOutput {
-    let output = unshare()
+    let output = isolated(unshare())
         .args(["sh", "-ec", script])
         .current_dir(tree.path("."))
-        .env("K", env!("CARGO_BIN_EXE_krescue"))
+        .env("K", BINARY)
         .env("XDG_STATE_HOME", tree.path("state"))
         .output();
     let ran = crate::support::program::run_output(output.unwrap());
@@ -383,18 +384,9 @@ fn what_may_not_be_read_is_said() {
 
 /// Scans as a user without rights.
 fn as_nobody(tree: &Tree) -> RunOutput {
-    // The folder itself must be open to everybody.
-    fs::set_permissions(tree.path("."), fs::Permissions::from_mode(0o755)).unwrap();
-    let program = tree.path("krescue");
-    crate::support::program::copy_program(&program);
-    let output = std::process::Command::new("setpriv")
-        .args(["--reuid=65534", "--regid=65534", "--clear-groups"])
-        .arg(&program)
+    let output = program_as(NOBODY, &tree.path("."))
         .args(["--log-dirs", "d1", "--state-dir", "/nonexistent/state", "scan", "--json"])
-        .current_dir(tree.path("."))
-        .env_clear()
         .output();
-    assert!(output.is_ok(), "root needs setpriv of util-linux");
     crate::support::program::run_output(output.unwrap())
 }
 

@@ -3,9 +3,11 @@
 use std::fs;
 use std::io::{Read as _, Write as _};
 
-use portable_pty::{CommandBuilder, PtySize, native_pty_system};
+use portable_pty::{PtySize, native_pty_system};
 
 use crate::support::fixture::{SEGMENT, Tree};
+use crate::support::program::program;
+use crate::support::test_host::for_terminal;
 
 /// The result of a confirmation.
 struct Answered {
@@ -18,11 +20,7 @@ fn apply(tree: &Tree, more: &[&str], ahead: &str, answer: &str) -> Answered {
     let pty = native_pty_system();
     let pair = pty.openpty(PtySize { rows: 50, cols: 200, pixel_width: 0, pixel_height: 0 }).unwrap();
     let home = tree.path(".");
-    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
-    command.env_clear();
-    command.env("HOME", &home);
-    command.env("XDG_STATE_HOME", home.join("state"));
-    command.cwd(&home);
+    let mut command = for_terminal(&program(&home));
     command.args(["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover", "--apply"]);
     command.args(more);
     let mut writer = pair.master.take_writer().unwrap();

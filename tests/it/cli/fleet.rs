@@ -10,6 +10,7 @@ use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::ports::stop_listening;
 use crate::support::program::{program, run, run_output};
+use crate::support::test_host::{self, BINARY};
 
 const STATUS: [&str; 6] = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "status", "--json"];
 
@@ -340,9 +341,9 @@ fn the_prometheus_file_is_readable_by_others_under_any_umask() {
     use std::os::unix::fs::PermissionsExt as _;
     let tree = Tree::t4();
     let script = "umask 077 && exec \"$0\" --log-dirs d1 --state-dir state status --prometheus krescue.prom";
-    let mut shell = std::process::Command::new("/bin/sh");
-    shell.args(["-c", script, env!("CARGO_BIN_EXE_krescue")]);
-    let output = shell.env_clear().current_dir(tree.path(".")).output().unwrap();
+    let mut shell = test_host::command("sh", &tree.path("."));
+    shell.args(["-c", script, BINARY]);
+    let output = shell.output().unwrap();
     let file = fs::metadata(tree.path("krescue.prom")).unwrap_or_else(|_| panic!("{output:?}"));
     assert_eq!(file.permissions().mode() & 0o777, 0o644);
 }

@@ -15,7 +15,7 @@ use super::watch::{BEGUN, STARTED, say};
 use crate::support::fake_broker::FakeBroker;
 use crate::support::namespace::inside;
 use crate::support::ports::stop_listening;
-use crate::support::program::{NO_BROKER, RunOutput, program, run, run_output};
+use crate::support::program::{RunOutput, program, run, run_output};
 
 const OPTIONS: [&str; 4] = ["--config", "server.properties", "--kafka-version", "4.4.0"];
 pub(crate) const SIGTERM: &str =
@@ -353,11 +353,9 @@ fn watch_explains_an_excerpt() {
     ] {
         fs::write(home.path().join("pasted"), excerpt).unwrap();
         let mut piped = program(home.path());
-        piped.args([NO_BROKER, "watch", "--log", "-", "--json"]);
+        piped.args(["watch", "--log", "-", "--json"]);
         piped.stdin(File::open(home.path().join("pasted")).unwrap());
-        for ran in
-            [run(home.path(), &[NO_BROKER, "watch", "--log", "pasted", "--json"]), run_output(piped.output().unwrap())]
-        {
+        for ran in [run(home.path(), &["watch", "--log", "pasted", "--json"]), run_output(piped.output().unwrap())] {
             let summary = ran.exits(1).summary();
             assert_eq!(summary["outcome"], "failed", "{excerpt}");
             assert_has(&summary["text"], cause);

@@ -11,6 +11,7 @@ use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::lock::hold_lock;
 use crate::support::ports::stop_listening;
 use crate::support::program::{RunOutput, run};
+use crate::support::test_host::{self, BINARY};
 
 fn preflight(tree: &Tree, version: &str, more: &[&str]) -> RunOutput {
     let mut arguments =
@@ -344,13 +345,11 @@ fn a_low_open_files_limit_is_reported() {
     let tree = two_dirs();
     let arguments = ["--log-dirs", "d1,d2", "preflight", "--structure", "--json", "--kafka-version"];
     let under = |limit: u64, version: &str| {
-        let output = std::process::Command::new("prlimit")
+        let output = test_host::command("prlimit", &tree.path("."))
             .arg(format!("--nofile={limit}:{limit}"))
-            .arg(env!("CARGO_BIN_EXE_krescue"))
+            .arg(BINARY)
             .args(arguments)
             .arg(version)
-            .current_dir(tree.path("."))
-            .env("XDG_STATE_HOME", tree.path("state"))
             .output()
             .unwrap();
         let text = String::from_utf8(output.stdout).unwrap();

@@ -47,7 +47,7 @@ fn the_result_replaces_the_bar_on_a_narrow_terminal() {
     let _broker = hold_lock_as_broker(&tree.path("d1"));
     let dirs = format!("--log-dirs={}", tree.path("d1").display());
     let words = [&[dirs.as_str()], &SLOW_SCAN[1..]].concat();
-    let mut terminal = crate::support::terminal::Terminal::krescue(&words, &tree.path("."), (50, 60));
+    let mut terminal = crate::support::program::open_terminal(&words, &tree.path("."), (50, 60));
     terminal.see("% Reading");
     let screen = terminal.see("No problems found");
     assert!(!screen.contains("Reading") && !screen.contains("Working"), "{screen}");

@@ -11,6 +11,7 @@ use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock;
 use crate::support::namespace::{inside, needs_root, unshare};
 use crate::support::program::{RunOutput, run};
+use crate::support::test_host::{NOBODY, program_as};
 
 fn apply(tree: &Tree, more: &[&str]) -> RunOutput {
     let mut arguments = vec!["--log-dirs", "d1", "recover", "--apply"];
@@ -210,16 +211,11 @@ fn a_user_without_write_access_is_refused_before_any_change() {
     let state = tempfile::tempdir().unwrap();
     std::os::unix::fs::chown(state.path(), Some(65534), Some(65534)).unwrap();
     let before = tree.fingerprint("d1");
-    let output = std::process::Command::new("setpriv")
-        .args(["--reuid=65534", "--regid=65534", "--clear-groups"])
-        .arg(env!("CARGO_BIN_EXE_krescue"))
+    let output = program_as(NOBODY, &tree.path("."))
         .args(["--log-dirs", "d1", "--kafka-version", "4.4.0"])
         .arg("--state-dir")
         .arg(state.path())
         .args(["recover", "--apply", "--yes-to-all"])
-        .env_clear()
-        .env("PATH", "/usr/bin:/bin")
-        .current_dir(tree.path("."))
         .output();
     let ran = crate::support::program::run_output(output.unwrap()).exits(4);
     assert!(ran.err.contains("run as the broker's user or as root"), "{}", ran.err);

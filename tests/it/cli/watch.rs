@@ -2,19 +2,19 @@
 
 use std::fs;
 use std::io::{BufRead as _, Read as _, Write as _};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use crate::server_log::logs;
 use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock;
-use crate::support::program::{NO_BROKER, RunOutput, program, run, run_output as finished};
+use crate::support::program::{RunOutput, program, run, run_output as finished};
 
 fn watch(name: &str, arguments: &[&str]) -> RunOutput {
     let tmp = tempfile::tempdir().unwrap();
     let file = tmp.path().join("server.log");
     fs::write(&file, &logs()[&format!("{name}.log")]).unwrap();
-    let mut words = vec![NO_BROKER, "watch", "--log", "server.log"];
+    let mut words = vec!["watch", "--log", "server.log"];
     words.extend(arguments);
     run(tmp.path(), &words)
 }
@@ -67,7 +67,7 @@ fn startups_in_rotated_log_files_count() {
         let written = begin + std::time::Duration::from_secs(hour * 3600);
         fs::File::options().write(true).open(&path).unwrap().set_modified(written).unwrap();
     }
-    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]).exits(0);
+    let ran = run(tmp.path(), &["watch", "--log", "server.log", "--json"]).exits(0);
     let last = ran.kind("progress").pop().unwrap();
     assert_eq!(last["failed_boots"], 2);
     // Each got the signal at the same age: that is a probe's pattern.
@@ -75,7 +75,7 @@ fn startups_in_rotated_log_files_count() {
     assert!(could.contains("2 earlier startups got SIGTERM"), "{could}");
     // A single gzipped file can be watched too.
     let name = "server.log.2026-11-30-07.gz";
-    run(tmp.path(), &[NO_BROKER, "watch", "--log", name]).exits(1);
+    run(tmp.path(), &["watch", "--log", name]).exits(1);
 }
 
 #[test]
@@ -213,7 +213,7 @@ fn the_line_prefixes_of_log_collectors_are_ignored() {
         for prefix in prefixes {
             let lines: Vec<String> = text.lines().map(|line| format!("{prefix}{line}\n")).collect();
             fs::write(tmp.path().join("server.log"), lines.concat()).unwrap();
-            let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]).exits(plain.exit);
+            let ran = run(tmp.path(), &["watch", "--log", "server.log", "--json"]).exits(plain.exit);
             let reported = |ran: &RunOutput| {
                 let end = ran.summary();
                 let of = |key: &str| end[key].to_string();
@@ -239,8 +239,9 @@ fn what_is_lost_right_after_the_start_counts() {
     let text = String::from_utf8(log.clone()).unwrap();
     let started = text.find("Kafka Server started").unwrap();
     let cut = started + text[started..].find('\n').unwrap() + 1;
-    let mut child = Command::new(env!("CARGO_BIN_EXE_krescue"))
-        .args([NO_BROKER, "watch", "--log", "-", "--json"])
+    let home = tempfile::tempdir().unwrap();
+    let mut child = program(home.path())
+        .args(["watch", "--log", "-", "--json"])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
@@ -262,8 +263,9 @@ fn what_is_lost_right_after_the_start_counts() {
 
 #[test]
 fn the_standard_input_is_watched_to_its_end() {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_krescue"))
-        .args([NO_BROKER, "watch", "--log", "-", "--json"])
+    let home = tempfile::tempdir().unwrap();
+    let mut child = program(home.path())
+        .args(["watch", "--log", "-", "--json"])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
@@ -304,12 +306,8 @@ fn a_growing_log_is_watched_without_a_process() {
     // This looks like the log of another user's process that has been quiet for a while.
     let quiet = log.metadata().unwrap().modified().unwrap() - std::time::Duration::from_secs(20);
     log.set_modified(quiet).unwrap();
-    let mut child = Command::new(env!("CARGO_BIN_EXE_krescue"))
-        .current_dir(tmp.path())
-        .args([NO_BROKER, "watch", "--log", "server.log", "--json"])
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
+    let mut child =
+        program(tmp.path()).args(["watch", "--log", "server.log", "--json"]).stdout(Stdio::piped()).spawn().unwrap();
     let mut lines = std::io::BufReader::new(child.stdout.take().unwrap()).lines();
     let mut wait_for = |what: &str| {
         let mut reported = lines.by_ref().map(Result::unwrap);
@@ -342,7 +340,7 @@ fn watching_a_local_log_ends_when_the_locks_are_released() {
         say(&log, &line.replace("/data", dir.to_str().unwrap()));
     }
     let lock = hold_lock(&tree.path("d1"));
-    let mut child = Command::new(env!("CARGO_BIN_EXE_krescue"))
+    let mut child = program(&tree.path("."))
         .arg("--log-dirs")
         .arg(&dir)
         .args(["watch", "--json", "--log"])
@@ -371,7 +369,7 @@ fn an_old_incomplete_log_means_that_the_broker_was_killed() {
     }
     let old = log.metadata().unwrap().modified().unwrap() - std::time::Duration::from_hours(1);
     log.set_modified(old).unwrap();
-    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]);
+    let ran = run(tmp.path(), &["watch", "--log", "server.log", "--json"]);
     let summary = ran.exits(1).summary();
     assert_eq!(summary["outcome"], "killed");
     assert!(summary["text"].to_string().contains("log file alone"), "{summary}");
@@ -381,10 +379,10 @@ fn an_old_incomplete_log_means_that_the_broker_was_killed() {
 fn a_file_that_is_not_a_server_log_is_a_usage_error() {
     let tmp = tempfile::tempdir().unwrap();
     fs::write(tmp.path().join("x"), "Dear diary,\n\nno.\n").unwrap();
-    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "x"]);
+    let ran = run(tmp.path(), &["watch", "--log", "x"]);
     assert_eq!(ran.exit, 2, "1 would say that the broker died");
     assert!(ran.err.contains("--log FILE"), "{}", ran.err);
-    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "missing"]);
+    let ran = run(tmp.path(), &["watch", "--log", "missing"]);
     assert_eq!(ran.exit, 2);
     assert!(ran.err.contains("missing") && ran.err.contains("--log FILE"), "{}", ran.err);
 }
@@ -394,7 +392,7 @@ fn only_the_losses_of_the_last_startup_are_reported() {
     let tmp = tempfile::tempdir().unwrap();
     let log = [logs()["4.4.0-fatal-duplicate-partition.log"].as_slice(), logs()["4.4.0-corrupt-boot.log"].as_slice()];
     fs::write(tmp.path().join("server.log"), log.concat()).unwrap();
-    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]).exits(3);
+    let ran = run(tmp.path(), &["watch", "--log", "server.log", "--json"]).exits(3);
     let mut losses = ran.kind("finding");
     losses.retain(|line| line["severity"] == "loss");
     assert_eq!(losses.len(), 3, "{}", ran.out);
@@ -406,7 +404,7 @@ fn a_recorded_watch_can_be_replayed() {
     let tmp = tempfile::tempdir().unwrap();
     let log = &logs()["4.4.0-corrupt-boot.log"];
     fs::write(tmp.path().join("server.log"), log).unwrap();
-    let record = [NO_BROKER, "watch", "--log", "server.log", "--record", "r.jsonl"];
+    let record = ["watch", "--log", "server.log", "--record", "r.jsonl"];
     run(tmp.path(), &record).exits(3);
     let again = run(tmp.path(), &["replay", "r.jsonl"]).exits(0);
     let losses = again.out.lines().filter(|line| line.starts_with("DATA LOSS"));
@@ -460,7 +458,7 @@ fn consecutive_failed_startups_are_a_crash_loop() {
     let half = &once[..once.len() / 2];
     let log = [half, b"\n", half, b"\n", once.as_slice()].concat();
     fs::write(tmp.path().join("server.log"), log).unwrap();
-    let ran = run(tmp.path(), &[NO_BROKER, "watch", "--log", "server.log", "--json"]).exits(0);
+    let ran = run(tmp.path(), &["watch", "--log", "server.log", "--json"]).exits(0);
     let last = ran.kind("progress").pop().unwrap();
     assert_eq!(last["failed_boots"], 2);
     let reported = last["crash_loop"].as_str().unwrap();

@@ -3,6 +3,7 @@
 mod cluster;
 
 use std::collections::BTreeMap;
+use std::process::Command;
 use std::sync::atomic::AtomicBool;
 
 use krescue::demo::{DemoTree, LargeSpec, write_crashed, write_full_disk, write_large, write_retention};
@@ -10,7 +11,9 @@ use krescue::engine::{PlanSpec, start_plan};
 use krescue::plan::{RecoveryPlan, Verdict};
 
 use crate::support::namespace::inside;
+use crate::support::namespace::{alone, is_alone, run_again};
 use crate::support::program::run;
+use crate::support::skip::skip;
 
 fn plan(tree: &DemoTree) -> RecoveryPlan {
     let spec = PlanSpec::new(tree.log_dirs.clone(), tree.kafka_version, tree.now);
@@ -180,22 +183,17 @@ fn the_recorded_startup_is_complete() {
 /// A process has no privileges in a user namespace that does not map its user. Without user namespaces, a non-root user
 /// cannot mount anyway.
 fn inside_without_mounts() -> bool {
-    const INSIDE: &str = "KRESCUE_TEST_UNPRIVILEGED";
-    if std::env::var_os(INSIDE).is_some() {
+    if is_alone() {
         return true;
     }
-    let is_root = nix::unistd::geteuid().is_root();
-    let thread = std::thread::current();
-    let again = |command: &mut std::process::Command| {
-        command.args(["--exact", thread.name().unwrap(), "--nocapture"]).env(INSIDE, "1").output().unwrap()
-    };
-    let this = std::env::current_exe().unwrap();
-    let mut output = again(std::process::Command::new("unshare").arg("--user").arg(&this));
-    if !output.status.success() && !is_root {
-        output = again(&mut std::process::Command::new(&this));
+    let can_unshare = |kind| Command::new("unshare").args([kind, "true"]).output().is_ok_and(|it| it.status.success());
+    if can_unshare("--user") {
+        run_again(Command::new("unshare").arg("--user").arg(std::env::current_exe().unwrap()));
+    } else if can_unshare("--mount") {
+        skip("user namespaces, or a user who cannot mount");
+    } else {
+        return alone();
     }
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && said.contains("1 passed"), "{output:?}");
     false
 }
 

@@ -8,7 +8,6 @@ mod small_files;
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
@@ -17,6 +16,7 @@ use crate::support::fixture::{Tree, file_name};
 use crate::support::namespace::{inside, needs_root};
 use crate::support::program::{RunOutput, program, run_output};
 use crate::support::skip::skip;
+use crate::support::tools::can_run;
 
 const APPLY: &str = "--apply --yes-to-all";
 
@@ -59,11 +59,14 @@ struct FailingDisk {
 impl FailingDisk {
     /// Returns the disk inside a mount namespace, and `None` outside, after the test has run in one.
     fn mount() -> Option<Self> {
-        if !Path::new("/dev/fuse").exists() {
+        if !needs_root() {
+            return None;
+        }
+        if fs::File::open("/dev/fuse").is_err() {
             skip("FUSE");
             return None;
         }
-        if !needs_root() || !inside() {
+        if !can_run(&["python3", "--version"]) || !inside() {
             return None;
         }
         let tree = broker();

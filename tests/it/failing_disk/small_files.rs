@@ -4,19 +4,19 @@ use std::fs;
 use std::os::unix::fs::{DirEntryExt as _, MetadataExt as _};
 
 use super::{APPLY, command, krescue};
-use crate::state_faults::failing_libc;
+use crate::support::preload::FAILING_LIBC;
+use crate::support::test_host::preload;
+
 use crate::support::fixture::{Tree, file_name, indexes};
 use crate::support::program::run_output;
 
 /// Takes the next step of `preflight` while the byte at `position` of `file` cannot be read. Returns the applied plan.
 fn repair(tree: &Tree, file: &str, position: u64) -> String {
-    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let library = failing_libc(folder.path());
     let path = tree.path(file).canonicalize().unwrap();
     let inode = fs::metadata(&path).unwrap().ino();
     let run = |words: &str| {
         let mut command = command(tree, "d1", words);
-        command.env("LD_PRELOAD", &library).env("FAIL_BELOW", &path);
+        preload(&mut command, FAILING_LIBC).env("FAIL_BELOW", &path);
         run_output(command.env("FAIL_POSITION", position.to_string()).output().unwrap()).summary()
     };
     let checked = run("preflight");
@@ -81,15 +81,14 @@ fn many_bad_indexes_have_one_name_that_selects_no_other_partition() {
     for name in &names {
         tree.add_partition("d1", name, 2);
     }
-    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let library = failing_libc(folder.path());
+
     let bad =
         names[1..].iter().map(|it| tree.path(&format!("d1/{it}/{}", file_name(1000, "index"))).canonicalize().unwrap());
     let bad = std::env::join_paths(bad).unwrap();
     let bad = std::cell::RefCell::new(bad);
     let run = |words: &str| {
         let mut command = command(&tree, "d1", words);
-        command.env("LD_PRELOAD", &library).env("FAIL_BELOW", &*bad.borrow()).env("FAIL_POSITION", "0");
+        preload(&mut command, FAILING_LIBC).env("FAIL_BELOW", &*bad.borrow()).env("FAIL_POSITION", "0");
         run_output(command.output().unwrap())
     };
     let next: Vec<String> = serde_json::from_value(run("preflight").summary()["next_command"].clone()).unwrap();

@@ -10,10 +10,10 @@ use tempfile::TempDir;
 use super::clusters::Shape;
 use super::node::Node;
 use super::reads::{Reads, sum};
-use crate::support::skip::skip;
+use crate::support::test_host::{BINARY, isolated};
+use crate::support::tools::can_trace;
 use crate::support::volumes::fast_tempdir;
 
-const BINARY: &str = env!("CARGO_BIN_EXE_krescue");
 const MIB: u64 = 1 << 20;
 const TRUNCATE: &str = "truncate t0-0 --to-offset 0";
 const FREE: &str = "cleanup --free 1 --on primary/data1 --quarantine none";
@@ -31,9 +31,7 @@ impl Host {
     }
 
     fn with_segments(segments: i32) -> Option<Self> {
-        let traced = Command::new("strace").arg("true").output();
-        if !traced.is_ok_and(|it| it.status.success()) {
-            skip("strace");
+        if !can_trace() {
             return None;
         }
         let (folder, shape) = (fast_tempdir(), Shape { segments, ..Shape::of("topics", 8) });
@@ -47,7 +45,11 @@ impl Host {
     }
 
     fn run(&self, words: &str) -> (Reads, String) {
-        Reads::of(Path::new(BINARY), self.folder.path(), words)
+        Reads::of(self.tracer(), words)
+    }
+
+    fn tracer(&self) -> Command {
+        isolated(Reads::tracer(Path::new(BINARY), self.folder.path()))
     }
 
     fn set_time(&self, partition: &str, segment: i32, ms: i64) {
@@ -121,9 +123,7 @@ fn a_launch_lists_each_partition_and_reads_the_metadata_log_once() {
 
 #[cfg(feature = "tui")]
 fn launch(host: &Host, then: fn(&mut crate::support::terminal::Terminal)) -> Reads {
-    let mut command = portable_pty::CommandBuilder::new("strace");
-    command.args(Reads::tracer(Path::new(BINARY), host.folder.path()).get_args());
-    command.cwd(host.folder.path());
+    let command = crate::support::test_host::for_terminal(&host.tracer());
     let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
     terminal.wait_for("verdict", super::reads::shows_verdict);
     then(&mut terminal);

@@ -11,7 +11,8 @@ use serde_json::Value;
 use crate::live::leaders::assign;
 use crate::live::scripted::Scripted;
 use crate::support::program::{run, run_output};
-use crate::support::skip::skip;
+use crate::support::test_host::{self, BINARY};
+use crate::support::tools::can_trace;
 
 const MIB: u64 = 1 << 20;
 const OPTIONS: &str = "--config server.properties --kafka-version 4.4.0";
@@ -84,20 +85,19 @@ fn a_small_one_is_started() {
 
 /// Returns a command for krescue in which a thread's first read of the active segment takes over a second, as on a slow disk.
 fn on_slow_disk(cluster: &Scripted) -> Command {
-    let mut command = Command::new("strace");
+    let mut command = test_host::command("strace", &cluster.tree.path("."));
     command
         .args("-f --seccomp-bpf -o calls -e trace=pread64 -e inject=pread64:delay_enter=1200ms:when=1 -P".split(' '));
     command.arg(cluster.tree.t0(3000, "log"));
-    command.arg(env!("CARGO_BIN_EXE_krescue"));
+    command.arg(BINARY);
     command.args(OPTIONS.split(' ')).args(["--state-dir", "state", "--read-only"]);
-    command.current_dir(cluster.tree.path("."));
+
     command
 }
 
 /// Checks the risk that both front ends show if the leader has this `isr`, and lacks the last `missing` records.
 fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
-    if !Command::new("strace").arg("true").output().is_ok_and(|it| it.status.success()) {
-        skip("strace");
+    if !can_trace() {
         return;
     }
     let (cluster, end) = follower(65 * MIB);
@@ -107,9 +107,7 @@ fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
     assert!(ran.err.contains(risk), "{}{}", ran.err, ran.out);
     #[cfg(feature = "tui")]
     {
-        let mut command = portable_pty::CommandBuilder::new("strace");
-        command.args(on_slow_disk(&cluster).get_args());
-        command.cwd(cluster.tree.path("."));
+        let command = test_host::for_terminal(&on_slow_disk(&cluster));
         let mut terminal = crate::support::terminal::Terminal::open(command, (80, 24));
         assert!(terminal.see_wrapped(risk).contains("CHECKING"));
         terminal.wait_for("verdict", |it| super::reads::shows_verdict(it) && !it.contains("Next: wait"));

@@ -9,44 +9,26 @@ mod output;
 pub(crate) mod reads;
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::sync::OnceLock;
+use std::path::Path;
 
 use cases::{CHANGES, DAMAGE, INSPECTIONS, MIRROR, PLANS};
 use clusters::Shape;
 use tempfile::TempDir;
 
-use crate::support::program::run_output;
+use crate::support::test_host::preload;
+use crate::support::test_host::{BINARY, isolated};
 use crate::support::volumes::fast_tempdir;
 
 /// What `support/counting_libc.rs` counts, and by how much each count may grow. Sorting and searching trees add a
 /// logarithm to the comparisons and copies.
 const COUNTS: [(&str, u64); 4] = [("comparisons", 16), ("allocations", 13), ("allocated bytes", 13), ("copies", 15)];
 
-/// Compiles `support/counting_libc.rs`, once.
-fn counting_libc() -> &'static Path {
-    static LIBRARY: OnceLock<PathBuf> = OnceLock::new();
-    LIBRARY.get_or_init(|| {
-        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/support/counting_libc.rs");
-        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-        let built = folder.path().join("counting.so");
-        let mut rustc = Command::new("rustc");
-        rustc.args(["--edition=2024", "--crate-type=cdylib", "-O", "-Cpanic=abort", source, "-o"]);
-        run_output(rustc.arg(&built).output().unwrap()).exits(0);
-        // Another test process may be using the library, so it is replaced in one step.
-        let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join("counting.so");
-        fs::rename(built, &library).unwrap();
-        library
-    })
-}
-
 /// Runs a command and returns the [`COUNTS`].
 fn count(folder: &Path, words: &str) -> [u64; 4] {
     let file = folder.join("counts");
     fs::write(&file, [0; 32]).unwrap();
-    let mut command = cases::command(Path::new(env!("CARGO_BIN_EXE_krescue")), folder, words);
-    command.env("LD_PRELOAD", counting_libc()).env("COUNT_FILE", &file);
+    let mut command = isolated(cases::command(Path::new(BINARY), folder, words));
+    preload(&mut command, "it/support/counting_libc.rs").env("COUNT_FILE", &file);
     cases::check_exit(folder, words, command.status().unwrap().code());
     let bytes = fs::read(file).unwrap();
     #[expect(clippy::host_endian_bytes, reason = "the file is the memory of four counters")]

@@ -11,12 +11,13 @@ use super::clusters::Shape;
 use crate::support::fixture::Tree;
 use crate::support::namespace::inside;
 use crate::support::program::run;
+use crate::support::test_host::{BINARY, isolated};
 use crate::support::volumes::fast_tempdir;
 
 const TOPICS: i32 = 50;
 
 fn text(folder: &Path, words: &str) -> String {
-    let mut command = cases::command(Path::new(env!("CARGO_BIN_EXE_krescue")), folder, words);
+    let mut command = isolated(cases::command(Path::new(BINARY), folder, words));
     cases::check_exit(folder, words, command.status().unwrap().code());
     fs::read_to_string(folder.join("out")).unwrap()
 }
@@ -78,7 +79,7 @@ fn the_best_option_for_the_rest_applies_no_stored_plan_with_another() {
     for other in ["recover", "recover --like-kafka", worse] {
         summary(folder, other);
         let words = "recover --decide rest=best --apply --yes PLAN";
-        let status = cases::command(Path::new(env!("CARGO_BIN_EXE_krescue")), folder, words).status();
+        let status = isolated(cases::command(Path::new(BINARY), folder, words)).status();
         let err = fs::read_to_string(folder.join("err")).unwrap();
         assert_eq!(status.unwrap().code(), Some(2), "{other}\n{err}");
         assert!(err.contains("rest=best contradicts plan"), "{err}");

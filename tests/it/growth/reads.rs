@@ -41,11 +41,11 @@ impl Reads {
         command
     }
 
-    /// Runs a command, and returns its counts and its output.
-    pub(crate) fn of(binary: &Path, folder: &Path, words: &str) -> (Self, String) {
-        let output = Self::tracer(binary, folder).args(words.split(' ')).output().unwrap();
+    /// Runs a command under a [`Self::tracer`], and returns its counts and its output.
+    pub(crate) fn of(mut tracer: Command, words: &str) -> (Self, String) {
+        let output = tracer.args(words.split(' ')).output().unwrap();
         assert!(matches!(output.status.code(), Some(0 | 3)), "{words}: {output:?}");
-        (Self::collect(folder), String::from_utf8(output.stdout).unwrap())
+        (Self::collect(tracer.get_current_dir().unwrap()), String::from_utf8(output.stdout).unwrap())
     }
 
     pub(crate) fn collect(folder: &Path) -> Self {

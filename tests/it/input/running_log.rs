@@ -2,7 +2,7 @@
 
 use super::piped;
 use crate::server_log::logs;
-use crate::support::program::{NO_BROKER, RunOutput, run};
+use crate::support::program::{RunOutput, run};
 
 const UNKNOWN_HOST: &str = include_str!("../../golden/server-logs/running/unknown-host.txt");
 const MIN_ISR: &str = include_str!("../../golden/server-logs/running/min-isr.txt");
@@ -10,7 +10,7 @@ const SHRINK: &str = include_str!("../../golden/server-logs/running/shrink.txt")
 
 fn watch(log: &str) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
-    piped(home.path(), &[NO_BROKER, "watch", "--log", "-", "--json"], log.as_bytes())
+    piped(home.path(), &["watch", "--log", "-", "--json"], log.as_bytes())
 }
 
 fn codes(ran: &RunOutput) -> Vec<String> {
@@ -27,7 +27,7 @@ fn an_excerpt_is_diagnosed_and_is_no_startup() {
         (SHRINK.repeat(3).as_str(), "isr_flapping"),
     ] {
         std::fs::write(home.path().join("part.log"), log).unwrap();
-        for ran in [watch(log), run(home.path(), &[NO_BROKER, "watch", "--log", "part.log", "--json"])] {
+        for ran in [watch(log), run(home.path(), &["watch", "--log", "part.log", "--json"])] {
             assert_eq!(codes(&ran), [code]);
             assert!(ran.kind("progress").is_empty());
             assert_eq!(ran.exits(1).summary()["outcome"], "running");

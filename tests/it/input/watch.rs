@@ -9,9 +9,9 @@ use super::layouts::{
 use super::{piped, with_open_pipe};
 use crate::server_log::logs;
 use crate::support::fake_broker::FakeBroker;
-use crate::support::program::{NO_BROKER, RunOutput, run, run_output};
+use crate::support::program::{RunOutput, run, run_output};
 
-const FROM_PIPE: [&str; 5] = [NO_BROKER, "watch", "--log", "-", "--json"];
+const FROM_PIPE: [&str; 4] = ["watch", "--log", "-", "--json"];
 
 fn rewritten(name: &str, pattern: &str) -> String {
     with_pattern(&events_of(str::from_utf8(&logs()[name]).unwrap()), pattern)
@@ -35,7 +35,7 @@ fn the_outcome_is_that_of_the_plain_log() {
             fs::write(home.path().join("saved"), bytes).unwrap();
             let written = std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_700_000_000);
             fs::File::open(home.path().join("saved")).unwrap().set_modified(written).unwrap();
-            let summary = run(home.path(), &[NO_BROKER, "watch", "--log", "saved", "--json"]).exits(exit).summary();
+            let summary = run(home.path(), &["watch", "--log", "saved", "--json"]).exits(exit).summary();
             ["text", "next", "losses"].map(|key| summary[key].clone())
         };
         let plain = outcome(&logs()[name]);

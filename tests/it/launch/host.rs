@@ -15,6 +15,8 @@ use nix::mount::MsFlags;
 use crate::support::golden_archive::unpack;
 use crate::support::namespace::{inside_with, mount, needs_root};
 use crate::support::program::{RunOutput, run_output};
+use crate::support::test_host::BINARY;
+use crate::support::tools::can_run;
 
 pub(super) const ROOT: u32 = 0;
 /// The broker's user.
@@ -38,7 +40,7 @@ pub(super) struct Host(());
 impl Host {
     /// Runs the calling test again on an empty host. Returns `None` in the first run.
     pub(super) fn enter() -> Option<Self> {
-        if !needs_root() || !inside_with(&["--net", "--pid", "--fork", "--mount-proc"]) {
+        if !needs_root() || !can_run(&["ip", "link"]) || !inside_with(&["--net", "--pid", "--fork", "--mount-proc"]) {
             return None;
         }
         let up = Command::new("ip").args(["link", "set", "lo", "up"]).status();
@@ -46,9 +48,7 @@ impl Host {
         let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join("empty-host");
         fs::create_dir_all(&root).unwrap();
         mount(&["-t", "tmpfs", "-o", "mode=755,size=4g", "tmpfs"], &root);
-        for (from, to) in
-            [(env!("CARGO_BIN_EXE_krescue"), "krescue"), ("/bin/sh", "java"), ("/usr/bin/unshare", "unshare")]
-        {
+        for (from, to) in [(BINARY, "krescue"), ("/bin/sh", "java"), ("/usr/bin/unshare", "unshare")] {
             bind_file(from, &root.join(to));
             let libraries = Command::new("ldd").arg(from).output().unwrap().stdout;
             let libraries = String::from_utf8(libraries).unwrap();

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::scripted::Scripted;
-use crate::support::terminal::Terminal;
+use crate::support::program::open_terminal;
 
 const DELETE: &str = "--state-dir kept delete-records t-0 --to-offset 100";
 const SHORTEN: &str = "--state-dir kept retention t --set retention.ms=1h";
@@ -188,7 +188,7 @@ fn the_dashboard_shows_the_account_and_the_refusal_before_any_confirmation() {
     // Without its cluster id, the host cannot confirm which cluster it would change.
     std::fs::remove_file(cluster.tree.path("d1/meta.properties")).unwrap();
     let words = ["--config", &config, "--bootstrap", &address];
-    let mut terminal = Terminal::krescue(&words, &cluster.tree.path("."), (200, 40));
+    let mut terminal = open_terminal(&words, &cluster.tree.path("."), (200, 40));
     terminal.see("t-0");
     terminal.type_keys(":retention t set retention.ms=1h\r");
     terminal.see("offsets 0 to 4,999");

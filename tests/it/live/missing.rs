@@ -13,6 +13,8 @@ use super::scripted::{Scripted, int, list, long, metadata_batch, text};
 use crate::support::fixture::set_modified;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::program::run;
+use crate::support::test_host::{self, BINARY};
+use crate::support::tools::can_trace;
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
 const EPOCHS: &str = "d1/t-0/leader-epoch-checkpoint";
@@ -256,16 +258,15 @@ fn commits_are_asked_once_and_after_a_verdict_that_they_cannot_change() {
     let cluster = sole_replica();
     cluster.script().commits = vec![("billing", 4001)];
     fs::remove_file(cluster.tree.t0(1000, "index")).unwrap();
-    let traced = std::process::Command::new("strace")
-        .args("-f -s300 -e trace=write,writev,sendto -o calls".split(' '))
-        .arg(env!("CARGO_BIN_EXE_krescue"))
-        .args("--state-dir state --config server.properties --kafka-version 4.4.0 preflight".split(' '))
-        .current_dir(cluster.tree.path("."))
-        .output();
-    if traced.is_err() {
-        crate::support::skip::skip("strace");
+    if !can_trace() {
         return;
     }
+    test_host::command("strace", &cluster.tree.path("."))
+        .args("-f -s300 -e trace=write,writev,sendto -o calls".split(' '))
+        .arg(BINARY)
+        .args("--state-dir state --config server.properties --kafka-version 4.4.0 preflight".split(' '))
+        .output()
+        .unwrap();
     let calls = fs::read_to_string(cluster.tree.path("calls")).unwrap();
     let (before, after) = calls.split_once("START WITH CARE").expect(&calls);
     let requests = |part: &str| part.lines().filter(|it| it.contains("billing") && !it.contains("(1,")).count();

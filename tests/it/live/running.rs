@@ -13,7 +13,7 @@ use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::ports::stop_listening;
-use crate::support::program::{NO_BROKER, RunOutput, run};
+use crate::support::program::{RunOutput, run};
 
 const VOTER_IS_BROKER: &str = include_str!("../../golden/server-logs/running/voter-is-broker.txt");
 const TOPIC: [u8; 16] = [9; 16];
@@ -165,7 +165,7 @@ fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
     drop(broker);
     let fatal = "ERROR [BrokerLifecycleManager id=2] Shutting down because we were unable to register with the controller quorum.";
     std::fs::write(&path, format!("{log}{now} {fatal} (kafka.server.BrokerLifecycleManager)\n")).unwrap();
-    let out = run(home.path(), &[NO_BROKER, "watch", "--log", "server.log"]).exits(1).out;
+    let out = run(home.path(), &["watch", "--log", "server.log"]).exits(1).out;
     assert!(out.contains(STEP), "{out}");
 }
 

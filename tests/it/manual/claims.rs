@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Read as _, Write as _};
 
-use portable_pty::{CommandBuilder, PtySize, native_pty_system};
+use portable_pty::{PtySize, native_pty_system};
 use serde_json::Value;
 
 use super::host::Host;
@@ -13,7 +13,9 @@ use super::shell_lines;
 use crate::support::apply::copy_tree;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::program::program;
 use crate::support::program::run;
+use crate::support::test_host::for_terminal;
 
 const COMMANDS: &str = include_str!("../../../docs/commands.md");
 const JSON: &str = include_str!("../../../docs/json.md");
@@ -78,10 +80,7 @@ fn each_check_reads_the_batches_that_its_row_names() {
 fn confirm(host: &Host, line: &str, phrase: &str) -> (String, u32) {
     let size = PtySize { cols: 200, ..PtySize::default() };
     let pair = native_pty_system().openpty(size).unwrap();
-    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
-    command.env_clear();
-    command.env("XDG_STATE_HOME", host.home().join("state"));
-    command.cwd(host.home());
+    let mut command = for_terminal(&program(host.home()));
     command.args(host.arguments(&format!("{line} --apply --color never")));
     let mut child = pair.slave.spawn_command(command).unwrap();
     drop(pair.slave);

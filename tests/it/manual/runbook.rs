@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
 use krescue::demo::DemoTree;
 
 use crate::support::examples::{check_output, examples, runbook_path};
 use crate::support::program::{RunOutput, run_output};
+use crate::support::test_host::{self, BINARY};
 
 /// Local stand-ins for the tools that reach other hosts. A pod and its logs are files in the working directory.
 const REMOTE_TOOLS: &str = r#"
@@ -149,16 +149,11 @@ impl Runbook {
     }
 
     pub(super) fn shell(&self, command: &str) -> RunOutput {
-        let bin = Path::new(env!("CARGO_BIN_EXE_krescue")).parent().unwrap();
-        let output = Command::new("sh")
+        let bin = Path::new(BINARY).parent().unwrap();
+        let output = test_host::command("sh", &self.home)
             .args(["-c", &format!("{}{command}", self.prelude)])
-            .env_clear()
-            .env("HOME", &self.home)
             .env("LANG", "C.UTF-8")
-            .env("XDG_STATE_HOME", self.home.join("state"))
             .env("PATH", format!("{}:/usr/bin:/bin", bin.display()))
-            .current_dir(&self.home)
-            .stdin(Stdio::null())
             .output();
         run_output(output.unwrap())
     }

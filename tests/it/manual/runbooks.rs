@@ -12,6 +12,7 @@ use crate::support::apply::copy_tree;
 use crate::support::examples::{commands_under, examples, is_excerpt};
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::RunOutput;
+use crate::support::test_host::BINARY;
 
 fn partition(ran: &RunOutput, name: &str) -> Value {
     let mut lines = ran.kind("partition").into_iter();
@@ -202,7 +203,7 @@ fn containers() {
     for variable in manifest["spec"]["containers"][0]["env"].as_vec().unwrap() {
         book.export(variable["name"].as_str().unwrap(), variable["value"].as_str().unwrap());
     }
-    let bin = std::path::Path::new(env!("CARGO_BIN_EXE_krescue")).parent().unwrap();
+    let bin = std::path::Path::new(BINARY).parent().unwrap();
     book.export("PATH", bin.to_str().unwrap());
 
     book.json("preflight").exits(3);

@@ -8,6 +8,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::node::{Node, compact, config};
+use crate::support::test_host;
+use crate::support::tools::can_run;
 
 const SEGMENT: &str = "data1/orders-0/00000000000000000000.log";
 const OTHER: &str = "data2/orders-1/00000000000000000000.log";
@@ -16,7 +18,10 @@ const OTHER: &str = "data2/orders-1/00000000000000000000.log";
 struct Running(Child);
 
 impl Running {
-    fn on(node: &Node) -> Self {
+    fn on(node: &Node) -> Option<Self> {
+        if !can_run(&["/usr/bin/python3", "--version"]) {
+            return None;
+        }
         let script = format!(
             "import fcntl, sys, threading, time\nlog = open('server.log', 'a')\n\
              line = '[%F %T,999] INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)'\n\
@@ -24,17 +29,16 @@ impl Running {
              files = [open(it, 'a+') for it in ('data1/.lock', 'data2/.lock', '{SEGMENT}')]\n\
              for it in files[:2]: fcntl.lockf(it, fcntl.LOCK_EX)\nthreading.Thread(target=sys.stdin.read).start()\nprint(flush=True)"
         );
-        let mut child = Command::new("/usr/bin/python3")
+        let mut child = test_host::command("/usr/bin/python3", node.root())
             .arg0("/usr/bin/java")
             .args(["-c", &script, "kafka.Kafka"])
             .arg(node.path("server.properties"))
-            .current_dir(node.root())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
         child.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
-        Self(child)
+        Some(Self(child))
     }
 }
 
@@ -99,7 +103,7 @@ fn a_save_and_preflight_lead_to_copying_removed_segments_back() {
     for removal in ["head", "tail", "dir"] {
         let node = Node::new();
         let records = fs::read(node.path(SEGMENT)).unwrap();
-        let broker = Running::on(&node);
+        let Some(broker) = Running::on(&node) else { return };
         fs::remove_file(node.path(SEGMENT)).unwrap();
         match removal {
             "head" => fs::write(node.path("data1/orders-0/00000000000000009000.log"), "").unwrap(),
@@ -129,7 +133,8 @@ fn a_save_and_preflight_lead_to_copying_removed_segments_back() {
 fn a_typo_in_log_dirs_hides_no_removed_segment() {
     for (old, new) in [("/data1", "/dta1"), ("/data", "/dta")] {
         let node = Node::new();
-        let (_broker, address) = (Running::on(&node), serve(&node));
+        let Some(_broker) = Running::on(&node) else { return };
+        let address = serve(&node);
         fs::remove_file(node.path(SEGMENT)).unwrap();
         node.replace("server.properties", old, new);
         for command in [&["status"][..], &["preflight", "--stop"]] {
@@ -157,7 +162,7 @@ fn only_a_lowered_retention_that_has_deleted_segments_is_named() {
     assert!(!names());
     set("604");
     assert!(names());
-    let _broker = Running::on(&node);
+    let Some(_broker) = Running::on(&node) else { return };
     assert!(names());
     assert!(!names_at("2026-12-26T08:00:00Z"));
     fs::rename(&deleted, &live).unwrap();
@@ -171,7 +176,8 @@ fn only_a_lowered_retention_that_has_deleted_segments_is_named() {
 fn a_stop_is_warned_of_an_edit_that_deletes_records() {
     let node = Node::new();
 
-    let (_broker, address) = (Running::on(&node), serve(&node));
+    let Some(_broker) = Running::on(&node) else { return };
+    let address = serve(&node);
     let after = |line| {
         node.configure(line);
         node.text(&["preflight", "--stop", "--bootstrap", &address]).out

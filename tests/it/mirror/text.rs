@@ -1,9 +1,9 @@
 //! The text output of the `mirror` commands, on two real clusters whose source was killed.
 
 use std::path::Path;
-use std::process::Command;
 
 use crate::support::program::{RunOutput, run, run_output};
+use crate::support::test_host::{self, BINARY};
 
 const FLOW: &str = "primary->secondary";
 /// The time at which the source cluster was killed.
@@ -91,14 +91,9 @@ fn the_suggested_command_can_be_pasted_into_a_shell() {
     std::fs::rename(home.join("mm2.properties"), home.join("it's mm2")).unwrap();
     let words = ["mirror", "failover", FLOW, "--group", "everything", "--mm2", "it's mm2"];
     let out = run(home, &[&words[..], &PRIMARY, &SECONDARY].concat()).exits(0).out;
-    let bin = Path::new(env!("CARGO_BIN_EXE_krescue")).parent().unwrap();
-    let output = Command::new("/bin/sh")
-        .args(["-c", out.lines().last().unwrap()])
-        .env_clear()
-        .env("HOME", home)
-        .env("PATH", bin)
-        .current_dir(home)
-        .output();
+    let bin = Path::new(BINARY).parent().unwrap();
+    let output =
+        test_host::command("/bin/sh", home).args(["-c", out.lines().last().unwrap()]).env("PATH", bin).output();
     run_output(output.unwrap()).exits(0);
     let csv = std::fs::read_to_string(home.join("offsets/everything.csv")).unwrap();
     assert_eq!(csv.lines().count(), 4);

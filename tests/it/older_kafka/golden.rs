@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use crate::support::program::{NO_BROKER, RunOutput, run};
+use crate::support::program::{RunOutput, run};
 
 /// Unpacks the broker of `version`, and returns its folder too.
 fn unpack(version: &str) -> (TempDir, PathBuf) {
@@ -113,7 +113,7 @@ fn watch_reads_the_losses_the_counts_and_the_start_of_older_releases() {
         let started = "[2026-12-26 05:44:00,000] INFO [KafkaServer id=1] started (kafka.server.KafkaServer)\n";
         fs::write(folder.join("server.log"), format!("{log}{started}")).unwrap();
         let mut watch = crate::support::program::program(&folder);
-        watch.args([NO_BROKER, "watch", "--json", "--log", "-"]);
+        watch.args(["watch", "--json", "--log", "-"]);
         watch.stdin(fs::File::open(folder.join("server.log")).unwrap());
         let ran = crate::support::program::run_output(watch.output().unwrap()).exits(3);
         assert_eq!(ran.summary()["outcome"], "up", "{version}");

@@ -16,7 +16,7 @@ fn plan_hash(terminal: &mut Terminal) -> String {
 #[test]
 fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (120, 32));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
     terminal.see("DO NOT START");
     terminal.type_keys("R");
     let screen = terminal.see("Enter Review the plan");
@@ -63,7 +63,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     let config = demo.config.to_str().unwrap();
     let words = ["--config", config, "--state-dir", state.to_str().unwrap()];
     let words = [&words[..], &["--kafka-version", "4.4.0"]].concat();
-    let mut terminal = Terminal::krescue(&words, temp.path(), (120, 32));
+    let mut terminal = open_terminal(&words, temp.path(), (120, 32));
     terminal.see("DO NOT START");
     terminal.type_keys("R");
     terminal.see("Repair payments-1");
@@ -83,7 +83,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
 #[test]
 fn a_truncation_is_previewed_applied_and_undone() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (120, 32));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
     terminal.see("DO NOT START");
     terminal.type_keys("Torders-1\t1001");
     terminal.see_wrapped(
@@ -119,7 +119,7 @@ fn an_undo_restores_the_files_of_a_recovery() {
     let (dir, state) = (dir.to_str().unwrap(), tree.path("state"));
     let words = ["--kafka-version", "4.4.0", "--log-dirs", dir, "--state-dir"];
     let words = [&words[..], &[state.to_str().unwrap()]].concat();
-    let mut terminal = Terminal::krescue(&words, &tree.path("."), (120, 32));
+    let mut terminal = open_terminal(&words, &tree.path("."), (120, 32));
     terminal.see("STOPPED (crashed)");
     terminal.type_keys(":recover\r");
     terminal.see("Same as Kafka would delete");
@@ -152,7 +152,7 @@ fn a_read_only_dashboard_plans_and_opens_nothing_for_writing() {
     let state = tree.path("state");
     let words = ["--read-only", "--state-dir", state.to_str().unwrap()];
     let words = [&words[..], &["--log-dirs", dir.to_str().unwrap()]].concat();
-    let mut terminal = Terminal::krescue(&words, &tree.path("."), (120, 32));
+    let mut terminal = open_terminal(&words, &tree.path("."), (120, 32));
     terminal.see("STOPPED (crashed)");
     terminal.type_keys(":recover\r");
     terminal.see("Same as Kafka would delete");
@@ -187,7 +187,7 @@ fn large_demo(temp: &Path) -> (Vec<String>, PathBuf) {
 /// Opens the dashboard and starts a recovery, whose job is halted where it is.
 fn halted(temp: &Path) -> (Vec<String>, PathBuf, Terminal, StartedJob) {
     let (words, state) = large_demo(temp);
-    let mut terminal = Terminal::krescue(&as_str(&words), temp, (120, 32));
+    let mut terminal = open_terminal(&as_str(&words), temp, (120, 32));
     terminal.see("STOPPED (crashed)");
     terminal.type_keys(":recover\r");
     terminal.see("w Enable changes");
@@ -224,7 +224,7 @@ fn the_job_of_another_krescue_is_not_a_broker() {
     }
     let own = words.iter_mut().find(|it| Path::new(it) == state).unwrap();
     own.push_str("-of-another-user");
-    let mut terminal = Terminal::krescue(&as_str(&words), temp.path(), (120, 32));
+    let mut terminal = open_terminal(&as_str(&words), temp.path(), (120, 32));
     let screen = terminal.see("Another krescue (process");
     assert!(!screen.contains("RUNNING"), "{screen}");
     job.signal(Signal::SIGCONT);
@@ -239,7 +239,7 @@ fn a_job_outlives_the_screen_and_is_shown_again() {
     let (words, _, terminal, job) = halted(temp.path());
     leave_it_running(terminal);
     // Another krescue finds it, with its lock held, and shows it to its end.
-    let mut terminal = Terminal::krescue(&as_str(&words), temp.path(), (120, 32));
+    let mut terminal = open_terminal(&as_str(&words), temp.path(), (120, 32));
     terminal.see("krescue is recovering partitions");
     terminal.see("STOPPED");
     job.signal(Signal::SIGCONT);
@@ -256,7 +256,7 @@ fn a_killed_job_is_in_the_verdict_until_it_is_finished() {
     let (words, _, terminal, job) = halted(temp.path());
     leave_it_running(terminal);
     job.kill();
-    let mut terminal = Terminal::krescue(&as_str(&words), temp.path(), (120, 32));
+    let mut terminal = open_terminal(&as_str(&words), temp.path(), (120, 32));
     let screen = terminal.see("A recovery was killed before it finished.");
     let verdict = screen.lines().nth(1).unwrap();
     assert!(verdict.contains("DO NOT START"), "{screen}");

@@ -7,7 +7,7 @@ use super::*;
 #[test]
 fn each_report_shows_the_text_of_its_command() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (160, 45));
     terminal.see("Next: press R");
     terminal.type_keys(":recover\r");
     terminal.see("w Enable changes");
@@ -39,7 +39,7 @@ fn the_repair_dialog_leads_to_a_donor() {
     let (dir, state) = (tree.path("d1"), tree.path("state"));
     let words = ["--kafka-version", "4.4.0", "--log-dirs", dir.to_str().unwrap()];
     let words = [&words[..], &["--state-dir", state.to_str().unwrap()]].concat();
-    let mut terminal = Terminal::krescue(&words, &tree.path("."), (80, 24));
+    let mut terminal = open_terminal(&words, &tree.path("."), (80, 24));
     terminal.see("DO NOT START");
     terminal.type_keys("R");
     terminal.see("f From a donor");

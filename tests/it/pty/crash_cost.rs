@@ -39,7 +39,7 @@ fn a_pass_leaves_only_the_later_batches_to_recover() {
     let options =
         ["--log-dirs", dir.to_str().unwrap(), "--state-dir", state.to_str().unwrap(), "--kafka-version", "4.4.0"];
     assert_eq!(metrics(&tree, &options), [Some(SEGMENT), None]);
-    let mut terminal = Terminal::krescue(&options, &tree.path("."), (80, 24));
+    let mut terminal = open_terminal(&options, &tree.path("."), (80, 24));
     terminal.see("RUNNING");
     terminal.type_keys("2");
     terminal.see("run krescue prescan or lower segment.bytes");

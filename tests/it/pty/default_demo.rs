@@ -5,26 +5,15 @@ use std::os::unix::fs::PermissionsExt as _;
 use tempfile::TempDir;
 
 use super::*;
+use crate::support::test_host::unprivileged_program;
 
 /// Starts the demo. Root runs it as `nobody`, from a copy that this user can reach.
 fn demo(size: (u16, u16), flags: &[&str]) -> (TempDir, Terminal) {
     let temp = tempfile::tempdir().unwrap();
-    let program = env!("CARGO_BIN_EXE_krescue");
-    let mut command = CommandBuilder::new(program);
-    if nix::unistd::geteuid().is_root() {
-        std::fs::set_permissions(&temp, std::fs::Permissions::from_mode(0o1777)).unwrap();
-        let script =
-            r#"install "$0" krescue && exec setpriv --reuid=65534 --regid=65534 --clear-groups ./krescue "$@""#;
-        command = CommandBuilder::new("sh");
-        command.args(["-c", script, program]);
-    }
-    command.arg("demo");
-    command.args(flags);
-    command.cwd(temp.path());
-    command.env("TZ", "UTC");
-    command.env("TMPDIR", temp.path());
-    command.env("HOME", temp.path());
-    (temp, Terminal::open(command, size))
+    std::fs::set_permissions(&temp, std::fs::Permissions::from_mode(0o1777)).unwrap();
+    let mut command = unprivileged_program(temp.path());
+    command.arg("demo").args(flags).env("TZ", "UTC").env("TMPDIR", temp.path());
+    (temp, Terminal::open(for_terminal(&command), size))
 }
 
 fn folder(temp: &TempDir) -> Option<PathBuf> {
@@ -132,7 +121,7 @@ fn the_startup_is_not_replayed_after_another_repair() {
 #[test]
 fn commands_on_the_folder_see_the_same_volumes_and_version() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (120, 32));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
     terminal.see("MiB free");
     let config = folder(&temp).unwrap().join("server.properties");
     let out = |command| run(temp.path(), &["--config", config.to_str().unwrap(), command]).out;
@@ -145,7 +134,7 @@ fn commands_on_the_folder_see_the_same_volumes_and_version() {
 #[test]
 fn a_partition_moves_between_the_simulated_volumes() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (120, 32));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
     terminal.see("Next: press R");
     let demo = folder(&temp).unwrap();
     let [config, to] = ["server.properties", "data2"].map(|it| demo.join(it).display().to_string());

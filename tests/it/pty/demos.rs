@@ -14,11 +14,11 @@ pub(super) fn demo(words: &[&str], size: (u16, u16)) -> (TempDir, Terminal) {
 
 fn demo_with(words: &[&str], size: (u16, u16), env: &[(&str, &Path)]) -> (TempDir, Terminal) {
     let temp = tempfile::tempdir().unwrap();
-    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+    let mut command = for_terminal(&program(temp.path()));
     command.arg("demo");
     command.args(words);
     command.env("TZ", "UTC");
-    for (name, value) in [("TMPDIR", temp.path()), ("HOME", temp.path())].iter().chain(env) {
+    for (name, value) in [("TMPDIR", temp.path())].iter().chain(env) {
         command.env(name, value);
     }
     (temp, Terminal::open(command, size))

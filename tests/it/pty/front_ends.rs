@@ -187,9 +187,9 @@ fn assert_same(case: &Case) {
     if !options.contains(&"--config") {
         options.extend(["--command-config", &client]);
     }
-    let mut dashboard = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+    let mut dashboard = for_terminal(&crate::support::program::program(home.path()));
     dashboard.args(options);
-    dashboard.env("HOME", home.path());
+
     dashboard.env(QUARANTINE, quarantine);
     let mut terminal = Terminal::open(dashboard, (200, 50));
     for (awaited, keys) in case.keys {

@@ -3,13 +3,14 @@
 use crate::live::groups::with_groups;
 use crate::live::leaders::{assign, leaderless, with_open_transaction};
 use crate::live::scripted::Scripted;
+use crate::support::program::open_terminal;
 use crate::support::terminal::{Terminal, confirm};
 
 fn open(cluster: &Scripted) -> Terminal {
     assign(cluster, &[1]);
     let config = cluster.tree.path("server.properties");
     let words = ["--config", config.to_str().unwrap(), "--kafka-version", "4.4.0"];
-    Terminal::krescue(&words, &cluster.tree.path("."), (80, 24))
+    open_terminal(&words, &cluster.tree.path("."), (80, 24))
 }
 
 fn elect(terminal: &mut Terminal, cluster: &Scripted) {

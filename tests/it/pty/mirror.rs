@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn the_mirror_demo_ends_with_offset_files_and_a_checklist() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo", "mirror"], temp.path(), (160, 45));
+    let mut terminal = open_terminal(&["demo", "mirror"], temp.path(), (160, 45));
     terminal.see("loses 209 records");
     let screen = terminal.see("fraud-check");
     assert!(screen.contains("stalled"), "{screen}");
@@ -58,7 +58,7 @@ fn mirror_without_a_command_shows_what_is_named_and_plans_for_the_flows_target()
         "--cluster",
         &target,
     ];
-    let mut terminal = Terminal::krescue(&words, temp.path(), (120, 32));
+    let mut terminal = open_terminal(&words, temp.path(), (120, 32));
     terminal.see("secondary: no broker answers");
     terminal.type_keys(":failover set\r");
     terminal.see("secondary does not answer");

@@ -32,8 +32,11 @@ use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::jobs::{StartedJob, halt_job};
 use crate::support::namespace::{alone, inside};
+use crate::support::program::open_terminal;
+use crate::support::program::program;
 use crate::support::program::run;
 use crate::support::terminal::{TIMEOUT, Terminal, confirm};
+use crate::support::test_host::for_terminal;
 use crate::support::watch::Watch;
 use nix::sys::signal::Signal;
 use portable_pty::CommandBuilder;
@@ -43,5 +46,5 @@ fn dashboard_of(home: &Path, more: &[&str]) -> Terminal {
     let config = home.join("server.properties");
     let client = crate::support::fake_broker::unreachable_cluster(home);
     let words = ["--config", config.to_str().unwrap(), "--command-config", &client];
-    Terminal::krescue(&[&words, more].concat(), home, (117, 32))
+    open_terminal(&[&words, more].concat(), home, (117, 32))
 }

@@ -9,7 +9,7 @@ use crate::support::terminal::confirmation_phrase;
 const WHEEL_DOWN: &str = "\x1b[<65;10;10M";
 
 fn demo(temp: &Path) -> Terminal {
-    let mut terminal = Terminal::krescue(&["demo"], temp, (120, 32));
+    let mut terminal = open_terminal(&["demo"], temp, (120, 32));
     terminal.see("Next: press R");
     terminal
 }
@@ -46,7 +46,7 @@ fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
 #[test]
 fn a_click_on_a_hint_presses_its_key() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo", "retention"], temp.path(), (120, 32));
+    let mut terminal = open_terminal(&["demo", "retention"], temp.path(), (120, 32));
     terminal.see("SAFE TO START");
     terminal.click("Demo: press W");
     terminal.see("Retention time");
@@ -105,7 +105,7 @@ fn a_key_and_a_setting_leave_the_mouse_to_the_terminal() {
     terminal.see("The mouse is off");
     assert_eq!(mode(&terminal), MouseProtocolMode::None);
     quit(terminal);
-    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+    let mut command = for_terminal(&program(temp.path()));
     command.arg("demo");
     command.env("TMPDIR", temp.path());
     command.env("KRESCUE_MOUSE", "false");
@@ -160,7 +160,7 @@ fn a_click_on_a_scroll_hint_scrolls() {
 #[test]
 fn a_click_on_a_row_of_the_overview_selects_that_row_in_its_pane() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (160, 45));
     terminal.see("Next: press R");
     terminal.see("retention will delete");
     for (row, selected) in [

@@ -121,7 +121,7 @@ fn is_named_as_harmless(partition: &str, confirmed: &str, details: &str) -> bool
 /// Returns the details of the plans.
 fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&[&["demo"], words].concat(), temp.path(), SIZE);
+    let mut terminal = open_terminal(&[&["demo"], words].concat(), temp.path(), SIZE);
     terminal.see("Next: ");
     let folders = fs::read_dir(temp.path()).unwrap().map(|it| it.unwrap().path());
     let broker = folders.into_iter().find(|it| it.join("data1").exists()).unwrap();
@@ -181,7 +181,7 @@ fn the_crashed_demo_ends_with_a_broker_that_may_start() {
 #[test]
 fn the_retention_demo_ends_with_a_broker_that_may_start() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo", "retention"], temp.path(), SIZE);
+    let mut terminal = open_terminal(&["demo", "retention"], temp.path(), SIZE);
     terminal.see("SAFE TO START");
     terminal.see("› clicks ");
     terminal.type_keys("\r");
@@ -225,7 +225,7 @@ fn the_large_demo_ends_with_a_broker_that_may_start() {
 fn the_key_of_a_recorded_demo_opens_the_pane_that_it_names() {
     for (demo, key, pane) in [("boot", "2", "┌ 2 Recovery"), ("cluster", "5", "┌ 5 Replicas")] {
         let temp = tempfile::tempdir().unwrap();
-        let mut terminal = Terminal::krescue(&["demo", demo], temp.path(), SIZE);
+        let mut terminal = open_terminal(&["demo", demo], temp.path(), SIZE);
         terminal.see("Demo: ");
         terminal.type_keys("7");
         terminal.see("┌ 7 Log");
@@ -249,7 +249,7 @@ fn open(home: &Path, more: &[&str]) -> Terminal {
     let dirs = format!("{0}/data1,{0}/data2", home.display());
     let client = unreachable_cluster(home);
     let words = ["--log-dirs", &dirs, "--command-config", &client];
-    Terminal::krescue(&[&words, more].concat(), home, SIZE)
+    open_terminal(&[&words, more].concat(), home, SIZE)
 }
 
 #[test]
@@ -319,7 +319,7 @@ fn the_choices_outlast_the_question_for_the_version() {
 #[test]
 fn a_key_that_is_pressed_during_the_check_opens_its_step() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo", "metadata"], temp.path(), SIZE);
+    let mut terminal = open_terminal(&["demo", "metadata"], temp.path(), SIZE);
     terminal.see("STOPPED");
     terminal.type_keys("rR");
     terminal.see("┌ Repair the metadata log");
@@ -333,7 +333,7 @@ fn a_read_only_session_stores_no_plan_for_its_step() {
     let state = home.path().join("kept");
     let words = ["--config", config.to_str().unwrap(), "--state-dir", state.to_str().unwrap()];
     let words = [&words[..], &["--kafka-version", "4.4.0", "--read-only"]].concat();
-    let mut terminal = Terminal::krescue(&words, home.path(), SIZE);
+    let mut terminal = open_terminal(&words, home.path(), SIZE);
     terminal.see_wrapped("This session cannot apply it.");
     assert!(open_next_step(&mut terminal).contains("Changes cannot be enabled"));
     quit(terminal);
@@ -351,7 +351,7 @@ fn running_with_full_volume(served: &str) -> (Tree, fs::File, Terminal) {
     let lock = hold_lock(&tree.path(served));
     let dirs = format!("{},{}", tree.path("d1").display(), tree.path("d2").display());
     let words = ["--log-dirs", &dirs, "--kafka-version", "4.4.0"];
-    let terminal = Terminal::krescue(&words, &tree.path("."), SIZE);
+    let terminal = open_terminal(&words, &tree.path("."), SIZE);
     (tree, lock, terminal)
 }
 
@@ -399,7 +399,7 @@ fn with_heap_dumps(is_running: bool) -> (Tree, impl Sized, Terminal) {
     let lock = is_running.then(|| hold_lock_as_broker(&dir));
     let words =
         ["--state-dir", state.to_str().unwrap(), "--log-dirs", dir.to_str().unwrap(), "--kafka-version", "4.4.0"];
-    let terminal = Terminal::krescue(&words, &tree.path("."), SIZE);
+    let terminal = open_terminal(&words, &tree.path("."), SIZE);
     (tree, lock, terminal)
 }
 

@@ -101,7 +101,7 @@ fn a_bound_stays_a_bound_after_the_job() {
     let dirs = format!("{0}/data1,{0}/data2", home.path().display());
     let client = unreachable_cluster(home.path());
     let words = ["--log-dirs", &dirs, "--command-config", &client, "--kafka-version", "4.4.0"];
-    let mut terminal = Terminal::krescue(&words, home.path(), (200, 50));
+    let mut terminal = open_terminal(&words, home.path(), (200, 50));
     terminal.see("Next: press R");
     // Offsets 5 to 246 are valid, and the corrupt batch after them has an unknown number of records.
     terminal.type_keys(":truncate orders-2 5\r");

@@ -10,7 +10,7 @@ use crate::support::fixture::{BATCH, BatchSpec, aborted_transaction};
 use crate::support::namespace::mount_tmpfs;
 
 fn demo(temp: &Path) -> Terminal {
-    let mut terminal = Terminal::krescue(&["demo"], temp, (80, 24));
+    let mut terminal = open_terminal(&["demo"], temp, (80, 24));
     terminal.see("Next: press R");
     terminal
 }
@@ -19,7 +19,7 @@ fn open(tree: &Tree, more: &[&str]) -> Terminal {
     let (dir, state) = (tree.path("d1"), tree.path("state"));
     let (dir, state) = (dir.to_str().unwrap(), state.to_str().unwrap());
     let words = ["--kafka-version", "4.4.0", "--log-dirs", dir, "--state-dir", state];
-    let mut terminal = Terminal::krescue(&[&words, more].concat(), &tree.path("."), (120, 32));
+    let mut terminal = open_terminal(&[&words, more].concat(), &tree.path("."), (120, 32));
     terminal.see("Next: press");
     terminal
 }
@@ -29,7 +29,7 @@ fn open_crashed(home: &Path, more: &[&str]) -> Terminal {
     let dirs = format!("{0}/data1,{0}/data2", home.display());
     let state = home.join("state");
     let words = ["--kafka-version", "4.4.0", "--log-dirs", &dirs, "--state-dir", state.to_str().unwrap()];
-    let mut terminal = Terminal::krescue(&[&words, more].concat(), home, (120, 32));
+    let mut terminal = open_terminal(&[&words, more].concat(), home, (120, 32));
     terminal.see("Next: press");
     terminal
 }
@@ -221,7 +221,7 @@ fn an_aborted_record_is_marked() {
 #[test]
 fn the_records_of_kafka_itself_are_decoded() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (160, 45));
     terminal.see("Next: press R");
     for (partition, text) in [
         ("__consumer_offsets-0", "committed_offset "),

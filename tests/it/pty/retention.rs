@@ -3,6 +3,7 @@
 use crate::live::scripted::Scripted;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::program::open_terminal;
 use crate::support::terminal::{Terminal, confirm};
 
 /// Opens the plan for a time `limit`, while the other brokers have `usable` of 1,000,000 bytes free.
@@ -28,7 +29,7 @@ fn plan(usable: i64, limit: &str) -> (Scripted, Terminal, impl Sized + use<>) {
         "--kafka-version",
         "4.4.0",
     ];
-    let mut terminal = Terminal::krescue(&words, &cluster.tree.path("."), (80, 24));
+    let mut terminal = open_terminal(&words, &cluster.tree.path("."), (80, 24));
     terminal.see("FENCED");
     terminal.type_keys("5");
     terminal.see("live, ");

@@ -4,14 +4,13 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::path::Path;
 
-use portable_pty::CommandBuilder;
-
 use crate::cli::preflight_stop::{broker, install_unit};
 use crate::cli::watch::{BEGUN, STARTED, say};
 use crate::support::fake_broker::FakeBroker;
 use crate::support::namespace::{inside_with, mount_tmpfs, needs_root};
 use crate::support::program::{program, run};
 use crate::support::terminal::{Terminal, confirm, confirmation_phrase};
+use crate::support::test_host::for_terminal;
 
 const PROGRAMS: &str = "/etc/supervisor/conf.d/all.conf";
 
@@ -53,9 +52,9 @@ impl Host {
     }
 
     fn open(&self, arguments: &[&str]) -> Terminal {
-        let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+        let mut command = for_terminal(&program(self.home()));
         command.args(arguments);
-        command.cwd(self.home());
+
         command.env("PATH", "/etc/kafka-bin:/etc/bin");
         command.env("TMPDIR", self.home());
         command.env("KRESCUE_STATE_DIR", self.home().join("state"));

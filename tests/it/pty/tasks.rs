@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use tempfile::TempDir;
 
+use crate::support::program::open_terminal;
 use crate::support::terminal::{TIMEOUT, Terminal, confirmation_phrase};
 
 const ENTER: &str = "\r";
@@ -21,7 +22,7 @@ struct User {
 impl User {
     fn launch(words: &[&str]) -> Self {
         let temp = tempfile::tempdir().unwrap();
-        let mut terminal = Terminal::krescue(words, temp.path(), (80, 24));
+        let mut terminal = open_terminal(words, temp.path(), (80, 24));
         terminal.see("DO NOT START");
         Self { terminal, temp, presses: 0 }
     }
@@ -160,7 +161,7 @@ fn truncating_takes_at_most_15_keys() {
 #[test]
 fn a_truncation_promises_no_refetch_of_records_that_diverge_from_the_leader() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (160, 45));
     terminal.see("Next: press R");
     // The leader's log grows. Only once it passes this replica's end do the offsets suggest a copy.
     let end = Instant::now() + TIMEOUT;

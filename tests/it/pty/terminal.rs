@@ -11,7 +11,7 @@ fn the_manual_shows_the_demo_as_it_is() {
     let expected: Vec<&str> = block.lines().skip(1).collect();
     assert_eq!(expected.len(), 3);
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (120, 32));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
     terminal.wait_for(block, |screen| {
         let lines = screen.lines().skip(1).take(3).map(str::trim_end);
         lines.eq(expected.iter().copied())
@@ -24,7 +24,7 @@ fn the_manual_shows_the_demo_as_it_is() {
 fn a_signal_gives_the_terminal_back() {
     for signal in [nix::sys::signal::SIGTERM, nix::sys::signal::SIGHUP] {
         let temp = tempfile::tempdir().unwrap();
-        let mut terminal = Terminal::krescue(&["demo"], temp.path(), (80, 24));
+        let mut terminal = open_terminal(&["demo"], temp.path(), (80, 24));
         terminal.see("DO NOT START");
         assert!(terminal.screen.screen().alternate_screen());
         let pid = i32::try_from(terminal.child.process_id().unwrap()).unwrap();
@@ -36,7 +36,7 @@ fn a_signal_gives_the_terminal_back() {
 #[test]
 fn any_size_will_do() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (1, 1));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (1, 1));
     for size in [(80, 24), (3, 40), (200, 2), (1, 1), (39, 9), (200, 50), (40, 10)] {
         terminal.resize(size.0, size.1);
         std::thread::sleep(Duration::from_millis(60));
@@ -56,7 +56,7 @@ fn any_size_will_do() {
 #[test]
 fn a_key_typed_while_the_size_changes_is_not_lost() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (80, 24));
+    let mut terminal = open_terminal(&["demo"], temp.path(), (80, 24));
     terminal.see("DO NOT START");
     for round in 0..100 {
         terminal.resize(80 + round % 2, 24);
@@ -75,7 +75,7 @@ fn a_key_typed_while_the_size_changes_is_not_lost() {
 fn every_pane_of_a_host_and_of_a_recording_can_be_ascii() {
     for (scenario, ready) in [("crashed", "781 records"), ("cluster", "IN SYNC"), ("boot", "Recovering")] {
         let temp = tempfile::tempdir().unwrap();
-        let mut terminal = Terminal::krescue(&["demo", scenario, "--ascii"], temp.path(), (120, 32));
+        let mut terminal = open_terminal(&["demo", scenario, "--ascii"], temp.path(), (120, 32));
         terminal.see(ready);
         for (key, title) in [
             ("1", "+ Events"),
@@ -135,7 +135,7 @@ fn a_lost_terminal_ends_the_screen() {
 #[ignore = "started by a_lost_terminal_ends_the_screen"]
 fn child_that_is_lost() {
     let temp = PathBuf::from(std::env::var_os("KRESCUE_TEST_TEMP").unwrap());
-    let mut terminal = Terminal::krescue(&["demo"], &temp, (80, 24));
+    let mut terminal = open_terminal(&["demo"], &temp, (80, 24));
     terminal.see("DO NOT START");
     let pid = terminal.child.process_id().unwrap();
     std::fs::write(temp.join("pid"), pid.to_string()).unwrap();

@@ -46,7 +46,7 @@ impl Host {
         let options = self.options();
         let options = options.iter().map(String::as_str);
         let options: Vec<&str> = options.chain(more.iter().copied()).collect();
-        Terminal::krescue(&options, self.0.path(), (200, 50))
+        open_terminal(&options, self.0.path(), (200, 50))
     }
 
     /// Returns the newest segment of a partition that holds records.
@@ -214,7 +214,7 @@ fn endless_scan() -> (Tree, Terminal) {
         ["--kafka-version", "4.4.0"],
         ["--threads", "1"],
     ];
-    let mut terminal = Terminal::krescue(options.as_flattened(), &tree.path("."), (120, 32));
+    let mut terminal = open_terminal(options.as_flattened(), &tree.path("."), (120, 32));
     terminal.see("Scanning the partitions for damage");
     (tree, terminal)
 }
@@ -257,7 +257,7 @@ fn preflight_and_verify_can_be_run_from_the_screen() {
     let state = tree.path("state");
     let words = ["--read-only", "--state-dir", state.to_str().unwrap()];
     let words = [&words[..], &["--log-dirs", dir.to_str().unwrap()]].concat();
-    let mut terminal = Terminal::krescue(&words, &tree.path("."), (120, 32));
+    let mut terminal = open_terminal(&words, &tree.path("."), (120, 32));
     terminal.see("DO NOT START");
     terminal.type_keys(":preflight\r");
     terminal.see("Preflight found 1 startup failure");
@@ -289,7 +289,7 @@ fn keys_are_answered_while_a_broker_is_waited_for() {
     let list = silent.each_ref().map(|peer| peer.local_addr().unwrap().to_string());
     let (list, dir) = (list.join(","), tree.path("d1"));
     let words = ["--bootstrap", &list, "--log-dirs", dir.to_str().unwrap()];
-    let mut terminal = Terminal::krescue(&words, &tree.path("."), (120, 32));
+    let mut terminal = open_terminal(&words, &tree.path("."), (120, 32));
     // The check does not wait for the brokers either.
     terminal.see("START WITH CARE");
     terminal.type_keys(":arm\r");
@@ -307,7 +307,7 @@ fn a_recording_keeps_the_volumes_and_what_a_verify_found() {
     let config = temp.path().join("server.properties");
     let client = unreachable_cluster(temp.path());
     let options = [["--config", config.to_str().unwrap()], ["--command-config", &client], ["--record", &file]];
-    let mut terminal = Terminal::krescue(options.as_flattened(), temp.path(), (117, 32));
+    let mut terminal = open_terminal(options.as_flattened(), temp.path(), (117, 32));
     terminal.wait_for("recorded volumes", |_| {
         std::fs::read_to_string(&file).is_ok_and(|text| text.contains("\"volumes\":{"))
     });
@@ -321,7 +321,7 @@ fn a_recording_keeps_the_volumes_and_what_a_verify_found() {
     {
         assert!(told.contains(what), "{what}: {told}");
     }
-    let mut terminal = Terminal::krescue(&["replay", &file], temp.path(), (117, 32));
+    let mut terminal = open_terminal(&["replay", &file], temp.path(), (117, 32));
     terminal.see("recording ends here");
     terminal.type_keys("4");
     terminal.see("online");
@@ -336,7 +336,7 @@ fn a_duplicate_partition_is_not_shown_as_empty() {
     tree.add_partition("d2", "t-0", 4);
     let dirs = format!("--log-dirs={0}/d1,{0}/d2", tree.path(".").display());
     let state = format!("--state-dir={}", tree.path("state").display());
-    let mut terminal = Terminal::krescue(&[&dirs, &state], &tree.path("."), (160, 45));
+    let mut terminal = open_terminal(&[&dirs, &state], &tree.path("."), (160, 45));
     terminal.see("DO NOT START");
     terminal.see("2 cannot load");
     let screen = terminal.see("1 partition  unknown");

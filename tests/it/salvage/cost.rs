@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
-use std::process::Command;
 
 use krescue::engine::{JobEvent, Phase, start_plan};
 use krescue::format::producer_snapshot;
@@ -10,6 +9,7 @@ use krescue::format::producer_snapshot;
 use super::{APPLY, krescue, read, salvage, spec};
 use crate::support::fixture::{BatchSpec, Tree};
 use crate::support::program::{RunOutput, run_output};
+use crate::support::test_host::{self, BINARY};
 
 /// Each segment has 100 batches of 10 records, and about this many bytes.
 const SIZE: u64 = 8_000_000;
@@ -46,16 +46,11 @@ fn passes(tree: &Tree, words: &[&str]) -> (u64, RunOutput) {
     if scans.exists() {
         fs::remove_dir_all(scans).unwrap();
     }
-    let output = Command::new("/bin/sh")
-        .args(["-c", r#""$@"; cat /proc/$$/io > io"#, "sh", env!("CARGO_BIN_EXE_krescue")])
+    let output = test_host::command("sh", &tree.path("."))
+        .args(["-c", r#""$@"; cat /proc/$$/io > io"#, "sh", BINARY])
         .args(["--log-dirs", "d1", "--kafka-version", "4.4.0", "--now", "1700000100000"])
         .args(words)
         .arg("--json")
-        .env_clear()
-        .env("PATH", "/usr/bin:/bin")
-        .env("HOME", tree.path("."))
-        .env("XDG_STATE_HOME", tree.path("state"))
-        .current_dir(tree.path("."))
         .output();
     let ran = run_output(output.unwrap());
     let io = fs::read_to_string(tree.path("io")).unwrap();

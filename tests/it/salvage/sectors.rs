@@ -7,7 +7,9 @@ use krescue::engine::{JobOutcome, PlanStore, StoredPlan, plan_here, plan_undo};
 use krescue::terms::Offset;
 
 use super::{NOW, read, spec};
-use crate::state_faults::failing_libc;
+use crate::support::preload::FAILING_LIBC;
+use crate::support::test_host::preload;
+
 use crate::support::apply::{apply, contents};
 use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, Tree, segment};
@@ -51,12 +53,10 @@ fn the_next_step_for_a_bad_sector_is_a_salvage_that_works() {
     let home = tempfile::tempdir().unwrap();
     let broker = krescue::demo::write_crashed(home.path()).unwrap();
     let segment = home.path().join("data2/orders-0/00000000000000000198.log");
-    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let library = failing_libc(folder.path());
+
     let run = |words: &[&str]| {
         let mut command = program(home.path());
-        command
-            .env("LD_PRELOAD", &library)
+        preload(&mut command, FAILING_LIBC)
             .env("FAIL_BELOW", segment.canonicalize().unwrap())
             .env("FAIL_POSITION", "8192");
         run_output(command.args(words).arg("--json").output().unwrap())

@@ -14,6 +14,7 @@ use super::node::{Node, run_in, setting};
 use crate::support::apply::{contents, copy_tree};
 use crate::support::namespace::{inside, mount, needs_root};
 use crate::support::random::Random;
+use crate::support::tools::can_mount_image;
 
 const CRASHES: usize = 5;
 const CHANGES: [Change; 11] = [
@@ -37,7 +38,7 @@ fn recovery_from_a_saved_scan_gives_the_files_of_a_full_scan() {
 
 #[test]
 fn also_where_a_new_file_reuses_an_inode() {
-    if !needs_root() || !inside() {
+    if !needs_root() || !inside() || !can_mount_image("mkfs.ext4") {
         return;
     }
     let scratch = tempfile::tempdir_in("/dev/shm").unwrap();

@@ -18,7 +18,8 @@ use krescue::format::producer_snapshot;
 use crate::support::fixture::{BatchSpec, Tree};
 use crate::support::memory_t4::open_transaction;
 use crate::support::program::{RunOutput, run_output};
-use crate::support::skip::skip;
+use crate::support::test_host::{self, BINARY};
+use crate::support::tools::can_trace;
 
 const MIB: u64 = 1 << 20;
 const STRACE: &str = "-ff -y -s0 -e trace=pread64 -o calls/thread";
@@ -33,9 +34,7 @@ struct Host {
 
 impl Host {
     fn new() -> Option<Self> {
-        let traced = Command::new("strace").arg("true").output();
-        if !traced.is_ok_and(|it| it.status.success()) {
-            skip("strace");
+        if !can_trace() {
             return None;
         }
         let tree = Tree::t4();
@@ -60,10 +59,10 @@ impl Host {
 
     fn tracer(&self, options: &[&str]) -> Command {
         fs::create_dir(self.tree.path("calls")).unwrap();
-        let mut command = Command::new("strace");
+        let mut command = test_host::command("strace", &self.tree.path("."));
         command.args(STRACE.split(' ')).arg("-P").arg(&self.segment).args(options);
-        command.arg(env!("CARGO_BIN_EXE_krescue")).args(GLOBAL.split(' '));
-        command.env_clear().env("PATH", "/usr/bin:/bin").current_dir(self.tree.path("."));
+        command.arg(BINARY).args(GLOBAL.split(' '));
+
         command
     }
 
@@ -161,9 +160,7 @@ fn a_killed_scan_continues_inside_its_segment() {
 fn the_dashboard_stores_its_scan_and_uses_a_stored_one() {
     let Some(host) = Host::new() else { return };
     for expected in [len_of(&host.segment), 0] {
-        let mut command = portable_pty::CommandBuilder::new("strace");
-        command.args(host.tracer(&["--seccomp-bpf"]).get_args());
-        command.cwd(host.tree.path("."));
+        let command = test_host::for_terminal(&host.tracer(&["--seccomp-bpf"]));
         let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
         terminal.wait_for("verdict", crate::growth::reads::shows_verdict);
         terminal.type_keys("q");

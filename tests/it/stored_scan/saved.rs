@@ -3,8 +3,7 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::os::unix::fs::{FileExt as _, chown};
-use std::os::unix::process::CommandExt as _;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use krescue::format::producer_snapshot;
 use rustix::fs::{FallocateFlags, fallocate};
@@ -12,7 +11,8 @@ use rustix::fs::{FallocateFlags, fallocate};
 use super::{APPLY, GLOBAL, Host, MIB, edit, len_of};
 use crate::support::fixture::BatchSpec;
 use crate::support::namespace::needs_root;
-use crate::support::program::{copy_program, program, run, run_output};
+use crate::support::program::{program, run, run_output};
+use crate::support::test_host::program_as;
 
 impl Host {
     /// Lets the service make one pass. Returns the length of the segment.
@@ -33,13 +33,11 @@ impl Host {
 
     /// Gives the broker to user 65534.
     fn hand_to_user(&self) {
-        copy_program(&self.tree.path("krescue"));
         self.shell("mkdir -p state && chown 65534 . state && chown -R 65534 d1");
     }
 
     fn user_finds_damage(&self, user: u32, words: &str) -> bool {
-        let mut command = Command::new(self.tree.path("krescue"));
-        command.env_clear().uid(user).gid(user).current_dir(self.tree.path("."));
+        let mut command = program_as(user, &self.tree.path("."));
         let ran = run_output(command.args([words, "--json"]).args(GLOBAL.split(' ')).output().unwrap());
         assert!(matches!(ran.exit, 0 | 3), "{ran:?}");
         ran.codes().iter().any(|it| it == "crc_mismatch")
@@ -224,10 +222,8 @@ fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
     host.save_scan();
     edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
     host.grow(13_000);
-    let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
-    command.args(GLOBAL.split(' '));
-    command.cwd(host.tree.path("."));
-    let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
+    let words: Vec<&str> = GLOBAL.split(' ').collect();
+    let mut terminal = crate::support::program::open_terminal(&words, &host.tree.path("."), (200, 50));
     terminal.wait_for("the verdict", |it| it.contains("or start the broker"));
     terminal.type_keys("d");
     terminal.wait_for("the skipped bytes", |it| it.contains("Skipped"));

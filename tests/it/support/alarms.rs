@@ -1,10 +1,10 @@
 //! Runs every checking command on an undamaged node, and collects its claims of damage or loss.
 
 use std::collections::BTreeSet;
-use std::ffi::OsStr;
+
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use serde_json::Value;
 
@@ -21,11 +21,11 @@ pub(crate) struct Moment<'a> {
 
 impl Moment<'_> {
     /// Returns the false alarms, each as a command and its claim. The answers and the state dirs go to `output`.
-    pub(crate) fn false_alarms(&self, binary: &OsStr, output: &Path) -> BTreeSet<String> {
+    pub(crate) fn false_alarms(&self, krescue: &(dyn Fn() -> Command + Sync), output: &Path) -> BTreeSet<String> {
         fs::create_dir_all(output).unwrap();
         std::thread::scope(|scope| {
             let commands = self.commands().into_iter();
-            let runs: Vec<_> = commands.map(|it| scope.spawn(move || self.run(binary, it, output))).collect();
+            let runs: Vec<_> = commands.map(|it| scope.spawn(move || self.run(krescue, it, output))).collect();
             runs.into_iter().flat_map(|it| it.join().unwrap()).collect()
         })
     }
@@ -61,10 +61,9 @@ impl Moment<'_> {
         commands
     }
 
-    fn run(&self, binary: &OsStr, command: &str, output: &Path) -> Vec<String> {
+    fn run(&self, krescue: &(dyn Fn() -> Command + Sync), command: &str, output: &Path) -> Vec<String> {
         let file = output.join(command.replace(' ', "_"));
-        let mut program = Command::new(binary);
-        program.env_clear().stdin(Stdio::null());
+        let mut program = krescue();
         program.arg("--config").arg(self.node.join("config/server.properties"));
         program.arg("--state-dir").arg(file.with_extension("state"));
         program.args(["--kafka-version", self.version]);

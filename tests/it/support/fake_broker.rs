@@ -4,6 +4,8 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use super::test_host::isolated;
+
 /// A process that looks like a broker, ended when dropped.
 pub(crate) struct FakeBroker(Child);
 
@@ -34,7 +36,7 @@ impl FakeBroker {
     }
 
     fn run(script: &str, config: &Path, arguments: &[&str], out: Stdio) -> Self {
-        let child = Command::new("sh")
+        let child = isolated(Command::new("sh"))
             .arg0("java")
             .args(["-c", script, "-cp", "/opt/kafka/libs/kafka_2.13-4.1.2.jar", "kafka.Kafka"])
             .arg(config)

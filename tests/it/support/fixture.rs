@@ -3,8 +3,10 @@
 //! The batch `B(base)` has 10 records of 100 bytes and is 1,151 bytes long. A segment `SEG(base)` has 100 such batches
 //! (115,100 bytes). `T4` is a partition of four segments with valid indexes.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::time::SystemTime;
 
 /// Bytes of `B(base)`.
@@ -98,8 +100,13 @@ pub(crate) fn aborted_transaction(first: i64) -> Vec<u8> {
 
 /// Returns `SEG(base)`.
 pub(crate) fn segment(base: i64) -> Vec<u8> {
-    let batches = (0..100).map(|k| BatchSpec::new(base + k * 10).encode());
-    batches.collect::<Vec<_>>().concat()
+    // Encoding costs more than all else in a tree, and most trees have the same four segments.
+    static ENCODED: Mutex<BTreeMap<i64, Vec<u8>>> = Mutex::new(BTreeMap::new());
+    let encode = || (0..100).map(|k| BatchSpec::new(base + k * 10).encode()).collect::<Vec<_>>().concat();
+    if base >= 10_000 {
+        return encode();
+    }
+    ENCODED.lock().unwrap().entry(base).or_insert_with(encode).clone()
 }
 
 /// Returns the indexes that Kafka makes of `SEG(base)` with `index.interval.bytes` 4096: offset index, time index.

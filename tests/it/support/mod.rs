@@ -18,6 +18,7 @@ pub(crate) mod memory_t4;
 pub(crate) mod namespace;
 pub(crate) mod ports;
 pub(crate) mod power_cut;
+pub(crate) mod preload;
 pub(crate) mod program;
 pub(crate) mod random;
 #[cfg(feature = "tui")]
@@ -26,6 +27,9 @@ pub(crate) mod shipped;
 pub(crate) mod skip;
 pub(crate) mod storage;
 #[cfg(feature = "tui")]
+#[expect(dead_code, reason = "`Terminal::krescue` opens the real host; use `program::open_terminal`")]
 pub(crate) mod terminal;
+pub(crate) mod test_host;
+pub(crate) mod tools;
 pub(crate) mod volumes;
 pub(crate) mod watch;

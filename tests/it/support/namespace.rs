@@ -1,7 +1,10 @@
 //! Runs a test in a process of its own, or in a private mount namespace where the test user is root.
 
-use std::path::Path;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::sync::Mutex;
 
 use super::skip::skip;
 
@@ -9,6 +12,8 @@ use super::skip::skip;
 const INSIDE: &str = "KRESCUE_TEST_NAMESPACE";
 /// The environment variable that is set in a process that runs only one test.
 const ALONE: &str = "KRESCUE_TEST_ALONE";
+
+static MOUNT_POINTS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
 /// Returns an `unshare` command that creates a private mount namespace.
 pub(crate) fn unshare() -> Command {
@@ -21,14 +26,16 @@ pub(crate) fn unshare() -> Command {
 }
 
 /// Returns whether a private mount namespace is available, and reports a skip if it is not.
-///
-/// Root needs only `unshare`, so for root its absence is a failure.
 pub(crate) fn can_mount() -> bool {
-    let tried = unshare().arg("true").output();
-    let can = tried.as_ref().is_ok_and(|tried| tried.status.success());
+    can_mount_with(&[])
+}
+
+/// A security module may allow the namespace but no mount in it, so this tries one.
+fn can_mount_with(options: &[&str]) -> bool {
+    let tried = unshare().args(options).args(["mount", "-t", "tmpfs", "tmpfs"]).arg(std::env::temp_dir()).output();
+    let can = tried.is_ok_and(|tried| tried.status.success());
     if !can {
-        assert!(!nix::unistd::geteuid().is_root(), "root needs unshare of util-linux for this test: {tried:?}");
-        skip("root or user namespaces");
+        skip("a mount namespace (root with CAP_SYS_ADMIN, or user namespaces)");
     }
     can
 }
@@ -46,7 +53,7 @@ pub(crate) fn inside_with(options: &[&str]) -> bool {
     if is_inside() {
         return true;
     }
-    if !can_mount() {
+    if !can_mount_with(options) {
         return false;
     }
     run_again(
@@ -72,10 +79,12 @@ pub(crate) fn is_alone() -> bool {
 }
 
 /// Runs the calling test with `command`, which starts the test binary, and repeats its failure or its skips.
-fn run_again(command: &mut Command) {
-    let thread = std::thread::current();
-    let Output { status, stdout, stderr } =
-        command.args(["--exact", thread.name().unwrap(), "--nocapture"]).env(ALONE, "1").output().unwrap();
+pub(crate) fn run_again(command: &mut Command) {
+    // A folder with a mount in it can be removed only after its namespace has ended.
+    let temp = tempfile::tempdir().unwrap();
+    std::fs::set_permissions(&temp, Permissions::from_mode(0o1777)).unwrap();
+    command.args(["--exact", std::thread::current().name().unwrap(), "--include-ignored", "--nocapture"]);
+    let Output { status, stdout, stderr } = command.env(ALONE, "1").env("TMPDIR", temp.path()).output().unwrap();
     let said = String::from_utf8_lossy(&stdout) + String::from_utf8_lossy(&stderr);
     assert!(status.success() && said.contains("1 passed"), "in its own process: {said}");
     for line in said.lines().filter_map(|line| line.split_once("SKIPPED ")) {
@@ -108,6 +117,12 @@ pub(crate) fn mount(arguments: &[&str], on: &Path) {
     let output = Command::new("mount").args(arguments).arg(on).output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "mount {arguments:?}: {said}");
+    MOUNT_POINTS.lock().unwrap().push(on.to_owned());
+}
+
+/// Returns the paths on which this process has mounted something.
+pub(crate) fn mount_points() -> Vec<PathBuf> {
+    MOUNT_POINTS.lock().unwrap().clone()
 }
 
 /// Mounts a tmpfs in a new dir.

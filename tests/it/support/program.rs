@@ -1,12 +1,13 @@
-//! Runs the krescue binary without a terminal, in a clean environment.
+//! Runs the krescue binary on the test's own host.
 
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Output};
 
 use serde_json::Value;
 
-/// Keeps `watch --log` from finding a broker on this host, such as the stand-in of a test that runs at the same time.
-pub(crate) const NO_BROKER: &str = "--config=none";
+#[cfg(feature = "tui")]
+use super::terminal::Terminal;
+use super::test_host::{self, BINARY};
 
 /// The output and the exit code of a run.
 #[derive(Debug)]
@@ -66,25 +67,13 @@ impl RunOutput {
 
 /// Returns the program with a state dir in `home` and nothing of the caller's environment.
 pub(crate) fn program(home: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
-    command
-        .env_clear()
-        .env("HOME", home)
-        .env("XDG_STATE_HOME", home.join("state"))
-        .env("PATH", "/usr/bin:/bin")
-        .current_dir(home)
-        .stdin(Stdio::null());
-    command
+    test_host::command(BINARY, home)
 }
 
-/// Copies the program to `path`, for a user who cannot enter the build directory.
-///
-/// `cp` writes the copy. If this process did, a child of another test could inherit the open file, and running the copy
-/// would fail with "Text file busy".
-pub(crate) fn copy_program(path: &Path) {
-    let mut copy = Command::new("cp");
-    copy.arg(env!("CARGO_BIN_EXE_krescue")).arg(path);
-    assert!(copy.status().unwrap().success());
+/// Starts the program in a pseudo-terminal. Its temporary files are in `home` too.
+#[cfg(feature = "tui")]
+pub(crate) fn open_terminal(words: &[&str], home: &Path, size: (u16, u16)) -> Terminal {
+    Terminal::open(test_host::for_terminal(program(home).args(words).env("TMPDIR", home)), size)
 }
 
 /// Runs the program in `home`.

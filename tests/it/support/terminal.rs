@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::num::NonZero;
+use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
@@ -16,9 +17,36 @@ pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);
 pub(crate) struct Terminal {
     pub(crate) master: Box<dyn MasterPty + Send>,
     pub(crate) keys: Box<dyn Write + Send>,
-    pub(crate) child: Box<dyn Child + Send + Sync>,
+    pub(crate) child: Process,
     pub(crate) output: Receiver<Vec<u8>>,
     pub(crate) screen: vt100::Parser,
+}
+
+/// The process in a terminal. It ends with its test, even if the test does not quit it.
+pub(crate) struct Process(Box<dyn Child + Send + Sync>);
+
+impl Deref for Process {
+    type Target = dyn Child + Send + Sync;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.0
+    }
+}
+
+impl DerefMut for Process {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut *self.0
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // The id of a process that has been waited for may belong to another one.
+        if matches!(self.try_wait(), Ok(None)) {
+            let _ = self.kill();
+            let _ = self.wait();
+        }
+    }
 }
 
 /// Holds back the dashboard's output until a frame is complete. Half a frame mixes two screens, and can show what neither does.
@@ -62,7 +90,7 @@ impl Terminal {
         command.env_remove("SSH_CONNECTION");
         let size = PtySize { rows, cols, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
-        let child = pair.slave.spawn_command(command).unwrap();
+        let child = Process(pair.slave.spawn_command(command).unwrap());
         let mut reader = pair.master.try_clone_reader().unwrap();
         let keys = pair.master.take_writer().unwrap();
         let (sender, output) = channel();

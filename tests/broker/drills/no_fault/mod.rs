@@ -177,7 +177,12 @@ impl Drill {
         let node = self.cluster.node(id);
         let moment = Moment { node: &node.folder, version, is_running: node.is_running(), down_at };
         let name = format!("{name}/node{id}");
-        let alarms = moment.false_alarms(&binary(), &self.work.join("answers").join(&name));
+        let krescue = || {
+            let mut command = std::process::Command::new(binary());
+            command.env_clear();
+            command
+        };
+        let alarms = moment.false_alarms(&krescue, &self.work.join("answers").join(&name));
         for alarm in &alarms {
             eprintln!("{name}: {alarm}");
         }

@@ -8,7 +8,7 @@ use krescue::observe::server_log::{BootEnd, Boots, LogReader};
 
 use crate::server_log::logs;
 use crate::support::golden_archive::unpack;
-use crate::support::program::{NO_BROKER, RunOutput, program, run_output};
+use crate::support::program::{RunOutput, program, run_output};
 
 const BEGIN: &str = "INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)";
 const LOADING: &str = "INFO Loading logs from log dirs ArrayBuffer(/data) (kafka.log.LogManager)";
@@ -44,7 +44,7 @@ pub(super) fn watch_with(log: impl AsRef<[u8]>, arguments: &[&str]) -> RunOutput
     let path = home.path().join("server.log");
     fs::write(&path, log).unwrap();
     let mut command = program(home.path());
-    command.args([NO_BROKER, "watch", "--log", "-"]).args(arguments);
+    command.args(["watch", "--log", "-"]).args(arguments);
     run_output(command.stdin(fs::File::open(path).unwrap()).output().unwrap())
 }
 
@@ -226,7 +226,7 @@ fn a_hang_after_a_bad_snapshot_is_reported_with_its_first_error() {
 fn watch_ends_on_a_hang_although_the_log_stays_open() {
     let home = tempfile::tempdir().unwrap();
     let mut command = program(home.path());
-    command.args([NO_BROKER, "watch", "--log", "-", "--json"]);
+    command.args(["watch", "--log", "-", "--json"]);
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let mut input = child.stdin.take().unwrap();
     input.write_all(damaged("3.9.1-broker-only-snapshot-empty").as_bytes()).unwrap();

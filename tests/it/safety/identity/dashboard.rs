@@ -2,6 +2,7 @@
 
 use super::{OTHER_ID, OUR_ID};
 use crate::live::scripted::Scripted;
+use crate::support::program::open_terminal;
 use crate::support::terminal::Terminal;
 
 /// Opens the replicas pane on the host of `cluster` and records the session.
@@ -10,7 +11,7 @@ fn replicas_pane(cluster: &Scripted) -> Terminal {
     let (config, recording) = (path("server.properties"), path("recording"));
     let address = cluster.address();
     let words = ["--config", &config, "--bootstrap", &address, "--record", &recording];
-    let mut terminal = Terminal::krescue(&words, &cluster.tree.path("."), (200, 40));
+    let mut terminal = open_terminal(&words, &cluster.tree.path("."), (200, 40));
     terminal.see("t-0");
     terminal.type_keys("5");
     terminal

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
+use crate::support::program::open_terminal;
 use crate::support::program::{RunOutput, run};
 use crate::support::terminal::Terminal;
 
@@ -27,7 +28,7 @@ impl Demo {
         let address = production.local_addr().unwrap().to_string();
         let temp = tempfile::tempdir().unwrap();
         let words = [&["--bootstrap", &address, "demo"], scenario].concat();
-        let mut terminal = Terminal::krescue(&words, temp.path(), (160, 40));
+        let mut terminal = open_terminal(&words, temp.path(), (160, 40));
         terminal.see("Demo: ");
         Self { terminal, production, address, temp }
     }

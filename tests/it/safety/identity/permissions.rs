@@ -2,17 +2,14 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
-use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::{Value, json};
 
 use crate::support::fixture::Tree;
 use crate::support::program::{RunOutput, run, run_output};
 use crate::support::skip::skip;
-
-const NOBODY: u32 = 65_534;
+use crate::support::test_host::{NOBODY, unprivileged_program};
 
 /// A broker with the log dirs `d1` and `d2`, of which some paths are closed to the user who runs krescue.
 struct Host {
@@ -36,11 +33,7 @@ impl Host {
         fs::create_dir(tree.path("out")).unwrap();
         set_mode(&tree.path("out"), 0o777);
         set_mode(&tree.path("."), 0o755);
-        // The build directory may be closed to other users.
-        let (built, own) = (env!("CARGO_BIN_EXE_krescue"), tree.path("krescue"));
-        if fs::hard_link(built, &own).is_err() {
-            crate::support::program::copy_program(&own);
-        }
+
         for path in closed {
             // Root's files stay open to root, who stands for the broker's user.
             set_mode(&tree.path(path), if is_root() { 0o700 } else { 0o000 });
@@ -59,12 +52,9 @@ impl Host {
 
     /// Runs krescue as a user who cannot read the closed paths. Root becomes `nobody` for that.
     fn run(&self, line: &str) -> RunOutput {
-        let mut command = Command::new(self.tree.path("krescue"));
-        command.env_clear().current_dir(self.tree.path("."));
+        let mut command = unprivileged_program(&self.tree.path("."));
         command.args("--log-dirs d1,d2 --state-dir out/state --kafka-version 4.4.0".split(' '));
-        if is_root() {
-            command.uid(NOBODY).gid(NOBODY);
-        }
+
         run_output(command.args(line.split(' ')).output().unwrap())
     }
 
@@ -201,10 +191,9 @@ fn the_dashboard_shows_a_closed_log_dir_as_unknown() {
     let Some(host) = Host::of_another_user(&["d2"]) else {
         return;
     };
-    let mut command = portable_pty::CommandBuilder::new("setpriv");
-    command.args(["--reuid=65534", "--regid=65534", "--clear-groups", "./krescue"]);
+    let mut command = crate::support::test_host::for_terminal(&unprivileged_program(&host.tree.path(".")));
     command.args(["--log-dirs", "d1,d2", "--state-dir", "out/state"]);
-    command.cwd(host.tree.path("."));
+
     let mut terminal = crate::support::terminal::Terminal::open(command, (200, 40));
     terminal.see("t-0");
     let screen = terminal.see("d2 cannot be read");

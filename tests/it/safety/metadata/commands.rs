@@ -2,14 +2,13 @@
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, lchown};
-use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::Command;
 
 use super::log::{Log, PAYLOAD, segment};
 use super::node::{Found, Node};
 use crate::support::lock::hold_lock;
 use crate::support::program::{RunOutput, run_output};
+use crate::support::test_host::{NOBODY, unprivileged_program};
 
 const DAMAGED: &str = "metadata_damaged";
 
@@ -152,7 +151,6 @@ fn a_copy_named_with_log_dirs_is_checked_in_place_of_the_configured_log() {
 }
 
 /// The user id of `nobody`.
-const NOBODY: u32 = 65_534;
 
 fn give_to_nobody(path: &Path) {
     lchown(path, Some(NOBODY), Some(NOBODY)).unwrap();
@@ -165,17 +163,10 @@ fn give_to_nobody(path: &Path) {
 fn an_unreadable_segment_leaves_the_log_not_checked() {
     let node = Node::only_voter();
     fs::set_permissions(node.log.0.join(segment(35)), fs::Permissions::from_mode(0o000)).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
     if nix::unistd::geteuid().is_root() {
-        // Root can read every file, and the user nobody may be unable to reach the build directory.
-        // A copy made by this process could still be open in a forked child, and fail with ETXTBSY.
-        let copied = Command::new("cp").arg(env!("CARGO_BIN_EXE_krescue")).arg(node.path("krescue")).status();
-        assert!(copied.unwrap().success());
         give_to_nobody(&node.path("."));
-        command = Command::new(node.path("krescue"));
-        command.uid(NOBODY).gid(NOBODY);
     }
-    command.env_clear().env("HOME", node.path(".")).current_dir(node.path("."));
+    let mut command = unprivileged_program(&node.path("."));
     command.args(["--config", "server.properties", "--kafka-version", "4.4.0", "preflight", "--json"]);
     assert_not_checked(&run_output(command.output().unwrap()).exits(3));
 }

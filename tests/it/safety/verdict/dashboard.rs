@@ -2,6 +2,7 @@
 
 use super::Crashed;
 use crate::support::fake_broker::unreachable_cluster;
+use crate::support::program::open_terminal;
 use crate::support::terminal::{Terminal, confirm};
 
 const LOSS: &str = "DO NOT START  Kafka would delete at least 208 records of payments-1 and orders-2";
@@ -20,7 +21,7 @@ fn open(broker: &Crashed) -> Terminal {
         ["--kafka-version", "4.4.0"],
         ["--now", "1796041076517"],
     ];
-    let mut terminal = Terminal::krescue(arguments.as_flattened(), home, (200, 50));
+    let mut terminal = open_terminal(arguments.as_flattened(), home, (200, 50));
     terminal.wait_for("verdict", |screen| {
         let verdict: String = screen.lines().skip(1).take(3).collect();
         verdict.contains("START") && verdict.contains("Next") && !verdict.contains("Next: wait")
