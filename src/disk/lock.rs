@@ -187,8 +187,10 @@ mod tests {
             .stdout(std::process::Stdio::piped())
             .spawn()
         else {
-            assert!(std::env::var_os("CI").is_none(), "this test needs python3");
-            println!("SKIPPED a_lock_of_another_process_is_seen_with_its_pid: needs python3");
+            assert!(std::env::var_os("CI").is_none_or(|value| value != "true"), "this test needs python3");
+            // The test harness would hide a `println!`.
+            let line = b"SKIPPED a_lock_of_another_process_is_seen_with_its_pid: needs python3\n";
+            std::io::Write::write_all(&mut std::io::stderr(), line).unwrap();
             return;
         };
         let mut line = String::new();

@@ -187,12 +187,9 @@ impl<'a> Header<'a> {
     }
 
     fn check_sum(self) -> Result<(), ArchiveError> {
-        let sum: u64 = self
-            .block
-            .iter()
-            .enumerate()
-            .map(|(at, &byte)| u64::from(if (148..156).contains(&at) { b' ' } else { byte }))
-            .sum();
+        let sum_of = |bytes: &[u8]| bytes.iter().fold(0, |sum, &byte| sum + u64::from(byte));
+        // The field of the checksum counts as spaces.
+        let sum = sum_of(self.block) - sum_of(self.field(148, 8)) + sum_of(&[b' '; 8]);
         if self.number(148, 8)? == sum { Ok(()) } else { Err(ArchiveError::Checksum { position: self.position }) }
     }
 

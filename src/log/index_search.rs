@@ -37,18 +37,19 @@ fn floor_slot(entries: usize, entry_len: usize, order: impl Fn(usize) -> Orderin
 #[derive(Debug, Clone)]
 pub struct OffsetIndexSearch {
     base_offset: Offset,
-    entries: Vec<OffsetEntry>,
+    /// A preallocated index has over a million entries, so only those that a search visits are decoded.
+    entries: Vec<[u8; offset_index::ENTRY_LEN]>,
 }
 
 impl OffsetIndexSearch {
-    /// Decodes the index of the segment at `base_offset`.
+    /// Takes the index of the segment at `base_offset`.
     pub fn new(bytes: &[u8], base_offset: Offset) -> Self {
-        Self { base_offset, entries: offset_index::decode(bytes).collect() }
+        Self { base_offset, entries: bytes.as_chunks().0.to_vec() }
     }
 
     /// Returns the position in the `.log` file at which a search for `offset` starts (`OffsetIndex.lookup`).
     pub fn lookup(&self, offset: Offset) -> Position {
-        let entry = self.floor(offset).and_then(|slot| self.entries.get(slot));
+        let entry = self.floor(offset).and_then(|slot| self.entry(slot));
         let position = entry.and_then(|entry| u64::try_from(entry.position).ok());
         Position(position.unwrap_or(0))
     }
@@ -60,12 +61,16 @@ impl OffsetIndexSearch {
         (kept * offset_index::ENTRY_LEN) as u64
     }
 
+    fn entry(&self, slot: usize) -> Option<OffsetEntry> {
+        offset_index::decode(self.entries.get(slot)?).next()
+    }
+
     fn floor(&self, offset: Offset) -> Option<usize> {
         floor_slot(self.entries.len(), offset_index::ENTRY_LEN, |slot| self.order(slot, offset))
     }
 
     fn order(&self, slot: usize, offset: Offset) -> Ordering {
-        let relative = self.entries.get(slot).map_or(0, |entry| i64::from(entry.relative_offset));
+        let relative = self.entry(slot).map_or(0, |entry| i64::from(entry.relative_offset));
         self.base_offset.plus(relative).cmp(&offset)
     }
 }

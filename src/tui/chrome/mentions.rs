@@ -22,8 +22,10 @@ pub(crate) fn record(area: Rect, buf: &Buffer) {
     for row in area.rows() {
         let letters = row.positions().map(|at| letter(buf.cell(at)).unwrap_or(' '));
         let letters: Vec<char> = letters.collect();
-        for at in 0..letters.len() {
-            if let Some((key, width)) = mention(&letters, at) {
+        for (at, letter) in letters.iter().enumerate() {
+            if matches!(letter, 'p' | 'P')
+                && let Some((key, width)) = mention(&letters, at)
+            {
                 let place = Rect::new(row.x + cells(at), row.y, cells(width), 1);
                 clickable(place, Target::Key(key));
             }
