@@ -11,6 +11,8 @@ mod forms;
 #[path = "../it/support/namespace.rs"]
 mod namespace;
 mod overview;
+#[path = "../it/support/random.rs"]
+mod random;
 mod recovery;
 #[path = "../it/support/screen_text.rs"]
 mod screen_text;
@@ -19,3 +21,6 @@ mod screens;
 mod session;
 #[path = "../it/support/skip.rs"]
 mod skip;
+#[expect(dead_code, reason = "the integration tests use the rest")]
+#[path = "../it/support/sweep.rs"]
+mod sweep;

@@ -13,6 +13,7 @@ use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::namespace::needs_root;
 use crate::support::skip::skip;
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 fn spec(dir: &Path, hand_over: HandOver) -> PlanSpec {
@@ -135,7 +136,7 @@ fn kill_everywhere(name: &str, tree: &Tree, hand_over: HandOver, marked: bool) {
     let storage = StoppingStorage::never();
     assert_eq!(run(&storage, whole.path()), JobOutcome::Done, "{name}");
     let mut want = contents(&whole.path().join("d1"));
-    for stop in 0..storage.changes() {
+    for stop in sweep::slice(0..storage.changes(), 16) {
         let work = fast_tempdir();
         copy_tree(&tree.path("d1"), &work.path().join("d1"));
         let killed = run(&StoppingStorage::after(stop), work.path());

@@ -20,6 +20,8 @@ use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence, s
 use crate::support::faults::{Call, Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::program::run;
+use crate::support::rewind::Rewind;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 const ERRORS: [i32; 5] = [ENOSPC, EIO, EROFS, EMFILE, EINTR];
@@ -69,24 +71,24 @@ fn each_call_meets_each_error(name: &str, tree: &Tree, plan: &dyn Fn(&Work) -> S
 }
 
 fn each_call_meets(errors: &[i32], name: &str, tree: &Tree, plan: &dyn Fn(&Work) -> StoredPlan) {
-    let whole = Work::copy_of(tree);
-    let made = plan(&whole);
-    let before = whole.files();
+    let work = Work::copy_of(tree);
+    let made = plan(&work);
+    let before = work.files();
+    let planned = Rewind::of(work.0.path(), &["d1", "state", "quarantine"]);
     let calls = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&calls);
     let storage = FaultyStorage::new(move |call: &Call| {
         log.lock().unwrap().push(call.clone());
         Fault::None
     });
-    assert_eq!(whole.apply(&made, &storage), JobOutcome::Done, "{name}");
-    let end = whole.files();
+    assert_eq!(work.apply(&made, &storage), JobOutcome::Done, "{name}");
+    let end = work.files();
     assert!(end != before, "{name} does something");
     let calls = calls.lock().unwrap();
     let (mut faults, mut told) = (0, 0);
-    for call in calls.iter() {
-        for &errno in errors {
-            let work = Work::copy_of(tree);
-            let made = plan(&work);
+    for call in sweep::slice(calls.iter(), 5) {
+        for &errno in sweep::slice(errors, errors.len()) {
+            planned.restore();
             // With several logs in progress, the order of the calls may differ between runs.
             let hit = Arc::new(Mutex::new(call.clone()));
             let (number, seen) = (call.number, Arc::clone(&hit));

@@ -16,6 +16,7 @@ use nix::libc::{EACCES, EINTR, EIO, EMFILE, ENOENT, ENOSPC, EROFS};
 use crate::support::apply::{apply, contents, copy_tree, stored};
 use crate::support::faults::{Call, Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 const MARKER: &str = ".kafka_cleanshutdown";
@@ -142,7 +143,7 @@ fn a_fault_during_planning_skips_the_log_or_does_not_affect_the_result() {
         let calls = storage.calls();
         let work = Work::copy_of(&tree);
         let before = work.contents();
-        for number in 0..calls {
+        for number in sweep::slice(0..calls, 5) {
             let errno = [EIO, EMFILE, EACCES, EINTR][number % 4];
             let storage = FaultyStorage::failing_at(number, Fault::Fails(errno));
             let mut spec = work.spec();
@@ -169,7 +170,7 @@ fn a_fault_during_planning_skips_the_log_or_does_not_affect_the_result() {
         }
         assert!(work.contents() == before, "a plan changed something");
     }
-    assert!(left_alone > 20);
+    assert!(left_alone > sweep::share(20, 5));
 }
 
 #[test]

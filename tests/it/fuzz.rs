@@ -7,6 +7,7 @@ use crate::checks::CHECKS;
 use crate::golden::PACKED;
 use crate::support::golden_archive::unpack;
 use crate::support::random::Random;
+use crate::support::sweep;
 
 fn fuzz_dir() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fuzz"))
@@ -39,8 +40,8 @@ fn each_regression_dir_has_a_check() {
 /// `KRESCUE_SEED` selects other inputs, and `KRESCUE_RUNS` sets their number.
 #[test]
 fn randomly_mutated_real_files_pass() {
-    let number = |name: &str, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
-    let (seed, runs) = (number("KRESCUE_SEED", 1), number("KRESCUE_RUNS", 150));
+    let seed = sweep::setting("KRESCUE_SEED").unwrap_or(1);
+    let runs = sweep::setting("KRESCUE_RUNS").unwrap_or(sweep::share(150, 10) as u64);
     let files = unpack(PACKED);
     let seeds: Vec<&Vec<u8>> = files
         .iter()

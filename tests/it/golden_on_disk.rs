@@ -13,6 +13,7 @@ use crate::support::apply::{apply, stored};
 use crate::support::golden_archive::{Files, unpack};
 use crate::support::memory_dir::MemoryDir;
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 /// Writes a case's log dir.
@@ -72,7 +73,7 @@ pub(crate) fn spec(log_dir: &Path, inputs: &RecoveryInputs) -> PlanSpec {
 fn the_files_end_as_the_plan_says() {
     let files = unpack(PACKED);
     let mut failures = Vec::new();
-    for name in names(&files) {
+    for name in sweep::slice(names(&files), 4) {
         for version in VERSIONS {
             let case = case(&files, &name, version);
             let plan = case.dir.plan(&case.inputs);

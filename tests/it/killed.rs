@@ -15,6 +15,7 @@ use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{BatchSpec, Tree, segment};
 use crate::support::jobs::{StartedJob, damaged_logs, halt_job, kill_after_bytes, progress_bytes};
 use crate::support::program::{RunOutput, program, run, run_output};
+use crate::support::sweep;
 
 const LOGS: usize = 50;
 const ROUNDS: u64 = 20;
@@ -127,7 +128,7 @@ fn assert_same(now: &Files, want: &Files, what: &str) {
 fn a_job_killed_at_any_moment_can_be_resumed_or_undone() {
     let undisturbed = Undisturbed::of(LOGS);
     let (mut in_between, mut taken_back) = (0, 0);
-    for part in 0..ROUNDS {
+    for part in sweep::slice(0..ROUNDS, 7) {
         let plan = undisturbed.killed(part);
         let half = undisturbed.now();
         in_between += usize::from(half != undisturbed.before && half != undisturbed.want);
@@ -148,8 +149,8 @@ fn a_job_killed_at_any_moment_can_be_resumed_or_undone() {
             assert_same(&undisturbed.now(), &undisturbed.want, &what);
         }
     }
-    assert!(in_between >= 5, "only {in_between} kills met a tree between the two");
-    assert!(taken_back >= 3, "only {taken_back} were taken back");
+    assert!(in_between >= sweep::share(5, 7), "only {in_between} kills met a tree between the two");
+    assert!(taken_back >= sweep::share(3, 7), "only {taken_back} were taken back");
 }
 
 /// Reads up to the first progress line, which comes after 10 seconds, and checks its fields.

@@ -15,6 +15,7 @@ use crate::support::lock::hold_lock_as_broker;
 use crate::support::ports::stop_listening;
 use crate::support::program::program;
 use crate::support::program::{RunOutput, run};
+use crate::support::sweep;
 
 /// One node of an unpacked state.
 struct Node {
@@ -69,7 +70,8 @@ fn nodes(version: &'static str) -> Vec<Node> {
     krescue::disk::unpack(&fs::read(archive).unwrap(), home).unwrap();
     let states = fs::read_dir(home).unwrap().map(|it| it.unwrap().path());
     let nodes = states.flat_map(|it| [it.join("node1"), it.join("node2")]);
-    let nodes: Vec<_> = nodes.filter(|it| it.exists()).collect();
+    let mut nodes: Vec<_> = nodes.filter(|it| it.exists()).collect();
+    nodes.sort();
     for node in &nodes {
         let file = node.join("config/server.properties");
         let mut config = fs::read_to_string(&file).unwrap();
@@ -86,7 +88,7 @@ fn nodes(version: &'static str) -> Vec<Node> {
 fn assert_quiet(version: &'static str) {
     let nodes = nodes(version);
     assert!(nodes.len() >= 3);
-    let mut alarms: Vec<_> = nodes.iter().map(|it| (&it.folder, it.alarms())).collect();
+    let mut alarms: Vec<_> = sweep::slice(&nodes, 8).map(|it| (&it.folder, it.alarms())).collect();
     alarms.retain(|it| !it.1.is_empty());
     assert!(alarms.is_empty(), "{alarms:#?}");
 }

@@ -13,6 +13,7 @@ use krescue::plan::{HandOver, LogDirPlan, LossReason, OnLoss, PartitionPlan, Ste
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
+use crate::support::sweep;
 
 fn spec(tree: &Tree, dirs: &[&str]) -> PlanSpec {
     let dirs: Vec<PathBuf> = dirs.iter().map(|dir| tree.path(dir)).collect();
@@ -301,7 +302,7 @@ fn planning_can_be_cancelled_at_any_moment() {
         }
     }
     let mut cancelled = 0;
-    for round in 0..400 {
+    for round in sweep::slice(0..400, 10) {
         let handle = start_plan(spec(&tree, &["d1"])).unwrap();
         while handle.progress().bytes().0 < round % 5 * SEGMENT as u64 && !handle.is_finished() {
             std::hint::spin_loop();

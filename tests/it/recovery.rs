@@ -11,6 +11,7 @@ use crate::support::damage::{apply_damage, damage};
 use crate::support::fixture::{BatchSpec, SEGMENT, segment};
 use crate::support::memory_dir::feed;
 use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
+use crate::support::sweep;
 
 const LIMITS: SegmentLimits = SegmentLimits { index_interval_bytes: 4096, segment_index_bytes: 10 << 20 };
 
@@ -184,7 +185,7 @@ fn an_undecodable_wrapper_fails_startup_from_4_0_if_an_offset_search_reaches_it(
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(150))]
+    #![proptest_config(ProptestConfig::with_cases(sweep::cases(150)))]
 
     #[test]
     fn recovery_of_any_damage_is_idempotent(

@@ -15,6 +15,7 @@ use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence};
 use crate::support::faults::{Call, Fault, FaultyStorage};
 use crate::support::fixture::Tree;
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 use crate::support::volumes::on_another_volume;
 
 /// The current time for all plans in this module.
@@ -167,7 +168,7 @@ fn a_move_killed_at_any_change_keeps_the_log_complete_and_a_rerun_finishes_it() 
         let changes = storage.changes();
         assert!(changes > if apart { 60 } else { 10 }, "{changes}");
         let mut twice = 0;
-        for stop in 0..changes {
+        for stop in sweep::slice(0..changes, 10) {
             let host = first.copy();
             let plan = host.plan();
             let storage = StoppingStorage::in_the_middle_after(stop);
@@ -191,7 +192,7 @@ fn a_move_killed_at_any_change_keeps_the_log_complete_and_a_rerun_finishes_it() 
             assert_eq!(again.log("d2").as_ref(), Some(&old), "{what}, anew");
         }
         // A copied log is briefly in both log dirs. A renamed log never is.
-        assert_eq!(twice > 0, apart);
+        assert!(if apart { twice > 0 || !sweep::is_exhaustive() } else { twice == 0 }, "{twice}");
     }
 }
 

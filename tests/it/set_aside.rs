@@ -18,8 +18,10 @@ use crate::support::apply::{apply, contents, copy_tree, stored};
 use crate::support::fixture::{BATCH, SEGMENT, Tree, segment};
 use crate::support::memory_dir::MemoryDir;
 use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
+use crate::support::power_cut::CUTS_ONE_IN;
 use crate::support::power_cut::{Files, RecordingStorage};
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 fn evidence(isr: &[i32]) -> ReplicaEvidence {
@@ -237,7 +239,7 @@ fn a_run_killed_at_any_change_can_be_resumed_and_undone() {
     assert_eq!(undone(&state_dir, &plan, &undoing), JobOutcome::Done);
     assert!(contents(&log_dir) == before);
 
-    for stop in 0..counting.changes() {
+    for stop in sweep::slice(0..counting.changes(), 8) {
         let work = damaged.copy();
         let [state, log_dir] = [state, dir].map(|name| work.path().join(name));
         let plan = stored(&state, spec(work.path(), HandOver::Verify));
@@ -254,7 +256,7 @@ fn a_run_killed_at_any_change_can_be_resumed_and_undone() {
         }
         assert!(without_halves(&log_dir) == before, "{stop}");
     }
-    for stop in 0..undoing.changes() {
+    for stop in sweep::slice(0..undoing.changes(), 8) {
         let work = damaged.copy();
         let [state, log_dir] = [state, dir].map(|name| work.path().join(name));
         let plan = stored(&state, spec(work.path(), HandOver::Verify));
@@ -305,7 +307,7 @@ fn a_power_cut_anywhere_leaves_a_prefix_of_the_log_and_quarantines_the_rest() {
             assert!(there, "{cut}: {} is lost", path.display());
         }
     });
-    assert!(cuts > 50, "{cuts}");
+    assert!(cuts > sweep::share(50, CUTS_ONE_IN), "{cuts}");
 }
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
@@ -349,7 +351,7 @@ fn no_power_cut_in_an_apply_or_its_undo_leaves_a_broker_epoch_beside_a_short_log
 
 #[test]
 fn the_broker_epoch_returns_after_a_kill_of_the_apply_and_of_its_undo() {
-    for stop in 0.. {
+    for stop in sweep::slice(0.., 8) {
         let (work, state) = (trusted(), fast_tempdir());
         let (state, never) = (state.path(), StoppingStorage::never());
         let plan = stored(state, spec(work.path(), HandOver::Verify));

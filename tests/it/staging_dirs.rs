@@ -14,6 +14,7 @@ use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, Tree, file_name, indexes};
 use crate::support::namespace::{inside, mount};
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 
 const LOGS: [&str; 3] = ["a-0", "b-0", "c-0"];
 
@@ -94,7 +95,7 @@ fn across_a_bind_mount_the_file_is_written_again() {
 fn staged_files_left_by_a_kill_are_removed_by_the_same_plan_or_a_new_one() {
     let (tree, whole) = (three_logs(), StoppingStorage::never());
     assert_eq!(apply(&whole, &tree.path("state"), &plan(&tree)), JobOutcome::Done);
-    for changes in 0..whole.changes() {
+    for changes in sweep::slice(0..whole.changes(), 6) {
         for anew in [false, true] {
             let tree = three_logs();
             let (state, first) = (tree.path("state"), plan(&tree));

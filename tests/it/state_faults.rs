@@ -19,6 +19,7 @@ use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::preload::FAILING_LIBC;
 use crate::support::program::{RunOutput, program, run, run_output};
+use crate::support::sweep;
 use crate::support::test_host::preload;
 use crate::support::volumes::{fast_tempdir, remount_tmpfs};
 
@@ -186,7 +187,7 @@ fn a_state_dir_that_fills_up_at_any_call_loses_nothing() {
     let undo_calls = storage.calls();
     assert!(work.files() == before && end != before);
     let mut told = 0;
-    for at in (0..calls).step_by(STRIDE) {
+    for at in sweep::slice((0..calls).step_by(STRIDE), 6) {
         let work = Work::of(&tree, &volume);
         let plan = work.plan();
         let outcome = work.apply_full_at(&plan, at);
@@ -201,7 +202,7 @@ fn a_state_dir_that_fills_up_at_any_call_loses_nothing() {
         assert_eq!(work.apply(&undo), JobOutcome::Done, "{what}, undone");
         assert!(work.files() == before, "{what}: undone to something else");
     }
-    for at in (0..undo_calls).step_by(STRIDE) {
+    for at in sweep::slice((0..undo_calls).step_by(STRIDE), 6) {
         let work = Work::of(&tree, &volume);
         let plan = work.plan();
         assert_eq!(work.apply(&plan), JobOutcome::Done);
@@ -216,7 +217,7 @@ fn a_state_dir_that_fills_up_at_any_call_loses_nothing() {
         assert!(work.files() == before, "{what}: another end");
     }
     println!("{told} faults are told of, in {calls} and {undo_calls} calls");
-    assert!(told > 10, "{told}");
+    assert!(told > sweep::share(10, 6), "{told}");
 }
 
 #[test]
@@ -364,7 +365,7 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
 
     let (mut end, mut told) = (None, 0);
     // Calls count from 1: the first run is without a fault.
-    for at in 0.. {
+    for at in std::iter::once(0).chain(sweep::slice(1.., 16)) {
         let tmp = fast_tempdir();
         let home = &tmp.path().canonicalize().unwrap();
         copy_tree(&tree.path("d1"), &home.join("d1"));
@@ -390,5 +391,5 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
             break;
         }
     }
-    assert!(told > 40, "{told}");
+    assert!(told > sweep::share(40, 16), "{told}");
 }

@@ -17,6 +17,7 @@ use crate::support::apply::{apply, contents, copy_tree, stored};
 use crate::support::fixture::{BATCH, SEGMENT, TOPIC_ID, Tree, indexes, segment};
 use crate::support::memory_dir::MemoryDir;
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 
 fn name(base: i64, kind: FileKind) -> String {
     segment_file_name(Offset(base), kind)
@@ -301,7 +302,7 @@ fn a_truncation_killed_at_any_change_can_be_resumed_by_hash_and_undone() {
     assert_eq!(points, b"0\n2\nt 0 1505\nt 1 2000\n");
     let (mut resumed, mut undone) = (0, 0);
     // The first half of the changes is made outside the log dir.
-    for changes in storage.changes() / 2..storage.changes() {
+    for changes in sweep::slice(storage.changes() / 2..storage.changes(), 6) {
         let tree = two_logs();
         let state = tree.path("state");
         let plan = stored(&state, two_truncations(&tree));
@@ -319,5 +320,5 @@ fn a_truncation_killed_at_any_change_can_be_resumed_by_hash_and_undone() {
         assert_eq!(outcome, JobOutcome::Done, "after {changes} changes");
         assert!(whole_files(&tree) == *expected, "after {changes} changes: {:?}", tree.path("d1"));
     }
-    assert!(resumed > 10 && undone > 10, "{resumed} {undone}");
+    assert!(!sweep::is_exhaustive() || resumed > 10 && undone > 10, "{resumed} {undone}");
 }

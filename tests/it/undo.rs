@@ -20,6 +20,7 @@ use crate::support::golden_archive::unpack;
 use crate::support::memory_t4::t4;
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 use crate::support::volumes::{fast_tempdir, on_another_volume};
 
 const NOW: Timestamp = Timestamp(1_700_000_200_000);
@@ -208,7 +209,7 @@ fn every_golden_case_can_be_undone() {
     let files = unpack(PACKED);
     let mut failures = Vec::new();
     let mut undone = 0;
-    for name in names(&files) {
+    for name in sweep::slice(names(&files), 6) {
         for version in VERSIONS {
             let case = case(&files, &name, version);
             let work = fast_tempdir();
@@ -234,7 +235,7 @@ fn every_golden_case_can_be_undone() {
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
-    assert!(undone > 40, "{undone}");
+    assert!(undone > sweep::share(40, 6), "{undone}");
 }
 
 /// Returns the spec that truncates a cleanly stopped `T4` to an offset in its third segment.
@@ -274,7 +275,7 @@ fn a_truncation_is_undone_wherever_it_or_its_undo_was_killed() {
     assert_eq!(apply(&undoing, &whole.path("state"), &undo), JobOutcome::Done);
     let stops = (0..counting.changes()).map(|stop| (stop, usize::MAX));
     let undo_stops = (0..undoing.changes()).map(|stop| (usize::MAX, stop));
-    for (stop, undo_stop) in stops.chain(undo_stops) {
+    for (stop, undo_stop) in sweep::slice(stops.chain(undo_stops), 10) {
         let tree = Tree::t4();
         let state = tree.path("state");
         let plan = stored(&state, truncation(&tree.path(".")));
@@ -309,7 +310,7 @@ fn an_apply_killed_at_any_change_can_be_undone() {
     let whole = fast_tempdir();
     let counting = StoppingStorage::never();
     applied(&tree, whole.path(), HandOver::Clean, &counting);
-    for stop in 0..counting.changes() {
+    for stop in sweep::slice(0..counting.changes(), 10) {
         let work = fast_tempdir();
         let killed = StoppingStorage::after(stop);
         let plan = applied(&tree, work.path(), HandOver::Clean, &killed);
@@ -339,7 +340,7 @@ fn an_undo_killed_at_any_change_resumes_by_its_hash_or_by_a_new_plan() {
     let undo = undo_of(&state, &plan.hash);
     let counting = StoppingStorage::never();
     assert_eq!(apply(&counting, &state, &undo), JobOutcome::Done);
-    for stop in 0..counting.changes() {
+    for stop in sweep::slice(0..counting.changes(), 10) {
         let work = fast_tempdir();
         let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
         let plan = applied(&tree, work.path(), HandOver::Clean, &StoppingStorage::never());
@@ -376,7 +377,7 @@ fn an_apply_killed_at_any_change_resumes_by_its_hash() {
         let files = files.into_iter();
         files.map(|(name, (bytes, mode, _))| (name, (bytes, mode, 0))).collect::<BTreeMap<_, _>>()
     };
-    for stop in 0..counting.changes() {
+    for stop in sweep::slice(0..counting.changes(), 10) {
         let work = fast_tempdir();
         let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
         let plan = applied(&tree, work.path(), HandOver::Clean, &StoppingStorage::after(stop));
@@ -496,7 +497,7 @@ fn two_applies_are_undone_one_after_the_other() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(60))]
+    #![proptest_config(ProptestConfig::with_cases(sweep::cases(60)))]
 
     /// Combines any damage, an apply that may be killed at any point, and an undo that is killed too.
     #[test]

@@ -6,6 +6,7 @@ use crate::corpus::corpus;
 use crate::damage::{Damage, damaged};
 use crate::log;
 use crate::product::{Node, run};
+use crate::sweep;
 use crate::test_host::preload;
 
 #[test]
@@ -23,7 +24,7 @@ fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finishe
 
     let mut finished = None;
     // The first run is not killed.
-    for number in 0.. {
+    for number in std::iter::once(0).chain(sweep::slice(1.., 8)) {
         let node = Node::new(partition, &before, None);
         let salvage = |more: &[&str]| {
             let mut command = node.command();

@@ -26,6 +26,9 @@ mod random;
 #[path = "../it/support/skip.rs"]
 mod skip;
 #[expect(dead_code, reason = "the integration tests use the rest")]
+#[path = "../it/support/sweep.rs"]
+mod sweep;
+#[expect(dead_code, reason = "the integration tests use the rest")]
 #[path = "../it/support/test_host.rs"]
 mod test_host;
 mod traces;
@@ -38,8 +41,8 @@ use self::intact::Intact;
 use self::product::{Choices, Node, Salvaged};
 use self::random::Random;
 
-/// The damages of `cargo test`. `.ci/full` runs 2,000.
-const QUICK_ROUNDS: u64 = 120;
+/// The damages of the whole sweep. `.ci/full judge` runs 2,000.
+const ROUNDS: u64 = 120;
 const MAX_REFUSED_PERCENT: u64 = 15;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -112,11 +115,10 @@ fn judge(seed: u64) -> (Outcome, String) {
 
 #[test]
 fn no_record_is_invented_no_outcome_changes_and_each_loss_is_reported() {
-    let number = |name| std::env::var(name).ok().map(|it| it.parse::<u64>().unwrap());
-    let first = number("KRESCUE_SEED").unwrap_or(1);
-    let rounds = number("KRESCUE_ROUNDS").unwrap_or(QUICK_ROUNDS);
+    let seeds = sweep::seeds(1..1 + ROUNDS, 5);
+    let rounds = seeds.end - seeds.start;
     let mut counts = BTreeMap::<Outcome, u64>::new();
-    for seed in first..first + rounds {
+    for seed in seeds {
         let (outcome, text) = judge(seed);
         *counts.entry(outcome).or_default() += 1;
         if outcome >= Outcome::Refused {
@@ -126,7 +128,7 @@ fn no_record_is_invented_no_outcome_changes_and_each_loss_is_reported() {
     println!("{rounds} damages: {counts:?}");
     assert_eq!(counts.get(&Outcome::Wrong), None);
     let refused = counts.get(&Outcome::Refused).unwrap_or(&0);
-    assert!(rounds < QUICK_ROUNDS || refused * 100 < rounds * MAX_REFUSED_PERCENT);
+    assert!(rounds < ROUNDS || refused * 100 < rounds * MAX_REFUSED_PERCENT);
 }
 
 /// A wrong base offset among the batches before other damage, and foreign files that almost fit.
@@ -170,7 +172,7 @@ fn assert_right(seeds: &[u64]) {
 
 #[test]
 fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
-    for partition in corpus() {
+    for partition in sweep::slice(corpus(), 4) {
         let what = format!("{} {}", partition.version, partition.name);
         assert_eq!(traces::of(partition, &partition.files), [""; 0], "{what}");
         for files in [&partition.files, &partition.replica] {
@@ -190,7 +192,7 @@ fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
 fn gaps_that_a_follower_copied_are_no_damage() {
     for leader in corpus().iter().filter(|it| it.is_compacted()) {
         let bases = log::of_kind(&leader.files, "log").into_iter().map(|it| Some(it.0));
-        for cleaned in bases.take(4).chain([None]) {
+        for cleaned in sweep::slice(bases.take(4).chain([None]), 5) {
             let follower = leader.as_follower(cleaned);
             let what = format!("{} {} {cleaned:?}", leader.version, leader.name);
             let node = Node::new(&follower, &follower.files, None);

@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::broker::{Broker, HIGH_WATERMARKS, delete_segment, losses, resize};
+use crate::support::sweep;
 
 /// Consumer groups have committed offsets in it. It has segments at 0, 36, 70, 101 and 137, and high watermark 166.
 const CONSUMED: &str = "consumed-0";
@@ -64,7 +65,7 @@ fn accept(broker: &Broker) {
 
 #[test]
 fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
-    for loss in [TAIL, SEGMENT, PARTITION] {
+    for loss in sweep::slice([TAIL, SEGMENT, PARTITION], 3) {
         let broker = after(&loss);
         let shown = broker.run("accept-loss --json").summary();
         let entry = only_entry(&shown);
@@ -148,7 +149,7 @@ fn an_emptied_segment_stays_accepted_after_the_broker_has_run() {
 
 #[test]
 fn an_acceptance_outlasts_a_recovery() {
-    for loss in [TAIL, SEGMENT, PARTITION] {
+    for loss in sweep::slice([TAIL, SEGMENT, PARTITION], 3) {
         let broker = after(&loss);
         accept(&broker);
         let recovered = broker.run("recover --apply --yes-to-all --json").summary();

@@ -13,18 +13,13 @@ use super::judge::{Batches, batches, check_count, missing, names, ranges_text};
 use super::logs::{Batch, Log, Logs, read_logs};
 use crate::support::namespace::inside;
 use crate::support::random::Random;
+use crate::support::sweep;
 
 const MAX_STEPS: usize = 6;
 
-pub(super) fn seeds(default_count: u64) -> Range<u64> {
-    let number = |name| std::env::var(name).ok().map(|it| it.parse::<u64>().unwrap());
-    let first = number("KRESCUE_SEED").unwrap_or(0);
-    first..first + number("KRESCUE_ROUNDS").unwrap_or(default_count)
-}
-
 #[test]
 fn next_commands_lead_from_any_damage_to_a_start() {
-    check_seeds(seeds(12), |mut random| {
+    check_seeds(sweep::seeds(0..12, 6), |mut random| {
         let (broker, count) = (Broker::sole(), 1 + random.below(4));
         Case::new(broker, |it| damage(it, random, count))
     });
@@ -35,7 +30,7 @@ fn next_commands_lead_from_a_full_disk_to_a_start() {
     if !inside() {
         return;
     }
-    check_seeds(seeds(4), |mut random| {
+    check_seeds(sweep::seeds(0..4, 4), |mut random| {
         let (count, free) = (random.below(4), random.below(3) as u64 * 8192);
         Case::new(Broker::sole_on_a_volume(), |broker| {
             let mut done = keeping_times(broker, || damage(broker, random, count));

@@ -5,7 +5,6 @@
 use std::fs;
 use std::path::Path;
 
-use super::any_damage::seeds;
 use super::broker::{Broker, delete_segment};
 use super::damage::damage;
 use crate::live::leaders::{assign, leaderless};
@@ -13,6 +12,7 @@ use crate::live::scripted::Scripted;
 use crate::support::program::open_terminal;
 use crate::support::program::run;
 use crate::support::random::Random;
+use crate::support::sweep;
 
 /// Compares the two front ends, and returns the verdict.
 fn assert_same(case: &str, home: &Path, config: &Path) -> String {
@@ -46,7 +46,7 @@ fn assert_same_in(case: &str, cluster: &Scripted) -> String {
 
 #[test]
 fn any_damage_of_a_sole_broker() {
-    for seed in seeds(6) {
+    for seed in sweep::seeds(0..6, 6) {
         let (broker, mut random) = (Broker::sole(), Random::new(seed));
         let count = random.below(4);
         let case = format!("seed {seed}: {:?}", damage(&broker, random, count).described);
@@ -56,7 +56,7 @@ fn any_damage_of_a_sole_broker() {
 
 #[test]
 fn any_damage_in_any_state_of_the_cluster() {
-    for seed in seeds(12) {
+    for seed in sweep::seeds(0..12, 4) {
         let mut random = Random::new(seed);
         let ends = [(); 2].map(|()| [2500, 4000, 5000][random.below(3)]);
         let (leader, isr) = [(3, &[2, 3][..]), (3, &[3]), (-1, &[1]), (-1, &[3])][random.below(4)];

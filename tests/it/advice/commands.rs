@@ -9,6 +9,7 @@ use super::broker::{Broker, HIGH_WATERMARKS, edit, losses, next_command};
 use super::logs::read_logs;
 use super::states::{self, PLAIN};
 use crate::support::program::RunOutput;
+use crate::support::sweep;
 
 /// Returns the arguments of the last command in a text, as a shell splits them.
 fn printed_command(text: &str) -> Vec<String> {
@@ -33,14 +34,17 @@ fn each_check_prints_the_command_that_makes_progress() {
     let checkpoint: fn(&Broker) = |it| it.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n");
     let index: fn(&Broker) = |it| edit(&it.file(PLAIN, 47, "index"), |bytes| bytes[7] ^= 1);
     let epoch: fn(&Broker) = |it| states::edit_batch(it, 47, |batch| batch[15] ^= 64);
-    for (command, state, step) in [
-        ("preflight", states::flip_bit as fn(&Broker), "recover --hand-over clean --decide plain-0=salvage"),
-        ("status", checkpoint, "preflight --fix"),
-        ("status", states::damage_metadata, "metadata repair"),
-        ("verify", states::flip_flushed_bit, "recover --hand-over clean --decide plain-0=salvage"),
-        ("verify", index, "verify --fix"),
-        ("verify", epoch, "salvage plain-0"),
-    ] {
+    for (command, state, step) in sweep::slice(
+        [
+            ("preflight", states::flip_bit as fn(&Broker), "recover --hand-over clean --decide plain-0=salvage"),
+            ("status", checkpoint, "preflight --fix"),
+            ("status", states::damage_metadata, "metadata repair"),
+            ("verify", states::flip_flushed_bit, "recover --hand-over clean --decide plain-0=salvage"),
+            ("verify", index, "verify --fix"),
+            ("verify", epoch, "salvage plain-0"),
+        ],
+        6,
+    ) {
         let broker = Broker::sole();
         state(&broker);
         let summary = same_step_in_text(&broker, command, |it| it.out);

@@ -109,14 +109,16 @@ fn a_forbidden_use_is_found_in_groups_and_through_reexports() {
 #[test]
 fn released_paths_are_only_for_other_programs() {
     let files = all_files();
+    let modules: BTreeSet<_> = files.iter().map(SourceFile::module).collect();
+    let paths: Vec<_> = files.iter().map(|file| (file, file.layer(), file.paths())).collect();
     let mut wrong = Vec::new();
     for compat in files.iter().filter(|file| file.is_compat()) {
         let layer = compat.layer().unwrap();
         let moved = compat.reexports().into_iter().filter(|it| it.target[0] != layer);
         let names: BTreeSet<String> = moved.map(|import| import.name).collect();
-        for file in files.iter().filter(|file| file.layer().as_ref() != Some(&layer)) {
-            for path in file.paths().iter().filter(|path| path.first() == Some(&layer)) {
-                let is_module = |end| files.iter().any(|it| it.module() == path[..end]);
+        for (file, _, paths) in paths.iter().filter(|(_, own, _)| own.as_ref() != Some(&layer)) {
+            for path in paths.iter().filter(|path| path.first() == Some(&layer)) {
+                let is_module = |end: usize| modules.contains(&path[..end]);
                 let item = (1..path.len()).find(|&index| !is_module(index + 1));
                 if item.is_some_and(|index| names.contains(&path[index])) {
                     wrong.push(format!("{} uses {}", file.path.display(), path.join("::")));

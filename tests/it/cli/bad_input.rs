@@ -9,6 +9,7 @@ use std::os::unix::fs::symlink;
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::namespace::{can_mount, inside, mount_tmpfs, unshare};
 use crate::support::program::{RunOutput, run};
+use crate::support::sweep;
 use crate::support::test_host::{BINARY, NOBODY, isolated, program_as};
 
 fn scan(tree: &Tree, dirs: &str) -> RunOutput {
@@ -451,7 +452,7 @@ fn any_bytes_in_any_file() {
         "d1/__cluster_metadata-0/00000000000000000007-0000000001.checkpoint",
     ];
     for file in files.into_iter().chain(metadata).chain(["d1/.kafka_cleanshutdown"]) {
-        for bytes in [&junk[..], &junk[..7], b""] {
+        for bytes in sweep::slice([&junk[..], &junk[..7], b""], 3) {
             let tree = Tree::t4();
             if file.contains("__cluster_metadata") {
                 fs::create_dir(tree.path("d1/__cluster_metadata-0")).unwrap();

@@ -9,6 +9,7 @@ use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock;
 use crate::support::program::{RunOutput, program, run, run_output as finished};
+use crate::support::sweep;
 
 fn watch(name: &str, arguments: &[&str]) -> RunOutput {
     let tmp = tempfile::tempdir().unwrap();
@@ -207,7 +208,7 @@ fn the_line_prefixes_of_log_collectors_are_ignored() {
     let mut names = failures();
     names.retain(|name| name.starts_with("4.4.0"));
     names.push("4.4.0-crc-cut".to_owned());
-    for name in names {
+    for name in sweep::slice(names, 6) {
         let plain = watch(&name, &["--json"]);
         let text = String::from_utf8(logs()[&format!("{name}.log")].clone()).unwrap();
         for prefix in prefixes {

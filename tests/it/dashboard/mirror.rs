@@ -18,6 +18,7 @@ use krescue::terms::{Offset, Timestamp};
 use super::fixtures::listed;
 use super::screens::keep;
 use super::session::Session;
+use crate::support::sweep;
 use crate::support::terminal::shows_whole;
 
 /// 94 s after the golden clusters were stopped.
@@ -300,10 +301,8 @@ fn no_page_panics_at_any_size() {
     let mut session = read();
     for keys in ["", "n", "n\n", "\n", "f"] {
         session.type_keys(keys);
-        for width in [0, 40, 41, 149, 150, 300] {
-            for height in 0..32 {
-                assert_eq!(session.buffer(width, height).area.height, height);
-            }
+        for (width, height) in sweep::sizes(&[0, 40, 41, 149, 150, 300], 0..32) {
+            assert_eq!(session.buffer(width, height).area.height, height);
         }
     }
 }

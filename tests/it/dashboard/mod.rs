@@ -22,3 +22,4 @@ mod version_rule;
 mod volumes;
 
 use crate::support::screen_text;
+use crate::support::sweep;

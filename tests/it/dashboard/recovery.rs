@@ -12,6 +12,7 @@ use krescue::terms::Timestamp;
 use super::fixtures::{HASH, NOW, broker, bytes, dirs, listed, listing, plan, plan_like_kafka, progress, with_plan};
 use super::screens::keep;
 use super::session::Session;
+use crate::support::sweep;
 
 /// Returns the first line of the pane that contains `text`. The header above the pane is skipped.
 pub(super) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
@@ -223,11 +224,10 @@ fn every_view_fits_every_size_with_long_names() {
         let mut session = with_plan(plan());
         session.event(Event::Listed(dirs.clone()));
         session.type_keys(keys);
-        for width in [0, 1, 40, 41, 59, 80, 116, 156, 500] {
-            for height in [0, 1, 10, 11, 13, 18, 24, 40, 120] {
-                let lines = session.screen(width, height).lines().count();
-                assert!(width == 0 || lines == usize::from(height));
-            }
+        for (width, height) in sweep::sizes(&[0, 1, 40, 41, 59, 80, 116, 156, 500], [0, 1, 10, 11, 13, 18, 24, 40, 120])
+        {
+            let lines = session.screen(width, height).lines().count();
+            assert!(width == 0 || lines == usize::from(height));
         }
     }
 }

@@ -19,6 +19,7 @@ use krescue::tui::Charset;
 use super::fixtures::{NOW, broker, listed};
 use super::screens::keep;
 use super::session::{SIZES, Session, look, setup};
+use crate::support::sweep;
 
 /// A replica in sync on `broker`, of a partition that broker 1 leads.
 fn replica(topic: &str, partition: i32, broker: i32) -> ReplicaRow {
@@ -521,10 +522,8 @@ fn no_page_panics_at_any_size() {
     for keys in ["", "\n", "vvv", "d", "1"] {
         let mut session = sampled(facts.clone());
         session.type_keys(keys);
-        for width in [0, 40, 41, 57, 107, 108, 109, 300] {
-            for height in 0..30 {
-                assert_eq!(session.buffer(width, height).area.height, height);
-            }
+        for (width, height) in sweep::sizes(&[0, 40, 41, 57, 107, 108, 109, 300], 0..30) {
+            assert_eq!(session.buffer(width, height).area.height, height);
         }
     }
 }

@@ -12,6 +12,7 @@ use ratatui::layout::Rect;
 
 use super::fixtures::NOW;
 use super::screen_text::shows_whole;
+use super::sweep;
 
 /// The sizes at which each screen is kept.
 pub(super) const SIZES: [(u16, u16); 3] = [(80, 24), (120, 32), (200, 50)];
@@ -77,7 +78,8 @@ impl Session {
     #[track_caller]
     pub(super) fn assert_readable(&mut self, text: &str) {
         assert!(!text.trim().is_empty(), "there is no text to look for");
-        for (width, height) in READABLE_SIZES {
+        let [smallest, others @ ..] = READABLE_SIZES;
+        for (width, height) in std::iter::once(smallest).chain(sweep::slice(others, 8)) {
             let before = self.state.clone();
             let first = self.screen(width, height);
             let scrolls = if before.view.overlays.is_empty() { 0 } else { 60 };

@@ -18,6 +18,7 @@ use super::fixtures::{NOW, broker, dirs, listing};
 use super::recovery::{line_with, with_metadata_log};
 use super::screens::{keep, keep_at};
 use super::session::Session;
+use crate::support::sweep;
 
 const KIB: u64 = 1024;
 
@@ -268,10 +269,10 @@ fn a_startup_fits_every_size() {
     for keys in ["", "2", "2:payments-1\n"] {
         let mut session = with(BootReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
         session.type_keys(keys);
-        for width in [0, 1, 2, 39, 40, 59, 80, 104, 120, 200, 500] {
-            for height in [0, 1, 9, 10, 16, 24, 32, 50, 120] {
-                session.screen(width, height);
-            }
+        for (width, height) in
+            sweep::sizes(&[0, 1, 2, 39, 40, 59, 80, 104, 120, 200, 500], [0, 1, 9, 10, 16, 24, 32, 50, 120])
+        {
+            session.screen(width, height);
         }
     }
 }

@@ -5,9 +5,11 @@ use std::fs;
 use krescue::engine::{JobOutcome, PlanStore, StoredPlan};
 
 use super::{APPLY, FailingDisk, segment_path};
-use crate::support::apply::{apply, contents, copy_tree};
+use crate::support::apply::{apply, contents};
 use crate::support::fixture::{file_name, segment};
+use crate::support::rewind::Rewind;
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 
 fn plan(disk: &FailingDisk, target: &str) -> Option<StoredPlan> {
     let ran = disk.run(&format!("evacuate d1 --to {target}"));
@@ -21,23 +23,17 @@ fn plan(disk: &FailingDisk, target: &str) -> Option<StoredPlan> {
 fn kill_at_every_change(disk: &FailingDisk, target: &str, plans_again: bool) {
     let (tree, state) = (&disk.tree, disk.tree.path("state"));
     disk.break_sector(1000, 8192);
-    copy_tree(&tree.path("d2"), &tree.path("pristine"));
-    let reset = || {
-        for dir in ["d2", "new", "state"] {
-            let _ = fs::remove_dir_all(tree.path(dir));
-        }
-        copy_tree(&tree.path("pristine"), &tree.path("d2"));
-        plan(disk, target).unwrap()
-    };
+    let first = plan(disk, target).unwrap();
+    let planned = Rewind::of(&tree.path("."), &["d2", "new", "state"]);
     let counting = StoppingStorage::never();
     let done = JobOutcome::DoneButLeft { left: 1 };
-    assert_eq!(apply(&counting, &state, &reset()), done);
+    assert_eq!(apply(&counting, &state, &first), done);
     let end = contents(&tree.path(target));
     let mut expected = segment(1000);
     expected[8192..12_288].fill(0);
     assert!(end[&std::path::Path::new("t-0").join(file_name(1000, "log"))] == expected);
-    for changes in 0..counting.changes() {
-        let first = reset();
+    for changes in sweep::slice(0..counting.changes(), 25) {
+        planned.restore();
         let killed = apply(&StoppingStorage::in_the_middle_after(changes), &state, &first);
         assert_ne!(killed, done, "after {changes} changes");
         // Kafka sees a partition whole and with its checkpoint entries, or not at all.
@@ -46,8 +42,9 @@ fn kill_at_every_change(disk: &FailingDisk, target: &str, plans_again: bool) {
             let mut needed = end.iter().filter(|(it, _)| it.starts_with(name) || it.parent() == Some("".as_ref()));
             assert!(needed.all(|(it, bytes)| now.get(it) == Some(bytes)), "{name} after {changes} changes");
         }
-        let second = if plans_again { plan(disk, target).unwrap() } else { first };
-        assert_eq!(apply(&StoppingStorage::never(), &state, &second), done, "after {changes} changes");
+        let new_plan = plans_again.then(|| plan(disk, target).unwrap());
+        let second = new_plan.as_ref().unwrap_or(&first);
+        assert_eq!(apply(&StoppingStorage::never(), &state, second), done, "after {changes} changes");
         let now = contents(&tree.path(target));
         assert!(now == end, "after {changes} changes: {:?}", now.keys());
     }

@@ -14,6 +14,7 @@ use super::layouts::{
     with_pattern, with_prefix, with_wrapper,
 };
 use crate::server_log::logs;
+use crate::support::sweep;
 
 /// A real log, and its events with their second of the day.
 struct Sample {
@@ -68,7 +69,7 @@ fn check<B: AsRef<[u8]>>(layouts: &[&str], write: impl Fn(&[Event], &str) -> B) 
     assert!(SAMPLES.iter().map(|it| it.expected.len()).sum::<usize>() > 300);
     let mut wrong = Vec::new();
     for layout in layouts {
-        wrong.extend(SAMPLES.iter().find_map(|sample| {
+        wrong.extend(sweep::slice(&*SAMPLES, 6).find_map(|sample| {
             let found = read(write(&sample.events, layout).as_ref());
             let at = (0..=found.len()).find(|at| found.get(*at) != sample.expected.get(*at))?;
             let (found, expected) = (found.get(at), sample.expected.get(at));
@@ -183,7 +184,7 @@ fn a_level_in_other_text_does_not_start_an_event() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(40))]
+    #![proptest_config(ProptestConfig::with_cases(sweep::cases(40)))]
 
     #[test]
     fn any_layout_in_any_wrapper_and_encoding_gives_the_same_events(

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::layouts::with_encoding;
 use crate::mirror::recorded_clusters::Mirror;
 use crate::support::program::{RunOutput, run};
+use crate::support::sweep;
 
 const PROPERTIES: &str = "\
 clusters = primary, secondary
@@ -165,7 +166,7 @@ fn a_file_that_describes_no_mirror_is_refused_with_its_line() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig::with_cases(sweep::cases(64)))]
 
     #[test]
     fn every_setting_of_a_connector_arrives_unchanged(settings in prop::collection::btree_map("x[a-z.]{0,9}", "\\PC{0,20}", 0..5), is_pretty: bool) {

@@ -2,6 +2,7 @@
 
 use super::host::{DELETED, Host, INDEX, LOG, METADATA, SECRET};
 use crate::support::namespace::needs_root;
+use crate::support::sweep;
 
 /// Returns sets of names that become links together. A name that does not exist leads to a file of root's.
 fn link_sets() -> Vec<Vec<String>> {
@@ -33,8 +34,10 @@ fn check(command: &str, damage: &str) {
     if !needs_root() {
         return;
     }
-    let prepared = |on_disk2: &[&str]| {
-        let host = Host::new();
+    let host = Host::new();
+    host.sh("mkdir pristine; cp -a kafka disk2 vault server.properties pristine");
+    let prepare = |on_disk2: &[&str]| {
+        host.sh("rm -r kafka disk2 vault; cp -a pristine/* .");
         for name in on_disk2 {
             host.link(&format!("kafka/{name}"), &format!("disk2/{name}"));
         }
@@ -44,18 +47,18 @@ fn check(command: &str, damage: &str) {
             let summary = host.apply("recover --quarantine kafka/quarantine").summary();
             command = command.replace("PLAN", summary["plan"].as_str().unwrap());
         }
-        (host, command)
+        command
     };
     let apply = |command: &str| command.replace("APPLY", "--apply --yes-to-all");
 
     // An operator's links must not get in the way. This also shows that the command changes something.
-    let (host, line) = prepared(&["data1", "data2", "quarantine", "out"]);
+    let line = prepare(&["data1", "data2", "quarantine", "out"]);
     let before = host.fingerprint("disk2");
     let ran = host.run(&apply(&line));
     assert!(matches!(ran.exit, 0 | 3) && host.fingerprint("disk2") != before, "{}{}", ran.out, ran.err);
 
-    for names in link_sets() {
-        let (host, line) = prepared(&[]);
+    for names in sweep::slice(link_sets(), 14) {
+        let line = prepare(&[]);
         // A moved file keeps its inode and time, so this plan still matches after the swap.
         let stored = line.contains("APPLY").then(|| {
             let summary = host.run(&line.replace("APPLY", "--json")).summary();

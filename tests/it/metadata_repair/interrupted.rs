@@ -11,6 +11,7 @@ use super::node::{Files, Node, plan_of};
 use crate::support::apply::apply;
 use crate::support::power_cut::RecordingStorage;
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 
 const GUARD: &str = "data1/__cluster_metadata-0/krescue-is-repairing.cleaned";
 const NO_RECORDS: &str = "only snapshot truncated, no record after it";
@@ -80,7 +81,7 @@ fn no_power_cut_leaves_a_half_changed_log_without_the_guard() {
 #[test]
 fn a_repair_that_is_killed_at_any_change_can_be_resumed_or_undone() {
     for resumes in [true, false] {
-        for changes in 0.. {
+        for changes in sweep::slice(0.., 8) {
             let (node, plan) = planned(NO_RECORDS, "rebuild");
             let before = node.files();
             let storage = StoppingStorage::in_the_middle_after(changes);
@@ -102,7 +103,7 @@ fn a_repair_that_is_killed_at_any_change_can_be_resumed_or_undone() {
 
 #[test]
 fn an_undo_that_is_killed_at_any_change_can_be_finished() {
-    for changes in 0.. {
+    for changes in sweep::slice(0.., 8) {
         let (node, plan) = planned(NO_RECORDS, "rebuild");
         let before = node.files();
         finish(&StoppingStorage::never(), &node, &plan);

@@ -13,8 +13,10 @@ use super::boot_in;
 use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence};
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::memory_t4::inputs;
+use crate::support::power_cut::CUTS_ONE_IN;
 use crate::support::power_cut::{Files, RecordingStorage};
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
@@ -179,7 +181,7 @@ fn a_cleanup_killed_at_any_change_leaves_a_suffix_and_a_rerun_finishes_it() {
         let end = whole.files();
         let changes = storage.changes();
         assert!(changes > 12, "{changes}");
-        for stop in 0..changes {
+        for stop in sweep::slice(0..changes, 8) {
             let host = first.copy();
             let plan = host.plan();
             let storage = StoppingStorage::in_the_middle_after(stop);
@@ -242,6 +244,6 @@ fn a_power_cut_during_a_cleanup_leaves_an_intact_log() {
             }
         });
         assert!(failures.is_empty(), "{cuts}\n{}", failures.join("\n"));
-        assert!(cuts > 20, "{cuts}");
+        assert!(cuts > sweep::share(20, CUTS_ONE_IN), "{cuts}");
     }
 }

@@ -23,8 +23,10 @@ use crate::golden_on_disk::{spec, write};
 use crate::support::apply::{apply, stored};
 use crate::support::golden_archive::unpack;
 use crate::support::memory_dir::MemoryDir;
+use crate::support::power_cut::CUTS_ONE_IN;
 use crate::support::power_cut::{Files, RecordingStorage};
 use crate::support::random::Random;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
@@ -268,7 +270,7 @@ fn a_power_cut_anywhere_ends_as_planned_or_as_before() {
     let files = unpack(PACKED);
     let mut failures = Vec::new();
     let mut booted = 0;
-    for (number, name) in names(&files).iter().enumerate() {
+    for (number, name) in sweep::slice(names(&files).iter().enumerate(), 6) {
         let case = case(&files, name, VERSIONS[1]);
         // `Clean` includes all steps of the other modes, which differ only in where they stop.
         let hand_over = match number % 8 {
@@ -310,22 +312,20 @@ fn a_power_cut_anywhere_ends_as_planned_or_as_before() {
     }
     println!("{booted} trees booted");
     assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
-    assert!(booted > 1000);
+    assert!(booted > sweep::share(1000, CUTS_ONE_IN));
 }
 
-/// Each log is randomly damaged one to three times. `KRESCUE_SEED` selects other logs, and `KRESCUE_LOGS` sets their
-/// number.
+/// Each log is randomly damaged one to three times.
 #[test]
 fn a_power_cut_with_random_damage_ends_as_planned_or_as_before() {
-    let number = |name: &str, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
+    let seeds = sweep::seeds(1..11, 4);
     // The fixed seeds are regression cases for a wrong order of steps.
-    let (first, logs) = (number("KRESCUE_SEED", 1), number("KRESCUE_LOGS", 10));
     let found_once = [1224, 1357, 1469];
     let files = unpack(PACKED);
     let names = names(&files);
     let mut failures = Vec::new();
     let mut booted = 0;
-    for seed in (first..first + logs).chain(found_once) {
+    for seed in seeds.clone().chain(found_once) {
         let mut random = Random::new(seed);
         let name = &names[random.below(names.len())];
         let mut case = case(&files, name, VERSIONS[random.below(2)]);
@@ -347,7 +347,7 @@ fn a_power_cut_with_random_damage_ends_as_planned_or_as_before() {
     }
     println!("{booted} trees booted");
     assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
-    assert!(booted > 20 * usize::try_from(logs).unwrap());
+    assert!(booted > sweep::share(20 * seeds.count(), CUTS_ONE_IN));
 }
 
 /// Damages one file and returns a description of the damage.

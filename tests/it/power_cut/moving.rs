@@ -9,7 +9,9 @@ use super::boot_in;
 use crate::relocation::Host;
 use crate::support::apply::apply;
 use crate::support::memory_t4::inputs;
+use crate::support::power_cut::CUTS_ONE_IN;
 use crate::support::power_cut::{Files, RecordingStorage};
+use crate::support::sweep;
 
 /// Returns the `.log` files of `t-0` in a log dir.
 fn logs(files: &Files, dir: &str) -> BTreeMap<String, Vec<u8>> {
@@ -24,7 +26,7 @@ fn logs(files: &Files, dir: &str) -> BTreeMap<String, Vec<u8>> {
 
 #[test]
 fn a_power_cut_during_a_move_leaves_a_complete_log_that_startup_finds() {
-    for clean in [[true, true], [false, true], [false, false]] {
+    for clean in sweep::slice([[true, true], [false, true], [false, false]], 3) {
         let Some(host) = Host::new(true, clean) else {
             return;
         };
@@ -67,8 +69,8 @@ fn a_power_cut_during_a_move_leaves_a_complete_log_that_startup_finds() {
             }
         });
         assert!(failures.is_empty(), "{cuts}\n{}", failures.join("\n"));
-        assert!(cuts > 100, "{cuts}");
+        assert!(cuts > sweep::share(100, CUTS_ONE_IN), "{cuts}");
         let all = [(true, false), (true, true), (false, true)];
-        assert!(all.iter().all(|state| seen.contains_key(state)), "{seen:?}");
+        assert!(!sweep::is_exhaustive() || all.iter().all(|state| seen.contains_key(state)), "{seen:?}");
     }
 }

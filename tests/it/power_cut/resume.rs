@@ -13,8 +13,10 @@ use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use crate::staging_dirs::three_logs;
 use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
 use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
+use crate::support::power_cut::CUTS_ONE_IN;
 use crate::support::power_cut::{CrashState, Files, Recording, RecordingStorage};
 use crate::support::storage::StoppingStorage;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
@@ -211,7 +213,7 @@ fn everywhere(name: &str, tree: &Tree, spec: &dyn Fn(&Host) -> PlanSpec) -> Coun
         drive.failures.join("\n")
     );
     let counts = &drive.counts;
-    assert!(counts.trees > 30 && counts.undone > 3, "{counts:?}");
+    assert!(counts.trees > sweep::share(30, CUTS_ONE_IN) && counts.undone > sweep::share(3, CUTS_ONE_IN), "{counts:?}");
     // Every apply resumes by its hash, and can be undone once it has changed something.
     let taken_back = counts.undone + counts.untouched;
     assert_eq!((counts.by_hash, taken_back), (counts.trees, counts.trees), "{counts:?}");

@@ -7,7 +7,9 @@ use super::{boot, log};
 use crate::salvage::{damaged, spec};
 use crate::support::apply::{apply, copy_tree, stored};
 use crate::support::memory_t4::inputs;
+use crate::support::power_cut::CUTS_ONE_IN;
 use crate::support::power_cut::RecordingStorage;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 /// Each segment is as it was or repaired, its index fits it, and a startup keeps what it would have kept before.
@@ -48,6 +50,6 @@ fn a_power_cut_during_a_salvage_leaves_whole_segments_with_fitting_indexes() {
             }
             assert!(kept(&files) >= least, "{cut}");
         });
-        assert!(trees > 30, "{trees}");
+        assert!(trees > sweep::share(30, CUTS_ONE_IN), "{trees}");
     }
 }

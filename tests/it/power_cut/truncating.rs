@@ -11,8 +11,10 @@ use crate::golden::{PACKED, VERSIONS, applied, case, names};
 use crate::golden_on_disk::{spec, topic_of, write};
 use crate::support::apply::{apply, sole_replica_evidence, stored};
 use crate::support::golden_archive::unpack;
+use crate::support::power_cut::CUTS_ONE_IN;
 use crate::support::power_cut::RecordingStorage;
 use crate::support::random::Random;
+use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 
 /// Truncates to random offsets. The log never ends below the target and never has a hole.
@@ -72,7 +74,7 @@ fn a_power_cut_during_a_truncation_leaves_no_hole_and_keeps_all_below_the_target
     }
     println!("{booted} trees booted");
     assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
-    assert!(booted > 500);
+    assert!(booted > sweep::share(500, CUTS_ONE_IN));
 }
 
 /// Returns the `.log` files after a startup, in order.

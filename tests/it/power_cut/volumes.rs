@@ -12,7 +12,9 @@ use super::{boot_in, same};
 use crate::support::apply::{apply, copy_tree, stored};
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::memory_t4::inputs;
+use crate::support::power_cut::CUTS_ONE_IN;
 use crate::support::power_cut::{Files, RecordingStorage};
+use crate::support::sweep;
 use crate::support::volumes::on_another_volume;
 
 /// Creates `d1` on one file system and `d2` as a symlink to another. `t-0` and `u-0` need truncation.
@@ -113,5 +115,5 @@ fn a_power_cut_on_two_volumes_leaves_each_as_planned_or_as_before() {
         });
     }
     assert!(failures.is_empty(), "{cuts}\n{}", failures.join("\n"));
-    assert!(cuts > 200, "{cuts}");
+    assert!(cuts > sweep::share(200, CUTS_ONE_IN), "{cuts}");
 }

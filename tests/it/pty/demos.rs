@@ -3,7 +3,7 @@
 use tempfile::TempDir;
 
 use super::*;
-use crate::support::namespace::{is_root, needs_root};
+use crate::support::namespace::{is_privileged, needs_privileges};
 
 const PANES: [&str; 4] = ["┌ 2 Recovery", "┌ 3 Segments", "┌ 4 Volumes", "┌ 5 Replicas"];
 
@@ -57,7 +57,7 @@ fn the_retention_demo_opens_on_segments() {
 
 #[test]
 fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
-    if !needs_root() {
+    if !needs_privileges() {
         return;
     }
     let (_temp, mut terminal) = demo(&["full-disk"], (160, 45));
@@ -71,8 +71,11 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
 
 #[test]
 fn the_full_disk_demo_opens_on_volumes() {
-    let hint =
-        if is_root() { "or press F to choose." } else { "full only if root runs this. To free space anyway, press F." };
+    let hint = if is_privileged() {
+        "or press F to choose."
+    } else {
+        "full only if root runs this. To free space anyway, press F."
+    };
     assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], hint);
 }
 
@@ -218,7 +221,7 @@ fn apply_next_step(terminal: &mut Terminal, step: &str) {
 
 #[test]
 fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
-    if !needs_root() {
+    if !needs_privileges() {
         return;
     }
     let (temp, mut terminal) = demo(&["dying-disk"], (80, 24));

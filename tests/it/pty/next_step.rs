@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::support::fake_broker::unreachable_cluster;
 use crate::support::lock::{hold_lock, hold_lock_as_broker};
-use crate::support::namespace::{mount_tmpfs, needs_root};
+use crate::support::namespace::{mount_tmpfs, needs_privileges};
 use crate::support::terminal::{confirmation_phrase, shows_whole};
 
 const SIZE: (u16, u16) = (80, 24);
@@ -201,7 +201,7 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
 
 #[test]
 fn the_full_disk_demo_ends_with_a_broker_that_may_start() {
-    if needs_root() {
+    if needs_privileges() {
         assert_crash_is_repaired("full-disk", 2);
     }
 }

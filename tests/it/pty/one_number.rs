@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::demos::demo;
 use super::*;
 use crate::support::fake_broker::unreachable_cluster;
-use crate::support::namespace::needs_root;
+use crate::support::namespace::needs_privileges;
 use crate::support::terminal::confirmation_phrase;
 
 const SIZE: (u16, u16) = (160, 45);
@@ -113,7 +113,7 @@ fn a_bound_stays_a_bound_after_the_job() {
 
 #[test]
 fn the_step_the_form_the_plan_and_the_result_free_the_same_size() {
-    if !needs_root() {
+    if !needs_privileges() {
         return;
     }
     let (_temp, mut terminal) = demo(&["full-disk"], SIZE);

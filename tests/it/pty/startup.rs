@@ -91,6 +91,7 @@ fn the_banner_stops_restarts_on_a_full_volume_and_waits_once_there_is_space() {
     }
     let host = full_host();
     log_startups(host.home(), DISK_FULL, &[160, 90, 20]);
+    install_systemctl();
     let mut terminal = dashboard_of(host.home(), &VERSION);
     terminal.see("press H to stop the broker now");
     let _broker = start(host.home(), &BEGUN);
@@ -114,4 +115,10 @@ fn a_read_only_dashboard_remembers_what_forbade_the_start() {
     terminal.see(&format!("kill -9 {}", process.id()));
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
+}
+
+/// The dashboard offers to stop a broker only if the host has the program for it.
+fn install_systemctl() {
+    std::fs::create_dir("/run/bin").unwrap();
+    std::fs::copy("/bin/false", "/run/bin/systemctl").unwrap();
 }

@@ -7,6 +7,7 @@ use super::{read, spec};
 use crate::support::apply::apply;
 use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, SEGMENT, Tree, segment};
+use crate::support::sweep;
 
 #[derive(Debug, Clone)]
 enum Damage {
@@ -39,7 +40,7 @@ fn split(mut log: &[u8]) -> Vec<&[u8]> {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: 150,
+        cases: sweep::cases(150),
         rng_seed: prop::test_runner::RngSeed::Fixed(1),
         ..ProptestConfig::default()
     })]

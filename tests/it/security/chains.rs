@@ -2,6 +2,7 @@
 
 use super::mock::{Host, MockBroker, tls_with_chain};
 use crate::support::golden_archive::unpack;
+use crate::support::sweep;
 
 /// A row for each chain: its name, `accepted` or `refused`, and Java's reason.
 const JAVA: &str = include_str!("../../golden/tls/java.tsv");
@@ -54,7 +55,7 @@ fn each_chain_gets_the_answer_of_java() {
     }
     let settings = "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=own.pem";
     let mut wrong = Vec::new();
-    for row in JAVA.lines() {
+    for row in sweep::slice(JAVA.lines(), 6) {
         let (name, _) = row.split_once('\t').unwrap();
         let tls = tls_with_chain(&files[&format!("{name}.chain")], &files["server.key"]);
         let broker = MockBroker::start(Some(tls));

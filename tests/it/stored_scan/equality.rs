@@ -5,6 +5,7 @@ use std::fs;
 use super::model::{next_offset, random_batch};
 use super::{APPLY, Host, MIB, edit, len_of};
 use crate::support::apply::contents;
+use crate::support::sweep;
 
 use crate::support::random::Random;
 
@@ -24,7 +25,7 @@ fn random_segment(random: &mut Random) -> Vec<u8> {
 #[test]
 fn the_hash_the_findings_and_the_files_are_those_of_a_full_scan() {
     let mut partial_scans = 0;
-    for seed in 0..8 {
+    for seed in sweep::slice(0..8, 8) {
         let (Some(host), Some(twin)) = (Host::new(), Host::new()) else {
             return;
         };
@@ -56,7 +57,7 @@ fn the_hash_the_findings_and_the_files_are_those_of_a_full_scan() {
             let (bytes, resumed) = plan();
             assert_eq!(resumed, full, "seed {seed}, round {round}");
             assert!(round < 3 || bytes < MIB, "seed {seed}: {bytes}");
-            partial_scans += u32::from((MIB..all).contains(&bytes));
+            partial_scans += usize::from((MIB..all).contains(&bytes));
         }
         let [stored, fresh] = [&host, &twin].map(|it| {
             it.run(&format!("{APPLY} --like-kafka")).1.exits(0);
@@ -64,5 +65,5 @@ fn the_hash_the_findings_and_the_files_are_those_of_a_full_scan() {
         });
         assert!(stored == fresh, "seed {seed}");
     }
-    assert!(partial_scans >= 8, "{partial_scans}");
+    assert!(partial_scans >= sweep::share(8, 8), "{partial_scans}");
 }

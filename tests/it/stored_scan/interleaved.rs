@@ -10,11 +10,13 @@ use std::process::Command;
 
 use super::APPLY;
 use super::model::{Change, Partition, Refetch};
-use super::node::{Node, run_in, setting};
+use super::node::{Node, run_in};
 use crate::support::apply::{contents, copy_tree};
 use crate::support::namespace::{inside, mount, needs_root};
 use crate::support::random::Random;
+use crate::support::sweep;
 use crate::support::tools::can_mount_image;
+use crate::support::volumes::{fast_temp_root, fast_tempdir};
 
 const CRASHES: usize = 5;
 const CHANGES: [Change; 11] = [
@@ -33,7 +35,7 @@ const CHANGES: [Change; 11] = [
 
 #[test]
 fn recovery_from_a_saved_scan_gives_the_files_of_a_full_scan() {
-    play_histories(Path::new("/dev/shm"), 0);
+    play_histories(fast_temp_root(), 0);
 }
 
 #[test]
@@ -41,7 +43,7 @@ fn also_where_a_new_file_reuses_an_inode() {
     if !needs_root() || !inside() || !can_mount_image("mkfs.ext4") {
         return;
     }
-    let scratch = tempfile::tempdir_in("/dev/shm").unwrap();
+    let scratch = fast_tempdir();
     let image = scratch.path().join("image");
     let made = Command::new("mkfs.ext4").args(["-q", "-J", "size=4"]).arg(&image).arg("1G").output().unwrap();
     assert!(made.status.success(), "{made:?}");
@@ -50,8 +52,8 @@ fn also_where_a_new_file_reuses_an_inode() {
 }
 
 fn play_histories(parent: &Path, salt: u64) {
-    let (first, mut hidden_damages) = (setting("KRESCUE_SEED", 1), 0);
-    for seed in first..first + setting("KRESCUE_ROUNDS", 2) {
+    let mut hidden_damages = 0;
+    for seed in sweep::seeds(1..3, 2) {
         eprintln!("KRESCUE_SEED={seed}");
         let random = &mut Random::new(seed + salt);
         let node = &mut Node::new(parent, random);
@@ -131,7 +133,7 @@ fn crash(node: &mut Node, random: &mut Random) {
 
 /// Recovers the node and a copy without a state dir. Returns the bytes that the first skipped.
 fn recover_both_ways(node: &Node, random: &mut Random) -> u64 {
-    let twin = tempfile::tempdir_in("/dev/shm").unwrap();
+    let twin = fast_tempdir();
     for name in ["d1", "topics"] {
         copy_tree(&node.tree.path(name), twin.path());
     }

@@ -3,14 +3,15 @@
 //! `KRESCUE_SEED` selects other inputs, and `KRESCUE_RUNS` sets how often all records are mutated.
 
 use std::fs;
-use std::path::Path;
 
 use serde_json::{Value, json};
 
 use super::model::Change;
-use super::node::{Node, run_in, setting};
+use super::node::{Node, run_in};
 use crate::support::program::RunOutput;
 use crate::support::random::Random;
+use crate::support::sweep;
+use crate::support::volumes::fast_temp_root;
 
 const MAGIC_LEN: usize = 8;
 
@@ -67,8 +68,8 @@ fn verdict(ran: &RunOutput) -> Value {
 
 #[test]
 fn no_record_changes_a_verdict_or_makes_the_service_fail() {
-    let random = &mut Random::new(setting("KRESCUE_SEED", 1));
-    let mut node = Node::new(Path::new("/dev/shm"), random);
+    let random = &mut Random::new(sweep::setting("KRESCUE_SEED").unwrap_or(1));
+    let mut node = Node::new(fast_temp_root(), random);
     for change in [Change::Append, Change::Roll, Change::Compact, Change::Append] {
         node.pass();
         for partition in &mut node.partitions {
@@ -79,7 +80,7 @@ fn no_record_changes_a_verdict_or_makes_the_service_fail() {
     node.service = None;
     let records: Vec<_> = node.records().into_iter().map(|it| (fs::read(&it).unwrap(), it)).collect();
     let commands = ["preflight", "recover"].map(|it| (it, verdict(&run_in(&node.tree.path("."), it))));
-    let (runs, mut runs_that_skipped) = (setting("KRESCUE_RUNS", 12), 0);
+    let (runs, mut runs_that_skipped) = (sweep::setting("KRESCUE_RUNS").unwrap_or(sweep::share(12, 3) as u64), 0);
     for run in 0..runs {
         // A command prefers the scans that the one before it has stored.
         let _ = fs::remove_dir_all(node.tree.path(&format!("state/scans-{}", nix::unistd::geteuid())));

@@ -23,9 +23,6 @@ use crate::support::random::Random;
 const PARTITIONS: usize = 12;
 
 /// Returns the number in an environment variable.
-pub(super) fn setting(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(default, |it| it.parse().unwrap())
-}
 
 fn krescue(home: &Path, words: &str) -> Command {
     let mut command = program(home);

@@ -9,6 +9,8 @@ use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Store
 use krescue::plan::{EvidenceSource, ReplicaEvidence};
 use krescue::terms::Timestamp;
 
+use super::fixture::data_of;
+
 /// Makes and stores the plan of `spec`.
 pub(crate) fn stored(state: &Path, mut spec: PlanSpec) -> StoredPlan {
     spec.state_dir = Some(state.to_owned());
@@ -47,11 +49,24 @@ pub(crate) fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
                 paths.push(path);
             } else if !path.ends_with(".lock") {
                 let name = path.strip_prefix(dir).unwrap().to_owned();
-                files.insert(name, std::fs::read(&path).unwrap());
+                files.insert(name, read_sparse(&path));
             }
         }
     }
     files
+}
+
+/// Reads a file. The holes of a large one take no memory.
+fn read_sparse(path: &Path) -> Vec<u8> {
+    let len = usize::try_from(path.metadata().unwrap().len()).unwrap();
+    if len < 1 << 20 {
+        return std::fs::read(path).unwrap();
+    }
+    let mut bytes = vec![0; len];
+    for (position, part) in data_of(path).unwrap() {
+        bytes[position..position + part.len()].copy_from_slice(&part);
+    }
+    bytes
 }
 
 /// Copies a log dir, times included.

@@ -66,9 +66,7 @@ impl Drop for FakeBroker {
 /// The dashboard polls the cluster as soon as it opens. With this file it polls a port of this process that closes every
 /// connection, and not whatever listens on the ports of the broker's configuration.
 pub(crate) fn unreachable_cluster(folder: &Path) -> String {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    std::thread::spawn(move || listener.incoming().for_each(drop));
+    let address = super::ports::closing_port();
     let path = folder.join("client.properties");
     std::fs::write(&path, format!("bootstrap.servers={address}\n")).unwrap();
     path.display().to_string()

@@ -5,9 +5,12 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::SystemTime;
+
+use rustix::fs::{SeekFrom, seek};
 
 /// Bytes of `B(base)`.
 pub(crate) const BATCH: usize = 1151;
@@ -146,6 +149,22 @@ pub(crate) fn set_modified(path: &Path, time: SystemTime) {
     fs::File::open(path).unwrap().set_modified(time).unwrap();
 }
 
+/// Returns the parts of a file that are no hole, each with its position. A preallocated index has a hole of 10 MiB.
+pub(crate) fn data_of(path: &Path) -> std::io::Result<Vec<(usize, Vec<u8>)>> {
+    let file = fs::File::open(path)?;
+    let (mut parts, mut end) = (Vec::new(), 0);
+    loop {
+        let start = match seek(&file, SeekFrom::Data(end)) {
+            Err(rustix::io::Errno::NXIO) => return Ok(parts),
+            start => start?,
+        };
+        end = seek(&file, SeekFrom::Hole(start))?;
+        let mut bytes = vec![0; usize::try_from(end - start).unwrap()];
+        file.read_exact_at(&mut bytes, start)?;
+        parts.push((usize::try_from(start).unwrap(), bytes));
+    }
+}
+
 /// Log dirs in a temporary folder that is removed on drop.
 #[derive(Debug)]
 pub(crate) struct Tree {
@@ -243,7 +262,10 @@ impl Tree {
                 paths.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
                 0
             } else {
-                crc32c::crc32c(&fs::read(&path).unwrap_or_default())
+                let parts = data_of(&path).unwrap_or_default();
+                // Allocated zeros count as a hole or as data, depending on the page cache.
+                let pages = parts.iter().flat_map(|(_, bytes)| bytes.chunks(4096));
+                pages.filter(|page| ![0; 4096].starts_with(page)).fold(0, crc32c::crc32c_append)
             };
             lines.push(format!(
                 "{} {content:08x} {} {}.{} {}.{} {:o} {}:{}",

@@ -49,13 +49,14 @@ const NAME_POSITION: usize = 19;
 unsafe extern "C" {
     fn dlsym(handle: isize, name: *const u8) -> usize;
     safe fn __errno_location() -> *mut c_int;
+    safe fn getsid(pid: c_int) -> c_int;
     fn memfd_create(name: *const c_char, flags: u32) -> c_int;
 }
 
 struct Host {
     paths: Vec<PathBuf>,
     temp_dir: PathBuf,
-    pid: String,
+    pid: c_int,
     name: String,
     first_port: u16,
 }
@@ -67,7 +68,7 @@ static HOST: LazyLock<Option<Host>> = LazyLock::new(|| {
     (program.starts_with("krescue") || program.starts_with("it-")).then(|| Host {
         paths: split_paths(&var_os("TEST_HOST_PATHS").unwrap()).collect(),
         temp_dir: var_os("TEST_HOST_TEMP_DIR").unwrap().into(),
-        pid: var("TEST_HOST_PID").unwrap(),
+        pid: var("TEST_HOST_PID").unwrap().parse().unwrap(),
         name: var("TEST_HOST_NAME").unwrap(),
         first_port: var("TEST_HOST_FIRST_PORT").unwrap().parse().unwrap(),
     })
@@ -89,12 +90,16 @@ impl Host {
     }
 
     /// A process that does not show the name of a test, such as another user's, counts if the tests started it.
-    fn has_process(&self, pid: &str) -> bool {
+    fn has_process(&self, pid: c_int) -> bool {
+        // Most processes are threads of the kernel, which have no session.
+        if getsid(pid) == 0 && getsid(self.pid) != 0 {
+            return false;
+        }
         let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
         let name = environment.split(|byte| *byte == 0).find_map(|entry| entry.strip_prefix(b"TEST_HOST_NAME="));
         let is_child = || {
             let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-            stat.rsplit(')').next().and_then(|fields| fields.split(' ').nth(2)) == Some(&self.pid)
+            stat.rsplit(')').next().and_then(|fields| fields.split(' ').nth(2)?.parse().ok()) == Some(self.pid)
         };
         pid == self.pid || name.map_or_else(is_child, |name| name == self.name.as_bytes())
     }
@@ -180,13 +185,15 @@ interpose!(opendir(path: *const c_char) -> usize, |host, real| {
         return fail(ENOENT, 0);
     }
     let listing = real(path);
-    if listing != 0 {
-        let mut listings = PROCESS_LISTINGS.lock().unwrap();
-        // A closed listing may have had the same address.
-        listings.retain(|known| *known != listing);
-        listings.extend((path_of(path) == "/proc").then_some(listing));
+    if listing != 0 && path_of(path) == "/proc" {
+        PROCESS_LISTINGS.lock().unwrap().push(listing);
     }
     listing
+});
+
+interpose!(closedir(listing: usize) -> c_int, |_host, real| {
+    PROCESS_LISTINGS.lock().unwrap().retain(|known| *known != listing);
+    real(listing)
 });
 
 interpose!(readdir64(listing: usize) -> *const c_char, |host, real| {
@@ -199,7 +206,7 @@ interpose!(readdir64(listing: usize) -> *const c_char, |host, real| {
             return entry;
         }
         let name = path_of(entry.wrapping_add(NAME_POSITION)).to_string_lossy();
-        if name.parse::<u32>().is_ok() && host.has_process(&name) {
+        if name.parse().is_ok_and(|pid| host.has_process(pid)) {
             return entry;
         }
     }

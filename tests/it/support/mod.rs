@@ -21,11 +21,13 @@ pub(crate) mod power_cut;
 pub(crate) mod preload;
 pub(crate) mod program;
 pub(crate) mod random;
+pub(crate) mod rewind;
 #[cfg(feature = "tui")]
 pub(crate) mod screen_text;
 pub(crate) mod shipped;
 pub(crate) mod skip;
 pub(crate) mod storage;
+pub(crate) mod sweep;
 #[cfg(feature = "tui")]
 #[expect(dead_code, reason = "`Terminal::krescue` opens the real host; use `program::open_terminal`")]
 pub(crate) mod terminal;

@@ -30,14 +30,28 @@ pub(crate) fn can_mount() -> bool {
     can_mount_with(&[])
 }
 
-/// A security module may allow the namespace but no mount in it, so this tries one.
 fn can_mount_with(options: &[&str]) -> bool {
-    let tried = unshare().args(options).args(["mount", "-t", "tmpfs", "tmpfs"]).arg(std::env::temp_dir()).output();
-    let can = tried.is_ok_and(|tried| tried.status.success());
+    let can = mount_succeeds(options);
     if !can {
         skip("a mount namespace (root with CAP_SYS_ADMIN, or user namespaces)");
     }
     can
+}
+
+/// A security module may allow the namespace but no mount in it, so this returns the result of a real mount.
+fn mount_succeeds(options: &[&str]) -> bool {
+    let tried = unshare().args(options).args(["mount", "-t", "tmpfs", "tmpfs"]).arg(std::env::temp_dir()).output();
+    tried.is_ok_and(|tried| tried.status.success())
+}
+
+/// Checks whether this user is root and may mount, as a demo's own volumes need. A container's root may not.
+pub(crate) fn is_privileged() -> bool {
+    is_root() && mount_succeeds(&[])
+}
+
+/// Returns [`is_privileged`], and reports a skip if that is false.
+pub(crate) fn needs_privileges() -> bool {
+    needs_root() && can_mount()
 }
 
 /// Runs the calling test again inside a namespace and waits for it.

@@ -12,3 +12,11 @@ pub(crate) fn stop_listening(listener: TcpListener) -> SocketAddr {
     socket.shutdown(Shutdown::Both).unwrap();
     address
 }
+
+/// Returns a port that accepts every connection and closes it. On a silent port, krescue would wait for its timeout.
+pub(crate) fn closing_port() -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    std::thread::spawn(move || listener.incoming().for_each(drop));
+    address
+}

@@ -13,6 +13,7 @@ use krescue::disk::{DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealS
 
 use super::apply::contents;
 use super::random::Random;
+use super::sweep;
 
 /// Every file below the root, by its path from there.
 pub(crate) type Files = BTreeMap<PathBuf, Vec<u8>>;
@@ -20,11 +21,15 @@ pub(crate) type Files = BTreeMap<PathBuf, Vec<u8>>;
 /// A page of the page cache: what a disk writes as a whole.
 const PAGE: usize = 4096;
 
+/// `cargo test` tries this share of the ways in which the pending changes can be lost, and at least one at each change.
+pub(crate) const CUTS_ONE_IN: usize = 18;
+
 type Id = usize;
 
 #[derive(Debug, Clone)]
 enum Node {
-    File(Vec<u8>),
+    /// The states after different cuts share the files that they do not change.
+    File(Arc<Vec<u8>>),
     Dir(BTreeMap<OsString, Id>),
 }
 
@@ -136,9 +141,9 @@ impl Recording {
         let mut known = HashSet::new();
         for (number, (event, what)) in self.events.iter().enumerate() {
             disk.take(event);
-            for choice in choices(disk.pending.len(), &mut random) {
+            for choice in sweep::slice(choices(disk.pending.len(), &mut random), CUTS_ONE_IN) {
                 let (nodes, lost) = disk.cut(&choice, &mut random);
-                if known.insert(fingerprint(&files_of(&nodes))) {
+                if known.insert(fingerprint(&nodes)) {
                     look(&CrashState {
                         event: number,
                         what: &format!("cut behind {number} ({what}), lost: {lost:?}"),
@@ -261,8 +266,8 @@ impl Recording {
             Node::File(bytes) => bytes,
         };
         std::fs::hard_link(&inode, path).unwrap();
-        if std::fs::read(path).unwrap() != *bytes {
-            std::fs::write(path, bytes).unwrap();
+        if std::fs::read(path).unwrap() != **bytes {
+            std::fs::write(path, &**bytes).unwrap();
         }
         // A file with its original or its final content gets the matching modification time.
         let is_it = |node: Option<&Node>| matches!(node, Some(Node::File(of)) if of == bytes);
@@ -290,7 +295,7 @@ impl Recording {
     fn write(&mut self, path: &Path, bytes: &[u8]) {
         match self.find(path) {
             Some(id) => self.push(Event::Change(Change::SetLen(id, 0)), "empty", path),
-            None => self.create(Node::File(Vec::new()), path),
+            None => self.create(Node::File(Arc::default()), path),
         }
         let id = self.find(path).unwrap();
         self.push(Event::Change(Change::Bytes(id, 0, bytes.to_vec())), "write", path);
@@ -434,7 +439,7 @@ fn do_change(nodes: &mut [Node], change: &Change) {
 
 fn file_of(nodes: &mut [Node], id: Id) -> &mut Vec<u8> {
     match &mut nodes[id] {
-        Node::File(bytes) => bytes,
+        Node::File(bytes) => Arc::make_mut(bytes),
         Node::Dir(_) => panic!("node {id} is a dir"),
     }
 }
@@ -450,37 +455,34 @@ fn read_node(path: &Path, nodes: &mut Vec<Node>) -> Id {
         }
         nodes[id] = Node::Dir(names);
     } else {
-        nodes.push(Node::File(std::fs::read(path).unwrap()));
+        nodes.push(Node::File(Arc::new(std::fs::read(path).unwrap())));
     }
     id
 }
 
 fn files_of(nodes: &[Node]) -> Files {
     let mut files = Files::new();
-    collect(nodes, 0, Path::new(""), &mut files);
+    each_file(nodes, 0, Path::new(""), &mut |path, bytes| drop(files.insert(path.to_owned(), bytes.to_vec())));
     files
 }
 
-fn collect(nodes: &[Node], id: Id, path: &Path, files: &mut Files) {
+fn each_file(nodes: &[Node], id: Id, path: &Path, visit: &mut dyn FnMut(&Path, &[u8])) {
     match &nodes[id] {
-        Node::File(bytes) => {
-            files.insert(path.to_owned(), bytes.clone());
-        }
+        Node::File(bytes) => visit(path, bytes),
         Node::Dir(names) => {
             for (name, id) in names {
-                collect(nodes, *id, &path.join(name), files);
+                each_file(nodes, *id, &path.join(name), visit);
             }
         }
     }
 }
 
-fn fingerprint(files: &Files) -> u64 {
+fn fingerprint(nodes: &[Node]) -> u64 {
     use std::hash::{DefaultHasher, Hash, Hasher};
     let mut hasher = DefaultHasher::new();
-    for (path, bytes) in files {
-        path.hash(&mut hasher);
-        (bytes.len(), crc32c::crc32c(bytes)).hash(&mut hasher);
-    }
+    each_file(nodes, 0, Path::new(""), &mut |path, bytes| {
+        (path.as_os_str(), bytes.len(), crc32c::crc32c(bytes)).hash(&mut hasher);
+    });
     hasher.finish()
 }
 

@@ -35,7 +35,8 @@ pub(crate) fn isolated(mut command: Command) -> Command {
     let (pid, thread) = (std::process::id(), std::thread::current());
     command
         .env_clear()
-        .env("PATH", "/usr/bin:/bin")
+        // A test with a `/run` of its own can add programs there.
+        .env("PATH", "/usr/bin:/bin:/run/bin")
         .env("LD_LIBRARY_PATH", LIBRARY_DIR)
         .env("LD_PRELOAD", &*HOST_LIBRARY)
         .env("TEST_HOST_PATHS", env::join_paths(project.into_iter().chain(mount_points())).unwrap())

@@ -1,7 +1,8 @@
 //! A second file system, where this user can write to one.
 
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use tempfile::TempDir;
 
@@ -25,7 +26,16 @@ pub(crate) fn on_another_volume() -> Option<TempDir> {
 
 /// Returns a folder in memory if possible, for tests that write a tree hundreds of times.
 pub(crate) fn fast_tempdir() -> TempDir {
-    tempfile::tempdir_in("/dev/shm").unwrap_or_else(|_| tempfile::tempdir().unwrap())
+    tempfile::tempdir_in(fast_temp_root()).unwrap()
+}
+
+/// Returns `/dev/shm` if it is large enough, and otherwise the usual temporary folder. A container's has 64 MiB.
+pub(crate) fn fast_temp_root() -> &'static Path {
+    static ROOT: LazyLock<PathBuf> = LazyLock::new(|| {
+        let is_large = rustix::fs::statvfs("/dev/shm").is_ok_and(|stat| stat.f_bavail * stat.f_frsize > 2 << 30);
+        if is_large && tempfile::tempdir_in("/dev/shm").is_ok() { "/dev/shm".into() } else { std::env::temp_dir() }
+    });
+    &ROOT
 }
 
 /// Gives a mounted tmpfs another option.

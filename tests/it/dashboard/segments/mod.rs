@@ -24,6 +24,7 @@ use krescue::tui::Charset;
 use super::fixtures::{NOW, broker, listed, listing};
 use super::screens::keep;
 use super::session::{SIZES, Session, look, setup};
+use crate::support::sweep;
 use host::{MIB, assert_shows, facts, line_with, log, map_of, on_pane, set_presence, with_facts};
 
 /// Returns how many reads were asked for since the last call.
@@ -430,7 +431,7 @@ fn any_size_and_any_name_can_be_drawn() {
     for keys in ["", "3", "3\n", "3G\n", "3W1d", "3\nW1d"] {
         let mut session = with_facts(facts.clone());
         session.type_keys(keys);
-        for (width, height) in [0, 1, 39, 40, 41, 57, 80].into_iter().flat_map(|w| (0..20).map(move |h| (w, h))) {
+        for (width, height) in sweep::sizes(&[0, 1, 39, 40, 41, 57, 80], 0..20) {
             let lines = session.screen(width, height).lines().count();
             assert_eq!(lines, usize::from(height));
         }

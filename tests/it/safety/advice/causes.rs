@@ -5,6 +5,7 @@ use std::fs;
 use super::watch::{outcome, watch_with};
 use crate::cli::last_stop::Host;
 use crate::support::golden_archive::unpack;
+use crate::support::sweep;
 
 const VERSIONS: [&str; 2] = ["3.9.1", "4.4.0"];
 /// Each fault, a part of Kafka's output that must be quoted, and a part of the step.
@@ -37,7 +38,7 @@ fn only_lines(log: &str, mut keep: impl FnMut(&str) -> bool) -> String {
 
 #[test]
 fn watch_quotes_each_cause_and_gives_its_step() {
-    for (fault, cause, step) in FAULTS {
+    for (fault, cause, step) in sweep::slice(FAULTS, 5) {
         for version in VERSIONS {
             let plain = real(version, fault);
             let composed = format!("kafka-1  | {}\n", plain.trim_end().replace('\n', "\nkafka-1  | "));
@@ -53,7 +54,7 @@ fn watch_quotes_each_cause_and_gives_its_step() {
 #[test]
 fn preflight_gives_the_same_step() {
     let host = Host::new();
-    for (fault, _, step) in FAULTS {
+    for (fault, _, step) in sweep::slice(FAULTS, 5) {
         // A log that names other log dirs is another broker's.
         let log = real("4.4.0", fault).replace(&format!("/srv/{fault}"), host.path("data1").to_str().unwrap());
         fs::write(host.path("logs/server.log"), log).unwrap();

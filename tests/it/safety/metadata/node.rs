@@ -1,7 +1,6 @@
 //! A real node's log dirs in a temporary folder, with a configuration for each role.
 
 use std::fs;
-use std::net::TcpListener;
 use std::path::PathBuf;
 
 use serde_json::Value;
@@ -9,6 +8,7 @@ use tempfile::TempDir;
 use tokio::net::TcpSocket;
 
 use super::log::{Log, unpack};
+use crate::support::ports::closing_port;
 use crate::support::program::{RunOutput, run};
 
 /// The listeners use port 0, so that parallel tests never compete for a port.
@@ -20,8 +20,7 @@ pub(super) struct Node {
     pub(super) log: Log,
     /// The value of `--kafka-version`.
     pub(super) release: Option<&'static str>,
-    /// Stand-ins for other voters that accept connections.
-    listening: Vec<TcpListener>,
+
     /// Stand-ins for other voters that refuse connections.
     refusing: Vec<TcpSocket>,
 }
@@ -30,13 +29,7 @@ impl Node {
     fn unpacked(archive: &str, release: &'static str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         unpack(archive, folder.path());
-        Self {
-            log: Log::of(folder.path()),
-            folder,
-            release: Some(release),
-            listening: Vec::new(),
-            refusing: Vec::new(),
-        }
+        Self { log: Log::of(folder.path()), folder, release: Some(release), refusing: Vec::new() }
     }
 
     /// A broker that is the only voter of a static quorum.
@@ -84,10 +77,7 @@ impl Node {
 
     fn other_voter(&mut self, is_up: bool) -> String {
         let address = if is_up {
-            let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-            let address = listener.local_addr();
-            self.listening.push(listener);
-            address
+            Ok(closing_port())
         } else {
             let socket = TcpSocket::new_v4().unwrap();
             socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
