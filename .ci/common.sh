@@ -13,8 +13,6 @@ smoke_tests=(
 
 # A skipped test fails, and snapshots are compared but never written.
 export CI=true INSTA_UPDATE=no CARGO_TERM_COLOR=${CARGO_TERM_COLOR:-never}
-# Everything is built once, and a failed assertion names its own line.
-export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=0
 
 # Installs the Debian package $2 unless the command $1 exists.
 need() {
@@ -59,6 +57,10 @@ step() {
   "$@" || return
   echo "ci: $((SECONDS - begin)) s"
 }
+
+# These tests are ignored because other tests start them or because they write fixtures. All other ignored tests are slow.
+# shellcheck disable=SC2034
+skip_helpers=(--skip=::child_ --skip=::writes_the_state_dirs)
 
 # Without --nocapture the tests would not print how much they compared.
 broker_tests() {

@@ -10,6 +10,7 @@ use proptest::prelude::*;
 use serde_json::Value;
 
 use crate::support::golden_archive::{Files, below, unpack};
+use crate::support::sweep;
 
 const CASES: &[u8] = include_bytes!("../golden/recovery/cases.tar.zst");
 const NODES: &[u8] = include_bytes!("../golden/metadata/nodes.tar.zst");
@@ -206,7 +207,7 @@ fn a_real_file_with_any_damage_is_dumped() {
     let dir = tempfile::tempdir().unwrap();
     write(&files, dir.path());
     let damages = prop::collection::vec(damage(), 1..4);
-    let config = ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() };
+    let config = ProptestConfig { cases: sweep::cases(200), failure_persistence: None, ..ProptestConfig::default() };
     proptest!(config, |(path in prop::sample::select(paths), damages in damages)| {
         let mut bytes = files[&path].clone();
         for damage in &damages {

@@ -96,6 +96,7 @@ fn cause(outcome: &JobOutcome) -> String {
 const ERRORS: [i32; 5] = [ENOSPC, EIO, EROFS, EMFILE, EINTR];
 
 #[test]
+#[ignore = "slow"]
 fn a_volume_that_keeps_failing_leaves_complete_files_and_no_marker() {
     let tree = torn();
     let whole = Work::copy_of(&tree);

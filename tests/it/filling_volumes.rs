@@ -178,6 +178,7 @@ fn a_move_raises_the_alarm_only_if_it_will_not_fit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_load_that_the_file_times_do_not_show_is_measured() {
     if !inside() {
         return;
@@ -260,6 +261,7 @@ fn an_idle_volume_that_is_almost_full_needs_care() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cleanup_and_a_recovery_do_not_lower_the_rate() {
     if !inside() {
         return;

@@ -172,6 +172,7 @@ fn check_progress(out: &mut impl BufRead, job: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_job_stops_on_request_and_a_rerun_finishes_it() {
     let undisturbed = Undisturbed::of(LOGS);
     undisturbed.again();

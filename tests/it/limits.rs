@@ -153,6 +153,7 @@ fn write_segment(home: &Path, bytes: &[u8]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn memory_does_not_grow_with_the_text_of_a_batch() {
     let message = |attributes, value| NewMessage {
         offset: Offset(0),

@@ -104,6 +104,7 @@ fn undamaged_nodes_of_3_9_1_raise_no_alarm() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flipped_bit_in_the_same_state_raises_one() {
     let node = Node::of("4.4.0", "stopped/node2");
     let copies = ["a", "b"].map(|it| node.folder.join(format!("disks/{it}/data/table-0/{:020}.log", 0)));
@@ -150,6 +151,7 @@ fn an_unknown_stray_is_reported_unless_its_deletion_can_have_expired() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn segments_before_the_oldest_snapshot_show_that_a_topic_was_not_deleted() {
     let node = Node::of("4.4.0", "moving/node2");
     let log = node.folder.join("metadata/__cluster_metadata-0");

@@ -51,6 +51,7 @@ fn shortened(tree: &Tree) -> Vec<&'static str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_printed_cleanup_deletes_from_exactly_the_named_topic_or_partition() {
     for (typed, topic) in [
         (&["--past-retention=-x"][..], "-x"),
@@ -70,6 +71,7 @@ fn the_printed_cleanup_deletes_from_exactly_the_named_topic_or_partition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_next_steps_of_a_partition_stay_with_that_partition() {
     for topic in TOPICS {
         let tree = broker();

@@ -213,6 +213,7 @@ fn interrupted_startups_are_counted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unrelated_output_and_endless_lines_are_not_a_startup() {
     let mut reader = LogReader::new();
     let mut told = 0;

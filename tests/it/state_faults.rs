@@ -221,6 +221,7 @@ fn a_state_dir_that_fills_up_at_any_call_loses_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_state_dir_with_any_amount_of_free_space_loses_nothing() {
     if !inside() {
         return;

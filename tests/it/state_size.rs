@@ -67,6 +67,7 @@ fn a_backup_and_its_undo_keep_holes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_job_finishes_in_the_least_space_that_the_gate_accepts() {
     if !inside() {
         return;
@@ -106,6 +107,7 @@ fn job_of(tree: &Tree, hash: &str) -> Option<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn old_plans_and_jobs_are_pruned_unless_something_needs_them() {
     let tree = torn(6);
     let recover = |number: u32, more: &str| format!("{RECOVER} --hand-over none --partition t-{number}{more}");

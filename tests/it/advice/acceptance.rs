@@ -97,6 +97,7 @@ fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_group_that_has_committed_beyond_the_new_end_is_named() {
     let broker = after(&TAIL);
     delete_segment(&broker.file(CONSUMED, 70, "log"));
@@ -114,6 +115,7 @@ fn a_group_that_has_committed_beyond_the_new_end_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_further_loss_needs_a_new_acceptance() {
     let shorter: fn(&Broker) = |it| delete_segment(&it.file(CONSUMED, 70, "log"));
     let emptied: fn(&Broker) = |it| resize(&it.file(CONSUMED, 70, "log"), 0);
@@ -127,6 +129,7 @@ fn a_further_loss_needs_a_new_acceptance() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_same_offsets_need_a_new_acceptance_after_the_broker_has_run() {
     for loss in [TAIL, PARTITION] {
         let broker = after(&loss);
@@ -139,6 +142,7 @@ fn the_same_offsets_need_a_new_acceptance_after_the_broker_has_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_emptied_segment_stays_accepted_after_the_broker_has_run() {
     let broker = after(&SEGMENT);
     accept(&broker);

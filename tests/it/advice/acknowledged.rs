@@ -61,6 +61,7 @@ fn tear(bytes: &mut Vec<u8>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plain_recovery_corrects_the_last_acknowledged_batch() {
     let damaged = Damaged::new(true, flip);
     assert_eq!(damaged.broker.verdict()["verdict"], "do_not_start");
@@ -71,6 +72,7 @@ fn a_plain_recovery_corrects_the_last_acknowledged_batch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_acknowledged_batch_that_cannot_be_corrected_needs_a_decision() {
     for damage in [scramble, tear] {
         let damaged = Damaged::new(true, damage);
@@ -91,6 +93,7 @@ fn an_acknowledged_batch_that_cannot_be_corrected_needs_a_decision() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn like_kafka_cuts_the_batch_as_kafka_does() {
     for damage in [flip, scramble, tear] {
         let damaged = Damaged::new(true, damage);
@@ -112,6 +115,7 @@ fn a_torn_batch_above_the_high_watermark_is_trimmed_and_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn zeros_from_inside_a_batch_hide_how_many_records_followed() {
     for is_acknowledged in [false, true] {
         let broker = Broker::sole();

@@ -256,6 +256,7 @@ fn every_finding_has_a_step_that_removes_it_or_a_reason_why_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_step_for_a_full_volume_removes_its_finding() {
     if !inside() {
         return;
@@ -275,6 +276,7 @@ fn the_step_for_a_full_volume_removes_its_finding() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_invalid_transaction_index_is_rebuilt_as_kafka_wrote_it() {
     let broker = Broker::sole();
     let index = broker.file("transactions-0", 64, "txnindex");

@@ -57,6 +57,7 @@ fn each_check_prints_the_command_that_makes_progress() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_leads_to_the_repair_of_damage_that_an_earlier_check_found() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
@@ -72,6 +73,7 @@ fn status_leads_to_the_repair_of_damage_that_an_earlier_check_found() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_command_has_the_global_options_that_it_needs() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
@@ -117,6 +119,7 @@ fn without_a_kafka_version_the_step_is_outside_krescue() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fix_ends_with_the_verdict_and_its_exit_code() {
     let broker = Broker::sole();
     broker.write(&format!("data2/{HIGH_WATERMARKS}"), "0\n9\n");
@@ -156,6 +159,7 @@ fn the_verdict_says_what_retention_deletes_at_startup() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_audit_log_has_the_account_of_each_apply() {
     let broker = Broker::sole();
     states::edit_batch(&broker, 155, |batch| batch[70..90].fill(0xff));

@@ -52,6 +52,7 @@ fn segments(broker: &Broker) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_list_is_in_the_order_of_loss_and_released_flags_take_no_new_kind() {
     if !inside() {
         return;
@@ -81,6 +82,7 @@ fn the_list_is_in_the_order_of_loss_and_released_flags_take_no_new_kind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_way_that_loses_less_is_named_once() {
     if !inside() {
         return;
@@ -113,6 +115,7 @@ fn volumes_has_one_next_step_and_it_deletes_no_record() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_refused_plan_names_the_way_that_loses_less_once() {
     if !inside() {
         return;
@@ -128,6 +131,7 @@ fn a_refused_plan_names_the_way_that_loses_less_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_that_deletes_records_says_how_to_delete_the_heap_dump_that_it_leaves() {
     if !inside() {
         return;
@@ -147,6 +151,7 @@ fn a_plan_that_deletes_records_says_how_to_delete_the_heap_dump_that_it_leaves()
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_that_is_not_kafkas_is_moved_away_only_if_selected_and_undo_brings_it_back() {
     if !inside() {
         return;
@@ -176,6 +181,7 @@ fn a_file_that_is_not_kafkas_is_moved_away_only_if_selected_and_undo_brings_it_b
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_that_changed_or_is_not_in_the_list_is_not_deleted() {
     if !inside() {
         return;
@@ -198,6 +204,7 @@ fn a_file_that_changed_or_is_not_in_the_list_is_not_deleted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backup_on_the_volume_is_a_row_and_ends_its_undo() {
     if !inside() {
         return;
@@ -243,6 +250,7 @@ fn a_move_needs_no_free_byte_and_no_free_inode() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_with_a_move_and_a_deletion_keeps_both_log_start_offsets() {
     if !inside() {
         return;
@@ -263,6 +271,7 @@ fn a_plan_with_a_move_and_a_deletion_keeps_both_log_start_offsets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_gives_one_figure_for_the_space_needed() {
     if !inside() {
         return;

@@ -96,6 +96,7 @@ fn a_heap_dump_is_deleted_while_kafka_writes_and_undo_brings_it_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_file_of_kafka_goes_with_a_heap_dump() {
     if !inside() {
         return;
@@ -145,6 +146,7 @@ fn the_ways_are_in_the_order_of_loss_and_sized_for_the_amount() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn records_go_last_and_not_while_kafka_is_freeing_space() {
     if !inside() {
         return;
@@ -163,6 +165,7 @@ fn records_go_last_and_not_while_kafka_is_freeing_space() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_large_active_segment_of_the_offsets_topic_is_rolled() {
     if !inside() {
         return;

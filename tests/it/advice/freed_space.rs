@@ -63,6 +63,7 @@ fn assert_spared(broker: &Broker, cause: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn linked_and_open_segments_keep_their_records_until_they_are_released() {
     if !inside() {
         return;
@@ -116,6 +117,7 @@ fn subvolumes_of_btrfs_are_one_volume_and_a_snapshot_keeps_the_records() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_job_that_frees_nothing_stops_after_one_segment_and_has_copied_no_other() {
     if !inside() {
         return;
@@ -180,6 +182,7 @@ fn a_next_step_promises_no_more_than_it_frees() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_way_promises_the_space_of_linked_partitions() {
     if !inside() {
         return;

@@ -37,6 +37,7 @@ fn the_partitions_beside_an_undecided_one_end_in_an_empty_segment_until_the_undo
 }
 
 #[test]
+#[ignore = "slow"]
 fn those_segments_are_no_sign_of_a_power_cut_and_the_decision_brings_the_marker() {
     let broker = Broker::sole();
     flip_bit(&broker);
@@ -51,6 +52,7 @@ fn those_segments_are_no_sign_of_a_power_cut_and_the_decision_brings_the_marker(
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_step_keeps_the_operators_mode_and_has_no_marker_for_a_selection() {
     let broker = Broker::sole();
     flip_bit(&broker);

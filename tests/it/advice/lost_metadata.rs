@@ -47,6 +47,7 @@ fn follow_all(broker: &Broker) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn without_any_metadata_the_operator_names_the_topic() {
     if !inside() {
         return;
@@ -60,6 +61,7 @@ fn without_any_metadata_the_operator_names_the_topic() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backup_supplies_the_settings() {
     if !inside() {
         return;
@@ -81,6 +83,7 @@ fn a_backup_supplies_the_settings() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_the_named_topic_loses_records_unless_it_was_compacted() {
     for fault in [empty_the_log, damage_the_log] {
         let broker = Broker::sole();

@@ -37,6 +37,7 @@ fn damage_beyond_repair(broker: &Broker, places: [(&str, i64); 5]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sole_replica_is_never_sent_to_another_replica() {
     let broker = Broker::sole();
     let places = [("lz4-0", 48), ("consumed-0", 36), ("idempotent-2", 45), ("append-time-0", 69), ("mixed-2", 0)];
@@ -73,6 +74,7 @@ fn a_replicated_partition_is_sent_to_its_other_replicas() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_finding_that_the_next_step_covers_names_no_command_of_its_own() {
     let broker = Broker::sole();
     states::flip_bit(&broker);

@@ -20,6 +20,7 @@ fn full() -> Broker {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_step_after_a_refusal_for_space_makes_room_for_the_plan() {
     if !inside() {
         return;
@@ -36,6 +37,7 @@ fn the_step_after_a_refusal_for_space_makes_room_for_the_plan() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_partition_is_moved_before_a_record_is_deleted() {
     if !inside() {
         return;
@@ -49,6 +51,7 @@ fn a_partition_is_moved_before_a_record_is_deleted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn many_moves_for_inodes_have_one_name() {
     if !inside() {
         return;
@@ -126,6 +129,7 @@ fn other_files_on_the_volume_go_before_any_record() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_full_log_dir_that_is_offline_never_gets_retention_as_advice() {
     if !inside() {
         return;
@@ -192,6 +196,7 @@ fn flooded() -> Broker {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flood_loses_only_its_own_records_and_its_producers_are_stopped_before_the_start() {
     if !inside() {
         return;
@@ -240,6 +245,7 @@ fn no_bystander_pays_for_several_floods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_bystander_pays_for_an_internal_or_a_compacted_topic() {
     if !inside() {
         return;

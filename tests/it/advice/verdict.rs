@@ -27,6 +27,7 @@ fn the_step_never_refetches_more_than_a_plain_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cut_of_a_sole_replica_is_confirmed_only_once() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
@@ -57,6 +58,7 @@ fn a_gap_that_startup_would_leave_forbids_the_start_although_the_leader_has_the_
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_gives_the_report_of_a_structure_check_and_prints_why_it_fails() {
     let faults: [fn(&Broker); 5] = [
         states::flip_bit,
@@ -82,6 +84,7 @@ fn status_gives_the_report_of_a_structure_check_and_prints_why_it_fails() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn many_replicas_without_their_oldest_segment_have_one_name() {
     let broker = Broker::replicated();
     let names = ["audit-0", "notifications-0", "payments-0", "sessions-0", "users-0"];

@@ -125,6 +125,7 @@ fn a_clean_stop_is_information_with_its_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failure_that_may_remain_is_a_warning_and_leads_to_a_start() {
     for (exception, code, remedy) in [
         (WRONG_PASSWORD, "config_invalid", "ssl.keystore.password"),
@@ -203,6 +204,7 @@ fn failures_are_counted_across_rotated_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_killed_startup_is_a_warning_but_a_killed_broker_or_one_stopped_startup_is_not() {
     for (lines, outcome, exit) in [
         (&[BEGUN[0]][..], "startup_killed", 3),

@@ -64,6 +64,7 @@ fn cases() -> Vec<Case> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_undecided_partition_is_untouched_and_no_marker_is_written() {
     for Case { reason, tree, .. } in cases() {
         let before = tree.fingerprint("d1/t-0");
@@ -95,6 +96,7 @@ fn an_undecided_partition_is_untouched_and_no_marker_is_written() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn text_shows_no_log_end_offset_for_an_undecided_partition() {
     for Case { reason, tree, .. } in cases() {
         for more in [&[][..], &["--apply", "--yes-to-all"]] {
@@ -107,6 +109,7 @@ fn text_shows_no_log_end_offset_for_an_undecided_partition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_options_that_work_are_offered_and_the_example_runs() {
     for Case { reason, tree, options } in cases() {
         let ran = recover(&tree, &[]).exits(3);

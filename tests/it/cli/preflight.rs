@@ -95,6 +95,7 @@ fn a_truncation_at_startup_is_predicted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_malformed_checkpoint_is_reported_with_its_line_and_rewritten() {
     for (name, text, at_boot) in [
         ("recovery-point-offset-checkpoint", "0\n9\nt 0 3000\n", "dir_offline"),
@@ -137,6 +138,7 @@ fn a_checkpoint_keeps_its_whole_lines_and_a_whole_successor_wins() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_epoch_checkpoint_is_written_from_the_batches() {
     for (text, at_boot) in [("0\n1\nx 0\n", "exits"), ("0\n5\n0 0\n", "dir_offline"), ("0\n1\n-5 0\n", "exits")] {
         let tree = two_dirs();
@@ -152,6 +154,7 @@ fn a_leader_epoch_checkpoint_is_written_from_the_batches() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_empty_meta_properties_gets_the_ids_of_the_other_dirs() {
     for bytes in [&b""[..], &[0; 300], b"version=2\nnode.id=1\n", b"version=1\ncluster.id=X\n"] {
         let tree = two_dirs();
@@ -260,6 +263,7 @@ fn chown_to_unprivileged_user(tree: &Tree) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn files_that_the_broker_cannot_write_get_its_owner() {
     let mode = |tree: &Tree, path: &str, mode| {
         fs::set_permissions(tree.path(path), fs::Permissions::from_mode(mode)).unwrap();
@@ -409,6 +413,7 @@ fn a_lost_metadata_log_of_the_only_controller_prevents_startup() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn oversized_emptied_and_unindexed_segments_are_reported() {
     let tree = two_dirs();
     fs::write(tree.t0(1000, "log"), b"").unwrap();

@@ -27,6 +27,7 @@ fn a_phase_without_counters_shows_that_it_is_working() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_script_gets_progress_from_a_scan_of_a_few_seconds() {
     let tree = Tree::t4();
     let _broker = hold_lock_as_broker(&tree.path("d1"));
@@ -42,6 +43,7 @@ fn a_script_gets_progress_from_a_scan_of_a_few_seconds() {
 
 #[cfg(feature = "tui")]
 #[test]
+#[ignore = "slow"]
 fn the_result_replaces_the_bar_on_a_narrow_terminal() {
     let tree = Tree::t4();
     let _broker = hold_lock_as_broker(&tree.path("d1"));

@@ -242,6 +242,7 @@ fn only_the_selected_partitions_are_touched() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_signal_stops_in_the_middle_and_a_rerun_resumes() {
     let tree = Tree::t4();
     for number in 0..200 {

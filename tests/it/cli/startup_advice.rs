@@ -107,6 +107,7 @@ fn watched(home: &Path) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_startup_on_a_full_volume_is_stopped_until_there_is_space() {
     if !inside() {
         return;
@@ -133,6 +134,7 @@ fn a_forbidden_startup_is_stopped_before_its_first_log_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn restarts_are_stopped_before_the_repair() {
     if !inside() {
         return;
@@ -146,6 +148,7 @@ fn restarts_are_stopped_before_the_repair() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_damage_that_a_scan_found_forbids_a_startup_until_it_is_repaired() {
     let folder = tempfile::tempdir().unwrap();
     let home = folder.path();
@@ -163,6 +166,7 @@ fn the_damage_that_a_scan_found_forbids_a_startup_until_it_is_repaired() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_recovery_that_keeps_being_killed_is_done_offline() {
     let host = Host::new();
     let home = host.home();

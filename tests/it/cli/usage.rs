@@ -73,6 +73,7 @@ fn completions_and_manual_name_every_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_help_fits_80_lines_of_80_columns() {
     let home = tempfile::tempdir().unwrap();
     let mut paths = vec![vec![], vec!["explain".to_owned()]];

@@ -170,6 +170,7 @@ fn failures() -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_failure_has_a_remedy() {
     let words = [
         ("disk-full", "a volume is full"),
@@ -297,6 +298,7 @@ pub(crate) const STARTED: &str = "[KafkaRaftServer nodeId=1] Kafka Server starte
 const NONE_LOADED: &str = r#""logs_done":0,"logs_total":9"#;
 
 #[test]
+#[ignore = "slow"]
 fn a_growing_log_is_watched_without_a_process() {
     let tmp = tempfile::tempdir().unwrap();
     let path = tmp.path().join("server.log");

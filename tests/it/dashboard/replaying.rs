@@ -63,6 +63,7 @@ fn a_follower_falls_behind_and_comes_back_in_the_recorded_cluster() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_screen_shows_the_recorded_cluster_as_it_was_seen() {
     let recording = recording();
     let most = looks(&recording).into_iter().map(will_cut).max().unwrap();

@@ -85,6 +85,7 @@ fn changes_and_unrecorded_requests_fail_and_say_that_this_is_a_demo() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_refetched_replica_is_no_loss_while_the_leader_has_its_records() {
     let folder = Folder::unpack();
     let scan = folder.run("recover --json");
@@ -161,6 +162,7 @@ fn retention_verdicts_do_not_change_for_six_hours() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_default_demo_loses_records_without_a_salvage() {
     let temp = tempfile::tempdir().unwrap();
     let config = crate::support::demo::write_only_copy(temp.path()).config;

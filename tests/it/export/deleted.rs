@@ -118,6 +118,7 @@ fn a_save_outlasts_the_files_and_its_terminal_and_never_fills_its_volume() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_deleted_topic_is_named_until_it_is_saved_and_a_moved_replica_is_not() {
     let temp = tempfile::tempdir().unwrap();
     let broker = write_crashed(temp.path()).unwrap();

@@ -23,6 +23,7 @@ fn verdict_of<'a>(lines: &'a [Value], partition: &str) -> Option<&'a str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_scan_goes_on_after_a_listing_that_hangs() {
     let Some(lines) = lines_despite("hang list /u-0", "scan", "summary") else {
         return;
@@ -33,6 +34,7 @@ fn a_scan_goes_on_after_a_listing_that_hangs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_scan_goes_on_with_the_other_disk() {
     let Some(lines) = lines_despite("hang lookup /\nhang list /", "scan", "summary") else {
         return;
@@ -49,6 +51,7 @@ fn preflight_forbids_the_start_on_a_disk_that_hangs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_ends_although_every_read_hangs() {
     lines_despite("hang read /t-0\nhang read /u-0", "status", "status");
 }

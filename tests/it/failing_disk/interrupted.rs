@@ -67,6 +67,7 @@ fn a_new_plan_resumes_after_a_kill_at_any_change() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hang_stops_no_other_partition_and_a_rerun_reads_only_the_rest() {
     let Some(disk) = FailingDisk::mount() else {
         return;

@@ -75,6 +75,7 @@ fn an_offset_checkpoint_keeps_its_readable_lines() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn many_bad_indexes_have_one_name_that_selects_no_other_partition() {
     let tree = Tree::t4_unflushed();
     let names: Vec<_> = (0..30).map(|it| format!("u-{it}")).collect();

@@ -95,6 +95,7 @@ fn losses(output: &str, cause: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_command_lists_each_partition_and_reads_the_metadata_log_once() {
     let Some(host) = Host::new() else { return };
     host.node.add_records("t0-0", &[2 * MIB]);
@@ -134,6 +135,7 @@ fn launch(host: &Host, then: fn(&mut crate::support::terminal::Terminal)) -> Rea
 
 #[cfg(feature = "tui")]
 #[test]
+#[ignore = "slow"]
 fn a_large_broker_has_all_its_time_indexes_opened_only_for_the_segments_pane() {
     let Some(host) = Host::with_segments(260) else {
         return;
@@ -149,6 +151,7 @@ fn a_large_broker_has_all_its_time_indexes_opened_only_for_the_segments_pane() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_reads_no_batch_unless_a_segment_seems_to_be_missing() {
     let Some(host) = Host::new() else { return };
     host.node.add_records("t0-0", &[2 * MIB]);
@@ -166,6 +169,7 @@ fn status_reads_no_batch_unless_a_segment_seems_to_be_missing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn time_indexes_are_opened_up_to_the_first_kept_segment() {
     let Some(host) = Host::new() else { return };
     // Records from before 2005 have expired. Segment 3 is kept, and so shields segment 4.
@@ -203,6 +207,7 @@ fn a_cleanup_finds_the_oldest_records_without_reading_every_time_index() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
     let Some(host) = Host::new() else { return };
     host.node.add_commits(8 * MIB);
@@ -228,6 +233,7 @@ fn a_truncation_reads_its_partition_and_the_newest_commits() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damage_among_large_batches_costs_two_more_passes() {
     let Some(host) = Host::new() else { return };
     host.node.add_records("t0-0", &[64 * MIB, 64 * MIB]);

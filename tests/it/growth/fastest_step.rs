@@ -62,6 +62,7 @@ fn assert_starts(cluster: &Scripted, options: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_large_undamaged_broker_is_recovered_first_if_its_scan_is_stored() {
     let (cluster, _) = follower(960 * MIB);
     assert_starts(&cluster, "--read-only ");
@@ -117,16 +118,19 @@ fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_follower_whose_leader_has_everything_risks_nothing() {
     assert_risk(&[2, 3], 0, "Starting now risks nothing");
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_record_that_the_leader_lacks_is_at_risk() {
     assert_risk(&[2, 3], 1, "Starting now risks records of 1 partition");
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_could_lead_is_at_risk() {
     assert_risk(&[1, 2, 3], 0, "Starting now risks records of 1 partition");
 }

@@ -65,16 +65,19 @@ impl Sizes {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_is_linear_in_segments() {
     Sizes::new("segments", 15).assert_linear(&[&INSPECTIONS[..], &PLANS, &CHANGES].concat());
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_is_linear_in_topics() {
     Sizes::new("topics", 10).assert_linear(&[&INSPECTIONS[..], &PLANS, &MIRROR, &CHANGES].concat());
 }
 
 #[test]
+#[ignore = "slow"]
 fn mirror_commands_are_linear_in_groups() {
     Sizes::new("groups", 30).assert_linear(&MIRROR);
 }
@@ -86,6 +89,7 @@ fn the_recovery_of_a_long_log_is_linear() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_recovery_is_linear_whatever_the_damage() {
     let sizes = Sizes::new("segments", 30);
     for how in DAMAGE {
@@ -98,6 +102,7 @@ fn a_recovery_is_linear_whatever_the_damage() {
 
 /// A pass over all partitions for each of them is cheap too.
 #[test]
+#[ignore = "slow"]
 fn cleanup_and_mirror_lag_are_linear_in_thousands_of_topics() {
     Sizes::new("topics", 200).assert_linear(&["cleanup --past-retention --quarantine none", "mirror flows"]);
 }

@@ -43,6 +43,7 @@ fn damage(folder: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn verdicts_and_plans_take_at_most_40_lines() {
     let folder = broker();
     let check = |words: &str| {
@@ -60,6 +61,7 @@ fn verdicts_and_plans_take_at_most_40_lines() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_best_option_for_the_rest_is_the_plan_that_names_every_partition() {
     let folder = broker();
     damage(folder.path());
@@ -71,6 +73,7 @@ fn the_best_option_for_the_rest_is_the_plan_that_names_every_partition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_best_option_for_the_rest_applies_no_stored_plan_with_another() {
     let broker = broker();
     let folder = broker.path();

@@ -23,6 +23,7 @@ mod shipped;
 use serde_json::{Value, json};
 
 use self::host::{Host, KAFKA, ROOT, log_dirs_in};
+use crate::support::sweep;
 
 /// What krescue must find.
 #[derive(Clone, Copy)]
@@ -99,22 +100,23 @@ impl Layout {
 
     /// Checks the broker before it runs, while it runs, and after krescue has seen it run.
     fn check(&self, host: &Host) {
-        self.check_users(host, self.stopped, None);
+        let users: Vec<u32> = sweep::slice([ROOT, KAFKA], 2).collect();
+        self.check_users(host, &users, self.stopped, None);
         if let Some(log) = self.log {
             self.check_log(host, log);
         }
         let [jars, config] = self.command;
         let broker = host.start([jars, config, self.data], self.container);
-        self.check_users(host, self.running, Some(broker.id()));
+        self.check_users(host, &users, self.running, Some(broker.id()));
         drop(broker);
         if self.container.is_none() {
-            self.check_users(host, self.running, None);
+            self.check_users(host, &users, self.running, None);
         }
     }
 
-    fn check_users(&self, host: &Host, finds: [Finds; 2], pid: Option<u32>) {
+    fn check_users(&self, host: &Host, users: &[u32], finds: [Finds; 2], pid: Option<u32>) {
         let is_running = pid.is_some();
-        for (user, finds) in [ROOT, KAFKA].into_iter().zip(finds) {
+        for (user, finds) in [ROOT, KAFKA].into_iter().zip(finds).filter(|(user, _)| users.contains(user)) {
             let preflight = host.krescue(user, &["preflight", "--json"]);
             let status = host.krescue(user, &["status", "--json"]);
             let case = format!("user {user}, running: {is_running}\n{preflight:#?}\n{status:#?}");

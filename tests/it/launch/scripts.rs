@@ -71,6 +71,7 @@ fn assert_real_or_asks(host: &Host, is_known: bool, case: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_script_leads_to_the_stale_log_dir() {
     let Some(host) = Host::enter() else { return };
     host.link("/etc/kafka/server.properties", "/app/old.properties").unit(UNIT, "ExecStart=/app/run.sh");

@@ -102,6 +102,7 @@ fn a_directory_that_only_the_configuration_calls_a_log_dir_is_left_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_link_that_is_swapped_in_during_a_change_gains_nothing() {
     as_root(|host| {
         host.link("kafka/other", "vault");

@@ -149,6 +149,7 @@ fn records_are_deleted_at_the_new_leader() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_followers_do_not_make_a_deletion_a_failure() {
     let cluster = answering(&[TIMED_OUT; 100]);
     cluster.tree.write("client", "request.timeout.ms=2000\n");

@@ -58,6 +58,7 @@ fn is_proved(cluster: &Scripted, line: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_plan_needs_the_topic_id_the_offsets_and_the_epochs() {
     for (start, line) in [
         (follower as fn() -> Scripted, DROP),

@@ -434,6 +434,7 @@ fn transactions_are_unchecked_if_the_new_leader_does_not_report_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replicas_offers_no_election_while_a_running_replica_is_frozen() {
     let cluster = leaderless([100, 300]);
     cluster.script().frozen = Some(3);

@@ -275,6 +275,7 @@ fn commits_are_asked_once_and_after_a_verdict_that_they_cannot_change() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_asks_the_leader_only_before_it_would_forbid_the_start() {
     for (epoch_end, verdict) in [(Some(4000), "start_with_care"), (Some(3000), "do_not_start"), (None, "do_not_start")]
     {

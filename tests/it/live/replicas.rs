@@ -26,6 +26,7 @@ fn another_cluster_at_an_old_address_is_neither_shown_nor_changed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_frozen_broker_does_not_hide_the_offsets_of_a_running_one() {
     let cluster = Scripted::start();
     cluster.script().frozen = Some(2);
@@ -35,6 +36,7 @@ fn a_frozen_broker_does_not_hide_the_offsets_of_a_running_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_frozen_broker_is_tried_only_once_if_any_broker_can_answer() {
     let cluster = Scripted::start();
     cluster.script().frozen = Some(2);
@@ -82,6 +84,7 @@ fn a_follower_with_more_than_its_leader_is_ahead() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn volumes_names_a_broker_that_does_not_answer() {
     let cluster = Scripted::start();
     cluster.script().frozen = Some(3);

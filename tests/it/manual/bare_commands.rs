@@ -30,6 +30,7 @@ fn follow(host: &Host, list: &str, part: &str) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn undo_lists_the_plans_that_can_be_undone() {
     let host = Host::crashed();
     assert!(!list(&host, "undo").contains("To undo"));
@@ -40,6 +41,7 @@ fn undo_lists_the_plans_that_can_be_undone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cleanup_lists_only_what_frees_space() {
     let host = Host::crashed();
     let listed = list(&host, "cleanup --apply --yes-to-all");

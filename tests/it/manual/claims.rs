@@ -35,6 +35,7 @@ fn table<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn preflight_has_the_verdicts_and_exit_codes_of_its_table() {
     let page = include_str!("../../../docs/preflight.md");
     for row in table(page, "# Is it safe to start?") {
@@ -58,6 +59,7 @@ fn preflight_has_the_verdicts_and_exit_codes_of_its_table() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_check_reads_the_batches_that_its_row_names() {
     let host = Host::recovered();
     let old_segment = host.partition("clicks-0").join("00000000000000000000.log");
@@ -99,6 +101,7 @@ fn confirm(host: &Host, line: &str, phrase: &str) -> (String, u32) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_risk_class_asks_for_the_phrase_of_its_row() {
     for row in table(JSON, "## Risk classes") {
         let host = Host::crashed();
@@ -129,6 +132,7 @@ fn add_fields(value: &Value, fields: &mut BTreeSet<String>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_json_reference_names_nested_fields_too() {
     let host = Host::crashed();
     let documented: BTreeSet<&str> = inline_code(JSON).collect();

@@ -79,6 +79,7 @@ fn a_topic_shows_its_segments_only_with_verbose() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_spelling_makes_the_same_plan() {
     let host = Host::crashed();
     let [first, second] = [0, 1].map(|it| host.broker.log_dirs[it].display().to_string());

@@ -41,6 +41,7 @@ fn uneven_log_dirs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_is_failing() {
     let home = tempfile::tempdir().unwrap();
     let broker = krescue::demo::write_broker(home.path()).unwrap();
@@ -57,6 +58,7 @@ fn a_disk_is_failing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_running_broker_fills_its_disk() {
     if !inside() {
         return;

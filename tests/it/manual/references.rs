@@ -98,6 +98,7 @@ fn the_readme_is_short_and_links_to_every_page() {
 
 /// A trailing `--help` makes krescue parse the words before it and run nothing.
 #[test]
+#[ignore = "slow"]
 fn every_command_has_only_options_that_exist() {
     let home = tempfile::tempdir().unwrap();
     let (mut checked, mut rejected) = (0, Vec::new());

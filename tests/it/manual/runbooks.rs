@@ -20,6 +20,7 @@ fn partition(ran: &RunOutput, name: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_broker_will_not_start() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();
@@ -91,6 +92,7 @@ fn watching_a_startup() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_disk_is_full() {
     if !inside() {
         return;
@@ -137,6 +139,7 @@ fn the_disk_is_full() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn changing_retention() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();
@@ -180,6 +183,7 @@ fn a_follower_is_behind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn containers() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();
@@ -266,6 +270,7 @@ fn mirror_failover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_partition_is_corrupt() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();

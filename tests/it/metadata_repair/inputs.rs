@@ -24,6 +24,7 @@ fn silent_controller() -> (std::net::TcpListener, Vec<TcpStream>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_controller_that_does_not_answer_is_not_stopped() {
     let node = lost();
     let (_sockets, down) = down_voters();

@@ -43,6 +43,7 @@ fn harmless_damage_is_left_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn files_that_kafka_does_not_need_are_removed() {
     repairs_and_undoes("remove_files");
 }

@@ -82,6 +82,7 @@ const CASES: [Case; 14] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn each_thing_that_is_wrong_has_its_rule() {
     let mirror = Mirror::unpack("4.3.1");
     let clean = lint(&mirror, "", |_| {});
@@ -96,6 +97,7 @@ fn each_thing_that_is_wrong_has_its_rule() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn excess_replicas_and_configuration_drift_are_reported() {
     let mirror = Mirror::unpack("4.3.1");
     for (line, code) in [

@@ -108,6 +108,7 @@ fn an_active_producer_id_is_reported_unless_mirror_maker_uses_ids() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn settings_that_miss_new_groups_or_break_several_nodes_are_reported() {
     let mirror = Mirror::unpack("4.3.1");
     for (line, code) in [

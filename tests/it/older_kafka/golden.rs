@@ -84,6 +84,7 @@ fn recovery_equals_that_of_3_6_2() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recovery_equals_that_of_2_8_2_and_leaves_swap_files_to_it() {
     let (skipped, different) = recover("2.8.2");
     for partition in ["idem-1", "idem-3", "idem-5", "compact-txn-3", "keep-0", "none-1"] {

@@ -14,6 +14,7 @@ fn plan_hash(terminal: &mut Terminal) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
@@ -55,6 +56,7 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
 
 /// The plan of `R` reuses the scan. Its hash covers every step, so it must equal that of a plan that reads everything.
 #[test]
+#[ignore = "slow"]
 fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     let temp = tempfile::tempdir().unwrap();
     let (home, state) = (temp.path().join("broker"), temp.path().join("state"));
@@ -209,6 +211,7 @@ fn leave_it_running(mut terminal: Terminal) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_job_of_another_krescue_is_not_a_broker() {
     let temp = tempfile::tempdir().unwrap();
     let (mut words, state, terminal, job) = halted(temp.path());
@@ -234,6 +237,7 @@ fn the_job_of_another_krescue_is_not_a_broker() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_job_outlives_the_screen_and_is_shown_again() {
     let temp = tempfile::tempdir().unwrap();
     let (words, _, terminal, job) = halted(temp.path());
@@ -251,6 +255,7 @@ fn a_job_outlives_the_screen_and_is_shown_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_killed_job_is_in_the_verdict_until_it_is_finished() {
     let temp = tempfile::tempdir().unwrap();
     let (words, _, terminal, job) = halted(temp.path());
@@ -284,6 +289,7 @@ fn a_killed_job_is_in_the_verdict_until_it_is_finished() {
 
 /// A lost connection ends the dashboard. The job runs in a session of its own.
 #[test]
+#[ignore = "slow"]
 fn a_job_finishes_when_the_terminal_is_lost() {
     let temp = tempfile::tempdir().unwrap();
     let (words, _, terminal, job) = halted(temp.path());

@@ -36,6 +36,7 @@ fn a_startup_that_fails_between_two_polls_withdraws_the_all_clear() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_freed_port_is_noticed() {
     let host = Host::new();
     let taken = host.fail_on_port();
@@ -64,6 +65,7 @@ fn log_dirs_that_come_back_are_noticed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_broker_is_followed_from_its_launch_to_its_stop() {
     let host = Host::new();
     let mut terminal = open(&host);

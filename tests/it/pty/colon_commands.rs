@@ -5,6 +5,7 @@ use std::fs;
 use super::*;
 
 #[test]
+#[ignore = "slow"]
 fn each_report_shows_the_text_of_its_command() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (160, 45));

@@ -99,6 +99,7 @@ fn the_demo_leads_from_the_scan_to_a_healthy_broker() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_late_start_is_replayed_on_the_clock_of_the_viewer() {
     let (_temp, mut terminal) = demo((120, 32), &["--now", "2026-12-26T10:30:00Z"]);
     recover(&mut terminal, "");
@@ -109,6 +110,7 @@ fn a_late_start_is_replayed_on_the_clock_of_the_viewer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_startup_is_not_replayed_after_another_repair() {
     let (_temp, mut terminal) = demo((120, 32), &[]);
     recover(&mut terminal, "j");
@@ -119,6 +121,7 @@ fn the_startup_is_not_replayed_after_another_repair() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commands_on_the_folder_see_the_same_volumes_and_version() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
@@ -132,6 +135,7 @@ fn commands_on_the_folder_see_the_same_volumes_and_version() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_partition_moves_between_the_simulated_volumes() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));

@@ -56,6 +56,7 @@ fn the_retention_demo_opens_on_segments() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
     if !needs_privileges() {
         return;
@@ -86,6 +87,7 @@ fn the_large_demo_opens_on_recovery() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_added_partitions_of_the_large_demo_are_no_strays() {
     let (temp, mut terminal) = demo(&["large", "--size", "24MiB"], (120, 32));
     terminal.see("Demo: ");
@@ -101,6 +103,7 @@ fn the_added_partitions_of_the_large_demo_are_no_strays() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_log_pane_uses_the_clock_of_the_demo() {
     let (_temp, mut terminal) = demo(&["--now", "2026-12-26T15:30:00Z"], (120, 32));
     terminal.see("DO NOT START");
@@ -144,6 +147,7 @@ fn the_boot_demo_starts_right_before_the_progress() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_demo_fills_all_four_panes_without_a_key_press() {
     let (_temp, mut terminal) = demo(&[], (200, 50));
     for text in
@@ -166,6 +170,7 @@ fn the_clock_starts_at_the_time_of_the_data_and_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_demo_ignores_the_log_dirs_that_the_environment_names() {
     let real = tempfile::tempdir().unwrap();
     let tree = krescue::demo::write_crashed(real.path()).unwrap();
@@ -220,6 +225,7 @@ fn apply_next_step(terminal: &mut Terminal, step: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
     if !needs_privileges() {
         return;
@@ -265,6 +271,7 @@ fn number_after(text: &str, words: &str) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_headline_of_the_large_demo_counts_all_partitions() {
     let (temp, mut terminal) = demo(&["large", "--size", "24MiB"], (160, 45));
     let screen = terminal.see("Next: press R to salvage 5 partitions");
@@ -282,6 +289,7 @@ fn the_headline_of_the_large_demo_counts_all_partitions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_recovery_pane_shows_the_losses_of_the_repair_dialog() {
     let (_temp, mut terminal) = demo(&[], (160, 45));
     terminal.see("Next: press R");
@@ -298,6 +306,7 @@ fn the_recovery_pane_shows_the_losses_of_the_repair_dialog() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_recovery_pane_says_that_an_undo_restored_the_files() {
     let (_temp, mut terminal) = demo(&["metadata"], (160, 45));
     apply_next_step(&mut terminal, "repair");
@@ -326,6 +335,7 @@ fn watch(name: &str, pane: char, end: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_boot_demo_shows_one_time_left_until_kafka_has_started() {
     let screens = watch("boot", '2', "STARTED  Kafka has started");
     let times = screens.iter().filter_map(|screen| {
@@ -338,12 +348,14 @@ fn the_boot_demo_shows_one_time_left_until_kafka_has_started() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_cluster_demo_ends_with_a_broker_that_has_caught_up() {
     let screens = watch("cluster", '5', "CATCHING UP");
     assert!(screens.iter().any(|it| it.contains("DEGRADED")));
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_plan_and_the_segment_map_count_the_same_expired_bytes() {
     let (_temp, mut terminal) = demo(&[], (160, 45));
     terminal.see("Next: press R");
@@ -362,6 +374,7 @@ fn the_plan_and_the_segment_map_count_the_same_expired_bytes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn records_that_kafka_refetches_are_not_called_a_loss() {
     let (_temp, mut terminal) = demo(&[], (160, 45));
     terminal.see("Next: press R");
@@ -376,6 +389,7 @@ fn records_that_kafka_refetches_are_not_called_a_loss() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_truncation_form_does_not_take_damage_for_the_log_end() {
     let (_temp, mut terminal) = demo(&[], (80, 24));
     terminal.see("Next: press R");

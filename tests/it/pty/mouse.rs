@@ -20,6 +20,7 @@ fn quit(mut terminal: Terminal) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
@@ -54,6 +55,7 @@ fn a_click_on_a_hint_presses_its_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_click_on_a_key_in_a_sentence_presses_it() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
@@ -96,6 +98,7 @@ fn clicks_select_and_sort_and_the_selection_stays_on_its_row() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_key_and_a_setting_leave_the_mouse_to_the_terminal() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
@@ -116,6 +119,7 @@ fn a_key_and_a_setting_leave_the_mouse_to_the_terminal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_command_of_a_plan_is_shown_without_borders_and_copied() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
@@ -136,6 +140,7 @@ fn the_command_of_a_plan_is_shown_without_borders_and_copied() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_click_on_the_listed_repairs_opens_their_dialog() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
@@ -146,6 +151,7 @@ fn a_click_on_the_listed_repairs_opens_their_dialog() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_click_on_a_scroll_hint_scrolls() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
@@ -158,6 +164,7 @@ fn a_click_on_a_scroll_hint_scrolls() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_click_on_a_row_of_the_overview_selects_that_row_in_its_pane() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (160, 45));

@@ -174,11 +174,13 @@ fn assert_crash_is_repaired(demo: &str, steps: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_crashed_demo_ends_with_a_broker_that_may_start() {
     assert_crash_is_repaired("crashed", 1);
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_retention_demo_ends_with_a_broker_that_may_start() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo", "retention"], temp.path(), SIZE);
@@ -200,6 +202,7 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_full_disk_demo_ends_with_a_broker_that_may_start() {
     if needs_privileges() {
         assert_crash_is_repaired("full-disk", 2);
@@ -212,6 +215,7 @@ fn the_metadata_demo_ends_with_a_broker_that_may_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_large_demo_ends_with_a_broker_that_may_start() {
     let told = [
         "At least 1 record of orders-2 (from offset 247,",
@@ -222,6 +226,7 @@ fn the_large_demo_ends_with_a_broker_that_may_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_key_of_a_recorded_demo_opens_the_pane_that_it_names() {
     for (demo, key, pane) in [("boot", "2", "┌ 2 Recovery"), ("cluster", "5", "┌ 5 Replicas")] {
         let temp = tempfile::tempdir().unwrap();
@@ -253,6 +258,7 @@ fn open(home: &Path, more: &[&str]) -> Terminal {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lost_tail_of_a_sole_replica_is_accepted_after_the_recovery() {
     let home = sole_replicas();
     let checkpoint = home.path().join("data1/replication-offset-checkpoint");
@@ -268,6 +274,7 @@ fn a_lost_tail_of_a_sole_replica_is_accepted_after_the_recovery() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_startup_problem_is_fixed_before_the_recovery() {
     let home = sole_replicas();
     fs::write(home.path().join("data1/recovery-point-offset-checkpoint"), "0\n2\n").unwrap();
@@ -287,6 +294,7 @@ fn type_version(terminal: &mut Terminal) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unknown_version_is_asked_for_and_the_step_follows() {
     let home = sole_replicas();
     let mut terminal = open(home.path(), &[]);
@@ -301,6 +309,7 @@ fn an_unknown_version_is_asked_for_and_the_step_follows() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_choices_outlast_the_question_for_the_version() {
     let home = sole_replicas();
     let mut terminal = open(home.path(), &[]);
@@ -372,6 +381,7 @@ fn a_full_log_dir_that_is_offline_is_cleaned_up_beside_the_broker() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_full_log_dir_that_is_served_waits_for_kafka_to_remove_deleted_segments() {
     if !inside() {
         return;
@@ -408,6 +418,7 @@ fn dumps(tree: &Tree) -> [bool; 2] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn four_keys_free_a_running_broker_of_a_heap_dump() {
     if !inside() {
         return;
@@ -427,6 +438,7 @@ fn four_keys_free_a_running_broker_of_a_heap_dump() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_the_marked_heap_dump_is_deleted() {
     if !inside() {
         return;

@@ -37,6 +37,7 @@ fn size_after(text: &str, words: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_gives_the_cut_one_count() {
     let home = tempfile::tempdir().unwrap();
     let tree = crate::support::demo::write_only_copy(home.path());
@@ -50,6 +51,7 @@ fn every_command_gives_the_cut_one_count() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_commands_and_the_dashboard_count_the_same_partitions() {
     let home = tempfile::tempdir().unwrap();
     let tree = crate::support::demo::write_only_copy(home.path());
@@ -67,6 +69,7 @@ fn the_commands_and_the_dashboard_count_the_same_partitions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_repeats_the_total_of_preflight_once_a_plan_has_counted_it() {
     let home = tempfile::tempdir().unwrap();
     let tree = crate::support::demo::write_only_copy(home.path());
@@ -79,6 +82,7 @@ fn status_repeats_the_total_of_preflight_once_a_plan_has_counted_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_screen_gives_the_cut_one_count() {
     let (_temp, mut terminal) = demo(&[], SIZE);
     assert_counts_the_cut(&terminal.see("Next: press R"));
@@ -95,6 +99,7 @@ fn every_screen_gives_the_cut_one_count() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bound_stays_a_bound_after_the_job() {
     let home = tempfile::tempdir().unwrap();
     krescue::demo::write_crashed(home.path()).unwrap();
@@ -112,6 +117,7 @@ fn a_bound_stays_a_bound_after_the_job() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_step_the_form_the_plan_and_the_result_free_the_same_size() {
     if !needs_privileges() {
         return;
@@ -154,6 +160,7 @@ fn the_retention_form_and_its_plan_agree() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_shows_its_own_loss_and_folds_the_others() {
     let (_temp, mut terminal) = demo(&[], (80, 24));
     terminal.see("Next: press R");

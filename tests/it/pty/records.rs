@@ -95,6 +95,7 @@ fn enter_leads_from_a_partition_to_a_record_and_esc_leads_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_finding_opens_its_records() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
@@ -106,6 +107,7 @@ fn a_finding_opens_its_records() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_shows_its_records_and_each_esc_goes_one_step_back() {
     let home = tempfile::tempdir().unwrap();
     write_crashed(home.path()).unwrap();
@@ -163,6 +165,7 @@ fn an_offset_a_time_and_a_text_are_found() {
 
 /// The last segment is long enough to be entered through its index, whose entries around the damage are wrong.
 #[test]
+#[ignore = "slow"]
 fn paging_skips_no_record_across_windows_and_damage() {
     let tree = Tree::t4();
     let (mut log, mut index) = (Vec::new(), Vec::new());
@@ -219,6 +222,7 @@ fn an_aborted_record_is_marked() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_records_of_kafka_itself_are_decoded() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (160, 45));

@@ -164,6 +164,7 @@ fn a_forbidden_startup_is_stopped_with_the_key_of_the_next_step() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_flag_the_policy_and_a_demo_forbid_both() {
     let Some(host) = Host::with_unit() else {
         return;

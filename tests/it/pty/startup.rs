@@ -85,6 +85,7 @@ fn the_banner_and_the_commands_agree_on_a_crash_loop() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_banner_stops_restarts_on_a_full_volume_and_waits_once_there_is_space() {
     if !inside() {
         return;

@@ -120,6 +120,7 @@ fn the_first_screen_answers_four_questions_without_a_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recovering_takes_at_most_8_keys() {
     let mut user = User::launch(&["demo"]);
     user.recover();
@@ -131,6 +132,7 @@ fn recovering_takes_at_most_8_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn truncating_takes_at_most_15_keys() {
     let mut user = User::launch(&["demo"]);
     let end = |user: &User| {
@@ -159,6 +161,7 @@ fn truncating_takes_at_most_15_keys() {
 
 /// The recorded leader has other records at these offsets, because it was elected without them.
 #[test]
+#[ignore = "slow"]
 fn a_truncation_promises_no_refetch_of_records_that_diverge_from_the_leader() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (160, 45));
@@ -180,6 +183,7 @@ fn a_truncation_promises_no_refetch_of_records_that_diverge_from_the_leader() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn freeing_500_kib_takes_at_most_15_keys() {
     use std::os::unix::fs::MetadataExt as _;
     let mut user = User::launch(&["demo", "full-disk"]);
@@ -215,6 +219,7 @@ fn previewing_a_retention_of_one_day_takes_at_most_5_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn undoing_takes_at_most_6_keys() {
     let mut user = User::launch(&["demo"]);
     let before = user.segments();

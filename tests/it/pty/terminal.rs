@@ -21,6 +21,7 @@ fn the_manual_shows_the_demo_as_it_is() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_signal_gives_the_terminal_back() {
     for signal in [nix::sys::signal::SIGTERM, nix::sys::signal::SIGHUP] {
         let temp = tempfile::tempdir().unwrap();
@@ -54,6 +55,7 @@ fn any_size_will_do() {
 
 /// A change of size and a key that come together are both taken: the key waits for no further one.
 #[test]
+#[ignore = "slow"]
 fn a_key_typed_while_the_size_changes_is_not_lost() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (80, 24));
@@ -72,6 +74,7 @@ fn a_key_typed_while_the_size_changes_is_not_lost() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_pane_of_a_host_and_of_a_recording_can_be_ascii() {
     for (scenario, ready) in [("crashed", "781 records"), ("cluster", "IN SYNC"), ("boot", "Recovering")] {
         let temp = tempfile::tempdir().unwrap();

@@ -98,6 +98,7 @@ fn dashboard_and_preflight_agree_on_a_clean_host() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dashboard_and_preflight_agree_on_a_torn_tail() {
     let host = Host::recovered("set-aside");
     edit(&host.last_segment("orders-1"), |bytes| {
@@ -119,11 +120,13 @@ fn dashboard_and_preflight_agree_on_a_corrupt_batch_that_kafka_refetches() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dashboard_and_preflight_agree_on_a_corrupt_batch_that_was_left() {
     Host::recovered("leave").assert_both_say("START WITH CARE");
 }
 
 #[test]
+#[ignore = "slow"]
 fn dashboard_and_preflight_agree_on_a_damaged_metadata_log() {
     let host = Host::recovered("set-aside");
     let segment = host.last_segment("__cluster_metadata-0");
@@ -132,6 +135,7 @@ fn dashboard_and_preflight_agree_on_a_damaged_metadata_log() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dashboard_and_preflight_agree_on_a_bad_config() {
     let host = Host::recovered("set-aside");
     edit(&host.path("server.properties"), |text| {
@@ -141,6 +145,7 @@ fn dashboard_and_preflight_agree_on_a_bad_config() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_config_that_breaks_later_withdraws_the_all_clear() {
     let host = Host::recovered("set-aside");
     let mut terminal = host.dashboard(&[]);
@@ -153,6 +158,7 @@ fn a_config_that_breaks_later_withdraws_the_all_clear() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_check_changes_nothing_and_stores_no_plan() {
     if !alone() {
         return;
@@ -173,6 +179,7 @@ fn the_check_changes_nothing_and_stores_no_plan() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_recovery_uses_the_plan_of_the_check() {
     let host = Host::recovered("set-aside");
     edit(&host.last_segment("orders-1"), |bytes| {
@@ -220,6 +227,7 @@ fn endless_scan() -> (Tree, Terminal) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_check_stops_when_the_broker_starts_and_runs_again_when_it_stops() {
     let (tree, mut terminal) = endless_scan();
     let lock = hold_lock(&tree.path("d1"));
@@ -232,6 +240,7 @@ fn the_check_stops_when_the_broker_starts_and_runs_again_when_it_stops() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_for_one_partition_does_not_wait_for_the_check() {
     let (_tree, mut terminal) = endless_scan();
     terminal.type_keys(":truncate t-0 to-offset 3500\r");
@@ -271,6 +280,7 @@ fn preflight_and_verify_can_be_run_from_the_screen() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_read_only_verify_withdraws_the_all_clear() {
     let host = Host::recovered("set-aside");
     edit(&host.path("data1/orders-1").join(file_name(246, "log")), |bytes| bytes[100] ^= 1);
@@ -282,6 +292,7 @@ fn a_read_only_verify_withdraws_the_all_clear() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keys_are_answered_while_a_broker_is_waited_for() {
     let tree = Tree::t4();
     // Each is waited for in turn: together for longer than this test waits for a screen.

@@ -55,6 +55,7 @@ fn wrong_indexes() -> [Vec<u8>; 2] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wrong_index_that_startup_ignores_is_rebuilt_by_a_separate_action() {
     for wrong in wrong_indexes() {
         for tree in [clean(), Tree::t4()] {

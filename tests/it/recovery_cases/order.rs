@@ -147,6 +147,7 @@ fn the_piece_that_replaces_the_original_segment_is_copied_last() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_snapshot_of_a_split_first_segment_is_deleted_before_the_segment() {
     let mut dir = t4();
     dir.files.retain(|name, _| !name.starts_with("0000"));
@@ -186,6 +187,7 @@ fn pieces_with_decreasing_offsets_are_all_copied() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_kept_segment_gets_its_index_before_a_truncation_drops_its_pieces() {
     let mut dir = t4();
     *bytes_of(&mut dir, &log_name(1000)) = batches(&[FAR]);
@@ -217,6 +219,7 @@ fn a_missing_index_is_written_before_a_later_corrupt_one_is_repaired() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_missing_index_is_written_before_a_later_unindexed_segment_becomes_its_piece() {
     let mut dir = t4();
     *bytes_of(&mut dir, &log_name(0)) = batches(&[0, FAR]);

@@ -141,6 +141,7 @@ fn what_cannot_be_split_is_refused_with_its_cause() {
 
 /// In 3.9.1 and 4.4.0, a segment that is split while it is being opened is not marked for deletion.
 #[test]
+#[ignore = "slow"]
 fn a_flushed_segment_that_no_piece_replaces_is_kept() {
     let mut dir = one_segment(1000, &[1020, 1020 + FAR]);
     dir.files.remove(&index_name(1000));

@@ -17,6 +17,7 @@ fn on_demo(home: &std::path::Path, broker: &DemoTree, words: &[&str]) -> RunOutp
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_crashed_demo_loses_no_record_where_kafka_would_lose_205() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_crashed(home.path()).unwrap();
@@ -45,6 +46,7 @@ fn the_crashed_demo_loses_no_record_where_kafka_would_lose_205() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_recovery_with_a_salvage_makes_the_demo_safe_to_start() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();

@@ -63,6 +63,7 @@ fn flip(tree: &Tree, base: i64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_repair_options_together_cost_two_more_passes_over_the_active_segment() {
     let damages: [fn(&mut Vec<u8>); 6] = [
         |log| log[100] ^= 1,
@@ -159,6 +160,7 @@ fn the_total_of_a_scan_does_not_grow_and_its_count_does_not_restart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damage_among_very_many_batches_costs_no_more() {
     let tree = large();
     let mut batch = BatchSpec { records: 1, value_len: 1, ..BatchSpec::new(3000) }.encode();

@@ -84,6 +84,7 @@ fn a_session_that_expires_is_renewed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_request_timeout_may_be_longer_than_the_default() {
     let broker = MockBroker::start(None);
     broker.state().is_silent = true;

@@ -33,6 +33,7 @@ fn the_trust_store_of_the_jvm_is_the_default() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_key_store_gives_a_client_certificate() {
     let (host, broker) = (Host::new(), mutual());
     for file in [

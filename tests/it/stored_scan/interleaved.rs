@@ -39,6 +39,7 @@ fn recovery_from_a_saved_scan_gives_the_files_of_a_full_scan() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn also_where_a_new_file_reuses_an_inode() {
     if !needs_root() || !inside() || !can_mount_image("mkfs.ext4") {
         return;

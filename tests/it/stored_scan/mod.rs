@@ -122,6 +122,7 @@ fn edit(path: &Path) -> File {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_check_a_plan_its_job_and_the_next_check_read_a_torn_segment_once() {
     for hand_over in ["none", "verify", "clean"] {
         let Some(host) = Host::new() else { return };

@@ -64,6 +64,7 @@ fn each_command_says_what_it_skipped_and_like_kafka_skips_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_broken_condition_costs_a_scan() {
     let changes: [fn(&Host, u64); 7] = [
         |host, _| host.shell("cp -p d1/t-0/*3000.log copy && mv copy d1/t-0/*3000.log"),
@@ -124,6 +125,7 @@ fn a_write_that_appends_nothing_is_found() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_saved_scan_outlasts_a_remount_but_not_damage_that_a_full_scan_found() {
     for full_scan in ["scan", "verify", "recover --like-kafka"] {
         let Some(host) = Host::on_image() else { return };
@@ -233,6 +235,7 @@ fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_saved_scan_that_one_user_has_disproved_counts_for_no_other() {
     for (saver, checker, scanner) in [(65534, 0, 65534), (65534, 65534, 0), (0, 0, 65534)] {
         let Some(host) = needs_root().then(Host::new).flatten() else {
@@ -252,6 +255,7 @@ fn a_saved_scan_that_one_user_has_disproved_counts_for_no_other() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stored_scan_that_one_user_has_disproved_counts_for_no_other() {
     for (checker, scanner) in [(0, 65534), (65534, 0)] {
         let Some(host) = Host::on_image() else { return };
@@ -278,6 +282,7 @@ fn a_stored_scan_ends_with_the_saved_scan_that_it_continues() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_saved_scan_of_a_gigabyte_makes_recovery_the_next_step() {
     let Some(host) = Host::new() else { return };
     let advises_recovery = || {

@@ -44,6 +44,7 @@ fn the_limit_stops_a_record_and_outdated_ones_make_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backup_gets_the_space_of_the_records() {
     let Some(host) = with_state_volume("size=160m") else {
         return;

@@ -77,6 +77,7 @@ fn a_name_that_starts_with_a_key_can_be_typed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_long_name_keeps_what_tells_it_apart_even_from_names_that_are_not_on_screen() {
     let name = |(tenant, version)| {
         format!("prod.eu-west-1.payments.authorization.tenant-{tenant:03}.state-changed.enriched.avro.v{version}-3")

@@ -212,6 +212,7 @@ fn another_broker_forwards_a_request_that_got_no_answer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_election_is_sent_once_a_replica_has_returned_or_the_best_one_has_died() {
     let faults: [fn(&mut State, i32, i16) -> bool; 2] = [
         |state, _, key| {
@@ -232,6 +233,7 @@ fn no_election_is_sent_once_a_replica_has_returned_or_the_best_one_has_died() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn more_partitions_are_elected_than_fit_into_one_request() {
     let cluster = Cluster::start(MAX_RECORDS + 1, |_, _, _| false);
     cluster.run(APPLY).exits(0);

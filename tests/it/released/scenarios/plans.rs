@@ -134,6 +134,7 @@ fn a_killed_rebuild_is_listed_and_resumed() {
 
 /// Only a running cluster can prove that these two plans are safe, so the released program applied them.
 #[test]
+#[ignore = "slow"]
 fn a_refetch_and_a_quarantined_replica_are_listed_and_undone() {
     if inside_alone() {
         for archive in archives("live") {

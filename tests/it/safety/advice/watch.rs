@@ -61,6 +61,7 @@ fn failure_code(log: impl AsRef<[u8]>) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_real_fatal_error_is_reported_as_a_kill() {
     let fatal: Vec<_> = logs().iter().filter(|(name, _)| name.contains("-fatal-")).collect();
     assert!(fatal.len() > 30);

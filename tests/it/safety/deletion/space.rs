@@ -78,6 +78,7 @@ fn a_cleanup_reports_a_shortage_only_if_the_verdict_after_it_does() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn startup_needs_no_new_blocks_for_the_files_that_it_replaces() {
     if !inside() {
         return;

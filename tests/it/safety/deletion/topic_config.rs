@@ -96,6 +96,7 @@ fn an_empty_file_is_reported_and_vouches_for_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_reports_an_unused_line() {
     let host = Host::new();
     host.write("topics", "ordres retention.ms=-1\n");

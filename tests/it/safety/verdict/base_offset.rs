@@ -74,16 +74,19 @@ fn each_flip_is_found(segment: i64, recovery_point: i64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_flipped_bit_below_the_recovery_point_is_found() {
     each_flip_is_found(90, 120);
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_flipped_bit_in_a_closed_segment_that_startup_reads_is_found() {
     each_flip_is_found(90, 60);
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_flipped_bit_in_the_active_segment_is_found() {
     each_flip_is_found(120, 120);
 }

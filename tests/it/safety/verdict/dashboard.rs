@@ -104,6 +104,7 @@ fn verifying_one_partition_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_applied_cleanup_keeps_the_verdict() {
     let broker = Crashed::new();
     let mut terminal = open(&broker);
@@ -117,6 +118,7 @@ fn an_applied_cleanup_keeps_the_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_scan_keeps_what_the_preflight_rules_found() {
     let broker = Crashed::recovered();
     // Only a preflight rule reads this file.

@@ -55,6 +55,7 @@ fn a_half_deleted_segment_is_not_missing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_step_of_a_swap_is_harmless() {
     let (tree, kinds) = (Tree::t4_unflushed(), ["log", "index", "timeindex"]);
     let swap = |kind: &str| tree.t0(0, &format!("{kind}.swap"));
@@ -99,6 +100,7 @@ fn a_running_broker_may_be_creating_an_empty_partition_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_recreated_topic_does_not_inherit_the_high_watermark() {
     let tree = Tree::t4();
     let deleted = tree.path(&format!("d1/t-0.{:032x}-delete", 7));
@@ -149,6 +151,7 @@ fn a_clean_stop_needs_no_recovery() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn files_that_change_under_a_live_scan_neither_fake_nor_hide_damage() {
     let tree = Tree::t4();
     tree.add_partition("d1", "u-0", 1);

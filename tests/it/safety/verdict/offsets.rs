@@ -16,6 +16,7 @@ fn every_command_gives_the_offsets_in_json() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_gives_the_offsets_in_text_and_never_zero_records() {
     let broker = Crashed::new();
     for command in ["scan", "verify", "recover", "preflight"] {

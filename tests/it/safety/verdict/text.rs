@@ -24,6 +24,7 @@ fn assert_text(name: &str, broker: &Crashed, arguments: &[&str], exit: i32) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crashed_broker() {
     let broker = Crashed::new();
     assert_text("cli-status", &broker, &["status"], 0);
