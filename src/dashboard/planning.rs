@@ -154,7 +154,7 @@ impl Worker {
         let plan = Arc::new(plan);
         match &self.asked {
             Asked::Plan(request) => {
-                self.emit(Event::Planned { plan, hash, request: request.clone(), unstored, at: now() })
+                self.emit(Event::Planned { plan, hash, request: request.clone(), unstored, at: now() });
             }
             Asked::Form(_) => self.answer(FormAnswer::Recovery { plan, hash, unstored }),
         }

@@ -186,7 +186,7 @@ impl HeaderWalk for SplitWalk {
         }
         match self.indexing {
             SplitIndexing::Batch => {
-                open.index.on_batch(position - open.start, last, timestamp).map_err(|error| full(&error, position))?
+                open.index.on_batch(position - open.start, last, timestamp).map_err(|error| full(&error, position))?;
             }
             SplitIndexing::Chunk => open.index.on_timestamp(timestamp, last),
         }

@@ -116,7 +116,7 @@ impl PlanSummary {
                     self.cut_bytes += step.removed_bytes();
                 }
                 StepAction::Write { .. } | StepAction::CopyPart { .. } | StepAction::Allocate { .. } => {
-                    self.written_files += 1
+                    self.written_files += 1;
                 }
                 _ => {}
             }

@@ -45,7 +45,7 @@ pub(in crate::cli) fn audit(context: &Context, args: &AuditArgs, out: &mut dyn W
         (Some(warning), _) => paragraph(out, 0, output::warning(warning))?,
         _ if !entries.is_empty() => {}
         (None, Some(plan)) => {
-            paragraph(out, 0, format!("The audit log in {state_dir} has no entry for plan {}.", plan.0))?
+            paragraph(out, 0, format!("The audit log in {state_dir} has no entry for plan {}.", plan.0))?;
         }
         (None, None) => paragraph(out, 0, format!("The audit log in {state_dir} has no entries."))?,
     }

@@ -39,7 +39,7 @@ impl Files {
         for (name, bytes) in names_and_sizes.iter().cloned() {
             match PartitionFile::parse(&name) {
                 PartitionFile::Segment { offset, kind: FileKind::Log } => {
-                    files.segments.push(SegmentFile { name, base_offset: offset, bytes, has_index: false })
+                    files.segments.push(SegmentFile { name, base_offset: offset, bytes, has_index: false });
                 }
                 PartitionFile::Segment { offset, kind } => {
                     files.companions.push((offset, kind, name));

@@ -244,7 +244,7 @@ impl JournalContents {
                 self.dirs.entry(dir).or_insert(JournalDir { backups: kept, final_stamps: None });
             }
             JournalLine::LogLeft { dir, partition, stamps } => {
-                self.logs.entry((dir, partition)).or_default().final_stamps = Some(stamps)
+                self.logs.entry((dir, partition)).or_default().final_stamps = Some(stamps);
             }
             JournalLine::DirLeft { dir, stamps } => {
                 self.dirs.entry(dir).or_default().final_stamps = Some(stamps);

@@ -94,7 +94,7 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
             match save.copy(held, &limiter) {
                 Ok(()) => saved.push(held),
                 Err(error) => {
-                    failures.push(format!("{} is not saved: {}.", held.segment.last_path().display(), error.source))
+                    failures.push(format!("{} is not saved: {}.", held.segment.last_path().display(), error.source));
                 }
             }
         }

@@ -142,7 +142,7 @@ fn check_before_planning(inspection: &Inspection, request: &Request, purpose: Pu
         Request::Cleanup { request, choices, beside_broker: true }
             if spares_broker(inspection, request, &choices.rows) => {}
         Request::Cleanup { request, beside_broker: true, .. } => {
-            check_dirs_offline(inspection, &dirs_of_volume(inspection, request.on.as_deref())?)?
+            check_dirs_offline(inspection, &dirs_of_volume(inspection, request.on.as_deref())?)?;
         }
         // A cleanup can be reviewed while the broker is running, and a metadata repair words its own refusal.
         Request::Cleanup { .. } if purpose == Purpose::Review => {}

@@ -105,7 +105,7 @@ pub(crate) fn check_stored(context: &Context, request: &Request, stored: &Stored
             check(plan.accepts_losses() == (*request == Request::AcceptLoss))?;
         }
         Request::Cleanup { beside_broker, .. } => {
-            check(plan.act == PlanKind::CleanUp && plan.undoes.is_none() && plan.beside_broker == *beside_broker)?
+            check(plan.act == PlanKind::CleanUp && plan.undoes.is_none() && plan.beside_broker == *beside_broker)?;
         }
         Request::Move { partition, to } => {
             let to = destination(&inspect_broker_of(context, plan)?, to)?;

@@ -157,7 +157,7 @@ impl<'a> Verification<'a> {
         loop {
             match handle.events().recv_timeout(TICK) {
                 Ok(JobEvent::Finding { log_dir, dir_name: Some(dir_name), finding }) => {
-                    findings.entry((log_dir, dir_name)).or_default().push(finding)
+                    findings.entry((log_dir, dir_name)).or_default().push(finding);
                 }
                 Ok(JobEvent::Log { log_dir, dir_name, state: LogState::Planned | LogState::Left, .. }) => {
                     let key = (log_dir, dir_name);

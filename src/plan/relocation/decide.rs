@@ -186,7 +186,7 @@ fn findings(inputs: &RelocationInputs, removes_target_marker: bool) -> Vec<Findi
         let source = evidence.source(inputs.now);
         match evidence.others_text() {
             Some(others) => {
-                report(FindingCode::OtherReplicas, Severity::Routine, format!("In sync {source}: {others}."))
+                report(FindingCode::OtherReplicas, Severity::Routine, format!("In sync {source}: {others}."));
             }
             None => report(
                 FindingCode::LastInSyncCopy,

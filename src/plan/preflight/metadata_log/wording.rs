@@ -24,7 +24,6 @@ pub(super) fn message(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&P
     text.join(" ")
 }
 
-#[expect(clippy::too_many_lines, reason = "one sentence for each cause")]
 fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
     let version = node.facts.version;
     let is_unknown = is_newer_than_known(version);
