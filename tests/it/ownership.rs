@@ -2,7 +2,7 @@
 
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
@@ -18,6 +18,7 @@ use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::namespace::needs_root;
 use crate::support::program::{program, run_output};
+use crate::support::skip::skip;
 use crate::support::test_host::{NOBODY, program_as};
 use crate::support::volumes::on_another_volume;
 
@@ -44,21 +45,26 @@ fn recover(tree: &Tree) {
     assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
 }
 
+type Attribute = (&'static str, &'static str);
+
+const NOTE: Attribute = ("user.note", "kept");
+const LABEL: Attribute = ("security.selinux", "system_u:object_r:kafka_t:s0");
+
+/// Sets extended attributes, and returns those that this user and this file system allow.
+fn set_attributes(files: &[PathBuf], attributes: &[Attribute]) -> Vec<Attribute> {
+    let set = |&(name, value): &Attribute| {
+        let flags = rustix::fs::XattrFlags::empty();
+        let result = files.iter().try_for_each(|path| rustix::fs::setxattr(path, name, value.as_bytes(), flags));
+        result.inspect_err(|error| skip(&format!("the extended attribute {name}: {error}"))).is_ok()
+    };
+    attributes.iter().copied().filter(set).collect()
+}
+
 #[test]
 fn a_rewritten_file_keeps_its_attributes() {
     let tree = torn();
     let rewritten = [tree.t0(2000, "timeindex"), tree.path("d1/recovery-point-offset-checkpoint")];
-    let mut wanted = vec![("user.note", "kept")];
-    if needs_root() {
-        wanted.push(("security.selinux", "system_u:object_r:kafka_t:s0"));
-        wanted.push(("trusted.note", "kept as well"));
-    }
-    for path in &rewritten {
-        for (name, value) in &wanted {
-            let flags = rustix::fs::XattrFlags::empty();
-            rustix::fs::setxattr(path, *name, value.as_bytes(), flags).unwrap();
-        }
-    }
+    let wanted = set_attributes(&rewritten, &[NOTE, LABEL, ("trusted.note", "kept as well")]);
     let inodes = rewritten.each_ref().map(|path| std::fs::metadata(path).unwrap().ino());
     recover(&tree);
     for (path, inode) in rewritten.iter().zip(inodes) {
@@ -82,16 +88,7 @@ fn undo_restores_file_attributes() {
         tree.t0(3000, "log"),
         tree.path("d1/recovery-point-offset-checkpoint"),
     ];
-    let mut wanted = vec![("user.note", "kept")];
-    if needs_root() {
-        wanted.push(("security.selinux", "system_u:object_r:kafka_t:s0"));
-    }
-    for path in &files {
-        for (name, value) in &wanted {
-            let flags = rustix::fs::XattrFlags::empty();
-            rustix::fs::setxattr(path, *name, value.as_bytes(), flags).unwrap();
-        }
-    }
+    let wanted = set_attributes(&files, &[NOTE, LABEL]);
     // Files cannot be hard-linked back from another file system.
     let Some(elsewhere) = on_another_volume() else {
         return;

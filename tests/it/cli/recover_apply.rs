@@ -50,7 +50,8 @@ pub(super) fn run_suggested(home: &Path, text: &str) -> RunOutput {
 
 #[test]
 fn a_recovery_as_text_leads_through_the_decision_to_the_apply() {
-    let home = tempfile::tempdir().unwrap();
+    // The warning about a state dir that is not persistent takes one of the 40 lines. Here it does on every machine.
+    let home = tempfile::tempdir_in("/dev/shm").unwrap();
     let home = home.path();
     let demo = krescue::demo::write_crashed(home).unwrap();
     let now = demo.now.0.to_string();

@@ -122,12 +122,14 @@ fn a_lost_terminal_ends_the_screen() {
     let status = std::process::Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "pty::terminal::child_that_is_lost", "--ignored", "--nocapture"])
         .env("KRESCUE_TEST_TEMP", temp.path())
-        .status()
-        .unwrap();
+        .output()
+        .unwrap()
+        .status;
     assert_eq!(status.code(), Some(7));
     let pid = std::fs::read_to_string(temp.path().join("pid")).unwrap();
     let end = Instant::now() + TIMEOUT;
-    while Path::new("/proc").join(&pid).exists() {
+    // In a container, no process may be there to reap it.
+    while std::fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|status| !status.contains("(zombie)")) {
         assert!(Instant::now() < end, "process {pid} goes on without a terminal");
         std::thread::sleep(Duration::from_millis(20));
     }

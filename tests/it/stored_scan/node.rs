@@ -22,8 +22,6 @@ use crate::support::random::Random;
 
 const PARTITIONS: usize = 12;
 
-/// Returns the number in an environment variable.
-
 fn krescue(home: &Path, words: &str) -> Command {
     let mut command = program(home);
     command.args(format!("{GLOBAL} --topic-config topics {words} --json").split(' '));

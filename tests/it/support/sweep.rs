@@ -48,9 +48,9 @@ pub(crate) fn cases(all: u32) -> u32 {
 }
 
 /// Returns a [`slice`] of all terminal sizes with these widths and heights.
-pub(crate) fn sizes(widths: &[u16], heights: impl IntoIterator<Item = u16> + Clone) -> Vec<(u16, u16)> {
-    let with_each_height = |&width| heights.clone().into_iter().map(move |height| (width, height));
-    slice(widths.iter().flat_map(with_each_height), 10).collect()
+pub(crate) fn sizes(widths: &[u16], heights: impl IntoIterator<Item = u16>) -> Vec<(u16, u16)> {
+    let with_each_width = |height| widths.iter().map(move |&width| (width, height));
+    slice(heights.into_iter().flat_map(with_each_width), 10).collect()
 }
 
 /// Returns the number in an environment variable.

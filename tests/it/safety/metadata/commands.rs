@@ -150,8 +150,6 @@ fn a_copy_named_with_log_dirs_is_checked_in_place_of_the_configured_log() {
     Found::only(&ran.exits(3)).is(DAMAGED, "loss");
 }
 
-/// The user id of `nobody`.
-
 fn give_to_nobody(path: &Path) {
     lchown(path, Some(NOBODY), Some(NOBODY)).unwrap();
     for entry in fs::read_dir(path).into_iter().flatten() {
