@@ -13,7 +13,7 @@ use crate::support::program::program;
 fn one_pass(tree: &Tree, options: &[&str]) {
     let mut command = program(&tree.path("."));
     command.args(options).args(["prescan", "--json"]);
-    let mut service = command.stdout(Stdio::piped()).spawn().unwrap();
+    let mut service = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     let mut lines = BufReader::new(service.stdout.take().unwrap()).lines();
     let has_passed = lines.any(|it| it.unwrap().contains(r#""kind":"pass""#));
     service.kill().unwrap();

@@ -19,7 +19,8 @@ impl Host {
     fn save_scan(&self) -> u64 {
         let mut command = program(&self.tree.path("."));
         command.args(["prescan", "--json"]).args(GLOBAL.split(' '));
-        let mut child = command.current_dir(self.tree.path(".")).stdout(Stdio::piped()).spawn().unwrap();
+        let mut child =
+            command.current_dir(self.tree.path(".")).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
         let pass = BufReader::new(child.stdout.take().unwrap()).lines().next();
         child.kill().unwrap();
         child.wait().unwrap();

@@ -64,8 +64,7 @@ struct Host {
 /// It is `None` in the shells and tools that a test starts, which see the whole machine.
 static HOST: LazyLock<Option<Host>> = LazyLock::new(|| {
     let program = std::env::current_exe().ok()?;
-    let program = program.file_name()?.to_str()?;
-    (program.starts_with("krescue") || program.starts_with("it-")).then(|| Host {
+    program.file_name()?.to_str()?.starts_with("krescue").then(|| Host {
         paths: split_paths(&var_os("TEST_HOST_PATHS").unwrap()).collect(),
         temp_dir: var_os("TEST_HOST_TEMP_DIR").unwrap().into(),
         pid: var("TEST_HOST_PID").unwrap().parse().unwrap(),
