@@ -68,6 +68,10 @@ pub(crate) fn start_stop_ban() -> Option<String> {
 
 /// Returns why `what` is forbidden. A policy that cannot be read may forbid it.
 fn ban(what: &str, rule: fn(Rules) -> Option<Rule<()>>) -> Option<String> {
+    // Unit tests open the dashboard in their own process, and must not depend on the policy of the machine.
+    if cfg!(test) {
+        return None;
+    }
     let rules = read_rules(Path::new(super::SYSTEM_FILE).parent()?);
     if let Some(why) = &rules.policy.broken {
         return Some(format!("the host's policy is unknown: {why}"));

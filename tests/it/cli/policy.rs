@@ -10,10 +10,8 @@ use crate::support::program::{RunOutput, run};
 /// Makes `/etc/krescue/policy.toml`, in the namespace only.
 fn policy(text: &str) {
     let dir = Path::new("/etc/krescue");
-    if !dir.exists() {
-        mount_tmpfs(Path::new("/etc"), "size=1m");
-        std::fs::create_dir(dir).unwrap();
-    }
+    mount_tmpfs(Path::new("/etc"), "size=1m");
+    std::fs::create_dir(dir).unwrap();
     std::fs::write(dir.join("policy.toml"), text).unwrap();
 }
 

@@ -63,8 +63,10 @@ impl Host {
             text = text.replace(&hash[..8], "HASH");
             text = text.replace(&format!("broker 1 on {host}"), "broker 1 on HOST");
         }
+        // The state dir gets a warning if the tests run on a tmpfs.
+        let lines = text.lines().filter(|line| !line.starts_with("warning: the state dir"));
         // The first column of `volumes` is as wide as the temporary path.
-        let lines = text.lines().map(|line| match line.strip_prefix("LOG DIR") {
+        let lines = lines.map(|line| match line.strip_prefix("LOG DIR") {
             Some(rest) => format!("LOG DIR       {}\n", rest.trim_start()),
             None => line.to_owned() + "\n",
         });
