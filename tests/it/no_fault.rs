@@ -13,8 +13,7 @@ use crate::support::alarms::Moment;
 use crate::support::fixture::{TOPIC_ID, Tree, file_name, modified, set_modified};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::ports::stop_listening;
-use crate::support::program::program;
-use crate::support::program::{RunOutput, run};
+use crate::support::program::{RunOutput, program, run};
 use crate::support::sweep;
 
 /// One node of an unpacked state.

@@ -9,8 +9,7 @@ use super::broker::{Broker, delete_segment};
 use super::damage::damage;
 use crate::live::leaders::{assign, leaderless};
 use crate::live::scripted::Scripted;
-use crate::support::program::open_terminal;
-use crate::support::program::run;
+use crate::support::program::{open_terminal, run};
 use crate::support::random::Random;
 use crate::support::sweep;
 

@@ -99,7 +99,7 @@ fn a_damaged_metadata_log_lets_nothing_pass_as_harmless() {
 fn the_limits_of_the_broker_need_known_and_valid_topic_overrides() {
     let tree = Tree::t4();
     tree.write("d1/.kafka_cleanshutdown", "");
-    tree.write("server.properties", "log.retention.hours=1\n");
+    tree.write("server.properties", "log.dirs=d1\nlog.retention.hours=1\n");
     tree.write("topics", "t retention.ms=forever\n");
     let words = "--past-retention --config server.properties --log-dirs d1 --apply --yes-to-all";
     let with_topics = format!("{words} --topic-config topics");

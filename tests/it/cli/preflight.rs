@@ -303,6 +303,8 @@ fn the_owner_of_a_link_is_not_changed() {
     assert!(ran.err.contains("is a symbolic link"), "{}", ran.err);
     let mode = fs::metadata(&elsewhere).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o555);
+    // Otherwise only root could remove the tree.
+    fs::set_permissions(&elsewhere, fs::Permissions::from_mode(0o755)).unwrap();
 }
 
 #[test]

@@ -10,8 +10,7 @@ use krescue::demo::{DemoTree, LargeSpec, write_crashed, write_full_disk, write_l
 use krescue::engine::{PlanSpec, start_plan};
 use krescue::plan::{RecoveryPlan, Verdict};
 
-use crate::support::namespace::inside;
-use crate::support::namespace::{alone, is_alone, run_again};
+use crate::support::namespace::{alone, inside, is_alone, run_again};
 use crate::support::program::run;
 use crate::support::skip::skip;
 

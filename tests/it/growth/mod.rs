@@ -15,8 +15,7 @@ use cases::{CHANGES, DAMAGE, INSPECTIONS, MIRROR, PLANS};
 use clusters::Shape;
 use tempfile::TempDir;
 
-use crate::support::test_host::preload;
-use crate::support::test_host::{BINARY, isolated};
+use crate::support::test_host::{BINARY, isolated, preload};
 use crate::support::volumes::fast_tempdir;
 
 /// What `support/counting_libc.rs` counts, and by how much each count may grow. Sorting and searching trees add a

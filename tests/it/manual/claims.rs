@@ -13,8 +13,7 @@ use super::shell_lines;
 use crate::support::apply::copy_tree;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::program;
-use crate::support::program::run;
+use crate::support::program::{program, run};
 use crate::support::test_host::for_terminal;
 
 const COMMANDS: &str = include_str!("../../../docs/commands.md");

@@ -9,8 +9,7 @@ use super::boot_in;
 use crate::relocation::Host;
 use crate::support::apply::apply;
 use crate::support::memory_t4::inputs;
-use crate::support::power_cut::CUTS_ONE_IN;
-use crate::support::power_cut::{Files, RecordingStorage};
+use crate::support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
 use crate::support::sweep;
 
 /// Returns the `.log` files of `t-0` in a log dir.

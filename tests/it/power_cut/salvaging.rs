@@ -7,8 +7,7 @@ use super::{boot, log};
 use crate::salvage::{damaged, spec};
 use crate::support::apply::{apply, copy_tree, stored};
 use crate::support::memory_t4::inputs;
-use crate::support::power_cut::CUTS_ONE_IN;
-use crate::support::power_cut::RecordingStorage;
+use crate::support::power_cut::{CUTS_ONE_IN, RecordingStorage};
 use crate::support::sweep;
 use crate::support::volumes::fast_tempdir;
 

@@ -12,8 +12,7 @@ use super::{boot_in, same};
 use crate::support::apply::{apply, copy_tree, stored};
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::memory_t4::inputs;
-use crate::support::power_cut::CUTS_ONE_IN;
-use crate::support::power_cut::{Files, RecordingStorage};
+use crate::support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
 use crate::support::sweep;
 use crate::support::volumes::on_another_volume;
 

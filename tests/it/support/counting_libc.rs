@@ -22,14 +22,7 @@ unsafe extern "C" {
     fn getenv(name: *const c_char) -> *const c_char;
     fn open(path: *const c_char, flags: c_int, ...) -> c_int;
     fn close(fd: c_int) -> c_int;
-    fn mmap(
-        at: usize,
-        len: usize,
-        protection: c_int,
-        flags: c_int,
-        fd: c_int,
-        offset: i64,
-    ) -> *mut AtomicU64;
+    fn mmap(at: usize, len: usize, protection: c_int, flags: c_int, fd: c_int, offset: i64) -> *mut AtomicU64;
     fn abort() -> !;
 }
 

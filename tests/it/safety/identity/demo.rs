@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use crate::support::program::open_terminal;
-use crate::support::program::{RunOutput, run};
+use crate::support::program::{RunOutput, open_terminal, run};
 use crate::support::terminal::Terminal;
 
 const REFUSAL: &str = "a demo never opens a network connection";

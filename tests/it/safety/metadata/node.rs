@@ -20,7 +20,6 @@ pub(super) struct Node {
     pub(super) log: Log,
     /// The value of `--kafka-version`.
     pub(super) release: Option<&'static str>,
-
     /// Stand-ins for other voters that refuse connections.
     refusing: Vec<TcpSocket>,
 }
@@ -76,16 +75,14 @@ impl Node {
     }
 
     fn other_voter(&mut self, is_up: bool) -> String {
-        let address = if is_up {
-            Ok(closing_port())
-        } else {
-            let socket = TcpSocket::new_v4().unwrap();
-            socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-            let address = socket.local_addr();
-            self.refusing.push(socket);
-            address
-        };
-        address.unwrap().to_string()
+        if is_up {
+            return closing_port().to_string();
+        }
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let address = socket.local_addr().unwrap();
+        self.refusing.push(socket);
+        address.to_string()
     }
 
     /// Writes `server.properties`. `more` holds the quorum settings and any further lines.
