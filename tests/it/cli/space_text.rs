@@ -28,6 +28,8 @@ impl Host {
         let crashed_at = krescue::demo::write_crashed(demo.path()).unwrap().now.0;
         let volume = home.path().join("volume");
         mount_tmpfs(&volume, "size=16m");
+        // The warning about a state dir on a tmpfs takes one of the 40 lines. This way it does on every machine.
+        mount_tmpfs(&home.path().join("state"), "");
         for dir in ["data1", "data2"] {
             copy_tree(&demo.path().join(dir), &volume.join(dir));
         }
@@ -63,7 +65,6 @@ impl Host {
             text = text.replace(&hash[..8], "HASH");
             text = text.replace(&format!("broker 1 on {host}"), "broker 1 on HOST");
         }
-        // The state dir gets a warning if the tests run on a tmpfs.
         let lines = text.lines().filter(|line| !line.starts_with("warning: the state dir"));
         // The first column of `volumes` is as wide as the temporary path.
         let lines = lines.map(|line| match line.strip_prefix("LOG DIR") {
