@@ -142,7 +142,7 @@ fn a_record_of_another_version_or_of_other_index_settings_is_replaced() {
     host.assert_scanned_once();
     host.tree.edit(&host.records()[0], |bytes| bytes[7] += 1);
     host.assert_scanned_once();
-    host.tree.write("server.properties", "node.id=1\nlog.index.interval.bytes=50000\n");
+    host.tree.write("server.properties", "log.dirs=d1\nnode.id=1\nlog.index.interval.bytes=50000\n");
     assert_eq!(host.passes("recover --config server.properties"), 1);
     assert!(len_of(&host.records()[0]) < 2500);
 }
