@@ -21,7 +21,7 @@ pub(crate) type Files = BTreeMap<PathBuf, Vec<u8>>;
 /// A page of the page cache: what a disk writes as a whole.
 const PAGE: usize = 4096;
 
-/// `cargo test` tries this share of the ways in which the pending changes can be lost, and at least one at each change.
+/// After each change, `cargo test` tries one in this many ways to lose the unsynced changes, and at least one.
 pub(crate) const CUTS_ONE_IN: usize = 18;
 
 type Id = usize;

@@ -69,7 +69,7 @@ pub(crate) fn program_as(user: u32, home: &Path) -> Command {
     setpriv
 }
 
-/// Returns krescue as a user whom file modes bind: `nobody` instead of root, and otherwise the caller.
+/// Returns krescue without root's rights. Root runs it as the user `nobody`.
 pub(crate) fn unprivileged_program(home: &Path) -> Command {
     if nix::unistd::geteuid().is_root() { program_as(NOBODY, home) } else { command(BINARY, home) }
 }
