@@ -305,7 +305,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn properties_round_trip(entries in prop::collection::vec(any::<(String, String)>(), 0..10)) {
+        fn properties_round_trip(entries: Vec<(String, String)>) {
             let latin = |text: String| text.chars().filter(|it| *it < '\u{80}').collect::<String>();
             let entries: Vec<_> = entries.into_iter().map(|(k, v)| (latin(k), latin(v))).collect();
             let properties = Properties {
