@@ -14,6 +14,7 @@ use super::state::forms::{AdminCheck, BrokerResults, ClusterChange, ClusterRevie
 use super::state::free_space::FreeFacts;
 use super::state::lifecycle::Lifecycle;
 use super::{Effect, Event};
+use crate::plan::cleanup::BackupPlace;
 use crate::plan::volumes::Pressure;
 use crate::plan::{ClusterRequest, LivePlan};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
@@ -69,8 +70,7 @@ pub(crate) enum AppEvent {
     CleanupCandidates(Arc<CleanupCandidates>),
     CleanupAlternatives(Box<FreeOffer>),
     FreeFacts(Box<FreeFacts>),
-    /// The bytes that the backup of a cleanup of all log dirs may take.
-    BackupSpace(u64),
+    BackupPlace(BackupPlace),
 }
 
 impl From<Event> for AppEvent {
@@ -87,7 +87,7 @@ impl From<Event> for AppEvent {
             Event::VolumeUpdate(update) => match *update {
                 VolumeUpdate::Candidates(candidates) => Self::CleanupCandidates(candidates),
                 VolumeUpdate::Alternatives(offer) => Self::CleanupAlternatives(offer),
-                VolumeUpdate::BackupSpace(bytes) => Self::BackupSpace(bytes),
+                VolumeUpdate::BackupSpace(free) => Self::BackupPlace(BackupPlace { free, log_dirs: Vec::new() }),
                 update => released(Event::VolumeUpdate(Box::new(update))),
             },
             event => released(event),

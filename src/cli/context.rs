@@ -38,6 +38,9 @@ impl Context {
         let log_dirs = settings.log_dirs.iter().flat_map(|dirs| &dirs.value);
         let others = settings.config.iter().chain(&settings.state_dir);
         demo_folder::disable_network_inside(log_dirs.chain(others.map(|path| &path.value)));
+        if let Some(state_dir) = &settings.state_dir {
+            demo_folder::confine_by_state_dir(&state_dir.value);
+        }
         let mut this = Self {
             settings,
             now: global.now.unwrap_or_else(clock::now),

@@ -12,6 +12,16 @@ pub(crate) const METADATA_VERSION: &str = "metadata.version";
 /// The feature that versions the quorum protocol. Level 1 is a dynamic quorum.
 pub(crate) const KRAFT_VERSION: &str = "kraft.version";
 
+/// Checks whether a feature is one that only Confluent Server has. That distribution also has records of its own.
+pub(crate) fn is_vendor_feature(name: &str) -> bool {
+    name.starts_with("confluent.")
+}
+
+/// Checks whether a feature versions the metadata records. Confluent Server sets its own in place of Kafka's.
+pub(crate) fn is_metadata_version(name: &str) -> bool {
+    name.strip_prefix("confluent.").unwrap_or(name) == METADATA_VERSION
+}
+
 /// The major and minor number of a release. Patch releases add no feature level.
 type Series = (u16, u16);
 

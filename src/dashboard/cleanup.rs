@@ -11,7 +11,7 @@ use super::request::is_beside_broker;
 use crate::app::state::free_space::FreeFacts;
 use crate::app::{AppEvent, Event};
 use crate::ops::broker::Inspection;
-use crate::ops::cleanup::{CleanupInspection, backup_space, dirs_of_volume, is_served, live_ways};
+use crate::ops::cleanup::{CleanupInspection, backup_place, dirs_of_volume, is_served, live_ways};
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::Choices;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
@@ -84,7 +84,7 @@ fn facts(context: &Context, inspection: &Inspection, dir: &Path, amount: Amount)
     Ok(FreeFacts {
         dir: dir.to_owned(),
         real_dirs: dirs.iter().filter_map(real).collect(),
-        backup_space: backup_space(context, inspection, &dirs),
+        backup_space: backup_place(context, inspection).space_for(&dirs),
         amount,
         live: live.transpose()?,
     })

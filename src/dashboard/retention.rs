@@ -10,7 +10,7 @@ use super::live::with_cluster;
 use crate::app::state::RetentionFacts;
 use crate::app::{AppEvent, Event};
 use crate::ops::broker::{Inspection, Presence};
-use crate::ops::cleanup::backup_space;
+use crate::ops::cleanup::backup_place;
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::retention::{HostLogs, read_logs_with_answers};
 use crate::ops::{Context, OpError};
@@ -20,8 +20,7 @@ pub(super) fn read_retention(context: &Arc<Context>, opened: Opened, messages: &
     let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let inspection = opened.for_pane();
-        let space = backup_space(&context, &inspection, &inspection.log_dirs);
-        let _ = listener.send(Message::of(AppEvent::BackupSpace(space)));
+        let _ = listener.send(Message::of(AppEvent::BackupPlace(backup_place(&context, &inspection))));
         let is_wanted = || !listener.is_closed();
         let (answer, failure) = match &inspection.presence {
             Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => (None, None),

@@ -1,4 +1,4 @@
-//! The simulated volumes of the default, retention and full-disk demos.
+//! The simulated volumes of the demos, which keep the disks of this host out of sight.
 
 use std::path::Path;
 

@@ -1,4 +1,5 @@
-//! The replacements for `std::fs` with which krescue changes any file. They resolve paths as `links.rs` describes.
+//! The replacements for `std::fs` with which krescue changes any file. They resolve paths as `links.rs` describes, and
+//! keep a demo inside its folder.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -15,12 +16,19 @@ use rustix::fs::{Access, fstat};
 
 use super::links::{Place, is_roots_alone, is_symlink, path_of};
 use super::ownership::Ownership;
+use super::session::{Changed, check_confinement};
 use super::user::User;
 
 /// The mode of a file that only its owner may use.
 pub(crate) const PRIVATE: u32 = 0o600;
 /// The mode of a file whose rights the umask decides.
 pub(crate) const SHARED: u32 = 0o666;
+
+/// Resolves the path of a change.
+pub(super) fn place_to_change(path: &Path, changed: Changed) -> io::Result<Place> {
+    check_confinement(path, changed)?;
+    Place::of(path)
+}
 
 /// Opens a file or a directory for reading. It does not wait for the writer of a FIFO.
 pub(crate) fn open(path: &Path) -> io::Result<File> {
@@ -29,27 +37,27 @@ pub(crate) fn open(path: &Path) -> io::Result<File> {
 
 /// Opens an existing file for reading and writing.
 pub(crate) fn edit(path: &Path) -> io::Result<File> {
-    Place::of(path)?.open(OFlag::O_RDWR | OFlag::O_NONBLOCK, 0)
+    place_to_change(path, Changed::Target)?.open(OFlag::O_RDWR | OFlag::O_NONBLOCK, 0)
 }
 
 /// Opens a file for reading and appending. A new one is private.
 pub(crate) fn append(path: &Path) -> io::Result<File> {
-    Place::of(path)?.open(OFlag::O_RDWR | OFlag::O_APPEND | OFlag::O_CREAT, PRIVATE)
+    place_to_change(path, Changed::Target)?.open(OFlag::O_RDWR | OFlag::O_APPEND | OFlag::O_CREAT, PRIVATE)
 }
 
-/// Opens a file, a pipe or a terminal only for appending. A new file is private.
+/// Opens the `--log-file` only for appending, also in a demo. It can be a pipe or a terminal. A new file is private.
 pub(crate) fn append_output(path: &Path) -> io::Result<File> {
     Place::of(path)?.open(OFlag::O_WRONLY | OFlag::O_APPEND | OFlag::O_CREAT, PRIVATE)
 }
 
 /// Creates a file that must not exist yet.
 pub(crate) fn create_new(path: &Path, mode: u32) -> io::Result<File> {
-    Place::of(path)?.open(OFlag::O_RDWR | OFlag::O_CREAT | OFlag::O_EXCL, mode)
+    place_to_change(path, Changed::Name)?.open(OFlag::O_RDWR | OFlag::O_CREAT | OFlag::O_EXCL, mode)
 }
 
 /// Creates or empties a file. A link of that name is replaced, and its target stays as it is.
 pub(crate) fn create(path: &Path, mode: u32) -> io::Result<File> {
-    create_at(&mut Place::of(path)?, mode)
+    create_at(&mut place_to_change(path, Changed::Name)?, mode)
 }
 
 fn create_at(place: &mut Place, mode: u32) -> io::Result<File> {
@@ -68,7 +76,7 @@ fn create_at(place: &mut Place, mode: u32) -> io::Result<File> {
 
 /// Works like [`create`], and applies `owner`.
 pub(super) fn create_for(path: &Path, owner: &Ownership) -> io::Result<File> {
-    let mut place = Place::of(path)?;
+    let mut place = place_to_change(path, Changed::Name)?;
     let file = create_at(&mut place, owner.mode & 0o777)?;
     check_owned(&mut place, &file)?;
     owner.apply(&file)?;
@@ -77,7 +85,7 @@ pub(super) fn create_for(path: &Path, owner: &Ownership) -> io::Result<File> {
 
 /// Opens a file or a directory in order to change its owner, mode or times.
 pub(super) fn open_attributes(path: &Path, flags: OFlag) -> io::Result<File> {
-    let mut place = Place::of(path)?;
+    let mut place = place_to_change(path, Changed::Target)?;
     let file = place.open(flags | OFlag::O_RDONLY | OFlag::O_NONBLOCK, 0)?;
     check_owned(&mut place, &file)?;
     Ok(file)
@@ -95,14 +103,15 @@ fn check_owned(place: &mut Place, file: &File) -> io::Result<()> {
 
 /// Checks, without a change, that no link rules out a new owner for `path`.
 pub(crate) fn check_attributes(path: &Path) -> io::Result<()> {
-    let mut place = Place::of(path)?;
+    let mut place = place_to_change(path, Changed::Target)?;
     let entry = place.follow(true)?.ok_or(Errno::ENOENT)?;
     check_owned(&mut place, &entry.into())
 }
 
 /// Checks, without a change, that `path` can be used as `wanted`. Only a directory can be searched.
 pub(crate) fn check_access(path: &Path, wanted: Access) -> io::Result<()> {
-    let mut place = Place::of(path)?;
+    let mut place =
+        if wanted.contains(Access::WRITE_OK) { place_to_change(path, Changed::Target)? } else { Place::of(path)? };
     let entry = place.follow(!wanted.contains(Access::EXEC_OK))?.ok_or(Errno::ENOENT)?;
     if wanted.contains(Access::WRITE_OK) {
         place.find_hard_link(&fstat(entry)?)?;
@@ -175,7 +184,7 @@ pub(super) fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Makes a call that changes names in two directories.
 fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) -> io::Result<()> {
-    let (mut from, mut to) = (Place::of(from)?, Place::of(to)?);
+    let (mut from, mut to) = (place_to_change(from, Changed::Name)?, place_to_change(to, Changed::Name)?);
     // A user may change every name in their own directory, so root can link a file from there into its quarantine.
     for place in [&mut from, &mut to].into_iter().filter(|it| it.link.is_some()) {
         let owner = place.dir_stat()?.st_uid;
@@ -192,7 +201,7 @@ fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) 
 pub(crate) fn copy_link(from: &Path, to: &Path) -> io::Result<()> {
     let old = Place::of(from)?.open(OFlag::O_PATH | OFlag::O_NOFOLLOW, 0)?;
     let (owner, target) = (fstat(&old)?, nix::fcntl::readlinkat(&old, "")?);
-    let place = Place::of(to)?;
+    let place = place_to_change(to, Changed::Name)?;
     let create = || Ok(symlinkat(target.as_os_str(), place.dir(), &place.name)?);
     if !rustix::process::geteuid().is_root() || owner.st_uid == 0 || place.link.is_some() {
         return place.run(create);
@@ -208,19 +217,19 @@ pub(crate) fn copy_link(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Deletes a file, or only the link of that name.
 pub(crate) fn remove_file(path: &Path) -> io::Result<()> {
-    Place::of(path)?.call(|dir, name| unlinkat(dir, name, UnlinkatFlags::NoRemoveDir))
+    place_to_change(path, Changed::Name)?.call(|dir, name| unlinkat(dir, name, UnlinkatFlags::NoRemoveDir))
 }
 
 /// Deletes an empty directory, or only the link of that name.
 pub(crate) fn remove_dir(path: &Path) -> io::Result<()> {
-    let place = Place::of(path)?;
+    let place = place_to_change(path, Changed::Name)?;
     let flag = if is_symlink(&place.stat()?) { UnlinkatFlags::NoRemoveDir } else { UnlinkatFlags::RemoveDir };
     place.call(|dir, name| unlinkat(dir, name, flag))
 }
 
 /// Deletes a directory with its contents. It follows no link of that name, and none inside.
 pub(crate) fn remove_dir_all(path: &Path) -> io::Result<()> {
-    let place = Place::of(path)?;
+    let place = place_to_change(path, Changed::Name)?;
     let pinned = match place.dir().as_raw_fd() {
         nix::libc::AT_FDCWD => place.name.clone(),
         _ => path_of(place.dir()).join(&place.name),
@@ -230,7 +239,7 @@ pub(crate) fn remove_dir_all(path: &Path) -> io::Result<()> {
 
 /// Creates a directory that must not exist yet.
 pub(crate) fn create_dir(path: &Path, mode: u32) -> io::Result<()> {
-    Place::of(path)?.call(|dir, name| mkdirat(dir, name, Mode::from_bits_truncate(mode)))
+    place_to_change(path, Changed::Name)?.call(|dir, name| mkdirat(dir, name, Mode::from_bits_truncate(mode)))
 }
 
 /// Creates a directory and its parents where they are missing.

@@ -11,7 +11,7 @@ use nix::libc;
 use super::error::{DiskAction, DiskError};
 use super::files;
 use super::hang::{Care, guarded};
-use super::ownership::Ownership;
+use super::new_owner::NewOwner;
 use super::session::check_writable;
 use super::storage::Storage;
 
@@ -66,13 +66,18 @@ impl Drop for LogDirLock {
 }
 
 impl LogDirLock {
-    /// Acquires a log dir's lock, or reports its holder. A missing lock file is created with the owner of
-    /// `meta.properties`.
+    /// Acquires a log dir's lock, or reports its holder. A missing lock file is created for the user that the log dir's
+    /// files show.
     pub fn acquire(storage: &dyn Storage, dir: &Path) -> Result<Self, LockError> {
+        Self::acquire_for(storage, dir, NewOwner::default())
+    }
+
+    /// Works like [`Self::acquire`], and creates a missing lock file for `owner`.
+    pub(crate) fn acquire_for(storage: &dyn Storage, dir: &Path, owner: NewOwner) -> Result<Self, LockError> {
         let path = dir.join(LOCK_FILE);
         check_writable(DiskAction::Lock, &path)?;
         if matches!(storage.stat(&path), Err(error) if error.is_not_found()) {
-            storage.write_file(&path, b"", &lock_owner(dir)?)?;
+            storage.write_file(&path, b"", &owner.of_new_file(dir)?)?;
         }
         let file = files::edit(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         // An open-file-description lock: it conflicts with Java's, and is not lost when another descriptor closes.
@@ -131,12 +136,6 @@ fn holder_of(file: &File) -> Option<u32> {
         Ok(LockState::Held { pid }) => pid,
         _ => None,
     }
-}
-
-fn lock_owner(dir: &Path) -> Result<Ownership, DiskError> {
-    Ownership::of(&dir.join("meta.properties"))
-        .or_else(|_| Ownership::of(dir))
-        .map_err(DiskError::of(DiskAction::Stat, dir))
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "the constants are at most 2")]

@@ -10,7 +10,9 @@ use nix::fcntl::{OFlag, openat};
 use nix::sys::stat::Mode;
 use nix::unistd::{UnlinkatFlags, geteuid, unlinkat};
 
-use super::links::{Place, path_of};
+use super::files::place_to_change;
+use super::links::path_of;
+use super::session::Changed;
 
 /// An open directory that belongs to one user, and that no other may write to. A rename does not affect it.
 #[derive(Debug)]
@@ -27,7 +29,7 @@ impl PrivateDir {
     /// Opens a directory of any user. The files of another user can only be read and deleted.
     pub(crate) fn of_user(path: &Path, owner: u32) -> io::Result<Self> {
         let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW;
-        let dir = private(Place::of(path)?.open(flags, 0)?, owner)?;
+        let dir = private(place_to_change(path, Changed::Name)?.open(flags, 0)?, owner)?;
         Ok(Self { dir, owner })
     }
 

@@ -50,7 +50,10 @@ impl SimulatedVolume {
     }
 
     pub(super) fn space(&self) -> VolumeSpace {
-        let free = self.capacity.saturating_sub(tree_usage(&self.dir).allocated);
+        let inner = VOLUMES.get().into_iter().flatten().filter(|it| it.capacity > 0);
+        let inner = inner.filter(|it| it.dir != self.dir && it.dir.starts_with(&self.dir));
+        let elsewhere: u64 = inner.map(|it| tree_usage(&it.dir).allocated).sum();
+        let free = self.capacity.saturating_sub(tree_usage(&self.dir).allocated.saturating_sub(elsewhere));
         VolumeSpace {
             total: self.capacity,
             free,

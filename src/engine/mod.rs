@@ -29,6 +29,7 @@ mod survey;
 
 pub(crate) use apply::obstacles::{Obstacle, Shortage, check_obstacles};
 pub use apply::run::apply_here;
+pub(crate) use apply::unchanged::is_failed_dir;
 pub use audit::audit_file::{AUDIT_FILE, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, read_audit};
 pub(crate) use audit::audit_file::{AuditRecord, read_audit_records, read_standing_records};
 pub use audit::job_audit::audit_refusal;
@@ -41,6 +42,7 @@ pub(crate) use export::{
     Part as ExportPart, RecordLines, SkipReason, Skipped,
 };
 pub(crate) use job::handle::set_job_log_file;
+pub(crate) use job::handle::start_job_for;
 pub use job::handle::{
     BriefEvent, JOB_SUBCOMMAND, JobHandle, JobState, JobSummary, Tail, interrupted_clock, list_jobs, request_stop,
     start_job,

@@ -51,7 +51,7 @@ pub(crate) use supervisor::unit_state::{DependencyFault, UnitState, is_start_lim
 pub use supervisor::{Cgroup, KernelKill, Supervision, UnitLimits, supervision_of};
 pub use time_span::seconds_of;
 pub use unit::{BrokerUnit, USUAL_CONFIGS, find_units, usual_configs};
-pub(crate) use unit::{read_text, unit_starts};
+pub(crate) use unit::{ContainerName, ContainerUnit, read_text, unit_starts};
 pub(crate) use unit_hold::UnitCommands;
 pub use unit_setting::{UnitSetting, unit_setting};
 

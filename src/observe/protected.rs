@@ -3,6 +3,8 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use crate::client::network;
+
 /// Checks that `path` exists, and that only root and the current user can change it or replace it.
 ///
 /// Root's group is not trusted: several images and packages put the broker's user in it.
@@ -21,7 +23,12 @@ pub(crate) fn is_protected(path: &Path) -> bool {
 }
 
 /// Finds a protected program in `PATH`, which often has a directory of the broker's user.
+///
+/// A demo finds none, because these programs reach the services of the real host.
 pub(crate) fn protected_program(name: &str) -> Option<PathBuf> {
+    if network::disabled().is_some() {
+        return None;
+    }
     let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
     let mut files = std::env::split_paths(&path).map(|dir| dir.join(name));
     files.find(|it| it.is_file() && is_protected(it))

@@ -23,6 +23,9 @@ pub(crate) fn headline(node: &LocalNode, advice: Advice, is_quiet: bool) -> &'st
         MetadataStartup::Starts if advice == Advice::None => "The node will start with all its metadata.",
         MetadataStartup::Starts => "The node will start, but some of its partitions are stray or will be.",
         MetadataStartup::Refetches => "The node will fetch the missing metadata from the quorum leader.",
+        MetadataStartup::Unknown if node.diagnosis.is_of_vendor => {
+            "NOT CHECKED: krescue does not understand the metadata of Confluent Server."
+        }
         MetadataStartup::Unknown => "It is unknown what the node will do with its metadata log.",
         MetadataStartup::MayLoseMetadata => "START WITH CARE: the node may have lost metadata.",
         MetadataStartup::LosesMetadata => "DO NOT START: the node would lose metadata.",
@@ -61,7 +64,9 @@ pub(crate) fn rows(node: &LocalNode) -> Vec<(&'static str, String)> {
         let end = node.records.end;
         rows.push(("End", format!("Offset {} in epoch {}", text::offset(end.offset), end.epoch)));
     }
-    if node.check_understood().is_err() {
+    if node.diagnosis.is_of_vendor {
+        rows.push(("Repairs", "None: this is the metadata of Confluent Server".to_owned()));
+    } else if node.check_understood().is_err() {
         let text = "Only those that write no records: krescue does not know this release or one of its records";
         rows.push(("Repairs", text.to_owned()));
     }

@@ -107,7 +107,7 @@ fn make_repeatable(state: &mut State, message: &mut Message) -> bool {
             Event::Volumes(_) | Event::VolumeUpdate(_) | Event::Retention(_) => return false,
             _ => {}
         },
-        Message::Event(AppEvent::BackupSpace(_) | AppEvent::Pressures(_)) => return false,
+        Message::Event(AppEvent::BackupPlace(_) | AppEvent::Pressures(_)) => return false,
         _ => {}
     }
     true

@@ -79,7 +79,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::CleanupCandidates(candidates) => free_space::on_candidates(state, candidates),
         AppEvent::CleanupAlternatives(offer) => free_space::on_alternatives(state, *offer),
         AppEvent::FreeFacts(facts) => free_space::on_facts(state, *facts, effects),
-        AppEvent::BackupSpace(bytes) => state.view.segments.backup_space = Some(bytes),
+        AppEvent::BackupPlace(place) => state.view.segments.backup_place = Some(place),
     }
     viewer::after_event(state, effects);
     forms::after_event(state, effects);

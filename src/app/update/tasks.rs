@@ -14,6 +14,10 @@ pub(super) fn run(state: &mut State, task: Task, effects: &mut Effects) {
     match task {
         Task::Records(partition, place) => viewer::open_at(state, partition, &place, effects),
         Task::Export(partition, from) => viewer::open_export(state, partition, from, effects),
+        // The command would inspect this host, which is not the one on screen.
+        Task::Report(report) if state.setup.subject == Subject::Recording && report.reads_host() => {
+            state.view.tell(Level::Warn, "A recording has no host to inspect.", state.now);
+        }
         Task::Report(report) => {
             let due = &mut state.view.dialogs.due_reports;
             due.retain(|it| report.arguments.first().is_none_or(|command| command != it));

@@ -19,7 +19,7 @@ use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::AdminRequest;
 use crate::plan::ClusterRequest;
-use crate::present::admin::report::{changed_values, readable_value, retention_summary};
+use crate::present::admin::report::{changed_values, retention_summary, value_text};
 use crate::present::text::age;
 use crate::terms::{Timestamp, shell};
 
@@ -104,10 +104,7 @@ fn write_configs(live: &BlockingClient, args: &RetentionArgs, out: &mut dyn Writ
     output::paragraph(out, 0, retention_summary(&args.topic, &configs))?;
     let mut table = Table::new(&["CONFIG", "VALUE", "SOURCE"].map(|name| (name, Align::Left)));
     for config in configs {
-        let value = match readable_value(config.key, &config.value) {
-            Some(readable) => format!("{} ({readable})", config.value),
-            None => config.value,
-        };
+        let value = value_text(config.key, &config.value);
         table.row(vec![config.key.to_owned(), value, config.source_label.to_owned()]);
     }
     writeln!(out)?;

@@ -13,7 +13,7 @@ use crate::cli::output::{self, Style};
 use crate::cli::planning::{ScanProgress, follow};
 use crate::cli::report::{Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan};
 use crate::engine::Reading;
-use crate::ops::broker::{Inspection, inspection};
+use crate::ops::broker::Inspection;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::request::Recovery;
 use crate::ops::scan::{ReadBatches, exit, has_problem, prepare, problems};
@@ -43,7 +43,7 @@ pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Wri
         }
         Ok(())
     })?;
-    inspection::check_selection(&args.partition, &made.plan)?;
+    inspection.check_selection(&args.partition, &made.plan)?;
     let scanned = Scanned { inspection: &inspection, plan: &made.plan, reading };
     if args.json {
         scanned.write_json(out)?;

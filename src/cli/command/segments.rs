@@ -27,7 +27,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
     inspection.take_snapshot();
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
     let mut read = read_logs_with_cluster(context, &inspection, selection)?;
-    check_selection(args, &read)?;
+    check_selection(args, &inspection, &read)?;
     let what_if = args.what_if.unwrap_or_default();
     for log in &mut read.host.logs {
         log.set_limits(what_if);
@@ -185,11 +185,10 @@ fn exit(inspection: &Inspection, read: &HostLogs) -> Exit {
     }
 }
 
-fn check_selection(args: &SegmentsArgs, read: &HostLogs) -> Result<(), OpError> {
+fn check_selection(args: &SegmentsArgs, inspection: &Inspection, read: &HostLogs) -> Result<(), OpError> {
     let is_there = |partition: &TopicPartition| {
         let mut logs = read.host.logs.iter();
         logs.any(|log| log.facts.topic_partition == *partition)
     };
-    inspection::check_named(&args.partition, is_there)
-        .map_err(|error| error.hint("Run krescue segments to list the topics."))
+    inspection.check_named(&args.partition, is_there)
 }

@@ -1,6 +1,6 @@
 //! Reads `bootstrap.checkpoint` as Kafka does at every startup: without comparing checksums.
 
-use crate::cluster::release_support::METADATA_VERSION;
+use crate::cluster::release_support::{METADATA_VERSION, is_vendor_feature};
 use crate::format::batch::{FrameEnd, frame};
 use crate::format::control_record::ControlType;
 use crate::format::metadata_record::MetadataRecord;
@@ -24,11 +24,26 @@ pub(crate) enum BootstrapContents {
     Malformed { position: u64 },
     /// No record sets `metadata.version`.
     NoMetadataVersion,
+    /// A record sets a feature of another distribution, whose rules for this file are unknown.
+    OfVendor,
+}
+
+/// What the records of the file show.
+#[derive(Default)]
+struct Found {
+    metadata_version: Option<i16>,
+    has_vendor_feature: bool,
 }
 
 /// Inspects the bytes of `bootstrap.checkpoint`.
 pub(crate) fn inspect_bootstrap(bytes: &[u8]) -> BootstrapContents {
-    let (mut metadata_version, mut corrupt_at) = (None, None);
+    let mut found = Found::default();
+    let contents = read_batches(bytes, &mut found);
+    if found.has_vendor_feature { BootstrapContents::OfVendor } else { contents }
+}
+
+fn read_batches(bytes: &[u8], found: &mut Found) -> BootstrapContents {
+    let mut corrupt_at = None;
     let mut rest = bytes;
     loop {
         let position = (bytes.len() - rest.len()) as u64;
@@ -42,7 +57,7 @@ pub(crate) fn inspect_bootstrap(bytes: &[u8]) -> BootstrapContents {
             return malformed;
         };
         let payload = rest.get(HEADER_LEN..rest.len() - after.len());
-        if read_batch(&batch, payload.unwrap_or_default(), &mut metadata_version).is_none() {
+        if read_batch(&batch, payload.unwrap_or_default(), found).is_none() {
             return malformed;
         }
         if batch.check_crc().is_err() {
@@ -50,14 +65,13 @@ pub(crate) fn inspect_bootstrap(bytes: &[u8]) -> BootstrapContents {
         }
         rest = after;
     }
-    metadata_version.map_or(BootstrapContents::NoMetadataVersion, |metadata_version| BootstrapContents::Readable {
-        metadata_version,
-        corrupt_at,
+    found.metadata_version.map_or(BootstrapContents::NoMetadataVersion, |metadata_version| {
+        BootstrapContents::Readable { metadata_version, corrupt_at }
     })
 }
 
 /// Decodes each record of a batch. Returns `None` if one is malformed.
-fn read_batch(batch: &UncheckedBatch<'_>, payload: &[u8], metadata_version: &mut Option<i16>) -> Option<()> {
+fn read_batch(batch: &UncheckedBatch<'_>, payload: &[u8], found: &mut Found) -> Option<()> {
     let header = batch.header();
     let plain = plain_records(header, payload, limits::BOOTSTRAP_CHECKPOINT.len()).ok()?;
     for record in Records::new(header, &plain) {
@@ -70,8 +84,9 @@ fn read_batch(batch: &UncheckedBatch<'_>, payload: &[u8], metadata_version: &mut
         }
         match MetadataRecord::decode(record.value?).ok()? {
             MetadataRecord::FeatureLevel { name, level } if name == METADATA_VERSION => {
-                *metadata_version = Some(level);
+                found.metadata_version = Some(level);
             }
+            MetadataRecord::FeatureLevel { name, .. } => found.has_vendor_feature |= is_vendor_feature(&name),
             MetadataRecord::Other(kind) if kind.is_unknown() => return None,
             _ => {}
         }

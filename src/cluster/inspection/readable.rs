@@ -12,7 +12,7 @@ use super::fragments::{Contents, Fragment, Fragments, read_snapshot, snapshot_ti
 use super::state::State;
 use super::{BadKind, SegmentFile, SnapshotFile};
 use crate::cluster::MetadataImage;
-use crate::cluster::release_support::{METADATA_VERSION, newest_record_version};
+use crate::cluster::release_support::{is_metadata_version, is_vendor_feature, newest_record_version};
 use crate::format::file_name::DELETED_SUFFIX;
 use crate::format::metadata_record::{BrokerIds, ConfigRecord, MetadataRecord, ResourceType, Voter};
 use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Order, Timestamp, Uuid};
@@ -115,7 +115,7 @@ impl ReadableRecords {
 
     /// Returns whether the records are a cluster's metadata, with none lost before their end.
     pub(crate) fn is_whole(&self) -> bool {
-        self.losses.is_empty() && self.image.feature(METADATA_VERSION).is_some()
+        self.losses.is_empty() && self.image.features().any(|(name, _)| is_metadata_version(name))
     }
 
     /// Returns whether a record after the last lost one sets `key` of `topic`.
@@ -358,6 +358,10 @@ impl Replay {
             }
             MetadataRecord::RemoveTopic { topic_id } => {
                 records.deleted_topics.insert(*topic_id);
+            }
+            MetadataRecord::FeatureLevel { name, .. } if is_vendor_feature(name) => {
+                let text = format!("a record before offset {} sets a feature of Confluent Server", self.at.offset);
+                records.unknown_record.get_or_insert(text);
             }
             MetadataRecord::Config(config)
                 if config.resource_type == ResourceType::Topic && !records.losses.is_empty() =>

@@ -12,14 +12,13 @@ use std::sync::Arc;
 
 use super::log_failure::ApplyFailure;
 use super::log_progress::{AppliedSteps, Identity, StepMatcher};
-use super::new_owner::new_owner_in_log;
 use super::recheck::recheck_corruption;
 use super::relocation::{begin_copy, copy_out, rename_dir};
 use super::repair::entry_path;
 use super::salvage::copy_part;
 use super::staging_dir::StagingDir;
 use super::stamps::{StampError, check_partition};
-use crate::disk::{DiskError, Ownership, Piece, Storage};
+use crate::disk::{DiskError, NewOwner, Ownership, Piece, Storage};
 use crate::engine::JobEvent;
 use crate::engine::audit::audit_file::AuditStep;
 use crate::engine::audit::job_audit::{PartitionAudit, action_lengths};
@@ -31,6 +30,7 @@ use crate::engine::read::file_owner::ownership;
 use crate::engine::read::file_stamp::{list_log, stamps_of};
 use crate::engine::store::plan_store::StoredPlan;
 use crate::engine::store::scans::Trims;
+use crate::format::file_name::PartitionFile;
 use crate::plan::{PartitionPlan, Step, StepAction, Verdict};
 
 /// The state that all partitions of one apply share.
@@ -41,6 +41,7 @@ pub(in crate::engine) struct ApplyShared<'a> {
     pub(in crate::engine) quarantine: QuarantineDir<'a>,
     pub(in crate::engine) journal: &'a Journal,
     pub(in crate::engine) trims: Trims,
+    pub(in crate::engine) owner: NewOwner,
 }
 
 /// One partition with steps to apply.
@@ -113,7 +114,7 @@ impl<'a> PartitionApply<'a> {
         if writes_late(self.plan) {
             return Ok(());
         }
-        self.recreate_dir(shared.storage)?;
+        self.recreate_dir(shared.storage, shared.owner)?;
         self.staging.take_if(|shelf| !shelf.suits(&self.dir));
         let copies = self.done.pending(&self.plan.steps).find_map(|step| match &step.action {
             StepAction::CopyOut { to, .. } => Some(to),
@@ -184,7 +185,7 @@ impl<'a> PartitionApply<'a> {
     }
 
     /// Recreates a partition directory that the plan being undone removed.
-    fn recreate_dir(&self, storage: &dyn Storage) -> Result<(), DiskError> {
+    fn recreate_dir(&self, storage: &dyn Storage, owner: NewOwner) -> Result<(), DiskError> {
         if self.plan.verdict != Verdict::TakeBack {
             return Ok(());
         }
@@ -192,7 +193,7 @@ impl<'a> PartitionApply<'a> {
             Err(error) if error.is_not_found() => {}
             found => return found.map(drop),
         }
-        let owner = Ownership::of_dir(self.log_dir)?;
+        let owner = owner.of_new_dir(self.log_dir)?;
         storage.create_dir(&self.dir)?;
         storage.set_owner(&self.dir, &owner)?;
         storage.sync_dir(self.log_dir)
@@ -212,7 +213,7 @@ impl<'a> PartitionApply<'a> {
             _ => return Ok(()),
         };
         let path = self.dir.join(&step.file);
-        let owner = new_owner_in_log(shared.storage, self.log_dir, self.plan, &path)?;
+        let owner = self.owner_of(shared, &path)?;
         self.temp_files.insert(temp.to_owned());
         let storage = shared.storage;
         storage.write_file(temp, &bytes, &owner)?;
@@ -220,6 +221,19 @@ impl<'a> PartitionApply<'a> {
             storage.set_len(temp, len)?;
         }
         Ok(())
+    }
+
+    /// Returns the owner and mode with which a file is written. A new one takes its mode from a segment.
+    fn owner_of(&self, shared: &ApplyShared<'_>, path: &Path) -> Result<Ownership, DiskError> {
+        if let Ok(owner) = Ownership::of(path) {
+            return Ok(owner);
+        }
+        let mut owner = shared.owner.of_new_file(self.log_dir)?;
+        let log = self.plan.stamps.iter().find(|stamp| PartitionFile::parse(&stamp.name).is_log());
+        if let Some(log) = log.and_then(|log| shared.storage.stat(&path.with_file_name(&log.name)).ok()) {
+            owner.mode = log.mode & 0o777;
+        }
+        Ok(owner)
     }
 
     /// Runs the steps of the next stage.

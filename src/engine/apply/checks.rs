@@ -15,7 +15,8 @@ use super::space::{JobPlaces, check_space};
 use super::stamps::{check_log_dir, check_names, check_partition};
 use super::unchanged::is_failed_dir;
 use crate::disk::{
-    LOCK_FILE, LockError, LockState, LogDirListing, LogDirLock, Storage, Volume, lock_state, users_in, writers_in,
+    LockError, LockState, LogDirListing, LogDirLock, NamedBy, NewOwner, Storage, Volume, is_log_dir, lock_state,
+    not_a_log_dir_text, users_in, writers_in,
 };
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::backup::quarantine::plan_folder;
@@ -24,7 +25,6 @@ use crate::engine::job::volumes::Volumes;
 use crate::engine::read::dir_facts::stamps;
 use crate::engine::store::plan_scan::check_scan;
 use crate::engine::store::plan_store::StoredPlan;
-use crate::format::file_name::META_PROPERTIES;
 use crate::plan::{DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, StepAction, Verdict};
 
 /// The device of each existing partition directory that has steps, by log dir and directory name.
@@ -65,12 +65,15 @@ pub(in crate::engine) fn check_and_lock(
     state_dir: &Path,
     stored: &StoredPlan,
     spec: &JobSpec,
+    owner: NewOwner,
 ) -> Result<CheckedPlan, String> {
     let plan = &stored.plan;
     let mut notes = Vec::new();
     let (mut all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
     // The broker keeps its locks during a plan that touches none of its files.
     all.retain(|_| !plan.is_outside_only());
+    // Only the gate knows who has named the dirs.
+    check_log_dirs(storage, plan, NamedBy::Operator)?;
     check_not_in_use(&all)?;
     let places = JobPlaces { state_dir, quarantine: quarantine.as_deref(), is_started: true };
     if let Some(evacuation) = plan.evacuation() {
@@ -79,7 +82,7 @@ pub(in crate::engine) fn check_and_lock(
         check_space(storage, plan, places, &Devices::new()).map_err(|it| it.text)?;
         check_targets(storage, evacuation).map_err(|it| it.text)?;
         return Ok(CheckedPlan {
-            _locks: lock_targets(storage, evacuation, &all, is_resumed)?,
+            _locks: lock_targets(storage, evacuation, &all, is_resumed, owner)?,
             notes,
             volumes: Volumes::of(std::iter::empty()),
             sync_paths: BTreeMap::new(),
@@ -96,13 +99,13 @@ pub(in crate::engine) fn check_and_lock(
         check_dir_permissions(dir)?;
         check_repairs(storage, dir)?;
     }
-    let locks = lock_all(storage, plan, &all, &mut notes)?;
+    let locks = lock_all(storage, plan, &all, owner, &mut notes)?;
     let journal = JournalContents::read(state_dir, &stored.hash).map_err(|error| error.sentence())?;
     let interrupted = journal.as_ref().filter(|text| text.is_interrupted());
     let mut logs: Vec<(usize, &LogDirPlan, &PartitionPlan)> = Vec::new();
     for (index, dir) in plan.log_dirs.iter().enumerate() {
         if is_failed_dir(dir) {
-            notes.push(format!("{} is left unchanged because it could not be read", dir.path.display()));
+            notes.push(format!("{} is left unchanged because it could not be read as a log dir", dir.path.display()));
             continue;
         }
         check_unchanged(storage, plan, dir, interrupted)?;
@@ -152,6 +155,30 @@ pub(in crate::engine) fn is_changed(dir: &LogDirPlan) -> bool {
         || dir.departure.is_some()
         || dir.undo.as_ref().is_some_and(|undo| *undo != DirUndo::default())
         || dir.partitions.iter().any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
+}
+
+/// Refuses a plan that changes a directory which is not provably a log dir.
+pub(super) fn check_log_dirs(storage: &dyn Storage, plan: &RecoveryPlan, named_by: NamedBy) -> Result<(), String> {
+    let changed: Vec<&LogDirPlan> = match plan.evacuation() {
+        // The source is only read, and a target may be an empty directory that the plan formats.
+        Some(evacuation) => evacuation.others.iter().filter(|dir| dir.arrival.is_none()).collect(),
+        None if plan.is_outside_only() => Vec::new(),
+        None => plan.log_dirs.iter().collect(),
+    };
+    for dir in changed.into_iter().filter(|dir| is_changed(dir)) {
+        if !is_log_dir(storage, &dir.path, named_by).map_err(|error| error.message())? {
+            return Err(format!("{}: check log.dirs, and that its volume is mounted", not_a_log_dir_text(&dir.path)));
+        }
+    }
+    Ok(())
+}
+
+/// Checks whether a job locks `dir`. `changed` are the real paths of the dirs that it changes.
+pub(super) fn needs_lock(storage: &dyn Storage, dir: &Path, changed: &[PathBuf]) -> bool {
+    // The attempt reports a dir that is missing or cannot be read.
+    changed.contains(&real_path(dir))
+        || !dir.is_dir()
+        || is_log_dir(storage, dir, NamedBy::Configuration).unwrap_or(true)
 }
 
 /// Checks that the state dir and the quarantine are outside the log dirs. Returns all log dirs and the quarantine's
@@ -246,6 +273,7 @@ fn lock_all(
     storage: &dyn Storage,
     plan: &RecoveryPlan,
     all: &[PathBuf],
+    owner: NewOwner,
     notes: &mut Vec<String>,
 ) -> Result<Vec<LogDirLock>, String> {
     let changed: Vec<PathBuf> = plan
@@ -255,13 +283,8 @@ fn lock_all(
         .filter_map(|dir| std::fs::canonicalize(&dir.path).ok())
         .collect();
     let mut locks = Vec::new();
-    // A configuration can name any directory, and no file is created in one that Kafka has never used.
-    let is_used = |dir: &&PathBuf| {
-        let is_missing = |name| matches!(dir.join(name).try_exists(), Ok(false));
-        changed.contains(&real_path(dir)) || !dir.is_dir() || ![LOCK_FILE, META_PROPERTIES].into_iter().all(is_missing)
-    };
-    for dir in all.iter().filter(is_used) {
-        match LogDirLock::acquire(storage, dir) {
+    for dir in all.iter().filter(|dir| needs_lock(storage, dir, &changed)) {
+        match LogDirLock::acquire_for(storage, dir, owner) {
             Ok(lock) => {
                 tracing::debug!(target: "engine", log_dir = ?dir, "Locked a log dir");
                 locks.push(lock);

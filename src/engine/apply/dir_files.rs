@@ -5,8 +5,8 @@
 
 use std::path::Path;
 
+use super::apply_log::ApplyShared;
 use super::checks::is_changed;
-use super::new_owner::new_owner;
 use super::repair::apply_repair;
 use crate::disk::{DiskError, LogDirListing, Ownership, Storage};
 use crate::engine::EngineError;
@@ -20,6 +20,7 @@ use crate::format::file_name::{
     RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::plan::loss::edited_at;
 use crate::plan::{
     CheckpointEntry, Content, HandOver, LogDirPlan, MovedCheckpoints, Quarantine, Repair, SavedFile, Step, StepAction,
 };
@@ -148,11 +149,8 @@ pub(in crate::engine) fn empty_marker(storage: &dyn Storage, plan: &LogDirPlan) 
 }
 
 /// Writes a log dir's final checkpoints, repairs and marker. All partition steps must already be durable.
-pub(in crate::engine) fn finish_log_dir(
-    storage: &dyn Storage,
-    journal: &Journal,
-    plan: &LogDirPlan,
-) -> Result<(), EngineError> {
+pub(in crate::engine) fn finish_log_dir(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), EngineError> {
+    let (storage, journal) = (shared.storage, shared.journal);
     remove_temp_checkpoints(storage, plan)?;
     if plan.removes_marker
         && plan.undo.is_none()
@@ -163,8 +161,7 @@ pub(in crate::engine) fn finish_log_dir(
         remove_marker(storage, &plan.path)?;
     }
     for (name, content) in checkpoints(plan) {
-        let bytes = content.bytes.unwrap_or_default();
-        write_checkpoint(storage, &plan.path, &name, &bytes)?;
+        edit_checkpoint(shared, plan, &name, &content.bytes.unwrap_or_default())?;
     }
     for repair in &plan.mends {
         apply_repair(storage, &plan.path, repair)?;
@@ -172,7 +169,7 @@ pub(in crate::engine) fn finish_log_dir(
     if plan.hand_over == HandOver::Clean {
         // The marker is empty: every Kafka release then skips the scan, and none reads a broker epoch from it.
         let marker = plan.path.join(CLEAN_SHUTDOWN_MARKER);
-        storage.write_file(&marker, b"", &new_owner(&plan.path, &marker)?)?;
+        storage.write_file(&marker, b"", &shared.owner.of_file(&plan.path, &marker)?)?;
         storage.sync_file(&marker)?;
         storage.sync_dir(&plan.path)?;
     }
@@ -247,7 +244,8 @@ fn revert_file(storage: &dyn Storage, log_dir: &Path, step: &Step) -> Result<(),
 
 /// Durably removes the marker and lowers the recovery points before a truncation's first step. A startup after any
 /// prefix of the steps then scans the truncated segment.
-pub(in crate::engine) fn begin_truncation(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
+pub(in crate::engine) fn begin_truncation(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), DiskError> {
+    let storage = shared.storage;
     let Some(lowered) = &plan.lowered else {
         return Ok(());
     };
@@ -256,17 +254,15 @@ pub(in crate::engine) fn begin_truncation(storage: &dyn Storage, plan: &LogDirPl
         remove_marker(storage, &plan.path)?;
     }
     match &lowered.recovery_points {
-        Some(points) => {
-            let bytes = encode(points);
-            write_checkpoint(storage, &plan.path, RECOVERY_POINT_CHECKPOINT, &bytes)
-        }
+        Some(points) => edit_checkpoint(shared, plan, RECOVERY_POINT_CHECKPOINT, &encode(points)),
         None => Ok(()),
     }
 }
 
 /// Prepares the target log dir of a move before the first step: removes its marker if needed and durably writes its
 /// checkpoints. A startup that finds the partition there then also finds its checkpoint entries.
-pub(in crate::engine) fn begin_arrival(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
+pub(in crate::engine) fn begin_arrival(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), DiskError> {
+    let storage = shared.storage;
     let Some(arrival) = &plan.arrival else {
         return Ok(());
     };
@@ -275,8 +271,7 @@ pub(in crate::engine) fn begin_arrival(storage: &dyn Storage, plan: &LogDirPlan)
         remove_marker(storage, &plan.path)?;
     }
     for (name, content) in moved_checkpoints(arrival) {
-        let bytes = content.bytes.unwrap_or_default();
-        write_checkpoint(storage, &plan.path, &name, &bytes)?;
+        edit_checkpoint(shared, plan, &name, &content.bytes.unwrap_or_default())?;
     }
     Ok(())
 }
@@ -297,18 +292,16 @@ fn remove_temp_checkpoints(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(
     Ok(())
 }
 
-/// Durably creates or replaces a file at the top of a log dir.
-pub(super) fn write_checkpoint(
-    storage: &dyn Storage,
-    log_dir: &Path,
-    name: &str,
-    bytes: &[u8],
-) -> Result<(), DiskError> {
-    let owner = new_owner(log_dir, &log_dir.join(name))?;
-    write_owned(storage, log_dir, name, bytes, &owner)
+/// Writes a checkpoint of `plan`. A truncation and a move change single entries, so the file keeps Kafka's time.
+fn edit_checkpoint(shared: &ApplyShared<'_>, plan: &LogDirPlan, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
+    let path = plan.path.join(name);
+    let is_edit = plan.lowered.is_some() || plan.arrival.is_some() || plan.departure.is_some();
+    let before = is_edit.then(|| shared.storage.stat(&path).ok()).flatten();
+    let owner = shared.owner.of_file(&plan.path, &path)?;
+    replace(shared.storage, &plan.path, name, (bytes, &owner), before.map(|it| edited_at(it.mtime_ns)))
 }
 
-/// Works like [`write_checkpoint`] with a given owner and mode.
+/// Durably creates or replaces a file at the top of a log dir.
 pub(super) fn write_owned(
     storage: &dyn Storage,
     log_dir: &Path,
@@ -316,9 +309,27 @@ pub(super) fn write_owned(
     bytes: &[u8],
     owner: &Ownership,
 ) -> Result<(), DiskError> {
+    replace(storage, log_dir, name, (bytes, owner), None)
+}
+
+fn replace(
+    storage: &dyn Storage,
+    log_dir: &Path,
+    name: &str,
+    (bytes, owner): (&[u8], &Ownership),
+    mtime_ns: Option<i64>,
+) -> Result<(), DiskError> {
     let path = log_dir.join(name);
     let temp = with_suffix(&path, TEMP_SUFFIX);
     storage.write_file(&temp, bytes, owner)?;
+    if let Some(mtime_ns) = mtime_ns {
+        let now = storage.stat(&temp)?.mtime_ns;
+        storage.set_mtime(&temp, mtime_ns)?;
+        // On a file system with coarse times, the edit would not show.
+        if storage.stat(&temp)?.mtime_ns != mtime_ns {
+            storage.set_mtime(&temp, now)?;
+        }
+    }
     storage.sync_file(&temp)?;
     storage.rename(&temp, &path)?;
     tracing::debug!(target: "engine", ?path, len = bytes.len(), "Wrote a file in the log dir");

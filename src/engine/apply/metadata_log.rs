@@ -7,8 +7,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::new_owner::new_owner;
-use crate::disk::{DiskError, EntryKind, Ownership, Storage};
+use crate::disk::{DiskError, EntryKind, NewOwner, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::format::file_name::META_PROPERTIES;
@@ -55,12 +54,12 @@ impl<'a> MetadataLog<'a> {
 
     /// Creates the directory if it is lost, and keeps all of it in the plan's `quarantine` folder. Kafka treats an
     /// empty directory like a missing one.
-    pub(super) fn prepare(&self, quarantine: Option<&Path>) -> Result<(), DiskError> {
+    pub(super) fn prepare(&self, quarantine: Option<&Path>, owner: NewOwner) -> Result<(), DiskError> {
         if self.log.stamps.is_empty() {
             if self.dir.is_symlink() {
                 return Ok(());
             }
-            let owner = Ownership::of_dir(self.log_dir)?;
+            let owner = owner.of_new_dir(self.log_dir)?;
             self.storage.create_dir(&self.dir)?;
             self.storage.set_owner(&self.dir, &owner)?;
             return self.storage.sync_dir(self.log_dir);
@@ -107,13 +106,13 @@ impl<'a> MetadataLog<'a> {
     }
 
     /// Durably writes the guard file. Its first line is the hash of the plan.
-    pub(super) fn guard(&self, hash: &str) -> Result<(), DiskError> {
+    pub(super) fn guard(&self, hash: &str, owner: NewOwner) -> Result<(), DiskError> {
         let path = self.dir.join(GUARD_FILE);
         let text = format!(
             "{hash}\nkrescue is changing this directory. Do not remove this file: it keeps Kafka from starting on \
              incomplete metadata. Run krescue metadata check.\n"
         );
-        let owner = new_owner(self.log_dir, &path)?;
+        let owner = owner.of_file(self.log_dir, &path)?;
         self.storage.write_file(&path, text.as_bytes(), &owner)?;
         self.storage.sync_file(&path)?;
         self.storage.sync_dir(&self.dir)

@@ -13,7 +13,6 @@ pub(in crate::engine) mod log_failure;
 pub(in crate::engine) mod log_progress;
 pub(in crate::engine) mod metadata_log;
 mod meter;
-pub(in crate::engine) mod new_owner;
 pub(in crate::engine) mod obstacles;
 pub(in crate::engine) mod permission;
 mod pieces;

@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::checks::{Devices, check_places, check_volume};
+use super::checks::{Devices, check_log_dirs, check_places, check_volume};
 use super::permission::{check_dir_permissions, check_log_permissions};
 use super::space::{JobPlaces, check_space};
 use super::stamps::check_partition;
-use crate::disk::{RealStorage, Storage as _, Volume};
+use crate::disk::{NamedBy, RealStorage, Storage as _, Volume};
 use crate::plan::{RecoveryPlan, Step, Verdict};
 
 /// A reason why a job would refuse a plan.
@@ -32,7 +32,13 @@ impl From<String> for Obstacle {
 }
 
 /// Checks the locations, the mounts, the permissions and the space that `plan` needs. It changes no log dir.
-pub(crate) fn check_obstacles(state_dir: &Path, plan: &RecoveryPlan, also_locked: &[PathBuf]) -> Result<(), Obstacle> {
+pub(crate) fn check_obstacles(
+    state_dir: &Path,
+    plan: &RecoveryPlan,
+    also_locked: &[PathBuf],
+    named_by: NamedBy,
+) -> Result<(), Obstacle> {
+    check_log_dirs(&RealStorage, plan, named_by)?;
     let (_, quarantine) = check_places(state_dir, plan, also_locked)?;
     let places = JobPlaces { state_dir, quarantine: quarantine.as_deref(), is_started: false };
     if let Some(evacuation) = plan.evacuation() {

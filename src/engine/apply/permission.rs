@@ -8,9 +8,8 @@ use nix::unistd::{Gid, getegid, geteuid, getgroups};
 use rustix::fs::{Access, access};
 
 use super::checks::is_changed;
-use super::new_owner::new_owner;
 use super::repair::entry_path;
-use crate::disk::{Storage, files};
+use crate::disk::{NewOwner, Storage, files};
 use crate::plan::{FileOwner, LogDirPlan, Step, StepAction};
 use crate::terms::rights;
 
@@ -108,7 +107,7 @@ fn check_new_file_owner(log_dir: &Path, path: &Path) -> Result<(), String> {
     if geteuid().is_root() {
         return Ok(());
     }
-    let owner = new_owner(log_dir, path).map_err(|error| error.message())?;
+    let owner = NewOwner::default().of_file(log_dir, path).map_err(|error| error.message())?;
     check_chown(path, owner.uid, owner.gid)
 }
 

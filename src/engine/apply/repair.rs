@@ -6,15 +6,31 @@ use std::path::{Path, PathBuf};
 
 use super::log_progress::has_owner;
 use super::permission::check_set_owner;
-use crate::disk::{DiskError, Storage};
+use crate::disk::{BrokerUser, DiskError, Storage};
 use crate::engine::EngineError;
 use crate::engine::read::file_owner::ownership;
-use crate::plan::{LogDirPlan, Repair};
+use crate::plan::{LogDirPlan, PlanKind, RecoveryPlan, Repair, StepAction};
 
 /// Joins `name` to `dir`. For `.` it returns `dir` without a trailing component, so that a symbolic link is still
 /// detected.
 pub(in crate::engine) fn entry_path(dir: &Path, name: &str) -> PathBuf {
     if name == "." { dir.to_owned() } else { dir.join(name) }
+}
+
+/// Returns the user to whom a plan gives the files that have a wrong owner.
+pub(super) fn corrected_owner(plan: &RecoveryPlan) -> Option<BrokerUser> {
+    if plan.act != PlanKind::Mend || plan.undoes.is_some() {
+        return None;
+    }
+    let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.mends).filter_map(|repair| match repair {
+        Repair::SetOwner { to, .. } => Some((to.uid, to.gid)),
+        _ => None,
+    });
+    let of_logs = plan.partitions().flat_map(|log| &log.steps).filter_map(|step| match &step.action {
+        StepAction::SetOwner { to, .. } => Some((to.uid, to.gid)),
+        _ => None,
+    });
+    of_dirs.chain(of_logs).next().map(|(uid, gid)| BrokerUser { uid, gid: Some(gid) })
 }
 
 /// Durably applies one repair. It is safe to repeat.

@@ -23,9 +23,10 @@ use super::journaled::journaled;
 use super::log_failure::ApplyFailure;
 use super::metadata_log::MetadataLog;
 use super::pieces::Pieces;
+use super::repair::corrected_owner;
 use super::staging_dir::{PARTITIONS_PER_STAGING_DIR, assign_staging_dirs};
 use super::unchanged::unchanged_count;
-use crate::disk::Storage;
+use crate::disk::{BrokerUser, NewOwner, Storage};
 use crate::engine::audit::job_audit::Audit;
 use crate::engine::backup::kept_plans::purge_planned;
 use crate::engine::backup::quarantine::QuarantineDir;
@@ -58,7 +59,15 @@ pub fn apply_here(
 ) -> JobOutcome {
     let log_dirs: Vec<PathBuf> = paths(&stored.plan).map(Path::to_owned).collect();
     let context = JobContext::new(&log_dirs, Box::new(emit));
-    apply(storage, state_dir, stored, spec, &Policy::default(), &context)
+    apply(storage, state_dir, stored, spec, &JobHost::default(), &context)
+}
+
+/// What a job knows about its host.
+#[derive(Debug, Clone, Default)]
+pub(in crate::engine) struct JobHost {
+    pub(in crate::engine) policy: Policy,
+    /// The user that the broker's service names.
+    pub(in crate::engine) user: Option<BrokerUser>,
 }
 
 /// Applies a stored plan, unless the host's policy forbids it.
@@ -67,12 +76,12 @@ pub(in crate::engine) fn apply(
     state_dir: &Path,
     stored: &StoredPlan,
     spec: &JobSpec,
-    policy: &Policy,
+    host: &JobHost,
     context: &JobContext,
 ) -> JobOutcome {
     let _span = tracing::info_span!(target: "engine", "apply", plan = %short_hash(&stored.hash)).entered();
     log_apply_start(stored, spec);
-    let outcome = audited(storage, state_dir, stored, spec, policy, context);
+    let outcome = audited(storage, state_dir, stored, spec, host, context);
     log_apply_end(&outcome, context.progress().steps_done);
     outcome
 }
@@ -83,7 +92,7 @@ fn audited(
     state_dir: &Path,
     stored: &StoredPlan,
     spec: &JobSpec,
-    policy: &Policy,
+    host: &JobHost,
     context: &JobContext,
 ) -> JobOutcome {
     context.enter(Phase::Checking);
@@ -93,14 +102,15 @@ fn audited(
             return JobOutcome::Refused { cause: format!("cannot write the audit log: {}", error.message()) };
         }
     };
-    let forbidden = policy.forbids(PolicyRequest {
+    let owner = NewOwner::of(corrected_owner(&stored.plan).or(host.user));
+    let forbidden = host.policy.forbids(PolicyRequest {
         plan: &stored.plan,
         yes_to_all: spec.confirmed == Confirmed::YesToAll,
         state_dir,
     });
     let checked = match forbidden {
         Some(cause) => Err(cause),
-        None => check_and_lock(storage, state_dir, stored, spec),
+        None => check_and_lock(storage, state_dir, stored, spec, owner),
     };
     let outcome = match checked {
         Err(cause) => JobOutcome::Refused { cause },
@@ -118,6 +128,7 @@ fn audited(
                         quarantine: QuarantineDir { storage, root: ready.quarantine.as_deref() },
                         journal,
                         trims: Trims::default(),
+                        owner,
                     },
                     state_dir,
                     audit: &audit,
@@ -214,8 +225,7 @@ impl<'a> ApplyJob<'a> {
         self.sync(ready)?;
         context.enter(Phase::HandingOver);
         for dir in &self.plan().log_dirs {
-            finish_log_dir(self.shared.storage, self.shared.journal, dir)
-                .map_err(|error| ApplyFailure::from(error).after_changes())?;
+            finish_log_dir(&self.shared, dir).map_err(|error| ApplyFailure::from(error).after_changes())?;
             tracing::debug!(target: "engine", log_dir = ?dir.path, hand_over = ?dir.hand_over, "Finished a log dir");
             self.audit.hand_over(&dir.path, dir.hand_over)?;
         }
@@ -232,7 +242,7 @@ impl<'a> ApplyJob<'a> {
             back_up_dir_files(storage, self.shared.quarantine, journal, dir)?;
         }
         if let Some(log) = MetadataLog::of(storage, self.plan()) {
-            log.prepare(self.shared.quarantine.root)?;
+            log.prepare(self.shared.quarantine.root, self.shared.owner)?;
         }
         let all: Vec<&LogSlot<'a>> = slots.iter().collect();
         self.in_parallel(&all, ready, |_, log, _| log.prepare(&self.shared))?;
@@ -251,13 +261,13 @@ impl<'a> ApplyJob<'a> {
         let mut waiting: Vec<&LogSlot<'a>> = slots.iter().collect();
         let storage = self.shared.storage;
         if let Some(log) = MetadataLog::of(storage, self.plan()) {
-            log.guard(&self.shared.stored.hash)?;
+            log.guard(&self.shared.stored.hash, self.shared.owner)?;
         }
         for dir in &self.plan().log_dirs {
             revert_dir_files(storage, dir)?;
             empty_marker(storage, dir)?;
-            begin_truncation(storage, dir)?;
-            begin_arrival(storage, dir)?;
+            begin_truncation(&self.shared, dir)?;
+            begin_arrival(&self.shared, dir)?;
         }
         if let Some(pieces) = pieces {
             return pieces.apply(self, ready);
@@ -436,6 +446,7 @@ mod tests {
         let partition = log_dir.join("t-0");
         std::fs::create_dir_all(&partition).unwrap();
         std::fs::write(partition.join("00000000000000000000.log"), b"junk").unwrap();
+        std::fs::write(log_dir.join("meta.properties"), b"version=1\n").unwrap();
         let version = KafkaVersion::NEWEST_KNOWN;
         let spec = PlanSpec::new(vec![log_dir.clone()], version, Timestamp(1_796_033_700_000));
         let made = start_plan(spec).unwrap().join().unwrap();
@@ -444,13 +455,13 @@ mod tests {
         let spec = JobSpec::of(&stored, at, Who::named("tester"), Confirmed::Typed);
         let context = JobContext::new(std::slice::from_ref(&log_dir), Box::new(|_| ()));
         context.cancel();
-        let outcome = apply(&RealStorage, &state, &stored, &spec, &Policy::default(), &context);
+        let outcome = apply(&RealStorage, &state, &stored, &spec, &JobHost::default(), &context);
         assert_eq!(outcome, JobOutcome::Stopped);
         let names = std::fs::read_dir(&partition).unwrap().count();
         assert_eq!(names, 1, "no file of krescue's own is left");
 
         let context = JobContext::new(std::slice::from_ref(&log_dir), Box::new(|_| ()));
-        let outcome = apply(&RealStorage, &state, &stored, &spec, &Policy::default(), &context);
+        let outcome = apply(&RealStorage, &state, &stored, &spec, &JobHost::default(), &context);
         assert_eq!(outcome, JobOutcome::Done);
         let log = std::fs::metadata(partition.join("00000000000000000000.log")).unwrap();
         assert_eq!(log.len(), 0);

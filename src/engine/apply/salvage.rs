@@ -66,8 +66,11 @@ fn write_repaired(
     len: u64,
 ) -> Result<(), ApplyFailure> {
     let storage = shared.storage;
-    let old = storage.stat(path)?;
-    recheck_damage(storage, plan, rewrite, path, old.len)?;
+    // A segment that was lost has no stamp.
+    let old = repaired_mtime(plan, &rewrite.file).map(|_| storage.stat(path)).transpose()?;
+    if let Some(old) = &old {
+        recheck_damage(storage, plan, rewrite, path, old.len)?;
+    }
     for (to, part) in positioned(&rewrite.parts).take_while(|(at, _)| *at < len) {
         if shared.context.is_cancelled() {
             return Err(ApplyFailure::Stopped);
@@ -88,7 +91,7 @@ fn write_repaired(
         }
     }
     check_batches(storage, temp, rewrite.valid_len, path)?;
-    Ok(storage.set_mtime(temp, old.mtime_ns.saturating_add(LATER_NS))?)
+    Ok(old.map_or(Ok(()), |old| storage.set_mtime(temp, old.mtime_ns.saturating_add(LATER_NS)))?)
 }
 
 /// Reads the damaged bytes from the disk once more. Otherwise one bad read during planning could drop valid batches.

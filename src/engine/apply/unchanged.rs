@@ -18,8 +18,8 @@ pub(super) fn unchanged_count(plan: &RecoveryPlan) -> u64 {
     plan.log_dirs.iter().map(in_dir).sum::<usize>() as u64
 }
 
-/// Checks whether a log dir could not be listed during planning.
-pub(in crate::engine) fn is_failed_dir(dir: &LogDirPlan) -> bool {
+/// Checks whether planning found no log dir to read there.
+pub(crate) fn is_failed_dir(dir: &LogDirPlan) -> bool {
     dir.partitions.is_empty()
         && dir.stamps.is_empty()
         && dir.findings.iter().any(|finding| finding.code == crate::log::FindingCode::LogDir)

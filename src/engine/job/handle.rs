@@ -16,7 +16,7 @@ use serde::Deserialize;
 use super::job_dir::{JobDir, jobs_dir};
 use super::job_spec::{JobId, JobSpec};
 use super::progress_file::read_progress;
-use crate::disk::{DiskAction, DiskError, changes_forbidden, files};
+use crate::disk::{BrokerUser, DiskAction, DiskError, changes_forbidden, files};
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::store::plan_store::StoredPlan;
 use crate::engine::{EngineError, JobEvent, JobOutcome, LogState, Progress};
@@ -204,10 +204,19 @@ pub(crate) fn set_job_log_file(path: PathBuf) {
 
 /// Starts a job by running this program again as a separate process, in its own session and detached from the terminal.
 pub fn start_job(state_dir: &Path, spec: &JobSpec) -> Result<JobHandle, EngineError> {
+    start_job_for(state_dir, spec, None)
+}
+
+/// Works like [`start_job`]. The files that the job creates belong to `broker_user`.
+pub(crate) fn start_job_for(
+    state_dir: &Path,
+    spec: &JobSpec,
+    broker_user: Option<BrokerUser>,
+) -> Result<JobHandle, EngineError> {
     if let Some(why) = changes_forbidden() {
         return Err(EngineError::ReadOnly { why });
     }
-    let (id, dir) = JobDir::create(state_dir, spec)?;
+    let (id, dir) = JobDir::create(state_dir, spec, broker_user)?;
     let mut child = spawn(state_dir, &id, &dir)?;
     // The job is already running, so this must not report a failed start. The job also writes its pid itself.
     let _ = dir.write_pid(child.id());
@@ -356,7 +365,7 @@ mod tests {
     #[test]
     fn killed_running_and_ended_jobs_are_distinguished() {
         let state = tempfile::tempdir().unwrap();
-        let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2")).unwrap();
+        let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2"), None).unwrap();
         assert_eq!(list_jobs(state.path()).unwrap()[0].state, JobState::Running);
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
         dir.write_pid(child.id()).unwrap();
@@ -375,7 +384,7 @@ mod tests {
     #[test]
     fn a_tail_returns_each_complete_line_once() {
         let state = tempfile::tempdir().unwrap();
-        let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2")).unwrap();
+        let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2"), None).unwrap();
         let mut handle = JobHandle::open(state.path(), &id).unwrap();
         assert_eq!(handle.tail().unwrap().events, []);
         let mut file = File::create(dir.file("events.jsonl")).unwrap();
@@ -393,7 +402,7 @@ mod tests {
     #[test]
     fn a_brief_tail_returns_states_steps_and_notes() {
         let state = tempfile::tempdir().unwrap();
-        let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2")).unwrap();
+        let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2"), None).unwrap();
         let mut handle = JobHandle::open(state.path(), &id).unwrap();
         let (log_dir, dir_name) = (PathBuf::from("/data1"), "t-0".to_owned());
         let events = [

@@ -17,12 +17,24 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::job_spec::{JobId, JobSpec};
 use super::process::ProcessId;
-use crate::disk::{DiskAction, DiskError, files};
+use crate::disk::{BrokerUser, DiskAction, DiskError, files};
 use crate::engine::store::plan_store::{create_dirs, write_synced};
 use crate::engine::{EngineError, JobOutcome};
 use crate::terms::Timestamp;
+
+/// The contents of `spec.json`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::engine) struct SpecFile {
+    #[serde(flatten)]
+    pub(in crate::engine) spec: JobSpec,
+    /// The user that the broker's service names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::engine) broker_user: Option<BrokerUser>,
+}
 
 /// The folder of one job.
 #[derive(Debug, Clone)]
@@ -34,7 +46,12 @@ pub(in crate::engine) struct JobDir {
 
 impl JobDir {
     /// Creates the folder of a new job and writes its spec.
-    pub(in crate::engine) fn create(state_dir: &Path, spec: &JobSpec) -> Result<(JobId, Self), EngineError> {
+    pub(in crate::engine) fn create(
+        state_dir: &Path,
+        spec: &JobSpec,
+        broker_user: Option<BrokerUser>,
+    ) -> Result<(JobId, Self), EngineError> {
+        let file = SpecFile { spec: spec.clone(), broker_user };
         let jobs = jobs_dir(state_dir);
         create_dirs(&jobs)?;
         for number in 0.. {
@@ -49,7 +66,7 @@ impl JobDir {
                     let lock = File::open(&dir).ok().filter(|it| it.try_lock().is_ok());
                     let this = Self { dir, _lock: lock.map(Arc::new) };
                     let path = this.file("spec.json");
-                    let text = serde_json::to_vec(spec).map_err(|error| EngineError::damaged(&path, &error))?;
+                    let text = serde_json::to_vec(&file).map_err(|error| EngineError::damaged(&path, &error))?;
                     write_synced(&path, &text)?;
                     return Ok((id, this));
                 }
@@ -79,6 +96,10 @@ impl JobDir {
     }
 
     pub(in crate::engine) fn spec(&self) -> Result<JobSpec, EngineError> {
+        Ok(self.spec_file()?.spec)
+    }
+
+    pub(in crate::engine) fn spec_file(&self) -> Result<SpecFile, EngineError> {
         let path = self.file("spec.json");
         let text = std::fs::read(&path).map_err(DiskError::of(DiskAction::Read, &path))?;
         serde_json::from_slice(&text).map_err(|error| EngineError::damaged(&path, &error))
@@ -173,8 +194,8 @@ mod tests {
     #[test]
     fn two_jobs_of_one_second_have_two_ids() {
         let state = tempfile::tempdir().unwrap();
-        let (first, dir) = JobDir::create(state.path(), &spec()).unwrap();
-        let (second, _) = JobDir::create(state.path(), &spec()).unwrap();
+        let (first, dir) = JobDir::create(state.path(), &spec(), None).unwrap();
+        let (second, _) = JobDir::create(state.path(), &spec(), None).unwrap();
         assert_eq!(first.to_string(), "20261130T101500-7f3a91c2");
         assert_eq!(second.to_string(), "20261130T101500-7f3a91c2-2");
         assert!(first.to_string().parse::<JobId>().is_ok());
@@ -184,7 +205,7 @@ mod tests {
     #[test]
     fn an_outcome_and_a_stop_are_seen() {
         let state = tempfile::tempdir().unwrap();
-        let (id, dir) = JobDir::create(state.path(), &spec()).unwrap();
+        let (id, dir) = JobDir::create(state.path(), &spec(), None).unwrap();
         assert_eq!(dir.outcome(), None);
         assert!(!dir.stop_requested());
         dir.request_stop().unwrap();

@@ -12,11 +12,11 @@ use std::time::Duration;
 use nix::sys::signal::{SigSet, Signal};
 
 use super::context::{Emit, JobContext};
-use super::job_dir::JobDir;
+use super::job_dir::{JobDir, SpecFile};
 use super::job_spec::JobId;
 use super::progress_file::ProgressFile;
 use crate::disk::{DiskAction, DiskError, RealStorage, files, report_hangs_to, watch_log_dirs};
-use crate::engine::apply::run::apply;
+use crate::engine::apply::run::{JobHost, apply};
 use crate::engine::store::plan_store::{PlanStore, write_synced};
 use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, prune_history};
 use crate::plan::Policy;
@@ -45,7 +45,8 @@ pub fn run_job(state_dir: &Path, id: &JobId, policy: &Policy) -> Result<JobOutco
 }
 
 fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome, EngineError> {
-    let spec = dir.spec()?;
+    let SpecFile { spec, broker_user } = dir.spec_file()?;
+    let host = JobHost { policy: policy.clone(), user: broker_user };
     // The process exits after the job. Freeing a large plan would only delay that.
     let stored = ManuallyDrop::new(PlanStore::new(state_dir).find(&spec.plan)?);
     prune_history(state_dir);
@@ -72,7 +73,7 @@ fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome,
         let _end = TickerEnd { ended: &ended, ticker: ticker.thread() };
         // The calls on a log dir that hangs fail with their own error.
         watch_log_dirs(&log_dirs);
-        apply(&RealStorage, state_dir, &stored, &spec, policy, &context)
+        apply(&RealStorage, state_dir, &stored, &spec, &host, &context)
     });
     if context.stalled.load(Ordering::Relaxed) {
         let _ = write_synced(&dir.file("stalled"), b"");

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::plan_spec::PlanSpec;
 use super::truncation_dir_plan::truncation_dir_plan;
+use crate::disk::not_a_log_dir_text;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, PartitionFile};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
@@ -185,4 +186,9 @@ pub(super) fn same_dir_finding(first: &Path) -> Finding {
         first.display()
     );
     Finding::new(FindingCode::LogDir, Severity::Fatal, text).next("List the directory only once in log.dirs.")
+}
+
+pub(super) fn foreign_dir_finding(dir: &Path) -> Finding {
+    Finding::new(FindingCode::LogDir, Severity::Warning, format!("{}.", not_a_log_dir_text(dir)))
+        .next("Check log.dirs, and that the volume is mounted.")
 }

@@ -46,6 +46,8 @@ pub(crate) struct PlanSources {
     pub(crate) bytes_per_second: Option<u64>,
     /// When deleted topics were created again, according to the metadata log.
     pub(crate) recreated: BTreeMap<String, Timestamp>,
+    /// The directories that are not provably log dirs. The plan leaves them unchanged.
+    pub(crate) foreign_dirs: Vec<PathBuf>,
 }
 
 impl Default for PlanSources {
@@ -58,6 +60,7 @@ impl Default for PlanSources {
             usage: PlanUse::Apply,
             bytes_per_second: None,
             recreated: BTreeMap::new(),
+            foreign_dirs: Vec::new(),
         }
     }
 }

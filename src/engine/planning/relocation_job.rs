@@ -201,6 +201,9 @@ impl MovePlanner<'_> {
         {
             it.freed = 0;
         }
+        if !decided.steps.is_empty() {
+            decided.findings.extend(self.source.acceptance_left_behind(self.name));
+        }
         tracing::debug!(
             target: "engine",
             %partition, from = ?inputs.from, to = ?inputs.to, same_volume = inputs.same_volume,

@@ -5,7 +5,9 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use super::dir_plan::{dir_plan, distrusted_marker, failed_dir_plan, same_dir_finding, stop_finding};
+use super::dir_plan::{
+    dir_plan, distrusted_marker, failed_dir_plan, foreign_dir_finding, same_dir_finding, stop_finding,
+};
 use super::discover::{DirReading, Discovered, discover_partitions, same_dirs};
 use super::log_changes::has_left;
 use super::log_planner::LogPlanner;
@@ -125,6 +127,9 @@ impl ScanJob<'_> {
 
     fn read_dir(&self, path: &Path) -> DirReading {
         match DirFacts::read_with_recreated(self.storage, path, &self.sources.recreated) {
+            Ok(facts) if self.sources.foreign_dirs.contains(&facts.path) && !facts.listing.is_empty() => {
+                DirReading::Failed(foreign_dir_finding(path))
+            }
             Ok(mut facts) => {
                 if self.spec.distrusts_marker && facts.stop == StopState::Clean {
                     facts.stop = StopState::Unclean;

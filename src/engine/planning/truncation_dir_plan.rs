@@ -13,6 +13,7 @@ use crate::terms::{Offset, TopicPartition};
 /// The parts of a truncation that affect checkpoints.
 #[derive(Debug, Clone, Copy)]
 struct Cut {
+    /// The log end offset afterward. It is below the target if that is inside a batch or in a gap of a compacted log.
     offset: Offset,
     active_base: Offset,
     active_base_before: Offset,
@@ -69,7 +70,7 @@ fn cut(plan: &PartitionPlan) -> Option<(TopicPartition, Cut)> {
         Verdict::Truncate(cut) => Some((
             partition,
             Cut {
-                offset: cut.offset,
+                offset: plan.log_end_offset.map_or(cut.offset, |end| end.min(cut.offset)),
                 active_base: cut.active_base,
                 active_base_before: cut.active_base_before,
                 is_compact: plan.config.compact,

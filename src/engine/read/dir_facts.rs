@@ -80,6 +80,16 @@ impl DirFacts {
         self.accepted.end_of(dir_name, checkpoint.mtime_ns)
     }
 
+    /// Returns the warning for a partition that leaves this log dir, if a loss of it is accepted here.
+    pub(in crate::engine) fn acceptance_left_behind(&self, dir_name: &str) -> Option<Finding> {
+        (self.accepted_end(dir_name).is_some() || self.accepted.has_segment_of(dir_name)).then(|| {
+            let text = "An accepted loss of this partition is recorded in the log dir that it leaves. The next check \
+                        reports that loss again.";
+            Finding::new(FindingCode::DecisionTaken, Severity::Warning, text)
+                .next("Accept it again afterward with krescue accept-loss.")
+        })
+    }
+
     /// Reads a log dir's top-level files. It fails only if the directory cannot be listed.
     pub(in crate::engine) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
         Self::read_with_recreated(storage, path, &BTreeMap::new())

@@ -1,5 +1,6 @@
 //! Finds the systemd units that start a broker, and configuration files in their usual locations.
 
+mod container;
 mod files;
 mod service;
 pub(super) mod words;
@@ -11,6 +12,7 @@ use std::path::{Path, PathBuf};
 use super::jar::{JarVersion, version_of_jar_dir};
 use super::script::Environment;
 use super::{Script, StartCommand};
+pub(crate) use container::{ContainerName, ContainerUnit};
 pub(crate) use files::read_text;
 pub(super) use files::{UNIT_DIRS, assignments, list};
 pub(super) use service::{Service, is_missing};

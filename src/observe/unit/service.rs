@@ -84,7 +84,7 @@ impl Service {
         service
     }
 
-    fn set(&mut self, name: &str, value: &str, file: Option<&Path>) {
+    pub(super) fn set(&mut self, name: &str, value: &str, file: Option<&Path>) {
         let variable = Variable { value: value.to_owned(), file: file.map(Path::to_owned) };
         self.environment.insert(name.to_owned(), variable);
     }
@@ -133,7 +133,7 @@ impl Service {
     }
 
     /// Replaces `$NAME`, `${NAME}` and `${NAME:-DEFAULT}`. A variable that is not set is empty.
-    fn expand(&self, text: &str) -> String {
+    pub(super) fn expand(&self, text: &str) -> String {
         let mut expanded = String::new();
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('$') {

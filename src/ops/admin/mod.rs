@@ -10,6 +10,7 @@ pub(crate) mod freed;
 pub(crate) mod gate;
 pub(crate) mod groups;
 pub(crate) mod groups_below;
+mod inherited;
 pub(crate) mod loss;
 pub(crate) mod mirrors;
 pub(crate) mod move_route;

@@ -16,6 +16,7 @@ impl Inspection {
         // An error cannot be cloned.
         let checked = self.broken.first().and_then(|_| check_answering(&self.candidate.broker.log_dirs).ok());
         Self {
+            named_by: self.named_by,
             candidate: self.candidate.clone(),
             identity: self.identity.clone(),
             log_dirs: self.log_dirs.clone(),

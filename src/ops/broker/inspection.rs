@@ -11,12 +11,12 @@ use super::{
     Candidate, Identity, Presence, TopicSettings, VersionBasis, VersionChoice, choose_version, find_candidates,
     only_candidate, presence_of, topic_settings,
 };
-use crate::disk::Storage;
+use crate::disk::{NamedBy, Storage};
 use crate::engine::{AcknowledgedCut, JobSummary, PlanSpec, Reading, Replicas, interrupted_clock, list_jobs};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::connection::client_properties_beside;
 use crate::ops::cluster::running::{ClusterEvidence, LocalBroker};
-use crate::ops::{Context, ErrorCode, OpError};
+use crate::ops::{Context, OpError};
 use crate::plan::loss::Holders;
 use crate::plan::version_source::guessed;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
@@ -46,6 +46,8 @@ pub struct Inspection {
     pub version: VersionChoice,
     /// The settings of each topic.
     pub topics: TopicSettings,
+    /// Who has named the log dirs.
+    pub(crate) named_by: NamedBy,
     /// How the broker is started.
     pub(crate) launch: Launch,
     /// The running cluster's answer, after [`Self::ask_cluster`].
@@ -118,6 +120,7 @@ impl Inspection {
         derive_listeners(&mut candidate.broker.properties, version.version);
         Ok(Self {
             launch,
+            named_by: if context.settings.log_dirs.is_some() { NamedBy::Operator } else { NamedBy::Configuration },
             candidate,
             identity: Identity::read(&checked.usable),
             log_dirs: checked.usable,
@@ -288,9 +291,14 @@ impl Inspection {
 
     /// Returns the newest job that locked one of these log dirs.
     pub(crate) fn last_job(&self, context: &Context) -> Option<JobSummary> {
-        let jobs = list_jobs(&context.settings.state_dir.as_ref()?.value).ok()?;
+        self.jobs(context).next()
+    }
+
+    /// Returns the jobs that locked one of these log dirs, the newest first.
+    pub(crate) fn jobs(&self, context: &Context) -> impl Iterator<Item = JobSummary> {
+        let jobs = context.settings.state_dir.as_ref().and_then(|it| list_jobs(&it.value).ok());
         let is_ours = |dir: &PathBuf| self.log_dirs.contains(dir);
-        jobs.into_iter().rfind(|job| job.spec.also_locked.iter().any(is_ours))
+        jobs.into_iter().flatten().rev().filter(move |job| job.spec.also_locked.iter().any(is_ours))
     }
 
     /// Returns the node id from the configuration, or else from the log dirs.
@@ -383,33 +391,6 @@ pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, String) {
 /// Checks whether any finding is more than a harmless note.
 pub(crate) fn has_problems<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> bool {
     findings.into_iter().any(|finding| finding.severity > Severity::Routine)
-}
-
-/// Checks that each selected partition is in a log dir.
-///
-/// # Errors
-///
-/// A usage error that names the missing partitions.
-pub(crate) fn check_selection(wanted: &[TopicPartition], plan: &crate::plan::RecoveryPlan) -> Result<(), OpError> {
-    let is_there = |tp: &TopicPartition| plan.partitions().any(|log| log.topic_partition.as_ref() == Some(tp));
-    check_named(wanted, is_there)
-        .map_err(|error| error.hint("Check the name. This lists the partitions: krescue segments"))
-}
-
-/// Checks that `is_there` holds for each partition.
-///
-/// # Errors
-///
-/// A usage error that names the missing partitions.
-pub(crate) fn check_named(
-    wanted: &[TopicPartition],
-    is_there: impl Fn(&TopicPartition) -> bool,
-) -> Result<(), OpError> {
-    let missing: Vec<String> = wanted.iter().filter(|tp| !is_there(tp)).map(ToString::to_string).collect();
-    if missing.is_empty() {
-        return Ok(());
-    }
-    Err(OpError::usage(format!("no log dir contains {}", missing.join(", "))).code(ErrorCode::PartitionNotFound))
 }
 
 /// Returns the state dir if it is writable. The engine spills file contents there that do not fit in memory.

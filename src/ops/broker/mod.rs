@@ -9,6 +9,7 @@ pub(crate) mod hung_dirs;
 pub(crate) mod identity;
 pub(crate) mod inspection;
 pub(crate) mod launch;
+mod log_dirs;
 pub(crate) mod names;
 pub(crate) mod old_listeners;
 pub(crate) mod partition_paths;

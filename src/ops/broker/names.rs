@@ -10,7 +10,7 @@ use crate::disk::{RealStorage, Storage as _};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
 use crate::ops::offline::lists;
-use crate::ops::{Context, ErrorCode, OpError};
+use crate::ops::{Context, OpError};
 use crate::terms::{TopicPartition, shell};
 
 /// The selection of this process's command line if it has a whole topic, and the arguments that repeat it.
@@ -55,11 +55,7 @@ pub(crate) fn select_on_host(
                 arguments.push(shell::name_argument(name));
                 selected.extend(of_topic().cloned());
             }
-            _ => {
-                return Err(OpError::usage(format!("no log dir contains a topic or partition named {topic}"))
-                    .code(ErrorCode::PartitionNotFound)
-                    .hint("List the topics of this broker with krescue segments."));
-            }
+            _ => return Err(candidate.not_found(&format!("a topic or partition named {topic}"))),
         }
     }
     let mut seen = BTreeSet::new();

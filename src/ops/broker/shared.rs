@@ -83,6 +83,7 @@ impl Inspection {
     pub(crate) fn plan_sources(&self, usage: PlanUse) -> PlanSources {
         let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
         PlanSources {
+            foreign_dirs: Vec::new(),
             storage: Arc::new(self.disk().clone()),
             cache: Arc::clone(&decoded.scans),
             earlier: None,

@@ -140,7 +140,7 @@ impl OpenDecisions {
     }
 }
 
-/// Accepts each lost tail of a sole replica that the last job cut on the operator's decision. Startup loses nothing more,
+/// Accepts each lost tail of a sole replica that a job has cut on the operator's decision. Startup loses nothing more,
 /// and the operator has confirmed that loss already.
 pub(super) fn accept_confirmed_cuts(
     facts: &HostFacts<'_>,
@@ -150,12 +150,15 @@ pub(super) fn accept_confirmed_cuts(
 ) -> Option<()> {
     let is_open = |it: &Problem| has_lost_tail(&it.finding) && it.finding.severity == Severity::Loss;
     problems.iter().find(|it| is_open(it))?;
-    let job = facts.inspection.last_job(facts.context).filter(|it| it.spec.undoes.is_none())?;
     let store = PlanStore::new(&facts.context.settings.state_dir.as_ref()?.value);
-    let applied = store.find(&job.spec.plan).ok()?.plan;
+    // A broker that has run since, and an undo, have changed one of these offsets.
     let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);
-    let decided = applied.partitions().filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted));
-    let decided: BTreeSet<_> = decided.map(ends).collect();
+    let mut decided = BTreeSet::new();
+    let jobs = facts.inspection.jobs(facts.context).filter(|it| it.spec.undoes.is_none());
+    for applied in jobs.take(MAX_PLANS).filter_map(|job| store.find(&job.spec.plan).ok()) {
+        let logs = applied.plan.partitions();
+        decided.extend(logs.filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted)).map(ends));
+    }
     let holders = facts.inspection.holders();
     let cut = scan.partitions().filter(|log| {
         matches!(log.verdict, Verdict::Nothing | Verdict::Recover)

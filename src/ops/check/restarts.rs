@@ -9,13 +9,12 @@ use crate::ops::broker::Inspection;
 use crate::ops::clock;
 use crate::ops::next_step::{Advisor, Proposal};
 use crate::ops::offline::request::{Recovery, Request};
-use crate::ops::service::command_line;
+use crate::ops::service::stop_line;
 use crate::plan::preflight::Problem;
 use crate::present::health::STOP_BROKER;
 use crate::present::health::startup::stop_now;
 use crate::present::host_report::HostReport;
 use crate::present::next_step::NextStep;
-use crate::present::service::ServiceAction;
 use crate::present::start_verdict::StartVerdict;
 use crate::present::startup::crash_loop::recovery_killer;
 use crate::present::startup::last_stop::{LAST_STOP, LastStop};
@@ -82,7 +81,7 @@ pub(crate) fn stop_first(inspection: &Inspection, report: &HostReport) -> Option
     let series = &report.last_stop.as_ref()?.series;
     let is_futile = series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
     (series.is_restarting && is_futile).then(|| {
-        let stop = stop_now(command_line(inspection, ServiceAction::Stop).as_deref(), None);
+        let stop = stop_now(stop_line(inspection).as_deref(), None);
         NextStep::outside(Some(STOP_BROKER), format!("A restart is coming. {}", capitalized(&stop)))
     })
 }

@@ -9,10 +9,9 @@ use crate::log::FindingCode;
 use crate::ops::Context;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::preflight::Ports;
-use crate::ops::service::command_line;
+use crate::ops::service::stop_line;
 use crate::plan::preflight::{LogDirFacts, Problem};
 use crate::present::health::startup::{Hazard, StartupCheck};
-use crate::present::service::ServiceAction;
 use crate::present::start_verdict::{Assessment, Impact, is_unreadable};
 use crate::present::text::{finding_sentence, first_sentence, sentence};
 
@@ -34,7 +33,7 @@ pub(super) fn check_startup(host: &HostFacts<'_>, by_rules: &[Problem], bans: Op
     StartupCheck {
         hazards,
         is_clean: host.startup.dirs.iter().filter(|it| it.has_logs).all(LogDirFacts::is_clean),
-        stop_command: command_line(host.inspection, ServiceAction::Stop),
+        stop_command: stop_line(host.inspection),
         pid: host.inspection.presence.pid(),
     }
 }

@@ -9,7 +9,7 @@ use super::mirrors::with_mirrors;
 use crate::log::FindingCode;
 use crate::ops::broker::Inspection;
 use crate::ops::retention::{HostLogs, Unsure};
-use crate::ops::{Context, ErrorCode, OpError};
+use crate::ops::{Context, OpError};
 use crate::plan::cleanup::{CleanupGoal, FreeableLog, freeable, past_retention, uploaded_segments};
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog, RetentionLimits, WhatIf, plan_retention};
 use crate::present::cleanup::request::CleanupAsk;
@@ -51,7 +51,7 @@ pub(super) fn deletable_logs(
     };
     let (mut logs, mut uploaded) = (Vec::new(), Vec::new());
     let mut has_unknown_retention = false;
-    for log in named_logs(&read.host.logs, names)? {
+    for log in named_logs(inspection, &read.host.logs, names)? {
         if !on.contains(&log.facts.log_dir) || log.facts.role != LogRole::Current {
             continue;
         }
@@ -87,7 +87,11 @@ pub(super) fn deletable_logs(
 }
 
 /// Returns the logs of the named topics and partitions, or all logs if `names` is empty.
-fn named_logs<'a>(logs: &'a [RetainedLog], names: &[String]) -> Result<Vec<&'a RetainedLog>, OpError> {
+fn named_logs<'a>(
+    inspection: &Inspection,
+    logs: &'a [RetainedLog],
+    names: &[String],
+) -> Result<Vec<&'a RetainedLog>, OpError> {
     let partitions = || logs.iter().map(|log| &log.facts.topic_partition);
     let topics: BTreeSet<&str> = partitions().map(|of| of.topic.as_str()).collect();
     // A topic's name may look like a partition's, and counts first. `TOPIC:` and `TOPIC:N` are unambiguous.
@@ -102,9 +106,7 @@ fn named_logs<'a>(logs: &'a [RetainedLog], names: &[String]) -> Result<Vec<&'a R
     };
     let is_missing = |name: &&String| !partitions().any(|partition| matches(name, partition));
     if let Some(missing) = names.iter().find(is_missing) {
-        return Err(OpError::usage(format!("no log dir contains the topic or partition {missing}"))
-            .code(ErrorCode::PartitionNotFound)
-            .hint("Run krescue segments to list the topics."));
+        return Err(inspection.not_found(&format!("the topic or partition {missing}")));
     }
     let is_named = |log: &&RetainedLog| {
         let partition = &log.facts.topic_partition;

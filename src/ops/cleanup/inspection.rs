@@ -279,7 +279,11 @@ pub(super) fn cleanup_spec(
     request: &CleanupRequest,
     beside_broker: bool,
 ) -> Result<CleanupSpec, OpError> {
-    let on = dirs_of_volume(inspection, request.on.as_deref())?;
+    let (foreign, on): (Vec<_>, Vec<_>) =
+        dirs_of_volume(inspection, request.on.as_deref())?.into_iter().partition(|dir| inspection.is_foreign_dir(dir));
+    if let (Some(dir), []) = (foreign.first(), on.as_slice()) {
+        inspection.check_log_dir(dir)?;
+    }
     let may_read = inspection.presence == Presence::Down || beside_broker;
     let judge = StaleDirCheck::of(inspection);
     let quarantine = context.quarantine(&inspection.log_dirs)?;

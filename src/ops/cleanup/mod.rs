@@ -22,7 +22,7 @@ pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
 pub(crate) use live::{files_request, is_served, live_ways, spares_broker, way_arguments, ways_for};
 pub(crate) use offer::shortfall_text;
 #[cfg(feature = "tui")]
-pub(crate) use planning::{backup_space, reclaimable};
+pub(crate) use planning::{backup_place, reclaimable};
 pub(crate) use planning::{check_real_clock, depends_on_given_time};
 pub(crate) use refill::{inflow_on, refill_problems, was_cleaned_up};
 pub(crate) use space::{OFFLINE_RULE, add_catch_up, headroom, offline_problems, space_needs, still_missing};

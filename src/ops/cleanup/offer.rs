@@ -62,7 +62,7 @@ impl CleanupInspection {
             boot_free: needed.max().unwrap_or(made.boot.free),
             boot_reads: made.boot.reads,
             boot_rate: STARTUP_READ_RATE,
-            copies_here: self.quarantine_on_same_volume().is_some(),
+            copies_here: self.quarantine_on_same_volume(made).is_some(),
             notes,
             at: context.now,
         }

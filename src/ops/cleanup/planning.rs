@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 
 use super::inspection::{CleanupInspection, device_of};
 use super::ways::plan_moves;
+use crate::disk::VolumeSpace;
 use crate::engine::{CleanupDraft, EngineError, add_moves, moves_a_log_start};
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, DataOrigin, OpError};
-use crate::plan::cleanup::Also;
+use crate::plan::cleanup::{Also, BackupPlace, CleanupGoal};
 use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
 use crate::{
@@ -81,7 +82,7 @@ impl CleanupInspection {
         let mut made = self.preview()?;
         let keeps_data = made.made.plan.deletes_kept_data();
         let moves = plan_moves(context, inspection, self.selection.marked())?;
-        match (self.quarantine_on_same_volume(), &moves) {
+        match (self.quarantine_on_same_volume(&made), &moves) {
             (None, None) => return Ok(made),
             (Some(dir), None) if context.settings.quarantine.is_some() || self.needs_backup(&made) => {
                 return Err(CleanupError::QuarantineOnSameVolume(dir.to_owned()));
@@ -117,26 +118,34 @@ impl CleanupInspection {
             || ways.any(|it| it.also() == Some(Also::Replicas))
     }
 
-    /// Returns the quarantine dir if it is on a volume to be freed.
-    pub(super) fn quarantine_on_same_volume(&self) -> Option<&Path> {
+    /// Returns the quarantine dir if it is on a volume that `made` frees, or may free by another selection.
+    pub(super) fn quarantine_on_same_volume(&self, made: &CleanupDraft) -> Option<&Path> {
         let dir = self.spec.quarantine.as_deref()?;
-        shares_a_volume(dir, &self.spec.on).then_some(dir)
+        let has_steps = |log_dir: &&PathBuf| {
+            let mut planned = made.made.plan.log_dirs.iter().filter(|it| it.path == **log_dir);
+            planned.any(|it| it.partitions.iter().any(|log| !log.steps.is_empty()))
+        };
+        let is_list = matches!(self.spec.wish, CleanupGoal::Free(_));
+        let freed = self.spec.on.iter().filter(|it| is_list || has_steps(it));
+        place_of(dir, &self.spec.on).shares_volume_with(freed).then_some(dir)
     }
 }
 
-fn shares_a_volume(quarantine: &Path, log_dirs: &[PathBuf]) -> bool {
-    let existing = quarantine.ancestors().find(|path| path.exists());
-    existing.is_some_and(|it| log_dirs.iter().any(|dir| device_of(dir) == device_of(it)))
+fn place_of(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupPlace {
+    let Some(existing) = quarantine.ancestors().find(|path| path.exists()) else {
+        return BackupPlace::default();
+    };
+    BackupPlace {
+        free: VolumeSpace::of(existing).map_or(0, |space| space.free),
+        log_dirs: log_dirs.iter().filter(|dir| device_of(dir) == device_of(existing)).cloned().collect(),
+    }
 }
 
-/// Returns the bytes that the backup of a cleanup of the `freed` log dirs may take. It is 0 if that backup would be refused.
+/// Returns where the backup of a cleanup goes.
 #[cfg(feature = "tui")]
-pub(crate) fn backup_space(context: &Context, inspection: &Inspection, freed: &[PathBuf]) -> u64 {
+pub(crate) fn backup_place(context: &Context, inspection: &Inspection) -> BackupPlace {
     let quarantine = context.quarantine(&inspection.log_dirs).ok().flatten();
-    let quarantine = quarantine.filter(|dir| !shares_a_volume(dir, freed));
-    let mut dirs = quarantine.iter().flat_map(|dir| dir.ancestors());
-    let space = dirs.find_map(|dir| crate::disk::VolumeSpace::of(dir).ok());
-    space.map_or(0, |space| space.free)
+    quarantine.map(|dir| place_of(&dir, &inspection.log_dirs)).unwrap_or_default()
 }
 
 /// Refuses to apply a cleanup with `--now`.
@@ -164,7 +173,7 @@ pub(crate) fn reclaimable(
 ) -> BTreeMap<PathBuf, u64> {
     let prove = |facts: &VolumeFacts| {
         let is_missing = |problem: &DirProblem| matches!(problem, DirProblem::Missing { .. });
-        if facts.problems.iter().any(is_missing) {
+        if facts.problems.iter().any(is_missing) || inspection.is_foreign_dir(&facts.dir) {
             return None;
         }
         let is_stale = |kind: UsageKind| kind.is_leftover() || kind == UsageKind::IndexCache;

@@ -1,5 +1,6 @@
 //! Recognizes the folder of a demo. Its files name addresses on `127.0.0.1`, which on a broker host may be production, so
 //! every process that works on such a folder stays off the network: the demo, its jobs, and commands in another terminal.
+//! A process with the demo's state dir also changes no file outside the folder.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -8,7 +9,7 @@ use std::path::{Path, PathBuf};
 use crate::client::network;
 use crate::client::recorded::{self, RecordedCluster};
 use crate::demo::{ANSWERS, MARKER, Marker};
-use crate::disk::first_contact;
+use crate::disk::{confine_changes, first_contact};
 use crate::ops::{OpError, clock};
 
 /// The reason that every attempt to connect reports.
@@ -29,6 +30,13 @@ pub(crate) fn disable_network_inside(paths: impl IntoIterator<Item: AsRef<Path>>
         crate::demo::volumes::simulate(&folder);
         let marker = folder.join(MARKER);
         network::disable(&format!("{REASON} ({} marks one)", marker.display()));
+    }
+}
+
+/// Confines the changes of this process to the folder of a demo, if `state_dir` is inside one.
+pub(crate) fn confine_by_state_dir(state_dir: &Path) {
+    if let Some(folder) = folder_of(state_dir) {
+        confine_changes(&folder);
     }
 }
 
@@ -61,14 +69,15 @@ pub(super) fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> 
 fn folder_of(path: &Path) -> Option<PathBuf> {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     first_contact(&path, |path| {
-        let real = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        // The state dir may not exist yet.
+        let real = path.ancestors().find_map(|it| it.canonicalize().ok())?;
         let folder = real.ancestors().find(|folder| is_marked(folder));
         folder.map(Path::to_owned)
     })?
 }
 
 /// Only the owner of a folder can mark it. A marker that another user leaves in `/tmp` has no effect.
-fn is_marked(folder: &Path) -> bool {
+pub(crate) fn is_marked(folder: &Path) -> bool {
     let owner = |path: &Path| fs::symlink_metadata(path).ok().map(|file| file.uid());
     owner(&folder.join(MARKER)).is_some_and(|uid| Some(uid) == owner(folder))
 }

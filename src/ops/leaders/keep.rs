@@ -1,38 +1,123 @@
-//! Makes temporary changes permanent, by deleting their saved values. Nothing is sent to the cluster.
+//! Makes temporary changes permanent, by deleting their saved values. The cluster is only asked whether they still hold.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::route::Planned;
+use super::route::{Planned, Route};
 use crate::client::ClusterMetadata;
 use crate::engine::LiveStore;
 use crate::ops::admin::apply::ApplyResult;
-use crate::ops::admin::plan::unreadable_changes;
-use crate::ops::{Context, OpError};
+use crate::ops::admin::facts::{own_value, topic_values};
+use crate::ops::admin::plan::{is_recreated, unreadable_changes};
+use crate::ops::admin::workflow::krescue_command;
+use crate::ops::{ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
-use crate::plan::{Class, ClusterAction, ClusterRequest};
-use crate::present::admin::report::readable_description;
+use crate::plan::{Class, ClusterAction, ClusterRequest, LiveAction, LivePlan};
+use crate::present::admin::report::{readable_description, value_text};
+use crate::present::admin::restore_arguments;
+use crate::present::text::rate;
+use crate::terms::shell;
 
 /// The plan covers the older changes too, because restoring one of them would undo the newest.
-pub(super) fn plan(
-    context: &Context,
+pub(super) async fn plan(
+    route: Route<'_>,
     metadata: &ClusterMetadata,
     request: &ClusterRequest,
 ) -> Result<Planned, OpError> {
-    let mut changes = LiveStore::new(&context.state_dir()?.value).active_changes();
+    let mut changes = LiveStore::new(&route.context.state_dir()?.value).active_changes();
     changes.retain(|it| it.plan.cluster_id == metadata.cluster_id && it.plan.keep_request().as_ref() == Some(request));
-    let (plans, settings) = changes.into_iter().map(|it| (it.hash, readable_description(&it.plan))).unzip();
+    let (held, gone): (Vec<_>, Vec<_>) = changes.iter().map(|it| &it.plan).partition(|it| has_its_topic(it, metadata));
+    check_still_set(route, &held).await?;
+    let mut notes = unreadable_changes(route.context);
+    notes.extend(gone.first().and_then(|it| it.topic()).map(|topic| {
+        format!(
+            "Topic {topic} was deleted after krescue changed it, so that change is gone. Only its saved values remain."
+        )
+    }));
+    let settings = held.into_iter().map(readable_description).collect();
     Ok(Planned {
-        action: ClusterAction::Keep { plans, settings },
+        action: ClusterAction::Keep { plans: changes.into_iter().map(|it| it.hash).collect(), settings },
         class: Class::A,
         loss: LossAccount::default(),
-        notes: unreadable_changes(context),
+        notes,
     })
 }
 
-pub(super) fn apply(state_dir: &Path, plans: &[String]) -> Result<ApplyResult, OpError> {
+/// Checks that the topic that `plan` has changed was not deleted since. A quota has no topic.
+fn has_its_topic(plan: &LivePlan, metadata: &ClusterMetadata) -> bool {
+    plan.topic().is_none_or(|topic| {
+        let id = metadata.topic_ids.get(topic).map(ToString::to_string);
+        metadata.partitions.keys().any(|it| it.topic == topic) && !is_recreated(plan, id.as_ref())
+    })
+}
+
+/// Refuses if the cluster no longer has a value that `plans` have set. They are of one topic or quota, oldest first.
+async fn check_still_set(route: Route<'_>, plans: &[&LivePlan]) -> Result<(), OpError> {
+    let Some(newest) = plans.last() else {
+        return Ok(());
+    };
+    let difference = match &newest.act {
+        LiveAction::TopicConfigs { topic, .. } => config_difference(route, topic, plans).await?,
+        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+            let now = route.client.producer_quota(client_id.as_deref()).await?;
+            let [set, found] = [*bytes_per_s, now].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
+            (now != *bytes_per_s).then(|| (format!("the quota was {set} and is now {found}"), None))
+        }
+        _ => None,
+    };
+    let Some((what, arguments)) = difference else {
+        return Ok(());
+    };
+    let command = |arguments: &str| krescue_command(route.context, &format!("{arguments} --apply"));
+    let error = OpError::refused(format!("something has reverted or replaced krescue's change: {what}"))
+        .code(ErrorCode::PlanStale)
+        .hint(
+            "Nothing was changed. If a tool such as Strimzi or Terraform manages this setting, make the change there.",
+        );
+    let error = arguments.into_iter().fold(error, |error, it| error.hint(format!("To set it again: {}", command(&it))));
+    Err(error.hint(format!("To go back to the saved values: {}", command(&restore_arguments(newest)))))
+}
+
+/// Describes the keys that no longer have their value, and returns the arguments that set them again.
+async fn config_difference(
+    route: Route<'_>,
+    topic: &str,
+    plans: &[&LivePlan],
+) -> Result<Option<(String, Option<String>)>, OpError> {
+    let changes = plans.iter().flat_map(|plan| match &plan.act {
+        LiveAction::TopicConfigs { changes, .. } => changes.as_slice(),
+        _ => &[],
+    });
+    let expected: BTreeMap<&str, Option<&String>> = changes.map(|it| (it.key.as_str(), it.value.as_ref())).collect();
+    let values = topic_values(route.client, topic).await?;
+    let (mut texts, mut arguments) = (Vec::new(), vec!["retention".to_owned(), shell::name_argument(topic)]);
+    for (key, set) in expected {
+        let now = own_value(&values, key);
+        if now.as_deref().map(normalized) == set.map(|it| normalized(it)) {
+            continue;
+        }
+        let text = |value: Option<&String>| value.map_or_else(|| "inherited".to_owned(), |it| value_text(key, it));
+        texts.push(format!("{key} of topic {topic} was {} and is now {}", text(set), text(now.as_ref())));
+        arguments.extend(
+            set.map_or_else(|| shell::option("--reset", key), |it| shell::option("--set", format!("{key}={it}"))),
+        );
+    }
+    Ok((!texts.is_empty()).then(|| (texts.join(", and "), Some(shell::join(arguments)))))
+}
+
+/// A broker reports a value as it has parsed it: a list without spaces, and a number in its plain form.
+fn normalized(value: &str) -> Vec<String> {
+    let items = value.split(',').map(str::trim);
+    items.map(|it| it.parse::<f64>().map_or_else(|_| it.to_ascii_lowercase(), |number| number.to_string())).collect()
+}
+
+pub(super) fn apply(state_dir: &Path, plans: &[String], settings: &[String]) -> Result<ApplyResult, OpError> {
     for hash in plans {
         LiveStore::new(state_dir).drop_old_values(hash)?;
     }
-    let line = "the change is kept, and its old values remain only in the audit log";
+    let line = match settings {
+        [] => "the old values remain only in the audit log",
+        _ => "the change is kept, and its old values remain only in the audit log",
+    };
     Ok(ApplyResult::new(vec![line.to_owned()], Vec::new()))
 }

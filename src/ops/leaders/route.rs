@@ -43,7 +43,7 @@ impl Route<'_> {
                 elect::plan(self, &metadata, named, request.chosen_broker()).await?
             }
             ClusterRequest::KeepConfigs(_) | ClusterRequest::KeepQuota(_) => {
-                keep::plan(self.context, &metadata, request)?
+                keep::plan(self, &metadata, request).await?
             }
             ClusterRequest::ResetGroups(named) => reset::plan(self, named, &[]).await?,
             ClusterRequest::ResetCommits { groups, only } => reset::plan(self, groups, only).await?,
@@ -105,7 +105,7 @@ impl Route<'_> {
                 elect::apply(self, saved, (elections, orders), &mut loss).await
             }
             ClusterAction::ResetGroups { changes } => Ok(reset::apply(self.client, (&store, cluster), changes).await),
-            ClusterAction::Keep { plans, .. } => keep::apply(state_dir, plans),
+            ClusterAction::Keep { plans, settings } => keep::apply(state_dir, plans, settings),
             ClusterAction::CancelReassignments { reassignments } => {
                 reassignments::cancel(self.client, reassignments).await
             }

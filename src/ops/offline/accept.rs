@@ -41,7 +41,7 @@ impl Acceptances {
         let valid = dirs.flat_map(|dir| {
             let stored = read_accepted_losses(&RealStorage, &dir.path);
             let current = lost_files(facts, dir).into_iter();
-            current.filter(move |it| stored.0.contains(it))
+            current.filter(move |it| stored.covers(it))
         });
         Self(valid.map(|it| (it.kind, it.partition, it.offset)).collect())
     }
@@ -140,7 +140,7 @@ pub(super) fn plan_acceptance(
             replaces: dir.entry(ACCEPTED_LOSSES).map(|it| it.len),
             reason: "lists the accepted losses; Kafka ignores it".to_owned(),
         };
-        (!current.0.is_subset(&stored.0)).then(|| fix_of(&dir.path, write))
+        (!current.0.iter().all(|it| stored.covers(it))).then(|| fix_of(&dir.path, write))
     });
     let writes: Vec<Problem> = writes.collect();
     let mut made = plan_preflight_fixes(context, inspection, &facts, &writes)?;

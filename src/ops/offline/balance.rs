@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use super::relocation::relocation_spec;
+use crate::disk::not_a_log_dir_text;
 use crate::engine::HeldSpace;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocations};
 use crate::format::file_name::DirName;
@@ -83,6 +84,10 @@ fn loads(inspection: &Inspection, report: &VolumeReport) -> (Vec<DirLoad>, Vec<S
     let (mut loads, mut left_out) = (Vec::new(), Vec::new());
     let (mut without_isr, mut duplicated) = (0, 0);
     for row in &report.rows {
+        if inspection.is_foreign_dir(&row.facts.dir) && DirLoad::of(row).is_some() {
+            left_out.push(format!("{}.", not_a_log_dir_text(&row.facts.dir)));
+            continue;
+        }
         let load = DirLoad::of(row).filter(|_| !row.has_unreadable_parts());
         let Some(mut load) = load else {
             let state = if row.has_unreadable_parts() { "not fully readable" } else { row.state.label() };

@@ -3,16 +3,17 @@
 //! A job needs a [`Token`], and only [`pass`] makes one. The job itself takes the locks, and checks that no file changed
 //! since the plan was made.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::copies::check_copies;
 use super::state_space::has_free_space;
 use super::stored::log_dirs_of;
 use super::version::check_version;
-use crate::disk::users_in;
+use crate::disk::{BrokerUser, users_in};
 use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::metadata::check_still_safe;
+use crate::ops::preflight::facts::unit_user;
 use crate::ops::service::hold_line;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{PolicyRequest, RecoveryPlan};
@@ -26,6 +27,7 @@ pub(crate) struct Token {
     /// The log dirs that the job locks beside those of the plan.
     pub(super) also_locked: Vec<PathBuf>,
     pub(super) undoes: Option<String>,
+    pub(super) broker_user: Option<BrokerUser>,
     _sealed: (),
 }
 
@@ -79,6 +81,7 @@ pub(crate) fn pass(
         plan: hash.to_owned(),
         also_locked: locked_dirs(inspection, plan),
         undoes: plan.undoes.clone(),
+        broker_user: broker_user(inspection),
         _sealed: (),
     })
 }
@@ -106,7 +109,14 @@ pub(crate) fn check_plan(
     if let Some(cause) = context.settings.policy.forbids(request) {
         return Err(Refusal { is_audited: true, ..forbidden(context, &cause).code(ErrorCode::Precondition).into() });
     }
-    Ok(check_obstacles(state_dir, plan, &locked_dirs(inspection, plan))?)
+    Ok(check_obstacles(state_dir, plan, &locked_dirs(inspection, plan), inspection.named_by)?)
+}
+
+/// Returns the user of the broker's unit. A copy of its log dirs keeps the owner that it has.
+fn broker_user(inspection: &Inspection) -> Option<BrokerUser> {
+    let candidate = &inspection.candidate;
+    let user = unit_user(Path::new("/"), candidate.unit.as_deref().filter(|_| candidate.has_configured_log_dirs())?)?;
+    (user.uid != 0).then(|| BrokerUser { uid: user.uid, gid: user.gids.first().copied() })
 }
 
 /// A broker that keeps running holds the locks of its other log dirs, and a lock would write to an evacuated one.

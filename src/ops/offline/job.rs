@@ -20,7 +20,7 @@ pub(crate) fn start_job(context: &Context, token: Token, confirmed: Confirmed) -
         threads: threads.map(|threads| threads.value.get()),
         undoes: token.undoes,
     };
-    Ok(engine::start_job(&state_dir, &spec)?)
+    Ok(engine::start_job_for(&state_dir, &spec, token.broker_user)?)
 }
 
 /// Returns the exit code for the outcome of a job.

@@ -21,7 +21,6 @@ use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec, PlanStore, PlanUse,
     TruncationSpec, plan_undo, start_plan_from,
 };
-use crate::ops::broker::inspection::check_selection;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::cleanup::{
     CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, shortfall_text, spares_broker,
@@ -211,7 +210,7 @@ impl Planner<'_> {
         let made = match request {
             Request::Recover(recovery) => {
                 let made = self.decided_recovery(recovery)?;
-                check_selection(&recovery.partitions, &made.plan)?;
+                inspection.check_selection(&recovery.partitions, &made.plan)?;
                 check_decisions(&recovery.decisions, &made.plan)?;
                 made
             }
@@ -222,7 +221,7 @@ impl Planner<'_> {
                     ..PlanOptions::default()
                 };
                 let made = self.scan(plan_spec(context, inspection, options)?)?;
-                check_selection(std::slice::from_ref(partition), &made.plan)?;
+                inspection.check_selection(std::slice::from_ref(partition), &made.plan)?;
                 check_not_refused(&made.plan, "truncate", partition)?;
                 made
             }
@@ -306,7 +305,7 @@ impl Planner<'_> {
         spec.salvage.drops_ambiguous = choices.drops_ambiguous;
         spec.salvage.transactions = choices.transactions.clone();
         let made = self.scan(spec)?;
-        check_selection(std::slice::from_ref(partition), &made.plan)?;
+        self.inspection.check_selection(std::slice::from_ref(partition), &made.plan)?;
         self.observer.on_scanned(&made.plan)?;
         check_salvaged(&made.plan, partition)?;
         check_not_refused(&made.plan, "salvage", partition)?;
@@ -355,6 +354,8 @@ impl Planner<'_> {
         };
         let mut sources = self.inspection.plan_sources(usage);
         sources.earlier = self.earlier.take();
+        sources.foreign_dirs =
+            spec.log_dirs.iter().filter(|dir| self.inspection.is_foreign_dir(dir)).cloned().collect();
         // A usage error tries truncations for its list of choices, and must write nothing.
         if (usage != PlanUse::Trial || spec.truncation.is_none())
             && let Some(mut store) = self.inspection.scan_store(self.context, &spec)

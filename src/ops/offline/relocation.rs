@@ -7,7 +7,6 @@ use crate::engine::HeldSpace;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocation};
 use crate::format::file_name::DirName;
 use crate::ops::broker::Inspection;
-use crate::ops::broker::inspection::check_named;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::terms::TopicPartition;
 
@@ -41,7 +40,10 @@ pub(crate) fn plan_move(
     to: PathBuf,
 ) -> Result<DraftPlan, OpError> {
     let name = partition.to_string();
-    check_named(std::slice::from_ref(partition), |_| inspection.log_dirs.iter().any(|dir| dir.join(&name).is_dir()))?;
+    inspection.check_log_dir(&to)?;
+    inspection.check_named(std::slice::from_ref(partition), |_| {
+        inspection.log_dirs.iter().any(|dir| dir.join(&name).is_dir())
+    })?;
     let spec = relocation_spec(context, inspection, partition, to);
     let mut made = make_relocation(inspection.disk(), &spec)?;
     check_not_refused(&made.plan, "move", partition)?;

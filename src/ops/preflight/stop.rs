@@ -6,11 +6,12 @@ use super::config::other_log_dirs_in_use;
 use super::edited_retention;
 use super::facts::stop_facts;
 use super::{Ports, startup_facts, startup_problems};
-use crate::log::Severity;
+use crate::log::{FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::ops::broker::launch::BrokerService;
 use crate::ops::deleted::removed_before_stop;
 use crate::ops::diagnosis::flapping_before_stop;
+use crate::ops::service::removal;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{Grace, Problem, check_failed_in, check_stop, failed_verdict, judge_stop};
 use crate::present::start_verdict::is_unreadable;
@@ -34,6 +35,8 @@ pub(crate) fn check_shutdown(context: &Context, inspection: &Inspection, grace_s
     } else if let Some(BrokerService::Supervisord(program)) = &inspection.launch.service {
         let (seconds, source) = (program.stop_seconds, "stopwaitsecs of supervisord".to_owned());
         stop.grace = Grace::Seconds { seconds, source };
+    } else if let Some((seconds, unit)) = inspection.launch.container_stop_seconds() {
+        stop.grace = Grace::Seconds { seconds, source: format!("Docker's timeout in {unit}") };
     }
     let mut problems = check_stop(&facts, &stop);
     let (mut is_forbidden, mut headline) = judge_stop(&facts, &problems);
@@ -50,16 +53,20 @@ pub(crate) fn check_shutdown(context: &Context, inspection: &Inspection, grace_s
         is_forbidden = true;
         problems.insert(0, removed);
     }
-    for edit in
-        other_log_dirs_in_use(inspection).into_iter().chain(edited_retention::problem(context, inspection, &facts))
-    {
-        if edit.finding.severity > Severity::Routine {
-            let reason = first_sentence(&edit.finding.text);
-            headline = if is_forbidden { format!("{headline} {reason}") } else { format!("DO NOT STOP YET: {reason}") };
+    let edits =
+        other_log_dirs_in_use(inspection).into_iter().chain(edited_retention::problem(context, inspection, &facts));
+    for problem in edits.chain(removal::problems(inspection)) {
+        let (reason, severity) = (first_sentence(&problem.finding.text), problem.finding.severity);
+        let worse = problems.partition_point(|it| it.finding.severity > severity);
+        if severity > Severity::Routine {
+            headline = match (problem.finding.code, severity) {
+                (FindingCode::Volume, Severity::Loss) if worse == 0 => format!("DO NOT STOP: {reason}"),
+                _ if is_forbidden => format!("{headline} {reason}"),
+                _ => format!("DO NOT STOP YET: {reason}"),
+            };
             is_forbidden = true;
         }
-        let worse = problems.partition_point(|it| it.finding.severity > edit.finding.severity);
-        problems.insert(worse, edit);
+        problems.insert(worse, problem);
     }
     if !inspection.unreadable_dirs(&facts).is_empty() {
         // The notes hold times that were computed from the readable files only.

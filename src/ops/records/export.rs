@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::PartitionRecords;
-use crate::disk::{RealStorage, files};
+use crate::disk::{RealStorage, confined_to, files};
 use crate::engine::{ExportFilter, ExportSink, ExportedRecord, Isolation, RecordLines, Skipped};
 use crate::ops::OpError;
 use crate::present::text::plural;
@@ -31,10 +31,11 @@ impl ExportSink for Sink<'_> {
 impl PartitionRecords {
     /// Exports the committed records from `from` on, and returns the result as sentences.
     ///
-    /// Only the user can read the file. It gets its name once it is complete, and never replaces another one.
+    /// Only the user can read the file. It gets its name once it is complete, and never replaces another one. In a
+    /// demo, a relative path starts at its folder.
     pub(crate) fn export(&self, from: Offset, file: &Path, log_dirs: &[PathBuf]) -> Result<String, OpError> {
         let failed = |error: io::Error| OpError::failed(format!("cannot write {}: {error}", file.display()));
-        let file = std::path::absolute(file).map_err(failed)?;
+        let file = confined_to().map_or_else(|| std::path::absolute(file), |it| Ok(it.join(file))).map_err(failed)?;
         let folder = file.parent().unwrap_or(&file).canonicalize().map_err(failed)?;
         if log_dirs.iter().flat_map(|it| it.canonicalize()).any(|it| folder.starts_with(it)) {
             return Err(OpError::refused("an export cannot be written into a log dir"));

@@ -4,7 +4,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use super::{command, command_line};
+use super::{command, command_line, removal};
 use crate::engine::{AuditAction, JobState, audit_confirmed};
 use crate::observe::protected_program;
 use crate::ops::broker::launch::BrokerService;
@@ -34,6 +34,9 @@ pub(crate) fn check(context: &Context, inspection: &Inspection, action: ServiceA
         && let Some(line) = command_line(inspection, action)
     {
         check_may_change(context, &line, Some(cause))?;
+    }
+    if let Some(problem) = removal::obstacle(inspection, action) {
+        return Err(OpError::refused(problem.finding.text).hint(problem.finding.next));
     }
     check_service(context, inspection)?;
     // A broker that has no process may be between two restarts, so it can always be stopped.

@@ -1,6 +1,7 @@
 //! Starts and stops the broker through its service manager. The command line prints the command that the dashboard runs.
 
 pub(crate) mod control;
+pub(crate) mod removal;
 
 use super::broker::Inspection;
 use super::broker::launch::BrokerService;
@@ -9,12 +10,17 @@ use crate::present::service::{ServiceAction, ServiceCommand};
 
 /// The seconds after which Docker kills a broker that is shutting down. Its default of 10 is too short for Kafka.
 const DOCKER_STOP_SECONDS: &str = "600";
+const SAVE_FIRST: &str = "a stop deletes its data, so save that as krescue preflight --stop shows";
 
-/// Returns the command for `action`, if the broker's service is known. A stop also ends the manager's restarts.
+/// Returns the command for `action`, if the broker's service is known and the command costs the broker no log dir. A stop
+/// also ends the manager's restarts.
 pub(crate) fn command(inspection: &Inspection, action: ServiceAction) -> Option<ServiceCommand> {
     use BrokerService::{Docker, Supervisord, Systemd};
     use ServiceAction::{Start, Stop};
 
+    if removal::obstacle(inspection, action).is_some() {
+        return None;
+    }
     let call = |words: &[&str]| vec![words.iter().copied().map(str::to_owned).collect::<Vec<_>>()];
     Some(ServiceCommand(match (inspection.launch.service.as_ref()?, action) {
         (Systemd(unit), Start) => UnitCommands::start(unit),
@@ -31,11 +37,20 @@ pub(crate) fn command_line(inspection: &Inspection, action: ServiceAction) -> Op
     command(inspection, action).map(|it| it.to_string())
 }
 
-/// Returns the line that stops the broker for a repair. It also keeps other units of systemd from starting it.
+/// Returns the line that stops the broker, or else the advice not to stop it unprepared.
+pub(crate) fn stop_line(inspection: &Inspection) -> Option<String> {
+    let advice = removal::obstacle(inspection, ServiceAction::Stop).map(|_| SAVE_FIRST.to_owned());
+    advice.or_else(|| command_line(inspection, ServiceAction::Stop))
+}
+
+/// Returns [`stop_line`] for a repair. It also keeps other units of systemd from starting the broker.
 pub(crate) fn hold_line(inspection: &Inspection) -> Option<String> {
+    let is_harmless = removal::obstacle(inspection, ServiceAction::Stop).is_none();
     match (&inspection.launch.service, &inspection.candidate.unit) {
-        (Some(BrokerService::Systemd(unit)), _) | (None, Some(unit)) => Some(UnitCommands::of(unit).hold),
-        _ => command_line(inspection, ServiceAction::Stop),
+        (Some(BrokerService::Systemd(unit)), _) | (None, Some(unit)) if is_harmless => {
+            Some(UnitCommands::of(unit).hold)
+        }
+        _ => stop_line(inspection),
     }
 }
 

@@ -15,7 +15,7 @@ use crate::engine::{
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
-use crate::ops::broker::inspection::{broken_dir, check_selection, has_problems, overflow_dir};
+use crate::ops::broker::inspection::{broken_dir, has_problems, overflow_dir};
 use crate::ops::next_step::drop_covered_advice;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
@@ -87,7 +87,7 @@ impl<'a> Verification<'a> {
         // The metadata log may be in metadata.log.dir, which `listing` does not cover.
         let mut in_log_dirs = selected.to_vec();
         in_log_dirs.retain(|partition| metadata.is_none() || !is_metadata_log(partition));
-        check_selection(&in_log_dirs, listing)?;
+        inspection.check_selection(&in_log_dirs, listing)?;
         let store = open_store(context, inspection, resume)?;
         let (mut logs, mut pending) = (Vec::new(), HashMap::new());
         for (dir, log) in selected_logs(listing, selected) {

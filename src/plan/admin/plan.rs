@@ -131,6 +131,13 @@ pub struct KeyChange {
     pub in_force: Option<(String, String)>,
 }
 
+impl KeyChange {
+    /// Checks whether the topic has a value of its own, and inherits one afterward.
+    pub(crate) fn removes_own_value(&self) -> bool {
+        self.value.is_none() && self.before.is_some()
+    }
+}
+
 /// Upper bounds on the data that an action deletes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct LiveLoss {

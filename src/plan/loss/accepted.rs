@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The stamp is the modification time, in ns, of a file that changes before the same loss can happen again. An
-//! acceptance therefore ends by itself, and a new loss needs a new one.
+//! acceptance therefore ends by itself, and a new loss needs a new one. An edit by krescue ends none: see [`edited_at`].
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -18,6 +18,21 @@ use crate::terms::Offset;
 /// The name of the file in a log dir.
 pub(crate) const ACCEPTED_LOSSES: &str = ".krescue-accepted-losses";
 const VERSION: &str = "1";
+/// How many edits by krescue a stamp outlasts.
+const MAX_EDITS: i64 = 1000;
+
+/// Returns the modification time that a checkpoint gets when krescue edits its entries.
+///
+/// That time shows when the broker last ran, so it must not become the present. It must still differ from the old one, so
+/// that a stored plan notices the edit.
+pub(crate) fn edited_at(mtime_ns: i64) -> i64 {
+    mtime_ns.saturating_add(1)
+}
+
+/// Checks that only krescue has written a file between its times `then` and `now`.
+fn is_only_edited(then: i64, now: i64) -> bool {
+    (0..MAX_EDITS).contains(&now.saturating_sub(then))
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum AcceptedKind {
@@ -96,7 +111,18 @@ impl AcceptedLosses {
             stamp: i64::MIN,
         };
         let mut tails = self.0.range(at(i64::MIN)..at(i64::MAX));
-        tails.find(|it| it.stamp == stamp).map(|it| it.offset)
+        tails.find(|it| is_only_edited(it.stamp, stamp)).map(|it| it.offset)
+    }
+
+    /// Checks whether `loss`, with its current stamp, was accepted.
+    pub(crate) fn covers(&self, loss: &AcceptedLoss) -> bool {
+        let mut same = self.0.range(AcceptedLoss { stamp: i64::MIN, ..loss.clone() }..=loss.clone());
+        same.any(|it| is_only_edited(it.stamp, loss.stamp))
+    }
+
+    /// Checks whether a segment of `partition` was accepted as lost.
+    pub(crate) fn has_segment_of(&self, partition: &str) -> bool {
+        self.0.iter().any(|it| it.kind == AcceptedKind::Segment && it.partition == partition)
     }
 }
 
@@ -128,7 +154,8 @@ mod tests {
         assert_eq!(accepted.0.len(), 3);
         assert_eq!(accepted.encode(), text);
         assert_eq!(accepted.end_of("orders-0", 17), Some(Offset(300)));
-        assert_eq!(accepted.end_of("orders-0", 18), None);
+        assert_eq!(accepted.end_of("orders-0", edited_at(edited_at(17))), Some(Offset(300)));
+        assert_eq!([16, 1017].map(|stamp| accepted.end_of("orders-0", stamp)), [None; 2]);
         assert_eq!(accepted.end_of("orders-1", 17), None);
     }
 

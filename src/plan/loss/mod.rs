@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses};
+pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, edited_at};
 pub(crate) use self::holders::Holders;
 pub(crate) use self::lost_writes::signs_of_lost_writes;
 pub(crate) use self::of_admin::DeletedHead;

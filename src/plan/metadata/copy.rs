@@ -14,7 +14,7 @@ use super::quorum::own_voter;
 use super::rebuild::producer_ids_after;
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::inspection::ReadableRecords;
-use crate::cluster::release_support::METADATA_VERSION;
+use crate::cluster::release_support::{METADATA_VERSION, is_vendor_feature};
 use crate::format::file_name::QUORUM_STATE;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Role;
@@ -59,6 +59,9 @@ impl LogCopy {
 
     fn check_cluster(&self, node: &LocalNode) -> Result<(), Refusal> {
         let (path, ours) = (self.path.display(), node.cluster_id());
+        if self.records.image.features().any(|(name, _)| is_vendor_feature(name)) {
+            return check_known(&self.records, &path.to_string());
+        }
         if self.cluster_id != ours {
             return Err(RefusalKind::OtherCluster
                 .because(format!("{path} belongs to cluster {}, but this node belongs to {ours}", self.cluster_id))

@@ -172,6 +172,13 @@ impl LocalNode {
 
     /// Refuses a node whose identity or files rule out every repair.
     pub(crate) fn check_repairable(&self) -> Result<(), Refusal> {
+        if self.diagnosis.is_of_vendor {
+            return Err(RefusalKind::VersionUnsupported
+                .because(
+                    "the metadata is that of Confluent Server, which krescue does not understand and never repairs",
+                )
+                .hint("Nothing was changed. Follow the vendor's procedure."));
+        }
         let Some(home) = self.home().filter(|_| self.log.quorum.is_some()) else {
             return Err(RefusalKind::NotApplicable
                 .because("the node's role is unknown, and the repair depends on it")

@@ -49,8 +49,8 @@ pub(crate) use history::History;
 pub(crate) use identity::agreed;
 pub use leader_epochs::needs_log_epochs;
 pub(crate) use metadata_log::{
-    Diagnosis, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup, QuorumConfig, Role,
-    diagnose,
+    Diagnosis, Distribution, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup, QuorumConfig,
+    Role, diagnose,
 };
 pub use problem::{Fix, Problem, Rule, StartupEffect};
 pub use rules::{RULES, check_startup};

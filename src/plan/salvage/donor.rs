@@ -92,7 +92,11 @@ pub(crate) struct DonorCheck<'a> {
     copied: u64,
     /// By how many bytes the copied batches can differ from those, because of their delete horizons.
     slack: u64,
+    /// Whether the copy goes on after the checkpoints, as far as the donor continues this log.
+    takes_all: bool,
     has_neighbor: bool,
+    /// Whether `leader-epoch-checkpoint` lists the epoch of the last copied batch.
+    has_listed_epoch: bool,
     has_checksum: bool,
     /// Whether the copied batches have a gap, as where the donor's own damage was skipped.
     is_discontinuous: bool,
@@ -107,17 +111,33 @@ impl<'a> DonorCheck<'a> {
             next_offset: range.first_offset,
             copied: 0,
             slack: 0,
+            takes_all: false,
             has_neighbor: false,
+            has_listed_epoch: false,
             has_checksum: false,
             is_discontinuous: false,
         }
+    }
+
+    /// Makes the copy of a log that has lost every byte go on to the donor's end. The checkpoints are seconds old.
+    pub(crate) fn to_donors_end(self) -> Self {
+        Self { takes_all: self.is_whole_log() && self.range.len == 0 && self.range.resume_offset.is_none(), ..self }
+    }
+
+    fn is_whole_log(&self) -> bool {
+        self.neighbors.iter().all(Option::is_none)
+    }
+
+    /// Checks whether batches are taken beyond the bytes of the range.
+    fn refills(&self) -> bool {
+        self.is_short() || self.takes_all && self.segment.is_dense_at(self.range.first_offset)
     }
 
     /// Returns how many bytes are still needed from `offset`: the rest of the range, and its neighbors.
     pub(crate) fn wanted_bytes(&self, offset: Offset) -> u64 {
         let neighbors = self.neighbors.iter().flatten().map(|it| &it.header);
         let ahead = neighbors.filter(|it| it.last_offset() >= offset);
-        let refill = if self.is_short() { REFILL_READ } else { 0 };
+        let refill = if self.refills() { REFILL_READ } else { 0 };
         ahead.map(BatchHeader::size).sum::<u64>() + self.left().max(refill)
     }
 
@@ -165,14 +185,19 @@ impl<'a> DonorCheck<'a> {
             return Ok(DonorBatch::Before);
         }
         let resume = self.range.resume_offset;
-        if resume.map_or(self.left() == 0 && !self.is_short(), |it| header.base_offset >= it) {
+        if resume.map_or(self.left() == 0 && !self.refills(), |it| header.base_offset >= it) {
+            return Ok(DonorBatch::After);
+        }
+        let has_gap = header.base_offset != self.next_offset || shows_compaction(header, self.next_offset);
+        if has_gap && self.takes_all && self.is_at_tail() {
             return Ok(DonorBatch::After);
         }
         self.copied += match self.check_inside(local, batch) {
             Err(_) if self.is_at_tail() => return Ok(DonorBatch::After),
             checked => checked?,
         };
-        self.is_discontinuous |= header.base_offset != self.next_offset || shows_compaction(header, self.next_offset);
+        self.is_discontinuous |= has_gap;
+        self.has_listed_epoch = self.segment.epoch_at(header.base_offset).is_some();
         self.next_offset = header.next_offset();
         Ok(DonorBatch::Inside)
     }
@@ -185,7 +210,7 @@ impl<'a> DonorCheck<'a> {
             return Err(format!("its batch at {} does not fit between the valid ones here", offsets()));
         }
         let end = self.range.position + self.copied + header.size();
-        let may_refill = self.is_short() && i32::try_from(end).is_ok();
+        let may_refill = self.refills() && i32::try_from(end).is_ok();
         let remains = header_at(local, self.range.position + self.copied);
         let restamped = remains.filter(|it| differ_in_horizon(it, header));
         let slack = u64::from(header.records_count.unsigned_abs()) * MAX_HORIZON_BYTES;
@@ -244,7 +269,11 @@ impl<'a> DonorCheck<'a> {
         if self.copied == 0 {
             return Err("the missing offsets are compacted here, so its batches can differ".to_owned());
         }
-        if !self.has_neighbor {
+        // Replicas that have the same leader epoch at an offset are equal up to it.
+        if self.is_whole_log() && !self.has_listed_epoch {
+            return Err("this replica has no valid batch and no leader epoch to compare it with".to_owned());
+        }
+        if !self.is_whole_log() && !self.has_neighbor {
             return Err("it has neither the batch before the damage nor the one after it".to_owned());
         }
         Ok(self.has_checksum)

@@ -171,7 +171,7 @@ pub(super) fn chance_text(size: u64) -> String {
 }
 
 /// Returns `offset 7` or `offsets 7 to 9`.
-pub(super) fn offsets_text(run: [Offset; 2]) -> String {
+pub(crate) fn offsets_text(run: [Offset; 2]) -> String {
     runs_text(&[run])
 }
 

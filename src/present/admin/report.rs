@@ -80,10 +80,7 @@ pub(crate) fn readable_description(plan: &LivePlan) -> String {
 
 fn config_change(change: &KeyChange) -> String {
     let key = &change.key;
-    let text = |value: &str| match readable_value(key, value) {
-        Some(readable) => format!("{value} ({readable})"),
-        None => value.to_owned(),
-    };
+    let text = |value: &str| value_text(key, value);
     let old = match (&change.before, &change.in_force) {
         (Some(value), _) => text(value),
         (None, Some((value, _))) => format!("{}, inherited", text(value)),
@@ -92,6 +89,16 @@ fn config_change(change: &KeyChange) -> String {
     let new = change.value.as_deref();
     let new = new.map_or_else(|| "the broker's default".to_owned(), text);
     format!("{key}: {old} → {new}")
+}
+
+/// Returns a config's exact value, followed by its readable form if it has one.
+pub(crate) fn value_text(key: &str, value: &str) -> String {
+    readable_value(key, value).map_or_else(|| value.to_owned(), |readable| format!("{value} ({readable})"))
+}
+
+/// Returns the note about the value that applies once the topic's own is removed.
+pub(crate) fn inherited_text(key: &str, value: &str) -> String {
+    format!("the topic inherits {key}={} from the brokers", value_text(key, value))
 }
 
 /// Returns a time or size config in readable units, or `None` if the key has no unit or the number is readable already.

@@ -13,6 +13,7 @@ use crate::terms::Order;
 /// Describes what will happen to a partition, in sentences that follow its name and a colon.
 pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
     let what = match &log.verdict {
+        Verdict::Nothing if act == PlanKind::Salvage && log.log_end_offset.is_some() => "is not repaired.".to_owned(),
         Verdict::Nothing => "needs no change.".to_owned(),
         Verdict::Recover => "will be recovered.".to_owned(),
         Verdict::Mend => return "will be repaired.".to_owned(),

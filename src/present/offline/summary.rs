@@ -121,7 +121,7 @@ pub(super) fn nothing_to_do(plan: &RecoveryPlan) -> String {
         PlanKind::Recover if PlanSummary::of(plan).left() > 0 => "The plan changes nothing.",
         PlanKind::Recover => "Nothing to recover.",
         PlanKind::Salvage if super::salvage::loses_records(plan) => {
-            "Records are missing, and a salvage cannot bring them back."
+            "Records are missing, and this salvage cannot bring them back."
         }
         PlanKind::Salvage => "Nothing to salvage: no damaged range was found. A torn tail is left to krescue recover.",
         PlanKind::Truncate => "Nothing to truncate.",

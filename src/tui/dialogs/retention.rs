@@ -103,8 +103,7 @@ impl FormView<'_> {
         };
         self.add_field(body, FormRow::Size, &form.size, size);
         if self.state.world.presence() == Some(&Presence::Down) {
-            let space = self.state.view.segments.backup_space;
-            let room = form.backup_room(space);
+            let room = form.backup_room(self.state.view.segments.backup_place.as_ref());
             let (value, note) = room.text(form.copies);
             let note = match form.focus {
                 FormRow::Backup => format!("{note} (Space changes this)"),

@@ -67,7 +67,7 @@ fn a_log_of_a_cleanly_stopped_dir_is_truncated_and_restored() {
     let partition = partition_of(&shown, "invoices-0");
     assert_eq!(partition["verdict"], "truncate");
     let end = partition["log_end_offset"].as_i64().unwrap();
-    assert!((90..=100).contains(&end), "{partition}");
+    assert_eq!(end, 99, "offset 100 is in the batch that starts at 99");
     assert!(partition["lost_bytes"].as_u64().unwrap() > 0);
     assert_eq!(shown.summary()["class"], "C");
     assert!(shown.codes().contains(&"last_in_sync_copy".to_owned()), "{:?}", shown.codes());
@@ -80,8 +80,8 @@ fn a_log_of_a_cleanly_stopped_dir_is_truncated_and_restored() {
     let answer = ["--apply", "--yes", &hash, "--json"];
     node.run(&[&words[..], &answer].concat()).exits(0);
     let dir = node.log_dir("invoices-0");
-    assert_eq!(entry(dir, "recovery-point-offset-checkpoint", "invoices 0"), Some(100));
-    assert_eq!(entry(dir, "replication-offset-checkpoint", "invoices 0"), Some(100));
+    assert_eq!(entry(dir, "recovery-point-offset-checkpoint", "invoices 0"), Some(99));
+    assert_eq!(entry(dir, "replication-offset-checkpoint", "invoices 0"), Some(99));
     assert_eq!(std::fs::read(dir.join(".kafka_cleanshutdown")).unwrap(), b"");
     let scan = node.run(&["scan", "--json", "--partition", "invoices-0"]);
     assert_eq!(partition_of(&scan, "invoices-0")["log_end_offset"], end);

@@ -55,6 +55,13 @@ pub(crate) struct Report {
     pub(crate) arguments: Vec<String>,
 }
 
+impl Report {
+    /// Checks whether the output depends on the host.
+    pub(crate) fn reads_host(&self) -> bool {
+        self.arguments.first().is_none_or(|command| command != "explain")
+    }
+}
+
 /// A salvage or an evacuation with options.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rescue {

@@ -6,6 +6,7 @@ use super::{Impact, WhatIfEdit, WhatIfExtent, WhatIfField};
 use crate::app::state::Field;
 use crate::app::state::free_space::BackupRoom;
 use crate::app::{Action, PaneId};
+use crate::plan::cleanup::BackupPlace;
 use crate::plan::retention::{HostRetention, RetentionLimits, WhatIfScope};
 use crate::present::cleanup::request::Copies;
 use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
@@ -159,15 +160,15 @@ impl RetentionForm {
         self.current_size.propose(&mut self.size, size_limit_text);
     }
 
-    /// Compares what the limits delete with the `space` for a backup.
-    pub(crate) fn backup_room(&self, space: Option<u64>) -> BackupRoom {
-        let bytes = self.impact.offline.on_disk;
-        BackupRoom { bytes, space }
+    /// Compares what the limits delete with the space for its backup.
+    pub(crate) fn backup_room(&self, place: Option<&BackupPlace>) -> BackupRoom {
+        let space = place.map(|it| it.space_for(&self.impact.offline_dirs));
+        BackupRoom { bytes: self.impact.offline.on_disk, space }
     }
 
-    pub(crate) fn propose_backup(&mut self, space: Option<u64>) {
+    pub(crate) fn propose_backup(&mut self, place: Option<&BackupPlace>) {
         if !self.is_backup_chosen {
-            self.copies = self.backup_room(space).proposal();
+            self.copies = self.backup_room(place).proposal();
         }
     }
 

@@ -1,5 +1,8 @@
 //! What tried limits would delete, compared with the current settings.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
 use super::{HostRow, Outlook};
 use crate::plan::retention::{HostRetention, LogRole, PolicyEvidence, RetainedLog, WhatIfScope};
 use crate::present::retention::fate::Fate;
@@ -30,7 +33,7 @@ impl Deletion {
 }
 
 /// The effect of tried limits on the partitions in their scope.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Impact {
     /// What Kafka would delete under the tried limits.
     pub(crate) deleted: Deletion,
@@ -40,6 +43,8 @@ pub(crate) struct Impact {
     pub(crate) spared: Deletion,
     /// The part of `deleted` that a cleanup can remove while the broker is stopped.
     pub(crate) offline: Deletion,
+    /// The log dirs that hold `offline`.
+    pub(crate) offline_dirs: BTreeSet<PathBuf>,
     pub(crate) blocked_bytes: u64,
     pub(crate) unknown_bytes: u64,
     pub(crate) partitions: u64,
@@ -62,6 +67,7 @@ impl Impact {
             if allows_cleanup(log) {
                 let closed = log.facts.segments.len().saturating_sub(1);
                 impact.offline.add(log, 0..after.min(closed));
+                impact.offline_dirs.extend((after.min(closed) > 0).then(|| log.facts.log_dir.clone()));
             }
             let tally = tried.tally(&HostRow::Log(number));
             impact.blocked_bytes += tally.get(Fate::Blocked).bytes;

@@ -21,6 +21,7 @@ use std::sync::Arc;
 
 use super::World;
 use crate::cluster::SettingsTable;
+use crate::plan::cleanup::BackupPlace;
 use crate::plan::retention::{
     FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, RetentionVerdict, StaleSegmentKind,
     TopicRetention, WhatIf, WhatIfScope,
@@ -154,8 +155,8 @@ pub struct SegmentsView {
     /// The form that was closed with Enter. Its limits stay available to `:shorten`, but leave the map.
     pub(crate) submitted: Option<RetentionForm>,
     pub(crate) last_read: LastRead,
-    /// The bytes that the backup of a cleanup may take, once that is known.
-    pub(crate) backup_space: Option<u64>,
+    /// Where the backup of a cleanup goes, once that is known.
+    pub(crate) backup_place: Option<BackupPlace>,
     /// The facts that the outlooks were computed from.
     facts: Option<Arc<RetentionFacts>>,
     actual: Outlook,
@@ -194,7 +195,7 @@ impl SegmentsView {
             let tried = Outlook::new(&facts.host, limits, &scope);
             if let Some(form) = &mut self.form {
                 form.impact = Impact::new(&facts.host, &scope, &self.actual, &tried);
-                form.propose_backup(self.backup_space);
+                form.propose_backup(self.backup_place.as_ref());
             }
             self.tried = Some(tried);
         }

@@ -8,6 +8,7 @@ use tempfile::TempDir;
 use crate::cli::args::demo::Scenario;
 use crate::disk::files;
 use crate::engine::{JobState, list_jobs};
+use crate::ops::context::demo_folder::is_marked;
 use crate::ops::{ErrorCode, OpError};
 use crate::settings::is_tmpfs;
 
@@ -72,8 +73,9 @@ fn remove_abandoned(parent: &Path) {
             .and_then(|pid| pid.parse::<u32>().ok());
         let is_dead = pid.is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists());
         if is_dead && lock(&entry.path()).is_some() && !has_running_job(&entry.path()) {
-            // Another user's folder stays.
-            let _ = files::remove_dir_all(&entry.path());
+            // Another user's folder stays. Without the marker, only an empty one is known to be a demo's.
+            let remove = if is_marked(&entry.path()) { files::remove_dir_all } else { files::remove_dir };
+            let _ = remove(&entry.path());
         }
     }
 }
@@ -92,5 +94,17 @@ mod tests {
         let _lock = lock(&folders[0]).unwrap();
         remove_abandoned(parent.path());
         assert_eq!(folders.map(|it| it.exists()), [true, false]);
+    }
+
+    #[test]
+    fn a_folder_that_only_has_the_name_of_a_demo_stays() {
+        let parent = tempfile::tempdir().unwrap();
+        let files = ["notes.txt", crate::demo::MARKER].map(|it| parent.path().join(format!("{PREFIX}0-{it}/{it}")));
+        for file in &files {
+            files::create_dir(file.parent().unwrap(), 0o700).unwrap();
+            files::write(file, "").unwrap();
+        }
+        remove_abandoned(parent.path());
+        assert_eq!(files.map(|it| it.exists()), [true, false]);
     }
 }

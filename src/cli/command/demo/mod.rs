@@ -51,11 +51,12 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if scenario == Scenario::Crashed {
         story::begin(folder.path());
     }
-    let usual = || crate::demo::volumes::capacities(folder.path());
+    let [first, second] = crate::demo::volumes::capacities(folder.path());
+    // A volume that the demo has mounted is its own, and needs no simulation.
     let capacities = match (scenario, &volume) {
-        (Scenario::FullDisk, Some(FullVolume::Own(_))) => Some([0, usual()[1] * 4]),
-        (Scenario::Crashed | Scenario::Retention | Scenario::FullDisk, _) => Some(usual()),
-        _ => None,
+        (Scenario::FullDisk, Some(FullVolume::Own(_))) => [0, second * 4],
+        (Scenario::DyingDisk, _) => [first + second, 0],
+        _ => [first, second],
     };
     let mut context = context(global, tree, folder.path(), capacities)?;
     context.mirror = mirror;
@@ -108,18 +109,13 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
 }
 
 /// Starts the demo's clock and returns the context that points at its files.
-fn context(
-    global: &GlobalArgs,
-    tree: DemoTree,
-    folder: &Path,
-    capacities: Option<[u64; 2]>,
-) -> Result<Context, OpError> {
+fn context(global: &GlobalArgs, tree: DemoTree, folder: &Path, capacities: [u64; 2]) -> Result<Context, OpError> {
     let host = Marker::read(folder).and_then(|(marker, _)| marker.host);
     let marker = Marker {
         clock_start: Some(global.now.unwrap_or(tree.now)),
         host: host.or_else(|| Some(HOST.to_owned())),
         kafka_version: Some(global.kafka_version.unwrap_or(tree.kafka_version)),
-        capacities,
+        capacities: Some(capacities),
     };
     marker.write(folder).map_err(failed)?;
     let global = GlobalArgs {
@@ -132,6 +128,7 @@ fn context(
     // Flags, the environment and settings files may name the files of a real broker on this host.
     context.settings.log_dirs = None;
     context.settings.topic_config = None;
+    context.settings.quarantine = None;
     context.enter_demo()?;
     Ok(context)
 }

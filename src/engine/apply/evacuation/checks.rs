@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{LockError, LogDirListing, LogDirLock, Ownership, Storage, Volume, VolumeSpace};
-use crate::engine::apply::checks::{check_volume, real_path};
+use crate::disk::{LockError, LogDirListing, LogDirLock, NewOwner, Ownership, Storage, Volume, VolumeSpace};
+use crate::engine::apply::checks::{check_volume, needs_lock, real_path};
 use crate::engine::apply::dir_progress::check_resumed_dir;
 use crate::engine::apply::obstacles::Obstacle;
 use crate::engine::apply::permission::{check_chown, check_dir_writable};
@@ -58,6 +58,7 @@ pub(in crate::engine::apply) fn lock_targets(
     plan: Evacuation<'_>,
     all: &[PathBuf],
     is_resumed: bool,
+    new_owner: NewOwner,
 ) -> Result<Vec<LogDirLock>, String> {
     let unchanged = |dir: &LogDirPlan| {
         let listing = match LogDirListing::read(storage, &dir.path) {
@@ -83,8 +84,9 @@ pub(in crate::engine::apply) fn lock_targets(
     let changed = plan.others.iter().filter(|it| !it.stamps.is_empty() || is_used(it));
     let changed: Vec<PathBuf> = changed.map(|it| real_path(&it.path)).collect();
     let mut locks = Vec::new();
-    for dir in all.iter().filter(|it| real_path(it) != real_path(&plan.source.path)) {
-        match LogDirLock::acquire(storage, dir) {
+    let others = all.iter().filter(|it| real_path(it) != real_path(&plan.source.path));
+    for dir in others.filter(|it| needs_lock(storage, it, &changed)) {
+        match LogDirLock::acquire_for(storage, dir, new_owner) {
             Ok(lock) => locks.push(lock),
             Err(LockError::Disk(_)) if !changed.contains(&real_path(dir)) => {}
             Err(LockError::Disk(error)) => return Err(error.message()),

@@ -17,9 +17,8 @@ pub(super) use self::checks::{check_targets, lock_targets};
 use self::rescue::Rescue;
 use self::staging::{BeginError, StagedFile, Staging};
 use super::apply_log::ApplyShared;
-use super::dir_files::{begin_arrival, finish_log_dir, write_checkpoint, write_owned};
+use super::dir_files::{begin_arrival, finish_log_dir, write_owned};
 use super::log_failure::ApplyFailure;
-use super::new_owner::new_owner;
 use crate::disk::{Ownership, unless_hung, watch_failing_dir};
 use crate::engine::audit::audit_file::AuditStep;
 use crate::engine::audit::job_audit::{Audit, PartitionAudit, action_lengths};
@@ -125,18 +124,21 @@ impl<'a> Job<'a> {
             if dir.mends.is_empty() && !used.contains(dir.path.as_path()) {
                 continue;
             }
-            finish_log_dir(storage, self.shared.journal, dir)?;
+            finish_log_dir(self.shared, dir)?;
             for written in dir.mends.iter().filter(|_| dir.stamps.is_empty()) {
                 if let Some(owner) = owner_of(written.name()) {
-                    let owner = Ownership { mode: owner.mode, ..new_owner(&dir.path, &dir.path.join(written.name()))? };
-                    storage.set_owner(&dir.path.join(written.name()), &owner)?;
+                    let path = dir.path.join(written.name());
+                    let owner = Ownership { mode: owner.mode, ..self.shared.owner.of_file(&dir.path, &path)? };
+                    storage.set_owner(&path, &owner)?;
                 }
             }
-            begin_arrival(storage, dir)?;
+            begin_arrival(self.shared, dir)?;
         }
         let text = format!("{}\n", source.display());
         for dir in used {
-            write_checkpoint(storage, dir, &marker_name(source), text.as_bytes())?;
+            let name = marker_name(source);
+            let owner = self.shared.owner.of_file(dir, &dir.join(&name))?;
+            write_owned(self.shared.storage, dir, &name, text.as_bytes(), &owner)?;
         }
         let mut copies = self.plan.copies();
         if let Some((_, to)) = copies.find(|(log, _)| rank(log) == 0)

@@ -104,7 +104,9 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
             partitions.push(log.with(Verdict::Refused { cause }));
             continue;
         };
-        partitions.push(log.copy_to(target));
+        let mut copied = log.copy_to(target);
+        copied.findings.extend(source.acceptance_left_behind(&copied.dir_name));
+        partitions.push(copied);
         homes.insert(log.plan.dir_name.clone(), index);
         let is_stray = matches!(DirName::parse(&log.plan.dir_name), DirName::Stray(_));
         let list = arriving.entry(index).or_default();

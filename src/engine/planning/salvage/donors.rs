@@ -128,7 +128,9 @@ impl<'a> Donors<'a> {
         wanted: Wanted<'_>,
         local: &mut SegmentFile,
     ) -> Result<Copied, DonorError> {
-        let mut check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors);
+        let check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors);
+        // A running replica supplies the rest through replication.
+        let mut check = if self.spec.from.is_some() { check.to_donors_end() } else { check };
         let first = wanted.range.first_offset;
         let [before, _] = wanted.neighbors;
         let mut offset = before.map_or(first, |it| it.header.base_offset);

@@ -25,8 +25,9 @@ use crate::disk::{DiskError, Storage, WindowBuffer};
 use crate::engine::EngineError;
 use crate::engine::read::evidence::{is_deleting_before, missing_start};
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
+use crate::engine::read::patched::PatchedStorage;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
-use crate::log::Finding;
+use crate::log::{Finding, FindingCode};
 use crate::plan::salvage::{Part, Refusal, Salvage, append_recovery, steps};
 use crate::plan::{DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict};
 use crate::terms::{Offset, Order};
@@ -83,6 +84,7 @@ pub(super) fn plan_salvage(
     if matches!(salvaged, Ok(None)) && !is_explicit && (spec.is_standalone || !is_trial) {
         salvaged = salvage(&driver, spec, None, &mut left, buffer);
     }
+    let early_end = left.iter().find(|it| it.code == FindingCode::SegmentMissing).and_then(|it| it.offset);
     left.splice(0..0, start.flatten());
     let (refusals, notes) = match salvaged {
         Ok(Some(mut plan)) => {
@@ -99,7 +101,8 @@ pub(super) fn plan_salvage(
     let mut plan = match (scanned, refusals.first()) {
         (Some(plan), _) if !spec.is_standalone => plan,
         (_, Some(first)) => with_segments(&target, Verdict::Refused { cause: first.cause.clone() }),
-        (_, None) => with_segments(&target, Verdict::Nothing),
+        // The loss account counts from this end.
+        (_, None) => PartitionPlan { log_end_offset: early_end, ..with_segments(&target, Verdict::Nothing) },
     };
     let others = spec.others_of(&target.inputs.topic_partition);
     let is_sole = spec.no_other_copy || others.is_some_and(|it| it.is_empty());
@@ -189,6 +192,17 @@ fn salvage(
     let (dir, unknown, abandoned) = (target.path(), AtomicU64::new(0), AtomicBool::new(false));
     let counters = reader.context.dir(target.dir_index);
     let source = Source { dir: &dir, counter: counters.map_or(&unknown, |it| &it.bytes_done), abandoned: &abandoned };
+    let unchanged = with_segments(target, Verdict::Nothing);
+    // A log that has lost all its segments is repaired like one whose only segment is empty.
+    let stand_in = lost_first_segment(reader.storage, target);
+    let files = stand_in.map(|base| (dir.join(segment_file_name(base, FileKind::Log)), Vec::new()));
+    let storage = PatchedStorage { inner: reader.storage, files: files.into_iter().collect(), contents: None };
+    let emptied = stand_in.map(|base| {
+        let target = LogTarget { segments: vec![(base, 0)], ..target.clone() };
+        (LogReader { storage: &storage, scans: None, ..*reader }, target)
+    });
+    let (reader, target) = emptied.as_ref().map_or((reader, target), |(reader, target)| (reader, target));
+    let driver = &LogDriver { reader, target, ..*driver };
     let planner = Planner { driver, target, spec, source };
     let Some(repaired) = planner.plan(suspect, left, buffer)? else {
         return Ok(None);
@@ -196,7 +210,6 @@ fn salvage(
     let stamps = target.entries.iter().map(|it| (it.stamp.name.as_str(), it.stamp.len));
     let lens: HashMap<&str, u64> = stamps.collect();
     let mut steps = steps(&repaired.salvage.rewrites, &repaired.files, |name| lens.get(name).copied());
-    let unchanged = with_segments(target, Verdict::Nothing);
     let plan = if spec.is_standalone {
         PartitionPlan {
             log_start_offset: Some(repaired.salvage.log_start),
@@ -212,6 +225,18 @@ fn salvage(
         steps,
         ..plan
     }))
+}
+
+/// Returns the base offset that the first segment had, if the log has no segment.
+fn lost_first_segment(storage: &dyn Storage, target: &LogTarget) -> Option<Offset> {
+    target.segments.is_empty().then(|| {
+        let indexed = target.entries.iter().find_map(|it| match PartitionFile::parse(&it.stamp.name) {
+            PartitionFile::Segment { offset, kind } if kind.is_index() => Some(offset),
+            _ => None,
+        });
+        let listed = || target.log_context(storage).epochs.first().map(|it| it.start_offset);
+        indexed.unwrap_or_else(|| listed().unwrap_or_default().max(target.inputs.log_start_or_zero()))
+    })
 }
 
 /// Plans Kafka's recovery of the repaired files, and adds its steps to `steps`.

@@ -16,7 +16,7 @@ use crate::log::{Finding, FindingCode, RebuiltIndex, ScanStop, Severity};
 use crate::plan::Content;
 use crate::plan::salvage::{
     Effects, Evidence, Gap, Part, RangeRepair, Refusal, RestoredMarker, Rewrite, Salvage, SideFile, check_drop,
-    filling, findings, repaired_epochs,
+    filling, findings, offsets_text, repaired_epochs,
 };
 use crate::terms::Offset;
 
@@ -181,11 +181,18 @@ impl<'a> Planner<'a> {
         if !self.spec.is_standalone || !found.log.continued_after(end) || self.target.accepted_end == Some(end) {
             return None;
         }
-        let text = format!(
-            "No segment has the records from offset {end}, but a checkpoint or an index shows that this replica had some."
-        );
-        let finding = Finding::new(FindingCode::SegmentMissing, Severity::Warning, text);
-        Some(finding.offset(end).next("Restore the missing files, or run krescue preflight for the next step."))
+        let text = match found.log.checkpoints.into_iter().flatten().max().filter(|it| *it > end) {
+            Some(known) => format!(
+                "No segment has the {}, but a checkpoint shows that this replica had them.",
+                offsets_text([end, known.plus(-1)])
+            ),
+            None => {
+                format!("No segment has the records from offset {end}, but an index shows that this replica had some.")
+            }
+        };
+        let next =
+            "Copy them with --from PARTITION_DIR or --bootstrap HOST:PORT, or run krescue preflight for the next step.";
+        Some(Finding::new(FindingCode::SegmentMissing, Severity::Warning, text).offset(end).next(next))
     }
 
     /// Returns storage in which these files of the partition have their new contents.

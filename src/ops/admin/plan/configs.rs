@@ -7,11 +7,13 @@ use crate::engine::{ActiveChange, LiveStore};
 use crate::ops::admin::account::{AdminPlan, name_offline_replicas};
 use crate::ops::admin::facts::{key_change, topic_values};
 use crate::ops::admin::groups_below::groups_below;
+use crate::ops::admin::inherited::resolve_inherited;
 use crate::ops::admin::loss::loss_of;
 use crate::ops::admin::mirrors::mirrors_below;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::loss::{LossAccount, Unchecked};
 use crate::plan::{KeyChange, LiveAction, LivePlan};
+use crate::present::admin::report::inherited_text;
 
 /// Plans to set the configs in `set` and to remove the topic's own values of those in `reset`.
 pub(super) async fn set(
@@ -23,7 +25,8 @@ pub(super) async fn set(
     let values = topic_values(client, topic).await?;
     let set = set.iter().map(|(key, value)| key_change(&values, key, Some(value.clone())));
     let reset = reset.iter().map(|key| key_change(&values, key, None));
-    plan(client, topic, &values, set.chain(reset).collect(), None).await
+    let changes = set.chain(reset).collect();
+    plan(client, topic, values, changes, None).await
 }
 
 /// Plans to restore the values from before krescue's last change of the topic.
@@ -39,21 +42,25 @@ pub(super) async fn restore(context: &Context, client: &Client, topic: &str) -> 
         return Err(OpError::failed("the saved plan cannot be reversed").code(ErrorCode::CannotUndo));
     };
     let values = topic_values(client, topic).await?;
-    let changes = changes.into_iter().map(|change| key_change(&values, &change.key, change.value));
+    let changes = changes.into_iter().map(|change| key_change(&values, &change.key, change.value)).collect();
     let hash = Some(last.hash.clone());
-    plan(client, topic, &values, changes.collect(), hash).await
+    plan(client, topic, values, changes, hash).await
 }
 
 async fn plan(
     client: &Client,
     topic: &str,
-    values: &BTreeMap<String, ConfigEntry>,
+    mut values: BTreeMap<String, ConfigEntry>,
     changes: Vec<KeyChange>,
     restores: Option<String>,
 ) -> Result<AdminPlan, OpError> {
     let metadata = client.metadata(Some(&[topic.to_owned()])).await?;
     reject_duplicates(&changes)?;
-    let deleted = loss_of(client, &metadata, values, &changes, clock::now()).await?;
+    resolve_inherited(client, &mut values, &changes).await;
+    let deleted = loss_of(client, &metadata, &values, &changes, clock::now()).await?;
+    let inherited = changes.iter().filter(|it| it.removes_own_value());
+    let inherited = inherited.filter_map(|it| Some(inherited_text(&it.key, values.get(&it.key)?.weaker.as_ref()?)));
+    let notes = inherited.chain(deleted.notes).collect();
     let complete = deleted.ranges.as_ref().filter(|_| !deleted.is_partial);
     let mirrors = mirrors_below(client, topic, complete).await?;
     let mut groups = groups_below(client, deleted.ranges.as_ref()).await?;
@@ -71,7 +78,7 @@ async fn plan(
         loss: deleted.amount,
         groups: groups.below,
         groups_unasked: groups.unchecked,
-        notes: deleted.notes,
+        notes,
         mirrors,
     };
     let mut loss = LossAccount::of_heads(&plan, &deleted.heads);

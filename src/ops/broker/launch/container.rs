@@ -1,13 +1,11 @@
 //! Resolves a container's paths from its host, while it runs and after Docker has stopped it.
 
-use std::collections::BTreeMap;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::containerd::snapshot_dirs;
-use super::installation::expand;
+use super::docker::DockerContainer;
 use super::{Launch, in_dir};
 use crate::disk::mounts_seen_from_here;
 use crate::observe::{jar_dirs_in, open_under, read_text};
@@ -97,55 +95,10 @@ impl ContainerFiles {
     }
 }
 
-/// The parts of Docker's `config.v2.json` that krescue uses.
-#[derive(Deserialize, Default)]
-#[serde(rename_all = "PascalCase", default)]
-struct DockerContainer {
-    name: String,
-    state: DockerState,
-    config: DockerConfig,
-    mount_points: Option<BTreeMap<PathBuf, DockerMount>>,
-    log_path: PathBuf,
-    /// The storage driver.
-    driver: String,
-}
-
-#[derive(Deserialize, Default)]
-#[serde(rename_all = "PascalCase", default)]
-struct DockerState {
-    running: bool,
-    pid: u32,
-}
-
-#[derive(Deserialize, Default)]
-#[serde(rename_all = "PascalCase", default)]
-struct DockerConfig {
-    image: String,
-    env: Option<Vec<String>>,
-}
-
-#[derive(Deserialize, Default)]
-#[serde(rename_all = "PascalCase", default)]
-struct DockerMount {
-    /// The name of a volume, which may have no `Source`.
-    name: String,
-    source: PathBuf,
-}
-
-/// Returns Docker's data directory.
-pub(in crate::ops::broker) fn docker_dir(root: &Path) -> PathBuf {
-    let configured = read_text(&root.join("etc/docker/daemon.json")).ok().and_then(|text| {
-        let settings: serde_json::Value = serde_json::from_str(&text).ok()?;
-        Some(PathBuf::from(settings.get("data-root")?.as_str()?))
-    });
-    open_under(root, &configured.unwrap_or_else(|| "/var/lib/docker".into()))
-}
-
 /// Returns the brokers of Docker's stopped containers. Only root can read them.
 pub(super) fn stopped_containers(root: &Path, notes: &mut Vec<String>) -> Vec<Launch> {
-    let docker = docker_dir(root);
-    let files = expand(&docker, "/containers/*/config.v2.json", notes).into_iter();
-    files.filter_map(|file| stopped_container(root, &docker, &file)).collect()
+    let containers = DockerContainer::all(root, notes).into_iter();
+    containers.filter_map(stopped_container).collect()
 }
 
 /// Adds what Docker knows about the container of a running broker.
@@ -153,15 +106,11 @@ pub(super) fn add_running_container(root: &Path, launch: &mut Launch) -> Option<
     let inside = launch.as_seen_by_broker(&launch.config);
     let files = launch.container.as_mut()?;
     let namespace = |pid: u32| root.join(format!("proc/{pid}/ns/mnt")).read_link().ok();
-    let (ours, docker) = (namespace(launch.pid?)?, docker_dir(root));
-    let mut all = expand(&docker, "/containers/*/config.v2.json", &mut Vec::new()).into_iter();
-    let (found, file) = all.find_map(|file| {
-        let found: DockerContainer = serde_json::from_str(&read_text(&file).ok()?).ok()?;
-        (found.state.running && namespace(found.state.pid)? == ours).then_some((found, file))
-    })?;
-    launch.docker_name = Some(found.name.trim_start_matches('/').to_owned());
+    let ours = namespace(launch.pid?)?;
+    let mut all = DockerContainer::all(root, &mut Vec::new()).into_iter();
+    let found = launch.docker.insert(all.find(|it| it.pid().and_then(namespace).as_ref() == Some(&ours))?);
     // Docker unmounts the container's root at a stop. The file in the writable layer stays, so the broker is found again.
-    let mut layers = layers_of(root, &docker, &found.driver, file.parent()?.file_name()?)?;
+    let mut layers = found.layers()?;
     layers.truncate(1);
     let writable = ContainerFiles { mounts: Vec::new(), layers };
     let lasting = writable.on_host(&inside);
@@ -172,54 +121,20 @@ pub(super) fn add_running_container(root: &Path, launch: &mut Launch) -> Option<
     Some(())
 }
 
-/// Returns the directories that hold a container's files, the writable one first. Only some storage drivers keep them as such.
-fn layers_of(root: &Path, docker: &Path, driver: &str, id: &OsStr) -> Option<Vec<PathBuf>> {
-    if matches!(driver, "overlayfs" | "native") {
-        return snapshot_dirs(root, docker, driver, id.to_str()?);
-    }
-    let mount = docker.join("image").join(driver).join("layerdb/mounts").join(id);
-    let mount_id = read_text(&mount.join("mount-id")).ok()?;
-    let (store, mount_id) = (docker.join(driver), mount_id.trim());
-    match driver {
-        "vfs" => Some(vec![store.join("dir").join(mount_id)]),
-        "overlay2" => {
-            let layer = store.join(mount_id);
-            let lower = read_text(&layer.join("lower")).unwrap_or_default();
-            let lower = lower.trim().split(':').filter(|it| !it.is_empty());
-            let lower = lower.map(|it| store.join(it));
-            Some(std::iter::once(layer.join("diff")).chain(lower).collect())
-        }
-        _ => None,
-    }
-}
-
-fn stopped_container(root: &Path, docker: &Path, file: &Path) -> Option<Launch> {
-    let found: DockerContainer = serde_json::from_str(&read_text(file).ok()?).ok()?;
-    let variables = found.config.env.iter().flatten().filter_map(|it| it.split_once('='));
-    let variables: BTreeMap<String, String> =
-        variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    let is_kafka = found.config.image.contains("kafka") || variables.keys().any(|it| it.starts_with("KAFKA_"));
-    // After a crash of the host, the file says that the container runs until Docker is started again.
-    let is_running = found.state.running && root.join(format!("proc/{}", found.state.pid)).exists();
-    if is_running || !is_kafka {
+fn stopped_container(found: DockerContainer) -> Option<Launch> {
+    if found.pid().is_some() || !found.is_kafka() {
         return None;
     }
-    let layers = layers_of(root, docker, &found.driver, file.parent()?.file_name()?)?;
-    let mounts = found.mount_points.into_iter().flatten().map(|(point, mount)| {
-        let volume = docker.join("volumes").join(&mount.name).join("_data");
-        (point, if mount.source.is_absolute() { mount.source } else { volume })
-    });
-    let files = ContainerFiles { mounts: mounts.collect(), layers };
+    let files = ContainerFiles { mounts: found.mounts(), layers: found.layers()? };
     // A file in one of the image's layers is a sample.
     let is_own = |path: &PathBuf| path.is_file() && !files.layers.iter().skip(1).any(|it| path.starts_with(it));
     let configs = GENERATED_CONFIGS.map(|it| files.on_host(Path::new(it)));
     let config = configs.into_iter().find(is_own)?;
-    let name = found.name.trim_start_matches('/');
-    let found_by = format!("container {name}");
+    let found_by = format!("container {}", found.name());
     let mut launch = Launch {
-        docker_name: Some(name.to_owned()),
-        variables,
-        server_logs: vec![found.log_path],
+        variables: found.variables(),
+        server_logs: vec![found.log_path.clone()],
+        docker: Some(found),
         ..Launch::of_config(found_by, &config, None)
     };
     let jar_dirs = IMAGE_HOMES.iter().flat_map(|home| jar_dirs_in(Path::new(home)));

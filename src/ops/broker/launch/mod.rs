@@ -2,8 +2,10 @@
 
 mod container;
 mod containerd;
+mod docker;
 mod installation;
 mod remembered;
+mod removal;
 mod server_logs;
 mod service;
 mod sources;
@@ -12,15 +14,18 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use self::container::ContainerFiles;
-pub(super) use self::container::docker_dir;
+use self::docker::DockerContainer;
+pub(crate) use self::docker::Storage;
+pub(super) use self::docker::docker_dir;
 pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
 pub(super) use self::remembered::LastBroker;
+pub(crate) use self::removal::{Removal, RemovedDir};
 pub(crate) use self::server_logs::DAEMON_OUTPUTS;
 pub(crate) use self::service::BrokerService;
 pub(super) use self::sources::Launches;
 use super::Candidate;
-use crate::observe::{JarVersion, version_of_jar_dir};
+use crate::observe::{ContainerName, ContainerUnit, JarVersion, version_of_jar_dir};
 use crate::plan::preflight::BrokerView;
 use crate::settings::{BrokerConfig, Environment, SettingsError};
 
@@ -65,8 +70,11 @@ pub(crate) struct Launch {
     /// The files that the broker may log to once it has stopped. They need not exist.
     pub(crate) server_logs: Vec<PathBuf>,
     container: Option<ContainerFiles>,
-    /// The name of the broker's stopped Docker container.
-    pub(crate) docker_name: Option<String>,
+    docker: Option<DockerContainer>,
+    /// The Docker container that the broker last ran in, if a new one gets the same log dirs.
+    last_container: Option<ContainerName>,
+    /// The unit that runs the container. Only the launch of an inspected broker has it.
+    container_unit: Option<ContainerUnit>,
     /// What starts and stops the broker. Only the launch of an inspected broker has it.
     pub(crate) service: Option<BrokerService>,
     /// The directories that the unit mounts for the broker alone (`BindPaths=`).
@@ -183,7 +191,8 @@ impl Launch {
             self.jar.clone_from(&other.jar);
             self.jar_dirs.extend_from_slice(&other.jar_dirs);
         }
-        self.docker_name = self.docker_name.take().or_else(|| other.docker_name.clone());
+        self.docker = self.docker.take().or_else(|| other.docker.clone());
+        self.last_container = self.last_container.take().or_else(|| other.last_container.clone());
         self.last_jar = self.last_jar.take().or_else(|| other.last_jar.clone());
         self.binds = self.binds.take().or_else(|| other.binds.clone());
         self.server_logs.extend_from_slice(&other.server_logs);

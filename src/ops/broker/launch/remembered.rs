@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::container::ContainerFiles;
+use super::docker::DockerContainer;
 use super::{Launch, in_dir};
 use crate::disk::files;
-use crate::observe::{read_text, server_log_of, version_of_jar_name};
+use crate::observe::{ContainerName, read_text, server_log_of, version_of_jar_name};
 use crate::ops::Context;
 use crate::ops::broker::Candidate;
 use crate::settings::{BrokerConfig, Source, Sourced, may_hold_secret};
@@ -29,6 +30,9 @@ pub(in crate::ops::broker) struct LastBroker {
     jar: Option<String>,
     server_log: Option<PathBuf>,
     container: Option<ContainerFiles>,
+    /// Its Docker container, if a new one gets the same log dirs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    docker: Option<ContainerName>,
 }
 
 impl LastBroker {
@@ -45,6 +49,7 @@ impl LastBroker {
             return;
         }
         let overrides = launch.overrides.iter().cloned();
+        let keeps_log_dirs = launch.removal(candidate).is_some_and(|it| it.dirs.is_empty());
         let last = Self {
             config: launch.config.clone(),
             pid: launch.pid,
@@ -55,6 +60,7 @@ impl LastBroker {
             jar: launch.jar.as_ref().map(|(jar, _)| jar.jar.clone()),
             server_log: open_log(launch, known),
             container: launch.container.clone(),
+            docker: launch.docker.as_ref().map(DockerContainer::names).filter(|_| keeps_log_dirs),
         };
         // A path through `/proc` ends with the process, and another process can get its id.
         let is_lasting = !last.log_dirs.iter().any(|dir| dir.starts_with("/proc"));
@@ -77,6 +83,7 @@ impl LastBroker {
             overrides: self.overrides.clone(),
             server_logs: Vec::from_iter(self.server_log.clone()),
             container: self.container.clone(),
+            last_container: self.docker.clone(),
             ..Launch::of_config(FOUND_BY.to_owned(), &self.config, self.cwd.clone())
         };
         launch.add_jars(self.jar_dirs.iter().cloned(), in_dir);

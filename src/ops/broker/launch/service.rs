@@ -5,10 +5,10 @@
 
 use std::path::Path;
 
+use super::docker::DockerContainer;
 use super::installation::{expand, snap_unit};
 use super::{Launch, Launches, Standing};
-use crate::observe::SupervisedProgram;
-use crate::observe::is_protected;
+use crate::observe::{ContainerUnit, SupervisedProgram, is_protected};
 use crate::ops::broker::candidate::real_path;
 
 const SUPERVISORD_FILES: [&str; 5] = [
@@ -37,12 +37,33 @@ impl BrokerService {
     }
 }
 
+impl Launch {
+    /// Sets the service of a broker that is or was in a Docker container.
+    pub(super) fn add_container_service(&mut self, root: &Path) {
+        let Some(names) = self.docker.as_ref().map(DockerContainer::names).or_else(|| self.last_container.clone())
+        else {
+            return;
+        };
+        // systemd ignores the stop of an inactive unit, and the start of an active one.
+        let is_running = self.docker.as_ref().is_some_and(|it| it.pid().is_some());
+        self.container_unit = ContainerUnit::of(root, &names).filter(|it| match it.is_active {
+            Some(true) => is_running || !it.outlasts_container,
+            Some(false) => !is_running,
+            None => true,
+        });
+        let unit = self.container_unit.as_ref().map(|it| BrokerService::Systemd(it.name.clone()));
+        let container = self.docker.is_some().then_some(BrokerService::Docker(names.name));
+        self.service = unit.or(container).filter(BrokerService::has_plain_name);
+    }
+}
+
 impl Launches {
-    /// Returns the service of `launch`. `seen_unit` is the unit in which the broker was found.
-    pub(super) fn service_of(&self, launch: &Launch, seen_unit: Option<&str>) -> Option<BrokerService> {
-        let container = launch.docker_name.clone().map(BrokerService::Docker);
-        let service = container.or_else(|| self.on_host(launch, seen_unit));
-        service.filter(BrokerService::has_plain_name)
+    /// Sets the service of `launch`. `seen_unit` is the unit in which the broker was found.
+    pub(super) fn add_service(&self, launch: &mut Launch, seen_unit: Option<&str>) {
+        launch.add_container_service(&self.root);
+        if launch.docker.is_none() && launch.service.is_none() {
+            launch.service = self.on_host(launch, seen_unit).filter(BrokerService::has_plain_name);
+        }
     }
 
     fn on_host(&self, launch: &Launch, seen_unit: Option<&str>) -> Option<BrokerService> {

@@ -98,7 +98,9 @@ impl Launches {
         let Some(config) = &candidate.broker.path else {
             let last = (context.settings.state_dir.as_ref()).and_then(|it| LastBroker::read(&it.value));
             let last = last.filter(|it| it.log_dirs == candidate.broker.log_dirs.value);
-            return last.map(|it| it.launch()).unwrap_or_default();
+            let mut launch = last.map(|it| it.launch()).unwrap_or_default();
+            launch.add_container_service(Path::new("/"));
+            return launch;
         };
         let mut launches = Self::of_host(context);
         // The instances of a template unit can share one configuration.
@@ -114,7 +116,7 @@ impl Launches {
             let other = launches.with_config(config).into_iter().find(differs);
             launch.unclear_service = launches.unclear_service.take().or(other.map(|it| it.found_by));
         }
-        launch.service = launches.service_of(&launch, candidate.unit.as_deref());
+        launches.add_service(&mut launch, candidate.unit.as_deref());
         LastBroker::remember(context, &launch, candidate, launches.last.as_ref());
         launch
     }

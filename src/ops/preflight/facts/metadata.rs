@@ -8,7 +8,9 @@ use crate::engine::{inspect_metadata_dir, read_bootstrap_file, read_metadata_dir
 use crate::ops::broker::{Inspection, Presence, VersionBasis};
 use crate::ops::preflight::ports::has_role;
 use crate::plan::metadata::{may_be_repaired, retention_reminder};
-use crate::plan::preflight::{LogContents, METADATA_LOG_DIR, MetadataLogFacts, Problem, QuorumConfig, StartupFacts};
+use crate::plan::preflight::{
+    Distribution, LogContents, METADATA_LOG_DIR, MetadataLogFacts, Problem, QuorumConfig, StartupFacts,
+};
 use crate::settings::BrokerConfig;
 
 /// Internal settings with which a release accepts feature levels that it does not yet support.
@@ -42,6 +44,7 @@ pub(crate) fn metadata_log_facts(
     MetadataLogFacts {
         quorum: quorum_config(&inspection.candidate.broker),
         is_release_certain: is_release_certain(inspection),
+        installed: installed(inspection),
         bootstrap: home.map(|home| read_bootstrap_file(inspection.disk(), home)).unwrap_or_default(),
         contents: home
             .map_or(LogContents::Absent, |home| contents(inspection, &home.join(METADATA_LOG_DIR), while_running)),
@@ -77,15 +80,22 @@ fn contents(inspection: &Inspection, dir: &Path, while_running: WhileRunning) ->
     result.map_or_else(LogContents::Unreadable, LogContents::Inspected)
 }
 
+fn installed(inspection: &Inspection) -> Distribution {
+    match &inspection.candidate.jar {
+        None => Distribution::Unknown,
+        // Confluent's community jars end in -ccs.
+        Some((jar, _)) if jar.jar.ends_with("-ce.jar") => Distribution::ConfluentServer,
+        Some(_) => Distribution::Apache,
+    }
+}
+
 /// Returns whether krescue's tables for Apache Kafka describe the installed release.
 fn is_release_certain(inspection: &Inspection) -> bool {
     let properties = &inspection.candidate.broker.properties;
     let is_on = |key: &&str| properties.get(*key).is_some_and(|on| on.trim().eq_ignore_ascii_case("true"));
-    // Confluent Server adds features and record types. Confluent's community jars end in -ccs.
-    let is_confluent_server = inspection.candidate.jar.as_ref().is_some_and(|(jar, _)| jar.jar.ends_with("-ce.jar"));
     inspection.version.basis != VersionBasis::Assumed
         && !is_newer_than_known(inspection.version.version)
-        && !is_confluent_server
+        && installed(inspection) != Distribution::ConfluentServer
         && !UNSTABLE_FEATURE_KEYS.iter().any(is_on)
 }
 

@@ -178,13 +178,6 @@ fn user(root: &Path, unit: Option<&str>, pid: Option<u32>, dirs: &[LogDirFacts])
         let stat = std::fs::metadata(root.join(format!("proc/{pid}"))).ok()?;
         Some(named_user(stat.uid(), format!("the user of process {pid}")))
     });
-    let of_unit = || {
-        let unit = unit?;
-        let setting = unit_setting(root, unit, "User")?;
-        let source = setting.source("User");
-        let of_name = || Some(nix::unistd::User::from_name(&setting.value).ok()??.uid.as_raw());
-        Some(named_user(setting.value.parse().ok().or_else(of_name)?, source))
-    };
     let of_file = || {
         dirs.iter().find_map(|dir| {
             let owner = dir.entry(META_PROPERTIES)?.access;
@@ -196,7 +189,14 @@ fn user(root: &Path, unit: Option<&str>, pid: Option<u32>, dirs: &[LogDirFacts])
             Some(user)
         })
     };
-    of_process.or_else(of_unit).or_else(of_file)
+    of_process.or_else(|| unit_user(root, unit?)).or_else(of_file)
+}
+
+/// Returns the user that `User=` of a unit names.
+pub(crate) fn unit_user(root: &Path, unit: &str) -> Option<StartupUser> {
+    let setting = unit_setting(root, unit, "User")?;
+    let of_name = || Some(nix::unistd::User::from_name(&setting.value).ok()??.uid.as_raw());
+    Some(named_user(setting.value.parse().ok().or_else(of_name)?, setting.source("User")))
 }
 
 fn named_user(uid: u32, source: String) -> StartupUser {
@@ -287,6 +287,7 @@ pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFact
     inspection.mark_unknown(&mut problems);
     Acceptances::settle(facts, &mut problems);
     super::failing_disk::add_checkpoint_fixes(facts, &mut problems);
+    inspection.withhold_fixes(&mut problems);
     super::failing_disk::summarize(facts, &mut problems);
     super::container::add_container_advice(inspection, &mut problems);
     let holders = inspection.holders();

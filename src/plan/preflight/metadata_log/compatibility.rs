@@ -1,7 +1,7 @@
 //! Predictions for intact metadata that this release or this configuration cannot load.
 
 use super::files::NEW_QUORUM_STATE;
-use super::node::{Node, Role};
+use super::node::{Distribution, Node, Role};
 use super::prediction::{Cause, ManualRepair, Outcome, Prediction, QuorumMismatch};
 use crate::cluster::inspection::{BootstrapContents, Replayed, inspect_bootstrap};
 use crate::cluster::release_support::{
@@ -14,6 +14,9 @@ use crate::terms::Uuid;
 /// Returns what the release or the configuration rejects. `is_damaged` says that damage was
 /// reported which also explains any missing or contradictory records.
 pub(super) fn predict<'a>(node: &Node<'a>, is_damaged: bool) -> Vec<Prediction<'a>> {
+    if node.is_of_vendor {
+        return of_vendor(node);
+    }
     let mut predictions = Vec::from_iter(bootstrap_version(node));
     predictions.extend(quorum_state(node));
     let Some(replayed) = node.inspection.map(|inspection| &inspection.replayed) else {
@@ -29,6 +32,14 @@ pub(super) fn predict<'a>(node: &Node<'a>, is_damaged: bool) -> Vec<Prediction<'
         predictions.extend(voters(node));
     }
     predictions.extend(features);
+    predictions
+}
+
+/// Only Apache Kafka is known to reject the metadata of Confluent Server. What that one accepts is unknown.
+fn of_vendor<'a>(node: &Node<'a>) -> Vec<Prediction<'a>> {
+    let replayed = node.inspection.filter(|_| node.log.installed == Distribution::Apache);
+    let mut predictions = replayed.map(|log| features(node, &log.replayed)).unwrap_or_default();
+    predictions.push(Prediction::new(Cause::OfVendor, Outcome::NotChecked { is_expected: false }));
     predictions
 }
 

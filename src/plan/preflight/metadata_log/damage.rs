@@ -3,7 +3,7 @@
 use super::node::{Node, Role};
 use super::prediction::{Cause, ManualRepair, Outcome, Prediction};
 use crate::cluster::inspection::{BadKind, Damage, DamageKind, LogInspection, SnapshotFault, Truncation};
-use crate::cluster::release_support::METADATA_VERSION;
+use crate::cluster::release_support::is_metadata_version;
 use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 
@@ -49,7 +49,7 @@ impl<'a> Log<'a, '_> {
         let snapshots = &self.inspection.snapshots;
         let (file, damage) = (snapshots.last()?, self.inspection.snapshot_damage?);
         let replayed = &self.inspection.replayed;
-        let has_version = replayed.features.contains_key(METADATA_VERSION);
+        let has_version = replayed.features.keys().any(|name| is_metadata_version(name));
         let outcome = match damage.fault {
             SnapshotFault::RaggedEnd => Outcome::Tolerated,
             // This snapshot holds only what formatting wrote, and the log repeats all of it.

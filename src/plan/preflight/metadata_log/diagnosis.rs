@@ -43,6 +43,7 @@ pub(crate) enum LogRemedy {
 
 /// The state of a node's metadata log.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Diagnosis {
     pub(crate) role: Role,
     pub(crate) startup: MetadataStartup,
@@ -55,6 +56,8 @@ pub(crate) struct Diagnosis {
     pub(crate) other_problem: Option<Problem>,
     /// Whether the log holds more than formatting writes.
     pub(crate) has_records: bool,
+    /// Whether the metadata is that of Confluent Server, which is never repaired.
+    pub(crate) is_of_vendor: bool,
 }
 
 /// Diagnoses the metadata log of a KRaft node.
@@ -68,6 +71,7 @@ pub(crate) fn diagnose(facts: &StartupFacts, log: &MetadataLogFacts) -> Diagnosi
         obstacle: misplaced(facts).pop(),
         other_problem: None,
         has_records: node.has_records(),
+        is_of_vendor: node.is_of_vendor,
     };
     if diagnosis.obstacle.is_some() {
         diagnosis.startup = MetadataStartup::Exits;

@@ -118,6 +118,9 @@ fn bootstrap<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
         SmallFile::Bytes(bytes) => inspect_bootstrap(bytes),
     };
     let (error, outcome) = match contents {
+        BootstrapContents::OfVendor => return None,
+        // Kafka's own file is damaged without that record, or with an unknown one. Another distribution's may not be.
+        BootstrapContents::Malformed { .. } | BootstrapContents::NoMetadataVersion if node.is_of_vendor => return None,
         BootstrapContents::Readable { corrupt_at, .. } => {
             let position = corrupt_at?;
             let is_unused = node.has_records();

@@ -17,7 +17,7 @@ mod report;
 mod wording;
 
 pub(crate) use diagnosis::{Diagnosis, LogRemedy, MetadataStartup, diagnose};
-pub(crate) use node::{LogContents, MetadataLogFacts, QuorumConfig, Role};
+pub(crate) use node::{Distribution, LogContents, MetadataLogFacts, QuorumConfig, Role};
 
 use self::node::Node;
 use self::prediction::{Cause, Outcome, Prediction};
@@ -48,7 +48,8 @@ pub(super) fn check_metadata_log(facts: &StartupFacts, log: &MetadataLogFacts) -
     }
     let node = Node::of(facts, log);
     let (predictions, unknown) = predictions(&node);
-    let is_loaded = !node.is_being_repaired() && !predictions.iter().any(Prediction::replaces_local_metadata);
+    let is_loaded =
+        !node.is_being_repaired() && !node.is_of_vendor && !predictions.iter().any(Prediction::replaces_local_metadata);
     let loss = predictions.iter().position(|of| of.outcome == Outcome::LosesMetadata);
 
     let mut problems = misplaced(facts);
@@ -88,7 +89,8 @@ fn unknown_partitions<'a>(node: &Node<'a>) -> Vec<&'a PartitionFacts> {
     if !node.has_records() {
         return partitions.collect();
     }
-    let (Some(inspection), Some(image)) = (node.inspection, node.image()) else {
+    // A record that krescue does not understand may hold any partition.
+    let (Some(inspection), Some(image), false) = (node.inspection, node.image(), node.is_of_vendor) else {
         return Vec::new();
     };
     let deleted = &inspection.replayed.deleted_topics;

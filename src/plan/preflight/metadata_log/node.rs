@@ -5,7 +5,8 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use crate::cluster::MetadataImage;
-use crate::cluster::inspection::{LogInspection, ReadFailure};
+use crate::cluster::inspection::{BootstrapContents, LogInspection, ReadFailure, inspect_bootstrap};
+use crate::cluster::release_support::is_vendor_feature;
 use crate::format::file_name::PartitionFile;
 use crate::format::metadata_record::Voter;
 use crate::format::quorum_state::QuorumState;
@@ -20,9 +21,22 @@ pub(crate) struct MetadataLogFacts {
     pub(crate) quorum: Option<QuorumConfig>,
     /// Whether the node is known to run this Apache Kafka release with only its stable features.
     pub(crate) is_release_certain: bool,
+    /// What the name of the installed jar shows.
+    pub(crate) installed: Distribution,
     /// `bootstrap.checkpoint` of the metadata log dir.
     pub(crate) bootstrap: SmallFile,
     pub(crate) contents: LogContents,
+}
+
+/// Whose build of Kafka a node runs.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Distribution {
+    /// No jar was found. A version number does not tell.
+    #[default]
+    Unknown,
+    /// Apache Kafka, or a build of its code such as Confluent's community edition.
+    Apache,
+    ConfluentServer,
 }
 
 /// What the configuration says about the node and its quorum.
@@ -80,6 +94,8 @@ pub(super) struct Node<'a> {
     pub(super) inspection: Option<&'a LogInspection>,
     pub(super) quorum_state: Option<QuorumState>,
     pub(super) role: Role,
+    /// Whether the metadata is that of Confluent Server, which krescue does not understand.
+    pub(super) is_of_vendor: bool,
 }
 
 impl<'a> Node<'a> {
@@ -98,9 +114,18 @@ impl<'a> Node<'a> {
             },
             quorum_state,
             role: Role::Unknown,
+            is_of_vendor: false,
         };
         node.role = node.find_role();
+        node.is_of_vendor = node.has_vendor_metadata();
         node
+    }
+
+    fn has_vendor_metadata(&self) -> bool {
+        let replayed = self.inspection.map(|log| &log.replayed);
+        replayed.is_some_and(|it| it.feature_records.keys().any(|(name, _)| is_vendor_feature(name)))
+            || self.log.bootstrap.bytes().is_some_and(|it| inspect_bootstrap(it) == BootstrapContents::OfVendor)
+            || self.log.installed == Distribution::ConfluentServer
     }
 
     fn find_role(&self) -> Role {

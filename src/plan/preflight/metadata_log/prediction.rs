@@ -26,6 +26,8 @@ pub(super) enum Cause<'a> {
     Unreadable {
         message: &'a str,
     },
+    /// The records are those of Confluent Server.
+    OfVendor,
     /// A repair of the log was interrupted or is still running.
     Interrupted,
     /// The log is missing or holds no records.

@@ -16,10 +16,15 @@ const OTHER_VOTERS_UP: &str = "all other voters are up and have a leader";
 const LEADER_KNOWS_TOPICS: &str = "the quorum has a leader that knows this host's topics (kafka-topics.sh --describe)";
 const ALL_VOTERS_DOWN: &str = "If all voters are down, copy __cluster_metadata-0 from the voter with the highest epoch \
      and end offset instead, without quorum-state.";
+const NO_VENDOR_REPAIR: &str =
+    "krescue repairs no metadata of Confluent Server. If the node needs a repair, follow the vendor's procedure.";
 const NAME_THE_RELEASE: &str = "Name the installed release with --kafka-version to check it.";
 
 /// Returns what the operator should do, or an empty text if nothing is needed.
 pub(super) fn next_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
+    if node.is_of_vendor && prediction.repair != ManualRepair::None {
+        return format!("{BACK_UP} {NO_VENDOR_REPAIR}");
+    }
     let steps = [
         command_step(node, prediction).to_owned(),
         cause_step(node, prediction),
@@ -56,6 +61,7 @@ fn cause_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
         Cause::Interrupted => format!(
             "Do not remove {GUARD_FILE}. Run krescue metadata check, which prints the commands that resume or undo the repair."
         ),
+        Cause::OfVendor => NO_VENDOR_REPAIR.to_owned(),
         Cause::InUse => format!("Check it with: krescue verify --partition {METADATA_LOG_DIR}"),
         Cause::Unreadable { .. } if outcome == Outcome::Misbehaves => "Check the disk.".to_owned(),
         Cause::Unreadable { .. } => rights::access_advice().to_owned(),

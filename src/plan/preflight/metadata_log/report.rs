@@ -31,6 +31,7 @@ fn code(prediction: &Prediction<'_>) -> FindingCode {
     match prediction.cause {
         _ if matches!(prediction.outcome, Outcome::NotChecked { .. }) => FindingCode::NotLookedAt,
         Cause::NotFound | Cause::InUse | Cause::Unreadable { .. } => FindingCode::Unreadable,
+        Cause::OfVendor => FindingCode::NotLookedAt,
         Cause::NoRecords | Cause::QuorumState { .. } | Cause::VoteLost => FindingCode::MetadataLog,
         Cause::FileName { .. } => FindingCode::ForeignName,
         Cause::Interrupted
@@ -103,6 +104,7 @@ fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
         Cause::NotFound
         | Cause::InUse
         | Cause::Unreadable { .. }
+        | Cause::OfVendor
         | Cause::NoRecords
         | Cause::NoMetadataVersion
         | Cause::NoVoters => None,

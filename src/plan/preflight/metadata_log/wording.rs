@@ -57,6 +57,11 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
         Cause::Unreadable { message } => {
             format!("{}{message}.", lead_in::METADATA_UNCHECKED)
         }
+        Cause::OfVendor => {
+            "The metadata records were not checked, because they are those of Confluent Server. krescue \
+             checked only the checksums and offsets of their batches."
+                .to_owned()
+        }
         Cause::Interrupted => "A repair of the metadata log has not finished.".to_owned(),
         Cause::NoRecords if node.dir.is_none() => {
             format!("The metadata log {METADATA_LOG_DIR} is missing.")

@@ -277,6 +277,9 @@ impl<'a> Inspection<'a> {
             None if checkpointed > Some(from) && (self.spec.is_standalone || self.spec.from.is_some()) => {
                 self.copy(segment, &range).map(drop)
             }
+            None if self.before.is_none() && self.spec.from.is_some() && self.log.continued_after(from) => {
+                self.copy(segment, &range).map(drop)
+            }
             _ => Ok(()),
         }
     }

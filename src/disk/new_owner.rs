@@ -1,0 +1,63 @@
+//! Chooses the owner and mode of whatever krescue creates in a log dir.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::error::{DiskAction, DiskError};
+use super::ownership::Ownership;
+use crate::format::file_name::{META_PROPERTIES, RECOVERY_POINT_CHECKPOINT};
+
+/// The ids of the user that the broker runs as.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BrokerUser {
+    pub(crate) uid: u32,
+    /// `None` if the user has no known login group.
+    pub(crate) gid: Option<u32>,
+}
+
+/// The owner of new files. Without a known user, the files of each log dir show it.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct NewOwner(Option<BrokerUser>);
+
+impl NewOwner {
+    /// Only root can give a file to another user, so any other process ignores `user`.
+    pub(crate) fn of(user: Option<BrokerUser>) -> Self {
+        Self(user.filter(|_| rustix::process::geteuid().is_root()))
+    }
+
+    /// Returns the owner and mode with which `path` is written. An existing file keeps its own.
+    pub(crate) fn of_file(self, log_dir: &Path, path: &Path) -> Result<Ownership, DiskError> {
+        Ownership::of(path).or_else(|_| self.of_new_file(log_dir))
+    }
+
+    /// Returns the owner and mode of a new file. They are those of `meta.properties`, which show how the broker creates
+    /// files, unless another user has formatted the dir.
+    pub(crate) fn of_new_file(self, log_dir: &Path) -> Result<Ownership, DiskError> {
+        let dir = Ownership::of(log_dir).map_err(DiskError::of(DiskAction::Stat, log_dir))?;
+        let file = |name| Ownership::of(&log_dir.join(name)).ok();
+        let model = match file(META_PROPERTIES) {
+            // A broker can write to a dir of root's through its group. Its checkpoints then show its user.
+            meta if dir.uid == 0 && meta.as_ref().is_none_or(|it| it.uid == 0) => {
+                file(RECOVERY_POINT_CHECKPOINT).filter(|it| it.uid != 0).or(meta)
+            }
+            meta => meta.filter(|it| it.uid == dir.uid || dir.uid == 0),
+        };
+        let owner = match model {
+            Some(file) => Ownership { uid: file.uid, mode: file.mode & 0o666 | 0o600, ..dir },
+            None => Ownership { mode: 0o644, ..dir },
+        };
+        Ok(match self.0 {
+            Some(user) if user.uid != owner.uid => {
+                Ownership { uid: user.uid, gid: user.gid.unwrap_or(owner.gid), ..owner }
+            }
+            _ => owner,
+        })
+    }
+
+    /// Returns the owner and mode of a new directory.
+    pub(crate) fn of_new_dir(self, log_dir: &Path) -> Result<Ownership, DiskError> {
+        let Ownership { uid, gid, .. } = self.of_new_file(log_dir)?;
+        Ok(Ownership { uid, gid, ..Ownership::of_dir(log_dir)? })
+    }
+}

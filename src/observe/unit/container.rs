@@ -1,0 +1,279 @@
+//! Finds the systemd unit that runs a Docker container, and what its commands remove.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::files::{self, UnitDirs, UnitFiles, read_text};
+use super::service::Service;
+use super::words::split_words;
+use crate::observe::open_under;
+
+/// The seconds after which `docker stop` kills a container that sets no timeout.
+const DEFAULT_STOP_SECONDS: u64 = 10;
+
+/// What a unit's commands can name a container by.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(crate) struct ContainerName {
+    pub(crate) name: String,
+    pub(crate) image: String,
+    /// The directory and the files of its Compose project.
+    pub(crate) project_paths: Vec<PathBuf>,
+}
+
+/// A unit that starts a container.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ContainerUnit {
+    pub(crate) name: String,
+    /// Whether systemd counts the unit as started, or `None` if systemd does not run.
+    pub(crate) is_active: Option<bool>,
+    /// Whether the unit runs the container's whole Compose project.
+    pub(crate) runs_project: bool,
+    /// Whether the unit stays active after the container has ended.
+    pub(crate) outlasts_container: bool,
+    /// Its calls of Docker that concern the container.
+    calls: Vec<Call>,
+}
+
+/// The arguments of one call of `docker` or `docker-compose`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Call {
+    is_compose: bool,
+    /// Whether the unit makes the call when it is stopped.
+    is_at_stop: bool,
+    /// `--option=value` is two words.
+    words: Vec<String>,
+    cwd: PathBuf,
+}
+
+impl ContainerUnit {
+    /// Returns the unit under `root` that starts `container`. Of several, it is the active one or else the enabled one.
+    pub(crate) fn of(root: &Path, container: &ContainerName) -> Option<Self> {
+        let dirs = UnitDirs::listed(root);
+        let names = files::service_names(root).into_iter();
+        let mut units: Vec<Self> = names.filter_map(|name| Self::read(root, &dirs, name, container)).collect();
+        if units.len() > 1 && units.iter().any(|it| it.is_active == Some(true)) {
+            units.retain(|it| it.is_active == Some(true));
+        } else if units.len() > 1 {
+            units.retain(|it| files::is_enabled(root, &it.name));
+        }
+        units.pop().filter(|_| units.is_empty())
+    }
+
+    fn read(root: &Path, dirs: &UnitDirs, name: String, container: &ContainerName) -> Option<Self> {
+        let files = UnitFiles::read_in(dirs, &name);
+        // The environment files and scripts of other services are not read.
+        let may_run = |text: &str| ["docker", "kafka", &container.name].iter().any(|it| text.contains(it));
+        if !may_run(&name) && !files.assignments.iter().any(|it| may_run(&it.value)) {
+            return None;
+        }
+        let mut lines: Vec<(String, String)> = Vec::new();
+        let mut remains = false;
+        for it in &files.assignments {
+            match it.key.as_str() {
+                "RemainAfterExit" => remains = ["yes", "true", "on", "1"].contains(&it.value.as_str()),
+                // An empty assignment resets the setting.
+                key if it.value.is_empty() => lines.retain(|line| line.0 != key),
+                key if key.starts_with("ExecSt") => lines.push((key.to_owned(), it.value.clone())),
+                _ => {}
+            }
+        }
+        let service = Service::of(root, files);
+        let calls = lines.iter().flat_map(|(key, line)| calls_of(root, &service, line, key.starts_with("ExecStop")));
+        let states = root.join("run/systemd/units");
+        let is_active = states.is_dir().then(|| states.join(format!("invocation:{name}")).symlink_metadata().is_ok());
+        let calls: Vec<Call> = calls.filter(|it| it.concerns(container, is_active == Some(true))).collect();
+        let starts = |it: &&Call| !it.is_at_stop && it.has_any(&["run", "start", "up"]);
+        let runs_project = calls.iter().find(starts)?.is_compose;
+        Some(Self { name, is_active, runs_project, outlasts_container: remains || runs_project, calls })
+    }
+
+    /// Checks whether a stop and a start of the unit replace the container by a new one.
+    pub(crate) fn removes_container(&self) -> bool {
+        self.calls.iter().any(|it| it.has_any(&["rm", "down", "prune", "--force-recreate"]) && !it.has_any(&["volume"]))
+    }
+
+    /// Checks whether they delete the container's `volume`.
+    pub(crate) fn removes_volume(&self, volume: &str, is_anonymous: bool) -> bool {
+        let has_option = |it: &Call| it.has_any(&["-v", "-fv", "-vf", "--volumes"]);
+        self.calls.iter().any(|it| match it.words.iter().map(String::as_str).find(|it| is_verb(it)) {
+            Some("down") => has_option(it),
+            Some("rm") if it.has_any(&["volume"]) => it.has_any(&[volume]),
+            Some("rm") => is_anonymous && has_option(it),
+            Some("prune") => is_anonymous && (has_option(it) || it.has_any(&["volume"])),
+            _ => false,
+        })
+    }
+
+    /// Checks whether the unit mounts `volume` by its name.
+    pub(crate) fn mounts(&self, volume: &str) -> bool {
+        self.calls.iter().any(|it| it.has_any(&["run"]) && it.words.iter().any(|word| word.contains(volume)))
+    }
+
+    /// Returns the seconds after which a stop of the unit kills the container, if it calls Docker for that. `own` is the
+    /// container's timeout.
+    pub(crate) fn stop_seconds(&self, own: Option<u64>) -> Option<u64> {
+        let call = self.calls.iter().find(|it| it.is_at_stop && it.has_any(&["stop", "down"]))?;
+        let given = call.values_of(&["-t", "--time", "--timeout"]).next().map(|it| it.parse().ok());
+        given.unwrap_or(own.or(Some(DEFAULT_STOP_SECONDS)))
+    }
+}
+
+fn is_verb(word: &str) -> bool {
+    ["run", "create", "start", "up", "exec", "stop", "down", "rm", "prune"].contains(&word)
+}
+
+impl Call {
+    fn has_any(&self, words: &[&str]) -> bool {
+        self.words.iter().any(|it| words.contains(&it.as_str()))
+    }
+
+    fn values_of(&self, options: &'static [&str]) -> impl Iterator<Item = &str> {
+        self.words.iter().zip(self.words.iter().skip(1)).filter(|it| options.contains(&it.0.as_str())).map(|it| &**it.1)
+    }
+
+    fn concerns(&self, container: &ContainerName, is_unit_active: bool) -> bool {
+        if self.is_compose {
+            // After the verb, `-f` means something else.
+            let options = self.words.iter().take_while(|it| !is_verb(it)).cloned().collect();
+            let options = Self { words: options, ..self.clone() };
+            let named: Vec<PathBuf> =
+                options.values_of(&["-f", "--file", "--project-directory"]).map(|it| self.cwd.join(it)).collect();
+            let paths = if named.is_empty() { vec![self.cwd.clone()] } else { named };
+            return paths.iter().any(|it| container.project_paths.contains(it));
+        }
+        match self.words.iter().map(String::as_str).find(|it| is_verb(it)) {
+            // Docker invents the name of a container that is given none.
+            Some("run" | "create") => (self.values_of(&["--name"]).next())
+                .map_or(is_unit_active && self.has_any(&[&container.image]), |name| name == container.name),
+            Some("exec") | None => false,
+            Some(verb) => verb == "prune" || self.has_any(&["volume", &container.name]),
+        }
+    }
+}
+
+/// Returns the calls of Docker in an `Exec` line, in its `sh -c`, and in the script that it runs.
+fn calls_of(root: &Path, service: &Service, line: &str, is_at_stop: bool) -> Vec<Call> {
+    let words = service.words(line);
+    let is_shell = words.first().is_some_and(|it| it.ends_with("sh") && !it.contains('.'));
+    let script = words.iter().skip(is_shell.into()).find(|it| !it.starts_with('-')).cloned().unwrap_or_default();
+    let text = match read_text(&open_under(root, Path::new(&script))) {
+        Ok(text) if is_shell || text.starts_with("#!") => text,
+        _ if is_shell => script,
+        _ => crate::terms::shell::join(&words),
+    };
+    let mut shell = Service { environment: service.environment.clone(), ..Service::default() };
+    let mut cwd = service.working_directory.clone().unwrap_or_else(|| "/".into());
+    let mut calls = Vec::new();
+    let text = text.replace("\\\n", " ");
+    let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
+    for command in lines.flat_map(|it| it.split([';', '&', '|'])) {
+        let words: Vec<String> = split_words(command).iter().map(|it| shell.expand(it)).collect();
+        let program = words
+            .iter()
+            .position(|it| matches!(it.rsplit('/').next(), Some("docker" | "docker-compose")) && !it.contains('='));
+        match (program, words.as_slice()) {
+            (Some(at), _) => {
+                let is_compose = words.iter().skip(at).take(2).any(|it| it.ends_with("compose"));
+                let arguments = words.iter().skip(at + 1).flat_map(|it| match it.split_once('=') {
+                    Some((option, value)) if option.starts_with("--") => vec![option, value],
+                    _ => vec![it.as_str()],
+                });
+                let words = arguments.map(str::to_owned).collect();
+                calls.push(Call { is_compose, is_at_stop, words, cwd: cwd.clone() });
+            }
+            (None, [cd, dir]) if cd == "cd" => cwd.push(dir),
+            (None, [.., last]) => {
+                if let Some((name, value)) = last.split_once('=') {
+                    shell.set(name, value, None);
+                }
+            }
+            (None, []) => {}
+        }
+    }
+    calls
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const VOLUME: &str = "0123abcd";
+
+    /// Finds the unit of the container `kafka`, among `kafka.service` with these lines and the script `/k/run.sh`.
+    fn unit_of(lines: &str, script: &str) -> Option<ContainerUnit> {
+        let root = tempfile::tempdir().unwrap();
+        for (file, text) in
+            [("etc/systemd/system/kafka.service", format!("[Service]\n{lines}\n")), ("k/run.sh", script.into())]
+        {
+            let file = root.path().join(file);
+            std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+            std::fs::write(file, text).unwrap();
+        }
+        let project_paths = vec!["/srv/k".into(), "/srv/k/compose.yaml".into()];
+        ContainerUnit::of(
+            root.path(),
+            &ContainerName { name: "kafka".into(), image: "apache/kafka".into(), project_paths },
+        )
+    }
+
+    #[test]
+    fn a_unit_is_found_however_it_starts_the_container() {
+        let script = "#!/bin/sh\n# docker rm kafka\nNAME=kafka\nexec docker run \\\n --name \"$NAME\" apache/kafka\n";
+        for (lines, is_found) in [
+            ("ExecStart=/usr/bin/docker start -a kafka", true),
+            ("ExecStart=/usr/bin/docker container run --name=%N -e A=b apache/kafka", true),
+            ("Environment=N=kafka\nExecStart=/bin/sh -c 'docker pull x; exec docker run --name $$N x'", true),
+            ("ExecStart=/k/run.sh", true),
+            ("ExecStart=/bin/bash /k/run.sh", true),
+            ("WorkingDirectory=/srv/k\nExecStart=/usr/bin/docker compose up -d", true),
+            ("ExecStart=/usr/local/bin/docker-compose -f /srv/k/compose.yaml up", true),
+            ("ExecStart=/bin/sh -c 'cd /srv/k && docker compose up'", true),
+            ("WorkingDirectory=/srv/k\nExecStart=/usr/bin/docker compose -f other.yaml up", false),
+            ("ExecStart=/usr/bin/docker run --name exporter --link kafka exporter", false),
+            ("ExecStart=/usr/bin/docker exec kafka /bin/start", false),
+            ("ExecStart=/usr/bin/docker logs -f kafka", false),
+            ("ExecStart=/usr/bin/docker start -a kafka\nExecStart=\nExecStart=/bin/true", false),
+            ("ExecStart=/usr/bin/docker stop kafka\nExecStop=/usr/bin/docker start kafka", false),
+        ] {
+            assert_eq!(unit_of(lines, script).is_some(), is_found, "{lines}");
+        }
+    }
+
+    #[test]
+    fn what_a_unit_removes_follows_from_its_commands() {
+        let (run, up) = ("ExecStart=/usr/bin/docker run --name kafka -v /a:/b x", "ExecStart=/bin/docker compose up");
+        // The container, an anonymous volume and a named volume.
+        for (start, other, removed) in [
+            ("ExecStart=/usr/bin/docker start -a kafka", "ExecStop=/usr/bin/docker stop kafka", [false, false, false]),
+            (run, "ExecStartPre=-/usr/bin/docker rm -fv exporter", [false, false, false]),
+            (run, "ExecStartPre=-/usr/bin/docker rm -f kafka", [true, false, false]),
+            (run, "ExecStopPost=/usr/bin/docker rm -v kafka", [true, true, false]),
+            (run, "ExecStopPost=/usr/bin/docker system prune -f --volumes", [true, true, false]),
+            (run, "ExecStopPost=/usr/bin/docker volume rm 0123abcd", [false, true, true]),
+            (up, "ExecStop=/bin/docker compose stop", [false, false, false]),
+            (up, "ExecStop=/bin/docker compose down", [true, false, false]),
+            (up, "ExecStartPre=/bin/docker compose rm -f -v", [true, true, false]),
+            (up, "ExecStop=/bin/docker compose down --volumes", [true, true, true]),
+        ] {
+            let unit = unit_of(&format!("WorkingDirectory=/srv/k\n{start}\n{other}"), "").unwrap();
+            let found =
+                [unit.removes_container(), unit.removes_volume(VOLUME, true), unit.removes_volume(VOLUME, false)];
+            assert_eq!(found, removed, "{other}");
+        }
+    }
+
+    #[test]
+    fn the_timeout_of_a_stop_is_that_of_its_command_or_of_the_container() {
+        for (stop, own, seconds) in [
+            ("", Some(60), None),
+            ("docker stop kafka", None, Some(10)),
+            ("docker stop kafka", Some(60), Some(60)),
+            ("docker stop --time=300 kafka", Some(60), Some(300)),
+            ("docker stop -t -1 kafka", None, None),
+        ] {
+            let unit = unit_of(&format!("ExecStart=docker start -a kafka\nExecStop={stop}"), "").unwrap();
+            assert_eq!(unit.stop_seconds(own), seconds, "{stop}");
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! What the log dirs of a broker prove: which of them may be changed, and that a partition is in none.
+
+use std::path::Path;
+
+use super::inspection::broken_dir;
+use super::{Candidate, Inspection};
+use crate::disk::{LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text};
+use crate::engine::is_failed_dir;
+use crate::ops::{ErrorCode, OpError};
+use crate::plan::RecoveryPlan;
+use crate::plan::preflight::Problem;
+use crate::terms::TopicPartition;
+
+const CHECK_DIR: &str = "Check log.dirs, and that the volume is mounted.";
+
+impl Inspection {
+    /// Checks whether `dir` was read, and has none of the files that prove a log dir.
+    pub(crate) fn is_foreign_dir(&self, dir: &Path) -> bool {
+        matches!(is_log_dir(self.disk(), dir, self.named_by), Ok(false))
+    }
+
+    /// Refuses a directory that is not provably a log dir.
+    pub(crate) fn check_log_dir(&self, dir: &Path) -> Result<(), OpError> {
+        if self.is_foreign_dir(dir) {
+            return Err(OpError::refused(not_a_log_dir_text(dir)).code(ErrorCode::LogDirInvalid).hint(CHECK_DIR));
+        }
+        Ok(())
+    }
+
+    /// Takes the fixes away from the problems of a directory that is not provably a log dir.
+    pub(crate) fn withhold_fixes(&self, problems: &mut [Problem]) {
+        for problem in problems.iter_mut().filter(|it| !it.fixes.is_empty()) {
+            if let Some(dir) = problem.dir.as_deref().filter(|dir| self.is_foreign_dir(dir)) {
+                problem.finding.next = format!("{}. {CHECK_DIR}", not_a_log_dir_text(dir));
+                problem.fixes.clear();
+            }
+        }
+    }
+
+    /// Checks that each selected partition is in `plan`.
+    pub(crate) fn check_selection(&self, wanted: &[TopicPartition], plan: &RecoveryPlan) -> Result<(), OpError> {
+        let is_there = |tp: &TopicPartition| plan.partitions().any(|log| log.topic_partition.as_ref() == Some(tp));
+        let Some(names) = missing(wanted, is_there) else {
+            return Ok(());
+        };
+        // An empty dir was read, and has no partition.
+        let is_empty = |dir: &Path| LogDirListing::read(self.disk(), dir).is_ok_and(|it| it.is_empty());
+        let unread = plan.log_dirs.iter().filter(|dir| is_failed_dir(dir) && !is_empty(&dir.path));
+        let cause = unread.flat_map(|dir| &dir.findings).next();
+        Err(cause.map_or_else(|| self.not_found(&names), |it| not_readable(&names, &it.text)))
+    }
+
+    /// Checks that `is_there` holds for each partition.
+    pub(crate) fn check_named(
+        &self,
+        wanted: &[TopicPartition],
+        is_there: impl Fn(&TopicPartition) -> bool,
+    ) -> Result<(), OpError> {
+        missing(wanted, is_there).map_or(Ok(()), |names| Err(self.not_found(&names)))
+    }
+
+    /// Returns the error for the topics or partitions `what`, which were not found.
+    pub(crate) fn not_found(&self, what: &str) -> OpError {
+        match self.broken.first() {
+            Some(error) => not_readable(what, &broken_dir(error).1),
+            None => self.candidate.not_found(what),
+        }
+    }
+}
+
+impl Candidate {
+    /// Works like [`Inspection::not_found`]. Only if every log dir can be listed is `what` known to be in none.
+    pub(crate) fn not_found(&self, what: &str) -> OpError {
+        match self.broker.log_dirs.value.iter().find_map(|dir| LogDirListing::read(&RealStorage, dir).err()) {
+            Some(error) => not_readable(what, &error.message()),
+            None => OpError::usage(format!("no log dir contains {what}"))
+                .code(ErrorCode::PartitionNotFound)
+                .hint("Check the name. This lists the partitions: krescue segments"),
+        }
+    }
+}
+
+fn missing(wanted: &[TopicPartition], is_there: impl Fn(&TopicPartition) -> bool) -> Option<String> {
+    let missing: Vec<String> = wanted.iter().filter(|tp| !is_there(tp)).map(ToString::to_string).collect();
+    (!missing.is_empty()).then(|| missing.join(", "))
+}
+
+fn not_readable(what: &str, cause: &str) -> OpError {
+    OpError::failed(format!("{what} may be in a log dir that cannot be used: {}", cause.trim_end_matches('.')))
+        .code(ErrorCode::LogDirInvalid)
+        .hint("It is in none of the other log dirs. For the next step, run: krescue preflight")
+}

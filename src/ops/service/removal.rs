@@ -1,0 +1,87 @@
+//! Words what a stop of a container destroys, and how to save it.
+
+use crate::log::{FindingCode, Severity};
+use crate::ops::broker::Inspection;
+use crate::ops::broker::launch::{Removal, RemovedDir, Storage};
+use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::service::ServiceAction;
+use crate::terms::shell;
+
+/// Returns why `action` must not run: it would cost the broker a log dir.
+pub(super) fn obstacle(inspection: &Inspection, action: ServiceAction) -> Option<Problem> {
+    let removal = inspection.launch.removal(&inspection.candidate)?;
+    let mut dirs = removal.dirs.iter().filter(|it| match action {
+        ServiceAction::Stop => it.is_deleted,
+        // A start of the same container removes nothing.
+        ServiceAction::Start => removal.unit.is_some(),
+    });
+    let first = dirs.next()?;
+    Some(dir_problem(&removal, dirs.find(|it| it.is_deleted && !first.is_deleted).unwrap_or(first)))
+}
+
+/// Returns everything that a stop removes or stops beside the broker.
+pub(crate) fn problems(inspection: &Inspection) -> Vec<Problem> {
+    let Some(removal) = inspection.launch.removal(&inspection.candidate) else {
+        return Vec::new();
+    };
+    let name = shell::quote(&removal.container);
+    let mut problems: Vec<Problem> = removal.dirs.iter().map(|it| dir_problem(&removal, it)).collect();
+    if problems.is_empty() && removal.is_automatic && removal.unit.is_none() {
+        let text = format!(
+            "A stop removes the container {name}, because it was started with --rm. Its log dirs stay, but krescue cannot \
+             start it again."
+        );
+        let next = format!("Keep its settings for a new container: docker inspect {name}");
+        problems.push(problem(Severity::Warning, text).next(next));
+    }
+    if let (Some(unit), false) = (&removal.unit, removal.neighbors.is_empty()) {
+        let text = format!("A stop of {unit} also stops the containers {}.", removal.neighbors.join(", "));
+        problems.push(problem(Severity::Warning, text).next("If one of them is a broker, check its partitions too."));
+    }
+    problems
+}
+
+fn problem(severity: Severity, text: String) -> Problem {
+    Problem { rule: "stop", ..Problem::new(FindingCode::Volume, StartupEffect::Nothing, text).severity(severity) }
+}
+
+fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
+    let (name, inside) = (shell::quote(&removal.container), dir.inside.display());
+    let remover = match &removal.unit {
+        Some(unit) if !removal.is_automatic => format!("{unit} removes the container {name}"),
+        _ => format!("Docker removes the container {name}, which was started with --rm"),
+    };
+    let copy = || {
+        let (from, to) = (shell::quote_path(&dir.on_host), shell::quote_path(&dir.inside));
+        let pause = if removal.is_running { format!("docker pause {name} && ") } else { String::new() };
+        format!(
+            "Copy it to a lasting directory, and mount the copy in a new container with -v DIR:{to}. This copies it: \
+             {pause}cp -a {from} DIR"
+        )
+    };
+    let (cause, next) = match &dir.storage {
+        Storage::Volume { name: volume, is_anonymous, mount_point } => {
+            let mount = shell::quote(format!("{volume}:{}", mount_point.display()));
+            let kind = if *is_anonymous { "an anonymous volume".to_owned() } else { format!("the volume {volume}") };
+            if dir.is_deleted {
+                let keeper = format!("{}-data", removal.container);
+                let keep =
+                    ["docker", "create", "--name", &keeper, "--volumes-from", &removal.container, &removal.image];
+                let next = format!("Keep the volume by giving it to a second container: {}", shell::join(&keep));
+                (format!("It is in {kind}, which is deleted when {remover}."), next)
+            } else {
+                let cause =
+                    format!("It is in {kind}. The volume stays when {remover}, but a new container gets an empty one.");
+                (cause, format!("Mount the volume in the next container: -v {mount}"))
+            }
+        }
+        Storage::Memory => (format!("It is on a tmpfs of the container {name}."), copy()),
+        Storage::Layer | Storage::HostDir => (format!("It is in no volume, and is deleted when {remover}."), copy()),
+    };
+    let (severity, effect) = match (dir.is_deleted, removal.is_running) {
+        (true, true) => (Severity::Loss, format!("A stop deletes every record in {inside}.")),
+        (true, false) => (Severity::Loss, format!("A start deletes every record in {inside}.")),
+        (false, _) => (Severity::Warning, format!("The broker would start again without {inside}.")),
+    };
+    problem(severity, format!("{effect} {cause}")).dir(&dir.on_host).next(next)
+}
