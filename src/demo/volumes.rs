@@ -1,5 +1,6 @@
 //! The simulated volumes of the demos, which keep the disks of this host out of sight.
 
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use super::marker::Marker;
@@ -20,6 +21,12 @@ pub(crate) fn simulate(folder: &Path) {
     if let Some(capacities) = Marker::read(folder).and_then(|(marker, _)| marker.capacities) {
         let dirs = LOG_DIRS.iter().map(|(name, _)| folder.join(name));
         let rest = (folder.to_owned(), SYSTEM_CAPACITY);
-        simulate_volumes(dirs.zip(capacities).chain([rest]).collect());
+        // A volume that the demo has mounted is its own. Only the demo's mount namespace has it.
+        let device = |dir: &Path| dir.metadata().map(|it| it.dev()).ok();
+        let dirs = dirs.zip(capacities).map(|(dir, capacity)| {
+            let is_real = capacity == 0 && device(&dir) != device(folder);
+            (dir, if capacity > 0 || is_real { capacity } else { LOG_DIRS[0].1 })
+        });
+        simulate_volumes(dirs.chain([rest]).collect());
     }
 }

@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::error::{DiskAction, DiskError};
 use super::ownership::Ownership;
-use crate::format::file_name::{META_PROPERTIES, RECOVERY_POINT_CHECKPOINT};
+use crate::format::file_name::{
+    HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES, RECOVERY_POINT_CHECKPOINT,
+};
 
 /// The ids of the user that the broker runs as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +30,13 @@ impl NewOwner {
 
     /// Returns the owner and mode with which `path` is written. An existing file keeps its own.
     pub(crate) fn of_file(self, log_dir: &Path, path: &Path) -> Result<Ownership, DiskError> {
-        Ownership::of(path).or_else(|_| self.of_new_file(log_dir))
+        Ownership::of(path).or_else(|_| {
+            let owner = self.of_new_file(log_dir)?;
+            // Where root has taken over the top of a log dir, a partition dir still shows the broker's user.
+            let parent = path.parent().filter(|_| owner.uid == 0).and_then(|it| Ownership::of(it).ok());
+            let (uid, gid) = parent.filter(|it| it.uid != 0).map_or((owner.uid, owner.gid), |it| (it.uid, it.gid));
+            Ok(Ownership { uid, gid, ..owner })
+        })
     }
 
     /// Returns the owner and mode of a new file. They are those of `meta.properties`, which show how the broker creates
@@ -39,7 +47,8 @@ impl NewOwner {
         let model = match file(META_PROPERTIES) {
             // A broker can write to a dir of root's through its group. Its checkpoints then show its user.
             meta if dir.uid == 0 && meta.as_ref().is_none_or(|it| it.uid == 0) => {
-                file(RECOVERY_POINT_CHECKPOINT).filter(|it| it.uid != 0).or(meta)
+                let checkpoints = [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT];
+                checkpoints.into_iter().filter_map(file).find(|it| it.uid != 0).or(meta)
             }
             meta => meta.filter(|it| it.uid == dir.uid || dir.uid == 0),
         };

@@ -183,7 +183,7 @@ impl<'a> Round<'a> {
         tree::read(&self.place.join(side).join(path), is_compared)
     }
 
-    /// Compares the checkpoints. Entries of truncated logs must equal Kafka's, and all others must be unchanged.
+    /// Compares the checkpoints. Entries of truncated logs must equal Kafka's up to the log end, and all others must be unchanged.
     fn checkpoints(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for (dir, name) in DIRS.iter().flat_map(|dir| CHECKPOINTS.map(|name| (dir, name))) {
@@ -197,8 +197,11 @@ impl<'a> Round<'a> {
                 }
                 let (topic, number) = partition.rsplit_once('-').unwrap();
                 let key = (topic.to_owned(), number.parse().unwrap());
+                // After a truncation inside a batch, Kafka takes the target for the end until it loads the log again.
+                // `boots` checks the planned end.
+                let end = plan.log_end_offset.filter(|_| [RECOVERY_POINT, HIGH_WATERMARK].contains(&name));
                 match by_kafka.get(&key) {
-                    Some(offset) => expected.insert(key, *offset),
+                    Some(offset) => expected.insert(key, end.map_or(*offset, |end| end.0.min(*offset))),
                     None => expected.remove(&key),
                 };
             }

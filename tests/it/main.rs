@@ -8,6 +8,7 @@ mod advice;
 mod apply_job;
 mod architecture;
 mod balance;
+mod bounds;
 mod cli;
 mod client;
 #[cfg(feature = "tui")]

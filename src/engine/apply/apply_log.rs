@@ -228,7 +228,7 @@ impl<'a> PartitionApply<'a> {
         if let Ok(owner) = Ownership::of(path) {
             return Ok(owner);
         }
-        let mut owner = shared.owner.of_new_file(self.log_dir)?;
+        let mut owner = shared.owner.of_file(self.log_dir, path)?;
         let log = self.plan.stamps.iter().find(|stamp| PartitionFile::parse(&stamp.name).is_log());
         if let Some(log) = log.and_then(|log| shared.storage.stat(&path.with_file_name(&log.name)).ok()) {
             owner.mode = log.mode & 0o777;

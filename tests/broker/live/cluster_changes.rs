@@ -15,6 +15,7 @@ use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
 
 on_each_release!(
     retention_is_shortened_and_restored,
+    a_restore_and_a_keep_follow_the_brokers_values,
     a_segment_limit_keeps_the_loss_count,
     records_are_deleted,
     records_are_deleted_by_size_and_by_time,
@@ -92,6 +93,25 @@ fn retention_is_shortened_and_restored(trio: &mut Trio) {
     assert_eq!(plan["class"], "A", "{plan}");
     assert!(plan["notes"][0].as_str().unwrap().contains("compact"), "{plan}");
     assert_audited(trio, 2);
+}
+
+/// The brokers have Kafka's default retention of 7 days.
+fn a_restore_and_a_keep_follow_the_brokers_values(trio: &mut Trio) {
+    trio.admin.run("create weekly 1,2,3");
+    trio.admin.run("produce weekly 0 100 100");
+    for (days, class) in [(6, "A"), (8, "B")] {
+        apply(trio, &format!("retention weekly --set retention.ms={days}d"));
+        let back = trio.krescue(&["retention", "weekly", "--restore", "--json"]).exits(3);
+        assert_eq!(back.lines[0]["class"], class, "{}", back.out);
+        assert!(back.out.contains("inherits retention.ms=604800000"), "{}", back.out);
+        apply(trio, "retention weekly --restore");
+    }
+    apply(trio, "retention weekly --set retention.ms=6d");
+    trio.krescue(&["retention", "weekly", "--keep"]).exits(3);
+    trio.admin.run("set topic weekly retention.ms 86400000");
+    becomes(trio, "config topic weekly retention.ms", "DYNAMIC_TOPIC_CONFIG 86400000");
+    trio.krescue(&["retention", "weekly", "--keep", "--apply", "--yes-to-all"]).exits(4);
+    assert_eq!(in_force(trio).len(), 1);
 }
 
 fn a_segment_limit_keeps_the_loss_count(trio: &mut Trio) {

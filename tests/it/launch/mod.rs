@@ -16,6 +16,7 @@ mod choices;
 mod containerd;
 mod host;
 mod layouts;
+mod removal;
 mod roles;
 mod scripts;
 mod shipped;

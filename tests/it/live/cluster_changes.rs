@@ -193,3 +193,41 @@ fn a_restore_names_saved_values_that_cannot_be_read() {
     let ran = cluster.run("--state-dir kept retention t --restore").exits(4);
     assert!(ran.err.contains(&file), "{}", ran.err);
 }
+
+#[test]
+fn a_restore_of_an_inherited_retention_is_a_loss_only_if_a_broker_may_keep_less() {
+    for (hours, class) in [
+        ([Some("168"); 2], "A"),
+        ([Some("-1"); 2], "A"),
+        ([Some("1"); 2], "A"),
+        ([Some("168"), Some("0")], "B"),
+        ([Some("168"), None], "B"),
+    ] {
+        let cluster = Scripted::start();
+        cluster.script().retention_hours = hours;
+        cluster.run(SHORTEN).exits(0);
+        let plan = cluster.run("retention t --restore --json").exits(3);
+        assert_eq!(plan.summary()["class"], class, "{hours:?}: {}", plan.out);
+        assert_eq!(plan.out.contains("the topic inherits retention.ms="), hours[1].is_some(), "{}", plan.out);
+    }
+}
+
+#[test]
+fn a_change_that_was_reverted_or_replaced_is_not_kept() {
+    const LIMIT: &str = "quota --producer-rate 1MiB/s --apply --yes-to-all";
+    for (change, keep) in [(SHORTEN, "retention t --keep"), (LIMIT, "quota --keep")] {
+        for (retention, quota) in [(None, None), (Some("7200000"), Some(5000_f64.to_be_bytes()))] {
+            let cluster = Scripted::start();
+            cluster.run(change).exits(0);
+            let summary = cluster.run(&format!("{keep} --json")).exits(3).summary();
+            let mut script = cluster.script();
+            (script.retention, script.quota) = (retention, quota);
+            drop(script);
+            for confirmation in ["--yes-to-all".to_owned(), format!("--yes {}", summary["plan"].as_str().unwrap())] {
+                let err = cluster.run(&format!("{keep} --apply {confirmation}")).exits(4).err;
+                assert!(err.contains("has reverted or replaced") && err.contains("--restore"), "{err}");
+            }
+            assert_eq!(cluster.run("status --json").lines()[0]["in_force"].as_array().unwrap().len(), 1);
+        }
+    }
+}

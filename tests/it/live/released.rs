@@ -181,6 +181,9 @@ fn a_temporary_change_is_kept() {
         for cluster in restored_since("fc862af5", name, || with_groups(100)) {
             let store = LiveStore::new(&cluster.tree.path(STATE_DIR));
             assert_eq!(store.active_changes().len(), 1);
+            // The cluster still has what the release has set.
+            cluster.script().retention = Some("3600000");
+            cluster.script().quota = Some(1_048_576_f64.to_be_bytes());
             apply(&cluster, "cluster-plans", command);
             assert!(store.active_changes().is_empty());
             assert!(cluster.script().changes.is_empty());

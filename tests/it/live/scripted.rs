@@ -45,6 +45,7 @@ const SPOKEN: [(i16, i16); 14] = [
 ];
 
 const CORDONED: &str = "cordoned.log.dirs";
+const HOURS: &str = "log.retention.hours";
 
 const UNKNOWN_TOPIC: i16 = 3;
 const TOPIC_DENIED: i16 = 29;
@@ -115,7 +116,9 @@ pub(crate) struct Script {
     /// The topic's other settings.
     pub(crate) settings: Vec<(&'static str, &'static str)>,
     /// The default `producer_byte_rate`, as the bytes of a double.
-    quota: Option<[u8; 8]>,
+    pub(super) quota: Option<[u8; 8]>,
+    /// The `log.retention.hours` of brokers 2 and 3.
+    pub(super) retention_hours: [Option<&'static str>; 2],
     ports: [u16; 2],
 }
 
@@ -165,6 +168,7 @@ impl Scripted {
             retention: None,
             settings: Vec::new(),
             quota: None,
+            retention_hours: [None; 2],
             ports,
         }));
         for (id, listener) in (2..).zip(listeners) {
@@ -342,6 +346,10 @@ impl Script {
                 list([fields![broker_settings, list([entry])]])
             }
             ALTER_CONFIGS if is_cordon => list([fields![broker_settings]]),
+            CONFIGS if request.windows(HOURS.len()).any(|it| it == HOURS.as_bytes()) => {
+                let entry = |hours| fields![text(HOURS), text(hours), [1, 4, 0], list([]), [0, 0]];
+                list([fields![broker_settings, list(self.retention_hours[usize::from(id == 3)].map(entry))]])
+            }
             CONFIGS => {
                 let entry = |(key, value)| fields![text(key), text(value), [0, 1, 0], list([]), [0, 0]];
                 let retention = self.retention.map(|ms| ("retention.ms", ms));

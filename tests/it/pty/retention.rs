@@ -1,9 +1,13 @@
 //! Lasting and temporary changes of a topic's retention, against mock brokers.
 
+use krescue::demo::write_broker;
+
 use crate::live::scripted::Scripted;
+use crate::support::apply::copy_tree;
+use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::open_terminal;
+use crate::support::program::{open_terminal, run};
 use crate::support::terminal::{Terminal, confirm};
 
 /// Opens the plan for a time `limit`, while the other brokers have `usable` of 1,000,000 bytes free.
@@ -92,5 +96,42 @@ fn a_full_volume_or_a_purge_proposes_a_temporary_change() {
         terminal.see("Temporary: DEGRADED");
         terminal.type_keys("t");
         terminal.see("Lasting.");
+    }
+}
+
+#[test]
+fn a_cleanup_keeps_a_backup_unless_it_would_be_on_a_volume_that_is_freed() {
+    if !inside() {
+        return;
+    }
+    // The state dir is on the volume of the other log dir, on a volume without a log dir, or beside the segments.
+    for (state, has_backup) in [("second/state", true), ("third/state", true), ("first/state", false)] {
+        let tree = Tree::empty_in(tempfile::tempdir().unwrap());
+        for volume in ["first", "second", "third"] {
+            std::fs::create_dir(tree.path(volume)).unwrap();
+            mount_tmpfs(&tree.path(volume), "size=256m");
+        }
+        let broker = write_broker(&tree.path("first")).unwrap();
+        std::fs::remove_file(tree.path("first/.krescue-demo")).unwrap();
+        copy_tree(&tree.path("first/data2"), &tree.path("second/data2"));
+        std::fs::remove_dir_all(tree.path("first/data2")).unwrap();
+        let text = std::fs::read_to_string(&broker.config).unwrap();
+        std::fs::write(&broker.config, text.replace("first/data2", "second/data2")).unwrap();
+        let [config, state] = [broker.config, tree.path(state)].map(|it| it.display().to_string());
+        let global = ["--config", &config, "--state-dir", &state, "--kafka-version", "4.4.0"];
+        let files = || std::fs::read_dir(tree.path("first/data1/metrics-0")).unwrap().count();
+        let before = files();
+        let mut terminal = open_terminal(&global, &tree.path("."), (120, 40));
+        terminal.see("START");
+        terminal.type_keys("3/metrics\r");
+        terminal.wait_for("one topic", |it| it.contains("metrics") && !it.contains("clicks"));
+        terminal.type_keys("W1s");
+        terminal.see_wrapped(if has_backup { "Copying takes" } else { "cannot be undone" });
+        terminal.type_keys("\r");
+        confirm(&mut terminal);
+        terminal.see("Freed");
+        assert!(files() < before);
+        let backups = run(&tree.path("."), &[&global[..], &["quarantine", "ls", "--json"]].concat()).lines();
+        assert_eq!(backups.iter().any(|it| it["can_undo"] == true), has_backup, "{state}");
     }
 }

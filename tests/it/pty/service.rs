@@ -237,17 +237,55 @@ fn a_program_of_supervisord_is_named_only_by_a_protected_file() {
     }
 }
 
-#[test]
-fn a_container_is_started_by_name_and_gets_time_to_stop() {
-    let Some(host) = Host::enter() else { return };
+/// Moves the broker into a stopped container. Its log dirs are in the anonymous `volume`, if that has a name.
+fn containerize(host: &Host, volume: &str) {
     let container = serde_json::json!({"Name": "/broker", "Driver": "vfs", "Config": {"Image": "kafka"},
-        "MountPoints": {host.home().to_str().unwrap(): {"Source": host.home()}}});
+        "MountPoints": {host.home().to_str().unwrap(): {"Source": host.home(), "Name": volume}}});
     write("/etc/docker/daemon.json", r#"{"data-root": "/run/d"}"#);
     write("/run/d/containers/c/config.v2.json", &container.to_string());
     write("/run/d/image/vfs/layerdb/mounts/c/mount-id", "m");
     let config = host.home().join("server.properties");
     write("/run/d/vfs/dir/m/etc/kafka/kafka.properties", &fs::read_to_string(&config).unwrap());
     fs::remove_file(config).unwrap();
+}
+
+#[test]
+fn a_container_that_systemd_runs_is_started_and_stopped_through_its_unit() {
+    let Some(host) = Host::enter() else { return };
+    containerize(&host, "0a1b");
+    write("/etc/systemd/system/broker.service", "[Service]\nExecStart=/usr/bin/docker start -a broker\n");
+    let mut terminal = host.open(&[]);
+    for (key, line) in [("B", "systemctl start broker.service"), ("H", "systemctl stop broker.service")] {
+        press(&mut terminal, key, &format!("$ {line}"));
+        confirm(&mut terminal);
+        terminal.see(&format!("Ran {line}"));
+    }
+    assert_eq!(calls(), "systemctl,start,broker.service\nsystemctl,stop,broker.service\n");
+}
+
+#[test]
+fn neither_key_runs_a_unit_that_deletes_the_volume() {
+    let Some(host) = Host::enter() else { return };
+    containerize(&host, "0a1b");
+    let unit =
+        "[Service]\nExecStartPre=-/usr/bin/docker rm -v broker\nExecStart=/usr/bin/docker run --name broker kafka\n";
+    write("/etc/systemd/system/broker.service", unit);
+    let mut terminal = host.open(&["--allow-write"]);
+    for key in ["B", "H"] {
+        press(&mut terminal, key, "--volumes-from broker kafka");
+        assert!(!terminal.text().contains("$ systemctl"));
+        terminal.type_keys("y");
+        terminal.press_escape();
+    }
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+    assert_eq!(calls(), "");
+}
+
+#[test]
+fn a_container_is_started_by_name_and_gets_time_to_stop() {
+    let Some(host) = Host::enter() else { return };
+    containerize(&host, "");
     let mut terminal = host.open(&[]);
     for (key, line) in [("B", "docker start broker"), ("H", "docker stop -t 600 broker")] {
         press(&mut terminal, key, &format!("$ {line}"));

@@ -5,6 +5,7 @@ mod compacted;
 mod cost;
 mod donors;
 mod evidence;
+mod lost_log;
 mod offsets;
 mod properties;
 mod sectors;

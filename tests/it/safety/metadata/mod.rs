@@ -11,3 +11,4 @@ mod roles;
 mod segments;
 mod small_files;
 mod snapshots;
+mod vendor;

@@ -1,0 +1,183 @@
+//! After an applied plan or its undo, `preflight` reports nothing that the plan has not announced.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+
+use krescue::demo::{DemoTree, write_broker};
+use serde_json::Value;
+
+use crate::support::demo::write_only_copy;
+use crate::support::program::{RunOutput, run};
+use crate::support::random::Random;
+use crate::support::sweep;
+
+/// The only replica in [`write_only_copy`]. It has a corrupt batch.
+const SOLE: &str = "payments-1";
+const PLANS: usize = 5;
+
+/// The text of each problem, by its code, partition and severity.
+type Problems = BTreeMap<[String; 3], String>;
+
+/// A crashed broker with the files of real Kafka.
+struct Node {
+    home: tempfile::TempDir,
+    tree: DemoTree,
+    /// The commands that were applied.
+    history: Vec<String>,
+}
+
+impl Node {
+    fn new(has_sole_replica: bool) -> Self {
+        let home = tempfile::tempdir().unwrap();
+        let tree = if has_sole_replica { write_only_copy(home.path()) } else { write_broker(home.path()).unwrap() };
+        Self { home, tree, history: Vec::new() }
+    }
+
+    fn run(&self, line: &str) -> RunOutput {
+        let (config, version) = (self.tree.config.display(), self.tree.kafka_version);
+        // A cleanup takes no other time than the real one.
+        let now = if line.starts_with("cleanup") { String::new() } else { format!("--now {}", self.tree.now.0) };
+        let line = format!("--config {config} --kafka-version {version} {now} {line} --json");
+        run(self.home.path(), &line.split_whitespace().collect::<Vec<_>>())
+    }
+
+    fn apply(&mut self, line: &str) -> RunOutput {
+        self.history.push(line.to_owned());
+        self.run(&format!("{line} --apply --yes-to-all"))
+    }
+
+    fn problems(&self) -> Problems {
+        let findings = self.run("preflight").kind("finding").into_iter().filter(|it| it["severity"] != "routine");
+        findings.map(|it| (key(&it), it["text"].to_string())).collect()
+    }
+
+    fn verdict(&self) -> Value {
+        self.run("preflight").summary()["verdict"].clone()
+    }
+
+    fn partitions(&self) -> Vec<PathBuf> {
+        let entries = self.tree.log_dirs.iter().flat_map(|dir| fs::read_dir(dir).unwrap());
+        let mut dirs: Vec<_> = entries.map(|it| it.unwrap().path()).collect();
+        dirs.retain(|it| it.join("partition.metadata").exists() && !it.ends_with("__cluster_metadata-0"));
+        dirs.sort();
+        dirs
+    }
+
+    /// Fails if `after` has a problem that is neither `known` nor announced by the output of the plan.
+    #[track_caller]
+    fn assert_announced(&self, plan: &RunOutput, known: &[&Problems], after: &Problems) {
+        let announced: Vec<_> = plan.kind("finding").iter().map(key).collect();
+        let summary = plan.summary();
+        let losses = summary["loss_account"]["entries"].as_array().cloned().unwrap_or_default();
+        for (problem @ [code, partition, severity], text) in after {
+            // A plan that leaves a gap lists its offsets.
+            let is_listed_gap = code == "segment_missing"
+                && severity == "warning"
+                && losses.iter().any(|it| it["partition"] == **partition && it["last_offset"].is_i64());
+            let is_expected = known.iter().any(|it| it.contains_key(problem))
+                || announced.iter().any(|it| it[..2] == problem[..2])
+                || is_listed_gap;
+            assert!(is_expected, "{problem:?} {text} after {:#?}", self.history);
+        }
+    }
+}
+
+fn key(finding: &Value) -> [String; 3] {
+    let partition = finding["dir_name"].as_str().or(finding["partition"].as_str());
+    [finding["code"].as_str(), partition, finding["severity"].as_str()].map(|it| it.unwrap_or_default().to_owned())
+}
+
+fn pick<'a, T>(random: &mut Random, all: &'a [T]) -> &'a T {
+    &all[random.below(all.len())]
+}
+
+/// Returns a command that changes files. Most runs begin with a recovery.
+fn any_plan(node: &Node, random: &mut Random) -> String {
+    let partitions = node.partitions();
+    let sole = partitions.iter().position(|it| it.ends_with(SOLE)).filter(|_| random.below(3) == 0);
+    let dir = &partitions[sole.unwrap_or_else(|| random.below(partitions.len()))];
+    let name = dir.file_name().unwrap().display();
+    let names = fs::read_dir(dir).unwrap().map(|it| it.unwrap().file_name().into_string().unwrap());
+    let bases: Vec<usize> = names.filter_map(|it| it.strip_suffix(".log")?.parse().ok()).collect();
+    let (first, last) = (bases.iter().min().unwrap_or(&0), bases.iter().max().unwrap_or(&0));
+    let offset = first + random.below(last - first + 40);
+    let hand_over = pick(random, &["none", "verify", "clean"]);
+    let log_dir = pick(random, &node.tree.log_dirs).display();
+    let repair = pick(random, &["salvage", "like-kafka", "like-kafka", "cut-here", "leave", "set-aside"]);
+    let recovery = format!("recover --hand-over {hand_over} --decide {SOLE}={repair} --decide rest=best");
+    if node.history.is_empty() && random.below(4) > 0 {
+        return recovery;
+    }
+    let plans = [
+        recovery,
+        format!("recover --hand-over {hand_over} --decide rest=best"),
+        format!("recover --partition {name}"),
+        format!("truncate {name} --delete-from {offset}"),
+        format!("truncate {name} --delete-from {offset} --hand-over verify"),
+        format!("truncate {name} --delete-from {offset} --hand-over {hand_over}"),
+        format!("truncate {name} {}", pick(random, &["--to-high-watermark", "--to-last-stable"])),
+        format!("salvage {name} --no-other-copy"),
+        format!("cleanup --free {}KiB --on {log_dir} --quarantine none", 1 + random.below(600)),
+        "cleanup --past-retention --quarantine none".to_owned(),
+        "cleanup --stale-files".to_owned(),
+        format!("move {name} --to {log_dir}"),
+        format!("move {name} --to {log_dir}"),
+        "preflight --fix".to_owned(),
+        "verify --fix".to_owned(),
+        "accept-loss".to_owned(),
+    ];
+    pick(random, &plans).clone()
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_sequence_of_plans_and_undos_ends_in_a_problem_that_was_not_announced() {
+    let mut applied = 0;
+    let seeds = sweep::seeds(0..120, 12);
+    for seed in seeds.clone() {
+        let mut random = Random::new(seed);
+        let mut node = Node::new(random.below(4) > 0);
+        let mut before = node.problems();
+        for _ in 0..PLANS {
+            let plan = node.apply(&any_plan(&node, &mut random));
+            assert!(matches!(plan.exit, 0 | 2..=4), "seed {seed}: {plan:#?}");
+            if plan.summary()["job"].is_null() {
+                continue;
+            }
+            applied += 1;
+            let mut after = node.problems();
+            node.assert_announced(&plan, &[&before], &after);
+            if random.below(3) == 0 {
+                let undo = node.apply(&format!("undo {}", plan.summary()["plan"].as_str().unwrap()));
+                let undone = node.problems();
+                node.assert_announced(&undo, &[&before, &after], &undone);
+                after = undone;
+            }
+            before = after;
+        }
+    }
+    assert!(applied >= seeds.count(), "only {applied} plans were applied");
+}
+
+#[test]
+fn a_confirmed_cut_and_an_accepted_loss_outlast_later_plans() {
+    for is_accepted_by_file in [false, true] {
+        let mut node = Node::new(true);
+        node.apply(&format!("recover --decide {SOLE}=like-kafka --decide rest=best")).exits(0);
+        if is_accepted_by_file {
+            // Without its jobs, krescue does not know who has cut the log.
+            fs::remove_dir_all(node.home.path().join("state")).unwrap();
+            assert_eq!(node.verdict(), "do_not_start");
+            node.apply("accept-loss").exits(0);
+        }
+        let other_dir = node.tree.log_dirs[1].display().to_string();
+        for line in ["truncate orders-1 --delete-from 1001", &format!("move users-0 --to {other_dir}")] {
+            node.apply(line).exits(0);
+            assert_eq!(node.verdict(), "safe_to_start", "after {:#?}", node.history);
+        }
+        let moved = node.apply(&format!("move {SOLE} --to {other_dir}")).exits(0);
+        assert_eq!(moved.out.contains("reports that loss again"), is_accepted_by_file);
+        assert_eq!(node.verdict() == "do_not_start", is_accepted_by_file);
+    }
+}

@@ -1,0 +1,98 @@
+//! A partition that has lost every batch.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::{APPLY, krescue, ranges, read, salvage};
+use crate::support::apply::contents;
+use crate::support::fixture::{SEGMENT, Tree, indexes, segment};
+use crate::support::program::RunOutput;
+
+/// The ways to lose the only segment.
+const LOSSES: [fn(&Tree); 3] = [
+    |tree| fs::remove_file(tree.t0(0, "log")).unwrap(),
+    |tree| ["log", "index", "timeindex"].into_iter().for_each(|it| fs::remove_file(tree.t0(0, it)).unwrap()),
+    |tree| tree.edit(&tree.t0(0, "log"), Vec::clear),
+];
+
+/// Returns a log of one segment with the offsets 0 to 999, of which a checkpoint knows 900, and its copy in `d2`.
+fn after(loss: fn(&Tree)) -> Tree {
+    let tree = Tree::empty_in(tempfile::tempdir().unwrap());
+    tree.add_log_dir("d1", 1);
+    for dir in ["d1", "d2"] {
+        tree.add_partition(dir, "t-0", 1);
+    }
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 0\n");
+    tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 900\n");
+    loss(&tree);
+    tree
+}
+
+fn lost(ran: &RunOutput) -> Value {
+    let summary = ran.summary();
+    let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
+    entries.map(|it| json!([it["first_offset"], it["records"], it["cause"]])).collect()
+}
+
+fn undo(tree: &Tree, ran: &RunOutput) {
+    krescue(tree, &[&["undo", ran.summary()["plan"].as_str().unwrap()][..], &APPLY[..]].concat()).exits(0);
+}
+
+#[test]
+fn without_a_donor_the_loss_is_counted() {
+    for loss in LOSSES {
+        let tree = after(loss);
+        let before = contents(&tree.path("d1"));
+        let unrepaired = salvage(&tree, &[]).exits(3);
+        assert_eq!(lost(&unrepaired), json!([[0, 900, "already_lost"]]));
+        assert!(unrepaired.finding("segment_missing")["text"].as_str().unwrap().contains("offsets 0 to 899"));
+        assert!(contents(&tree.path("d1")) == before);
+
+        let dropped = salvage(&tree, &["--no-other-copy"]).exits(3);
+        assert_eq!(lost(&dropped), json!([[0, 900, "plan"]]));
+        assert_eq!(read(&tree, 0)[..12], [&899_i64.to_be_bytes()[..], &[0, 0, 0, 49]].concat());
+        undo(&tree, &dropped);
+        assert!(contents(&tree.path("d1")) == before);
+    }
+}
+
+#[test]
+fn a_donor_restores_every_byte() {
+    let zeroed: fn(&Tree) = |tree| tree.edit(&tree.t0(0, "log"), |bytes| *bytes = vec![0; SEGMENT]);
+    for loss in LOSSES.into_iter().chain([zeroed]) {
+        for words in [&["salvage", "t-0"][..], &["recover", "--decide", "t-0=salvage"]] {
+            let tree = after(loss);
+            let before = contents(&tree.path("d1"));
+            let ran = krescue(&tree, &[words, &["--from", "d2"], &APPLY[..]].concat()).exits(0);
+            assert_eq!((ranges(&ran, "repair"), lost(&ran)), (json!(["copy"]), json!([])));
+            assert!(read(&tree, 0) == segment(0));
+            assert_eq!(fs::read(tree.t0(0, "index")).unwrap(), indexes(0).0);
+            krescue(&tree, &["verify"]).exits(0);
+            undo(&tree, &ran);
+            assert!(contents(&tree.path("d1")) == before);
+        }
+    }
+}
+
+#[test]
+fn a_donor_is_refused_unless_the_leader_epochs_vouch_for_it() {
+    for (epochs, why) in [("0\n0\n", "no leader epoch"), ("0\n2\n0 0\n3 500\n", "contradicts leader-epoch-checkpoint")]
+    {
+        let tree = after(LOSSES[0]);
+        tree.write("d1/t-0/leader-epoch-checkpoint", epochs);
+        let ran = salvage(&tree, &["--from", "d2"]).exits(4);
+        assert!(ran.err.contains(why), "{}", ran.err);
+        assert!(!tree.t0(0, "log").exists());
+    }
+}
+
+#[test]
+fn a_partition_that_never_had_a_record_needs_no_salvage() {
+    let tree = after(LOSSES[1]);
+    tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 0\n");
+    for options in [&["--no-other-copy"][..], &["--from", "d2"]] {
+        salvage(&tree, options).exits(0);
+        assert!(!tree.t0(0, "log").exists());
+    }
+}
