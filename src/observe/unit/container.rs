@@ -23,6 +23,7 @@ pub(crate) struct ContainerName {
 
 /// A unit that starts a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ContainerUnit {
     pub(crate) name: String,
     /// Whether systemd counts the unit as started, or `None` if systemd does not run.
@@ -37,6 +38,7 @@ pub(crate) struct ContainerUnit {
 
 /// The arguments of one call of `docker` or `docker-compose`.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Call {
     is_compose: bool,
     /// Whether the unit makes the call when it is stopped.

@@ -156,8 +156,8 @@ pub(super) fn accept_confirmed_cuts(
     let mut decided = BTreeSet::new();
     let jobs = facts.inspection.jobs(facts.context).filter(|it| it.spec.undoes.is_none());
     for applied in jobs.take(MAX_PLANS).filter_map(|job| store.find(&job.spec.plan).ok()) {
-        let logs = applied.plan.partitions();
-        decided.extend(logs.filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted)).map(ends));
+        let planned = applied.plan.partitions();
+        decided.extend(planned.filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted)).map(ends));
     }
     let holders = facts.inspection.holders();
     let cut = scan.partitions().filter(|log| {

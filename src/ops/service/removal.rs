@@ -67,7 +67,7 @@ fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
                 let keeper = format!("{}-data", removal.container);
                 let keep =
                     ["docker", "create", "--name", &keeper, "--volumes-from", &removal.container, &removal.image];
-                let next = format!("Keep the volume by giving it to a second container: {}", shell::join(&keep));
+                let next = format!("Keep the volume by giving it to a second container: {}", shell::join(keep));
                 (format!("It is in {kind}, which is deleted when {remover}."), next)
             } else {
                 let cause =

@@ -120,7 +120,7 @@ impl<'a> DonorCheck<'a> {
     }
 
     /// Makes the copy of a log that has lost every byte go on to the donor's end. The checkpoints are seconds old.
-    pub(crate) fn to_donors_end(self) -> Self {
+    pub(crate) fn until_donors_end(self) -> Self {
         Self { takes_all: self.is_whole_log() && self.range.len == 0 && self.range.resume_offset.is_none(), ..self }
     }
 

@@ -98,9 +98,9 @@ fn retention_is_shortened_and_restored(trio: &mut Trio) {
 /// The brokers have Kafka's default retention of 7 days.
 fn a_restore_and_a_keep_follow_the_brokers_values(trio: &mut Trio) {
     trio.admin.run("create weekly 1,2,3");
-    trio.admin.run("produce weekly 0 100 100");
-    for (days, class) in [(6, "A"), (8, "B")] {
+    for (days, age_in_days, class) in [(9, 8, "B"), (6, 5, "A")] {
         apply(trio, &format!("retention weekly --set retention.ms={days}d"));
+        trio.admin.run(&format!("produce-at weekly {} 10 100", now_ms() - age_in_days * 86_400_000));
         let back = trio.krescue(&["retention", "weekly", "--restore", "--json"]).exits(3);
         assert_eq!(back.lines[0]["class"], class, "{}", back.out);
         assert!(back.out.contains("inherits retention.ms=604800000"), "{}", back.out);

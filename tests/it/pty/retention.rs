@@ -128,6 +128,7 @@ fn a_cleanup_keeps_a_backup_unless_it_would_be_on_a_volume_that_is_freed() {
         terminal.type_keys("W1s");
         terminal.see_wrapped(if has_backup { "Copying takes" } else { "cannot be undone" });
         terminal.type_keys("\r");
+        terminal.see("w Enable changes");
         confirm(&mut terminal);
         terminal.see("Freed");
         assert!(files() < before);

@@ -130,7 +130,7 @@ impl<'a> Donors<'a> {
     ) -> Result<Copied, DonorError> {
         let check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors);
         // A running replica supplies the rest through replication.
-        let mut check = if self.spec.from.is_some() { check.to_donors_end() } else { check };
+        let mut check = if self.spec.from.is_some() { check.until_donors_end() } else { check };
         let first = wanted.range.first_offset;
         let [before, _] = wanted.neighbors;
         let mut offset = before.map_or(first, |it| it.header.base_offset);

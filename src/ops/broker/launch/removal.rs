@@ -9,6 +9,7 @@ use crate::ops::broker::Candidate;
 
 /// What a stop and a start do to a container, beyond restarting the broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Removal {
     pub(crate) container: String,
     pub(crate) image: String,
