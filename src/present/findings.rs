@@ -30,7 +30,7 @@ impl Occasion {
             (Impact::Fatal, Self::Shutdown) => "Unclean shutdown",
             (Impact::Fatal, _) => "Startup failures",
             (Impact::DataLoss, Self::Startup) => "Data loss",
-            (Impact::DataLoss, Self::Shutdown) => "Topics that would go offline",
+            (Impact::DataLoss, Self::Shutdown) => "Data that would be unavailable or lost",
             (Impact::DataLoss, Self::FailedDisk) => "Data at risk",
             (Impact::Damage, _) => "Damage that startup does not repair",
             (Impact::Warning, _) => "Warnings",

@@ -156,7 +156,11 @@ impl<'a> Round<'a> {
                         &self.tree("kafka", path),
                         &self.tree("ours", path),
                     );
-                    if !lines.is_empty() {
+                    // Kafka empties a log that ends below its start only at the next boot, after which `boots` compares.
+                    let first = format!("{:020}.log", told.log_start);
+                    let is_emptied =
+                        ["ours", "kafka"].map(|side| self.tree(side, path).contains_key(&first)) == [true, false];
+                    if !lines.is_empty() && !is_emptied {
                         say(format!("\n    {}", lines.join("\n    ")));
                     }
                 }

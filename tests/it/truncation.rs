@@ -124,12 +124,18 @@ fn a_target_inside_a_batch_removes_the_whole_batch_and_all_later_segments() {
 /// Kafka 4.4.0 logs `deletes all segments` for such a log, and continues from the log start offset.
 #[test]
 fn a_batch_that_reaches_across_the_logs_start_leaves_an_empty_log() {
-    let plan = t4().plan(&RecoveryInputs { log_start_offset: Some(Offset(1505)), ..to(1505) });
-    assert_eq!(plan.log_end_offset, Some(Offset(1505)));
+    let mut dir = t4();
+    let plan = dir.plan(&RecoveryInputs { log_start_offset: Some(Offset(3505)), ..to(3505) });
+    assert_eq!(plan.log_end_offset, Some(Offset(3505)));
+    assert_eq!(truncation(&plan).lost_records, Some(4000 - 3505));
     let finding = (plan.findings.iter()).find(|finding| finding.code == FindingCode::WholeBatchCut).unwrap();
-    let says = "the log end offset is 1505, the same as the log start offset, and Kafka deletes the \
-         segments below it.";
+    let says = "the log end offset is 3505, the same as the log start offset, so the log is empty.";
     assert!(finding.text.ends_with(says), "{}", finding.text);
+    for step in &plan.steps {
+        dir.apply(step);
+    }
+    let logs: Vec<_> = dir.files.iter().filter(|(name, _)| name.ends_with("log")).collect();
+    assert_eq!(logs, [(&name(3505, FileKind::Log), &Some(Vec::new()))]);
 }
 
 #[test]

@@ -88,8 +88,8 @@ pub(super) fn open_recording(
     start: Start,
     global: &GlobalArgs,
 ) -> Result<Exit, OpError> {
-    // A recording needs no broker, so only the flags of the appearance apply.
-    let flags = GlobalArgs { ascii: global.ascii, ..GlobalArgs::default() };
+    // A recording needs no broker, so only the appearance and the place for saved screens apply.
+    let flags = GlobalArgs { ascii: global.ascii, state_dir: global.state_dir.clone(), ..GlobalArgs::default() };
     let mut context = Context::read(&flags, Flags::default())?;
     context.host.clone_from(&recording.header.host);
     let opening = Opening {

@@ -19,9 +19,21 @@ use crate::terms::{Offset, Order, TopicPartition};
 /// Returns the plan of a log dir that could be read.
 pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
     partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
-    if spec.truncation.is_some() || spec.salvage.is_standalone {
-        return truncation_dir_plan(spec.hand_over, facts, partitions);
+    let mut plan = if spec.truncation.is_some() || spec.salvage.is_standalone {
+        truncation_dir_plan(spec.hand_over, facts, partitions)
+    } else {
+        recovery_dir_plan(spec, facts, partitions)
+    };
+    if plan.removes_marker && plan.stop == StopState::Clean && plan.hand_over != HandOver::Clean {
+        let text = "This plan removes the clean-shutdown marker. Kafka then scans the newest segments of this log dir, and \
+                    truncates at any damage. This plan has not checked those segments.";
+        let next = "Run krescue preflight afterward, which checks them. To keep the marker, pass --hand-over clean.";
+        plan.findings.push(Finding::new(FindingCode::UncleanStop, Severity::Warning, text).next(next));
     }
+    plan
+}
+
+fn recovery_dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
     let has_steps = partitions.iter().any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty());
     let has_marker = facts.listing.has_marker();
     let removes_marker = has_marker && has_steps;

@@ -92,17 +92,24 @@ impl ContainerUnit {
 
     /// Checks whether a stop and a start of the unit replace the container by a new one.
     pub(crate) fn removes_container(&self) -> bool {
-        self.calls.iter().any(|it| it.has_any(&["rm", "down", "prune", "--force-recreate"]) && !it.has_any(&["volume"]))
+        let removes = |it: &Call| it.has_any(&["rm", "down", "--force-recreate"]) && !it.has_any(&["volume", "image"]);
+        self.prunes_containers() || self.calls.iter().any(removes)
     }
 
-    /// Checks whether they delete the container's `volume`.
+    /// Checks whether they remove every stopped container of the host.
+    pub(crate) fn prunes_containers(&self) -> bool {
+        self.calls.iter().any(|it| it.verb() == Some("prune") && it.has_any(&["system", "container"]))
+    }
+
+    /// Checks whether they delete the container's `volume`, once no container has it.
     pub(crate) fn removes_volume(&self, volume: &str, is_anonymous: bool) -> bool {
         let has_option = |it: &Call| it.has_any(&["-v", "-fv", "-vf", "--volumes"]);
-        self.calls.iter().any(|it| match it.words.iter().map(String::as_str).find(|it| is_verb(it)) {
+        self.calls.iter().any(|it| match it.verb() {
             Some("down") => has_option(it),
-            Some("rm") if it.has_any(&["volume"]) => it.has_any(&[volume]),
+            Some("rm") if it.has_any(&["volume"]) => it.may_name(volume),
             Some("rm") => is_anonymous && has_option(it),
-            Some("prune") => is_anonymous && (has_option(it) || it.has_any(&["volume"])),
+            // Before release 23, Docker prunes named volumes too.
+            Some("prune") => has_option(it) || it.has_any(&["volume"]),
             _ => false,
         })
     }
@@ -126,6 +133,17 @@ fn is_verb(word: &str) -> bool {
 }
 
 impl Call {
+    fn verb(&self) -> Option<&str> {
+        self.words.iter().map(String::as_str).find(|it| is_verb(it))
+    }
+
+    /// Checks whether an argument after the verb is `name`, or the arguments come from another command.
+    fn may_name(&self, name: &str) -> bool {
+        let after = self.words.iter().skip_while(|it| !is_verb(it)).skip(1);
+        let targets: Vec<_> = after.filter(|it| !it.is_empty() && !it.starts_with('-')).collect();
+        targets.is_empty() || targets.iter().any(|it| *it == name || it.contains(['$', '`', '{']))
+    }
+
     fn has_any(&self, words: &[&str]) -> bool {
         self.words.iter().any(|it| words.contains(&it.as_str()))
     }
@@ -144,12 +162,14 @@ impl Call {
             let paths = if named.is_empty() { vec![self.cwd.clone()] } else { named };
             return paths.iter().any(|it| container.project_paths.contains(it));
         }
-        match self.words.iter().map(String::as_str).find(|it| is_verb(it)) {
+        match self.verb() {
             // Docker invents the name of a container that is given none.
             Some("run" | "create") => (self.values_of(&["--name"]).next())
                 .map_or(is_unit_active && self.has_any(&[&container.image]), |name| name == container.name),
             Some("exec") | None => false,
-            Some(verb) => verb == "prune" || self.has_any(&["volume", &container.name]),
+            Some("prune") => true,
+            Some("rm") => self.has_any(&["volume"]) || self.may_name(&container.name),
+            Some(_) => self.has_any(&[&container.name]),
         }
     }
 }
@@ -251,7 +271,10 @@ mod tests {
             (run, "ExecStartPre=-/usr/bin/docker rm -fv exporter", [false, false, false]),
             (run, "ExecStartPre=-/usr/bin/docker rm -f kafka", [true, false, false]),
             (run, "ExecStopPost=/usr/bin/docker rm -v kafka", [true, true, false]),
-            (run, "ExecStopPost=/usr/bin/docker system prune -f --volumes", [true, true, false]),
+            (run, "ExecStop=/bin/sh -c 'docker rm -fv $(docker ps -aqf name=k)'", [true, true, false]),
+            (run, "ExecStop=/bin/sh -c 'docker ps -aq | xargs docker rm -f'", [true, false, false]),
+            (run, "ExecStopPost=/usr/bin/docker system prune -f --volumes", [true, true, true]),
+            (run, "ExecStopPost=/usr/bin/docker image prune -f", [false, false, false]),
             (run, "ExecStopPost=/usr/bin/docker volume rm 0123abcd", [false, true, true]),
             (up, "ExecStop=/bin/docker compose stop", [false, false, false]),
             (up, "ExecStop=/bin/docker compose down", [true, false, false]),

@@ -71,12 +71,17 @@ impl Inspection {
 impl Candidate {
     /// Works like [`Inspection::not_found`]. Only if every log dir can be listed is `what` known to be in none.
     pub(crate) fn not_found(&self, what: &str) -> OpError {
-        match self.broker.log_dirs.value.iter().find_map(|dir| LogDirListing::read(&RealStorage, dir).err()) {
-            Some(error) => not_readable(what, &error.message()),
-            None => OpError::usage(format!("no log dir contains {what}"))
-                .code(ErrorCode::PartitionNotFound)
-                .hint("Check the name. This lists the partitions: krescue segments"),
+        let mut error = OpError::usage(format!("no log dir contains {what}")).code(ErrorCode::PartitionNotFound);
+        for dir in &self.broker.log_dirs.value {
+            match LogDirListing::read(&RealStorage, dir) {
+                Err(failure) => return not_readable(what, &failure.message()),
+                Ok(listing) if listing.is_empty() => {
+                    error = error.hint(format!("{} is empty. Check that its volume is mounted.", dir.display()));
+                }
+                Ok(_) => {}
+            }
         }
+        error.hint("Check the name. This lists the partitions: krescue segments")
     }
 }
 

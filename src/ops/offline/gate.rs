@@ -9,11 +9,13 @@ use super::copies::check_copies;
 use super::state_space::has_free_space;
 use super::stored::log_dirs_of;
 use super::version::check_version;
+use crate::disk::Storage as _;
 use crate::disk::{BrokerUser, users_in};
 use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
+use crate::format::file_name::META_PROPERTIES;
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::metadata::check_still_safe;
-use crate::ops::preflight::facts::unit_user;
+use crate::ops::preflight::facts::startup_user;
 use crate::ops::service::hold_line;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{PolicyRequest, RecoveryPlan};
@@ -112,10 +114,17 @@ pub(crate) fn check_plan(
     Ok(check_obstacles(state_dir, plan, &locked_dirs(inspection, plan), inspection.named_by)?)
 }
 
-/// Returns the user of the broker's unit. A copy of its log dirs keeps the owner that it has.
+/// Returns the user that `preflight` takes for the broker's. A copy of its log dirs keeps the owner that it has.
 fn broker_user(inspection: &Inspection) -> Option<BrokerUser> {
-    let candidate = &inspection.candidate;
-    let user = unit_user(Path::new("/"), candidate.unit.as_deref().filter(|_| candidate.has_configured_log_dirs())?)?;
+    let candidate = Some(&inspection.candidate).filter(|it| it.has_configured_log_dirs())?;
+    let owners = inspection.log_dirs.iter().filter_map(|dir| {
+        let path = dir.join(META_PROPERTIES);
+        let stat = inspection.disk().stat(&path).ok()?;
+        // Another user may have formatted the dir.
+        let of_dir = inspection.disk().stat(dir).ok()?.uid;
+        [0, stat.uid].contains(&of_dir).then_some((path, stat.uid, stat.gid))
+    });
+    let user = startup_user(Path::new("/"), candidate.unit.as_deref(), None, owners)?;
     (user.uid != 0).then(|| BrokerUser { uid: user.uid, gid: user.gids.first().copied() })
 }
 

@@ -53,10 +53,10 @@ fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
     };
     let copy = || {
         let (from, to) = (shell::quote_path(&dir.on_host), shell::quote_path(&dir.inside));
-        let pause = if removal.is_running { format!("docker pause {name} && ") } else { String::new() };
+        let pause = if removal.is_running { format!("docker pause {name}; ") } else { String::new() };
         format!(
             "Copy it to a lasting directory, and mount the copy in a new container with -v DIR:{to}. This copies it: \
-             {pause}cp -a {from} DIR"
+             {pause}cp -aT {from} DIR"
         )
     };
     let (cause, next) = match &dir.storage {
@@ -68,7 +68,10 @@ fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
                 let keep =
                     ["docker", "create", "--name", &keeper, "--volumes-from", &removal.container, &removal.image];
                 let next = format!("Keep the volume by giving it to a second container: {}", shell::join(keep));
-                (format!("It is in {kind}, which is deleted when {remover}."), next)
+                (
+                    format!("It is in {kind}, which is deleted when {remover}."),
+                    if removal.prunes { copy() } else { next },
+                )
             } else {
                 let cause =
                     format!("It is in {kind}. The volume stays when {remover}, but a new container gets an empty one.");

@@ -303,10 +303,10 @@ fn crash(facts: &StartupFacts, stop: &StopFacts) -> Option<Problem> {
         .collect();
     let text = format!(
         "After a crash now, startup would scan {}, which takes about {} with one recovery thread \
-         per log dir. Largest topics: {}.",
+         per log dir.{}",
         size_text(bytes),
         span(time.seconds),
-        largest.join(", ")
+        if largest.is_empty() { String::new() } else { format!(" Largest topics: {}.", largest.join(", ")) }
     );
     Some(stop_problem(FindingCode::CrashCost, Severity::Routine, text))
 }

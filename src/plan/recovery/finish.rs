@@ -118,17 +118,27 @@ impl Recovery {
             state.findings.push(findings::log_start_beyond_end(end, checkpointed_start, bytes));
             state.loss.add(LossReason::LogStartBeyondEnd, bytes, None);
             state.loss.segments += state.segments.len() as u64;
-            state.deleted_last = Some(base);
-            let bases: Vec<Offset> = state.segments.keys().copied().collect();
             let mut producers = Producers::open(&self.inputs, &self.facts, &state.dir)?;
-            for base in bases {
-                state.remove_segment(base);
-            }
-            Arc::make_mut(&mut state.epochs).clear();
-            producers.truncate_fully(&state.listed_snapshots, &mut state.dir, checkpointed_start);
+            Self::remove_segments(state, &mut producers, checkpointed_start);
         }
+        self.add_first_segment(state, checkpointed_start)?;
+        Ok(checkpointed_start)
+    }
+
+    /// Deletes every segment, epoch and snapshot of a log that ends below its `start`.
+    pub(super) fn remove_segments(state: &mut State, producers: &mut Producers<'_>, start: Offset) {
+        let bases: Vec<Offset> = state.segments.keys().copied().collect();
+        state.deleted_last = bases.last().copied();
+        for base in bases {
+            state.remove_segment(base);
+        }
+        Arc::make_mut(&mut state.epochs).clear();
+        producers.truncate_fully(&state.listed_snapshots, &mut state.dir, start);
+    }
+
+    pub(super) fn add_first_segment(&self, state: &mut State, start: Offset) -> Result<(), Interrupt> {
         for kind in [FileKind::Log, FileKind::Index, FileKind::TimeIndex] {
-            let name = name_of(checkpointed_start, kind);
+            let name = name_of(start, kind);
             if kind == FileKind::Log && self.inputs.config.preallocate {
                 let len = u64::try_from(self.inputs.config.segment_bytes).unwrap_or(0);
                 state.dir.allocate(&name, len)?;
@@ -136,8 +146,8 @@ impl Recovery {
                 state.dir.write(&name, Content::new(Vec::new()))?;
             }
         }
-        state.segments.insert(checkpointed_start, Segment { len: 0, next_offset: Some(checkpointed_start) });
-        Ok(checkpointed_start)
+        state.segments.insert(start, Segment { len: 0, next_offset: Some(start) });
+        Ok(())
     }
 
     /// Follows the last segment's headers from its last index entry on, as a clean load does.

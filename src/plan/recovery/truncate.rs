@@ -62,10 +62,20 @@ impl Recovery {
         }
         check_loss(state)?;
         state.findings.extend(self.inputs.replicas.as_ref().map(|replicas| replicas.finding(self.inputs.now)));
-        let truncation = self.cut_segments(state, asked, target, ends)?;
-        Arc::make_mut(&mut state.epochs).truncate_from_end(target);
+        let (mut truncation, left_end) = self.cut_segments(state, asked, target, ends)?;
+        if left_end < ends.log_start {
+            // The batch that spans the log start offset is gone. Kafka's next startup would begin an empty log there, and
+            // until then the older segments would look like records that it is about to delete.
+            Self::remove_segments(state, producers, ends.log_start);
+            self.add_first_segment(state, ends.log_start)?;
+            let offsets = ends.log_end.0.abs_diff(ends.log_start.0);
+            truncation.lost_records = truncation.lost_records.map(|it| it.min(offsets));
+            truncation.active_base = ends.log_start;
+        } else {
+            Arc::make_mut(&mut state.epochs).truncate_from_end(target);
+            producers.rebuild(state, ends.log_start, target, false)?;
+        }
         Self::write_epochs(state)?;
-        producers.rebuild(state, ends.log_start, target, false)?;
         state.findings.push(truncated(&truncation, state));
         state.truncation = Some(truncation);
         Ok(())
@@ -128,14 +138,14 @@ impl Recovery {
         }
     }
 
-    /// Truncates the segment that contains `target` and deletes the later ones.
+    /// Truncates the segment that contains `target` and deletes the later ones. Also returns the end of what is left.
     fn cut_segments(
         &self,
         state: &mut State,
         asked: TruncationTarget,
         target: Offset,
         ends: Ends,
-    ) -> Result<Truncation, Interrupt> {
+    ) -> Result<(Truncation, Offset), Interrupt> {
         let holder = state.segments.range(..=target).next_back();
         let Some((base, segment)) = holder.map(|(base, segment)| (*base, segment.clone())) else {
             return Err(refused(format!("no segment contains offset {target}")));
@@ -182,8 +192,6 @@ impl Recovery {
         }
         state.loss = super::state::Loss::default();
         let left_end = found.next_offset.unwrap_or(base);
-        // A batch that spans the log start offset is deleted whole. Kafka then deletes the segments below that offset
-        // and starts there.
         let startup_end = left_end.max(ends.log_start);
         state.log_end_offset = Some(startup_end);
         if let Some(first) = found.first_cut.filter(|first| *first < target) {
@@ -196,8 +204,7 @@ impl Recovery {
                          the whole batch is deleted. After startup the log end offset is \
                          {startup_end}{}.",
                         if left_end < startup_end {
-                            ", the same as the log start offset, and Kafka deletes the segments \
-                             below it"
+                            ", the same as the log start offset, so the log is empty"
                         } else {
                             ""
                         }
@@ -208,7 +215,7 @@ impl Recovery {
                 .offset(first),
             );
         }
-        Ok(truncation)
+        Ok((truncation, left_end))
     }
 
     /// Finds the truncation position in the segment and truncates its indexes.

@@ -92,6 +92,8 @@ pub(crate) struct DonorCheck<'a> {
     copied: u64,
     /// By how many bytes the copied batches can differ from those, because of their delete horizons.
     slack: u64,
+    /// Whether the partition has no other replica, from which the donor could have diverged.
+    is_only_copy: bool,
     /// Whether the copy goes on after the checkpoints, as far as the donor continues this log.
     takes_all: bool,
     has_neighbor: bool,
@@ -103,7 +105,12 @@ pub(crate) struct DonorCheck<'a> {
 }
 
 impl<'a> DonorCheck<'a> {
-    pub(crate) fn new(segment: &'a SegmentContext, range: &'a DamagedRange, neighbors: [Option<Neighbor>; 2]) -> Self {
+    pub(crate) fn new(
+        segment: &'a SegmentContext,
+        range: &'a DamagedRange,
+        neighbors: [Option<Neighbor>; 2],
+        is_only_copy: bool,
+    ) -> Self {
         Self {
             segment,
             range,
@@ -111,6 +118,7 @@ impl<'a> DonorCheck<'a> {
             next_offset: range.first_offset,
             copied: 0,
             slack: 0,
+            is_only_copy,
             takes_all: false,
             has_neighbor: false,
             has_listed_epoch: false,
@@ -270,7 +278,7 @@ impl<'a> DonorCheck<'a> {
             return Err("the missing offsets are compacted here, so its batches can differ".to_owned());
         }
         // Replicas that have the same leader epoch at an offset are equal up to it.
-        if self.is_whole_log() && !self.has_listed_epoch {
+        if self.is_whole_log() && !self.has_listed_epoch && !self.is_only_copy {
             return Err("this replica has no valid batch and no leader epoch to compare it with".to_owned());
         }
         if !self.is_whole_log() && !self.has_neighbor {

@@ -50,7 +50,7 @@ pub(crate) fn steps(rewrites: &[Rewrite], files: &[SideFile], len_of: impl Fn(&s
                 before.push(write(len, "lists the aborted transactions of its segment"));
             }
             (Some(_), len) => after.push(write(len, "rebuilt for the repaired segment")),
-            (None, len) => after.push(write(len, "a startup added a corrupt leader epoch")),
+            (None, len) => after.push(write(len, "lists the leader epochs of the repaired batches")),
         }
     }
     let segments = rewrites.iter().map(|rewrite| {
@@ -115,6 +115,10 @@ pub(crate) fn repaired_epochs(
     listed: &[EpochEntry],
     seen: &[EpochEntry],
 ) -> Option<Vec<EpochEntry>> {
+    // A startup empties the checkpoint of a log without records.
+    if listed.is_empty() && salvage.ranges.iter().any(|it| matches!(it.repair, RangeRepair::Copy { .. })) {
+        return Some(seen.to_vec()).filter(|it| !it.is_empty());
+    }
     let corrupt: Vec<i32> = (salvage.ranges.iter())
         .filter_map(|range| match &range.repair {
             RangeRepair::Correct { corrections } => corrections.iter().find_map(|it| match it {

@@ -18,7 +18,8 @@ pub(super) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
     let mut dialog = Dialog::new(form.action.title(), 100);
     let is_stop = form.action == ServiceAction::Stop;
     if is_stop && !is_before_serving(state) {
-        add_stop_check(&mut dialog.body, form.stop_check.as_ref(), theme);
+        let refusal = form.offer.as_ref().and_then(|it| it.refusal.as_deref()).unwrap_or_default();
+        add_stop_check(&mut dialog.body, form.stop_check.as_ref(), refusal, theme);
     } else {
         let verdict = HostVerdict::of(state);
         let text = format!("{}: {}", verdict.label, verdict.reason);
@@ -49,7 +50,8 @@ pub(super) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
     dialog
 }
 
-fn add_stop_check(body: &mut Prose, check: Option<&StopCheck>, theme: &Theme) {
+/// Leaves out a finding that the `refusal` repeats.
+fn add_stop_check(body: &mut Prose, check: Option<&StopCheck>, refusal: &str, theme: &Theme) {
     let Some(check) = check else {
         body.text("Checking what a stop would do…", theme.busy);
         return;
@@ -58,7 +60,7 @@ fn add_stop_check(body: &mut Prose, check: Option<&StopCheck>, theme: &Theme) {
     let serious = findings.filter(|it| it.severity > Severity::Routine);
     let worst = serious.clone().map(|it| it.severity).max();
     body.text(&check.headline, worst.map_or(theme.title, |it| theme.severity(it)));
-    for finding in serious {
+    for finding in serious.filter(|it| !refusal.contains(&it.text)) {
         let text = format!("{} {}", finding_sentence(&finding.text), finding.next);
         body.hanging(vec![Span::styled("• ", theme.dim)], vec![Span::styled(text, theme.text)]);
     }

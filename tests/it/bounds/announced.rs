@@ -181,3 +181,31 @@ fn a_confirmed_cut_and_an_accepted_loss_outlast_later_plans() {
         assert_eq!(node.verdict() == "do_not_start", is_accepted_by_file);
     }
 }
+
+#[test]
+fn a_truncation_of_the_batch_at_the_log_start_leaves_an_empty_log() {
+    let mut node = Node::new(true);
+    node.apply("recover --hand-over clean --decide rest=best").exits(0);
+    // The batch with the offsets 1660 and 1661 stays whole, as after `DeleteRecords`.
+    let checkpoint = node.tree.log_dirs[0].join("log-start-offset-checkpoint");
+    fs::write(checkpoint, "0\n1\npayments 1 1661\n").unwrap();
+    let plan = node.apply(&format!("truncate {SOLE} --delete-from 1661")).exits(0);
+    assert_eq!(plan.finding("whole_batch_cut")["offset"], 1660);
+    let logs = fs::read_dir(node.tree.log_dirs[0].join(SOLE)).unwrap().map(Result::unwrap);
+    let logs = logs.filter(|it| it.path().extension().is_some_and(|it| it == "log"));
+    let logs: Vec<_> = logs.map(|it| (it.file_name(), it.metadata().unwrap().len())).collect();
+    assert_eq!(logs, [("00000000000000001661.log".into(), 0)]);
+    assert_eq!(node.verdict(), "safe_to_start");
+    node.apply(&format!("undo {}", plan.summary()["plan"].as_str().unwrap())).exits(0);
+    assert_eq!(node.verdict(), "safe_to_start");
+}
+
+#[test]
+fn a_plan_says_that_kafka_will_scan_what_the_marker_has_spared() {
+    let mut node = Node::new(true);
+    node.apply("recover --hand-over clean --decide rest=best").exits(0);
+    for (hand_over, is_removed) in [("none", true), ("verify", true), ("clean", false)] {
+        let plan = node.run(&format!("truncate {SOLE} --delete-from 2000 --hand-over {hand_over}")).exits(3);
+        assert_eq!(plan.out.contains("removes the clean-shutdown marker"), is_removed, "{hand_over}");
+    }
+}

@@ -83,3 +83,16 @@ fn no_path_leads_a_change_out_of_the_demos_folder() {
         }
     }
 }
+
+#[test]
+fn a_recorded_demo_saves_a_screen_in_its_folder() {
+    if !inside() {
+        return;
+    }
+    for scenario in ["boot", "cluster"] {
+        let mut visit = Visit::of(&[scenario]);
+        visit.terminal.type_keys("s");
+        visit.terminal.see("Saved the screen");
+        assert_eq!(fs::read_dir(visit.folder().join("state/screens")).unwrap().count(), 1);
+    }
+}

@@ -107,7 +107,8 @@ fn whatever_root_creates_in_a_log_dir_belongs_to_the_brokers_user() {
     ];
     // Root has taken over nothing, a partition, or the log dir with its own files.
     let top = ["data1", "data1/meta.properties", "data1/recovery-point-offset-checkpoint"];
-    for of_root in [&[][..], &["data1/payments-1"], &top] {
+    let second = ["data2", "data2/meta.properties", "data2/orders-0"];
+    for of_root in [&[][..], &["data1/payments-1"], &top, &second] {
         let tree = Tree::empty_in(tempfile::tempdir().unwrap());
         let broker = write_only_copy(&tree.path("."));
         fs::set_permissions(tree.path("."), fs::Permissions::from_mode(0o755)).unwrap();

@@ -60,11 +60,12 @@ fn a_stop_that_deletes_a_log_dir_is_not_offered() {
     let broker = start(&host);
     let (docker, unit) = (Some("docker stop -t 600 broker"), Some("systemctl stop broker.service"));
     let (keep, copy) =
-        ("docker create --name broker-data --volumes-from broker apache/kafka", "docker pause broker && cp -a ");
+        ("docker create --name broker-data --volumes-from broker apache/kafka", "docker pause broker; cp -aT ");
     let (removes, purges) = (
         format!("{RUN}\nExecStartPre=-/usr/bin/docker rm broker"),
         format!("{RUN}\nExecStop=/usr/bin/docker rm -fv broker"),
     );
+    let prunes = format!("{RUN}\nExecStopPost=/usr/bin/docker system prune -f --volumes");
     let (down, down_all) = (
         format!("{UP}\nExecStop=/usr/bin/docker compose down"),
         format!("{UP}\nExecStop=/usr/bin/docker compose down -v"),
@@ -85,6 +86,7 @@ fn a_stop_that_deletes_a_log_dir_is_not_offered() {
         ("layer", false, &removes, None, Some("loss"), copy),
         ("anonymous", false, &purges, None, Some("loss"), keep),
         ("named", false, &purges, unit, None, ""),
+        ("named", false, &prunes, None, Some("loss"), copy),
         ("named", false, &down, unit, None, ""),
         ("named", false, &down_all, None, Some("loss"), keep),
         ("bind", false, &down_all, unit, None, ""),
@@ -110,6 +112,20 @@ fn a_volume_that_another_container_keeps_allows_the_stop() {
     let (offered, finding) = check_stop(&host);
     assert_eq!(offered.unwrap(), "docker stop -t 600 broker");
     assert!(finding["severity"] == "warning" && finding["next"].as_str().unwrap().ends_with("-v 0a1b:/data"));
+
+    host.unit(UNIT, &format!("{RUN}\nExecStopPost=/usr/bin/docker system prune -f --volumes"));
+    assert_eq!(check_stop(&host).0, None, "the prune removes that container too");
+}
+
+#[test]
+fn a_named_volume_in_memory_does_not_outlast_a_stop() {
+    let Some(host) = Host::enter() else { return };
+    let broker = start(&host);
+    describe(&host, ("c", "broker"), broker.id(), "named", false);
+    for (kind, is_offered) in [("nfs", true), ("tmpfs", false)] {
+        host.write("/var/lib/docker/volumes/0a1b/opts.json", &json!({"MountType": kind}).to_string());
+        assert_eq!(check_stop(&host).0.is_some(), is_offered);
+    }
 }
 
 #[test]

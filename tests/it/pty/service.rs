@@ -276,6 +276,7 @@ fn neither_key_runs_a_unit_that_deletes_the_volume() {
         assert!(!terminal.text().contains("$ systemctl"));
         terminal.type_keys("y");
         terminal.press_escape();
+        terminal.wait_for("no dialog", |it| !it.contains("Esc Close"));
     }
     terminal.type_keys(":quit\r");
     assert!(terminal.end());

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{APPLY, krescue, ranges, read, salvage};
 use crate::support::apply::contents;
-use crate::support::fixture::{SEGMENT, Tree, indexes, segment};
+use crate::support::fixture::{BATCH, SEGMENT, Tree, indexes, segment};
 use crate::support::program::RunOutput;
 
 /// The ways to lose the only segment.
@@ -95,4 +95,27 @@ fn a_partition_that_never_had_a_record_needs_no_salvage() {
         salvage(&tree, options).exits(0);
         assert!(!tree.t0(0, "log").exists());
     }
+}
+
+#[test]
+fn a_log_start_offset_inside_a_batch_keeps_that_batch_whole() {
+    for loss in &LOSSES[..2] {
+        let tree = after(*loss);
+        tree.write("d1/log-start-offset-checkpoint", "0\n1\nt 0 55\n");
+        tree.write("d1/t-0/leader-epoch-checkpoint", "0\n1\n0 55\n");
+        salvage(&tree, &["--from", "d2"]).exits(0);
+        assert!(read(&tree, 50) == segment(0)[5 * BATCH..]);
+        assert_ne!(krescue(&tree, &["preflight"]).summary()["verdict"], "do_not_start");
+    }
+}
+
+#[test]
+fn the_only_replica_is_restored_after_a_recovery_has_emptied_its_leader_epochs() {
+    let tree = after(LOSSES[0]);
+    krescue(&tree, &[&["recover", "--hand-over", "clean"][..], &APPLY[..]].concat());
+    let epochs = || fs::read_to_string(tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap();
+    assert_eq!(epochs(), "0\n0\n");
+    salvage(&tree, &["--from", "d2", "--no-other-copy"]).exits(0);
+    assert!(read(&tree, 0) == segment(0));
+    assert_eq!(epochs(), "0\n1\n0 0\n");
 }

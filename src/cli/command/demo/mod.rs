@@ -43,10 +43,12 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
         return Err(OpError::usage("the demo needs a terminal").code(ErrorCode::NoTerminal));
     }
     let mut start = scenario::start(scenario);
-    if let Some(recording) = scenario::recording(scenario)? {
-        return open_recording(recording, 1, start, global);
-    }
     let (folder, _lock) = folder::create(scenario)?;
+    if let Some(recording) = scenario::recording(scenario)? {
+        Marker::default().write(folder.path()).map_err(failed)?;
+        let global = GlobalArgs { state_dir: Some(folder::state_dir(folder.path())), ..global.clone() };
+        return open_recording(recording, 1, start, &global);
+    }
     let Written { tree, volume, mirror } = write(scenario, args.size, folder.path())?;
     if scenario == Scenario::Crashed {
         story::begin(folder.path());

@@ -5,10 +5,11 @@ use super::spec::{Donor, DonorError, SalvageSpec};
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::read::log_reader::LogReader;
 use crate::engine::read::segment_file::SegmentFile;
-use crate::format::record_batch::UncheckedBatch;
+use crate::format::record_batch::{BatchHeader, UncheckedBatch};
 use crate::log::{DamagedRange, SegmentContext};
 use crate::plan::Content;
 use crate::plan::salvage::{DonorBatch, DonorCheck, Neighbor, Refusal};
+use crate::terms::Offset;
 
 /// The most bytes that a donor is asked for at once.
 const MAX_READ: u64 = 4 << 20;
@@ -30,6 +31,7 @@ pub(super) struct Wanted<'a> {
     pub(super) range: &'a DamagedRange,
     /// The valid batches before and after it.
     pub(super) neighbors: [Option<Neighbor>; 2],
+    pub(super) is_only_copy: bool,
 }
 
 /// The donors of one partition. They are opened when the first range needs them.
@@ -49,6 +51,14 @@ impl<'a> Donors<'a> {
 
     pub(super) fn are_given(&self) -> bool {
         self.spec.from.is_some() || self.spec.live_donors.is_some()
+    }
+
+    /// Returns the base offset of the batch that holds `offset`, according to the first donor that has one.
+    pub(super) fn batch_start(&self, offset: Offset) -> Option<Offset> {
+        self.connect(&mut Vec::new()).into_iter().find_map(|mut donor| {
+            let header = BatchHeader::decode(&donor.read(offset, 1).ok()?)?;
+            Some(header.base_offset).filter(|it| *it <= offset)
+        })
     }
 
     /// Returns the batches of a range; `None` if no donor can be asked.
@@ -128,10 +138,10 @@ impl<'a> Donors<'a> {
         wanted: Wanted<'_>,
         local: &mut SegmentFile,
     ) -> Result<Copied, DonorError> {
-        let check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors);
+        let check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors, wanted.is_only_copy);
         // A running replica supplies the rest through replication.
         let mut check = if self.spec.from.is_some() { check.until_donors_end() } else { check };
-        let first = wanted.range.first_offset;
+        let (first, log_start) = (wanted.range.first_offset, self.target.inputs.log_start_or_zero());
         let [before, _] = wanted.neighbors;
         let mut offset = before.map_or(first, |it| it.header.base_offset);
         let mut contents = Vec::new();
@@ -141,6 +151,11 @@ impl<'a> Donors<'a> {
                 // Retention may have deleted the batch before the range.
                 Err(_) if offset < first => {
                     offset = first;
+                    continue;
+                }
+                // A broker serves the batch that spans its log start offset only from that offset.
+                Err(_) if offset < log_start => {
+                    offset = log_start;
                     continue;
                 }
                 read => read?,
@@ -178,9 +193,8 @@ mod tests {
     use super::*;
     use crate::disk::RealStorage;
     use crate::engine::{PlanSpec, plan_here};
-    use crate::format::record_batch::BatchHeader;
     use crate::plan::OnLoss;
-    use crate::terms::{Offset, TopicPartition, Uuid};
+    use crate::terms::{TopicPartition, Uuid};
 
     /// A donor that records each request.
     struct Recorded {

@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 pub(in crate::engine) use self::assess::{AssessedRange, Assessment, assess};
+use self::donors::Donors;
 pub(super) use self::inputs::SalvageInputs;
 pub(super) use self::repaired::SalvageResult;
 use self::repaired::{Planner, Repaired};
@@ -194,7 +195,7 @@ fn salvage(
     let source = Source { dir: &dir, counter: counters.map_or(&unknown, |it| &it.bytes_done), abandoned: &abandoned };
     let unchanged = with_segments(target, Verdict::Nothing);
     // A log that has lost all its segments is repaired like one whose only segment is empty.
-    let stand_in = lost_first_segment(reader.storage, target);
+    let stand_in = lost_first_segment(reader, target, spec);
     let files = stand_in.map(|base| (dir.join(segment_file_name(base, FileKind::Log)), Vec::new()));
     let storage = PatchedStorage { inner: reader.storage, files: files.into_iter().collect(), contents: None };
     let emptied = stand_in.map(|base| {
@@ -227,15 +228,19 @@ fn salvage(
     }))
 }
 
-/// Returns the base offset that the first segment had, if the log has no segment.
-fn lost_first_segment(storage: &dyn Storage, target: &LogTarget) -> Option<Offset> {
+/// Returns the base offset of the segment that replaces all others, if the log has none.
+fn lost_first_segment(reader: &LogReader<'_>, target: &LogTarget, spec: &SalvageSpec) -> Option<Offset> {
     target.segments.is_empty().then(|| {
         let indexed = target.entries.iter().find_map(|it| match PartitionFile::parse(&it.stamp.name) {
             PartitionFile::Segment { offset, kind } if kind.is_index() => Some(offset),
             _ => None,
         });
-        let listed = || target.log_context(storage).epochs.first().map(|it| it.start_offset);
-        indexed.unwrap_or_else(|| listed().unwrap_or_default().max(target.inputs.log_start_or_zero()))
+        let listed = || target.log_context(reader.storage).epochs.first().map(|it| it.start_offset);
+        let known = indexed.or_else(listed).unwrap_or_default();
+        let start = known.max(target.inputs.log_start_or_zero());
+        // The log start offset can be inside a batch, and a donor need not have the batches before that one.
+        let copied = (start.0 > 0).then(|| Donors::new(reader, target, spec).batch_start(start)).flatten();
+        copied.or(indexed).unwrap_or(start)
     })
 }
 

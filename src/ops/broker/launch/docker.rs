@@ -179,6 +179,7 @@ impl DockerContainer {
             let storage = match mount.r#type.as_str() {
                 "tmpfs" => Storage::Memory,
                 _ if name.is_empty() => Storage::HostDir,
+                _ if self.is_tmpfs_volume(&name) => Storage::Memory,
                 _ => Storage::Volume { name, is_anonymous, mount_point: point.clone() },
             };
             (point.clone(), storage)
@@ -188,6 +189,13 @@ impl DockerContainer {
         let all = [("/dev/shm".into(), Storage::Memory)].into_iter().chain(mounts).chain(memory);
         let deepest = all.filter(|it| dir.starts_with(&it.0)).max_by_key(|it| it.0.components().count());
         deepest.map_or(Storage::Layer, |it| it.1)
+    }
+
+    /// Checks for a volume that was created with `-o type=tmpfs`. Docker unmounts it when its last container stops.
+    fn is_tmpfs_volume(&self, name: &str) -> bool {
+        let text = read_text(&docker_dir(&self.root).join("volumes").join(name).join("opts.json"));
+        let options = text.ok().and_then(|it| serde_json::from_str::<serde_json::Value>(&it).ok());
+        options.is_some_and(|it| matches!(it.get("MountType").and_then(|it| it.as_str()), Some("tmpfs" | "ramfs")))
     }
 
     /// Returns the directories that hold its files, the writable one first. Only some storage drivers keep them as such.

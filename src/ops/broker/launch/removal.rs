@@ -18,6 +18,8 @@ pub(crate) struct Removal {
     pub(crate) is_automatic: bool,
     /// The unit that runs the container.
     pub(crate) unit: Option<String>,
+    /// Whether that unit also removes any container that would keep a volume.
+    pub(crate) prunes: bool,
     /// The log dirs that the broker would no longer have.
     pub(crate) dirs: Vec<RemovedDir>,
     /// The other running containers that the unit stops.
@@ -40,6 +42,7 @@ impl Launch {
         let (container, unit) = (self.docker.as_ref()?, self.container_unit.as_ref());
         let is_automatic = container.is_removed_at_exit();
         let is_replaced = is_automatic || unit.is_some_and(ContainerUnit::removes_container);
+        let prunes = unit.is_some_and(ContainerUnit::prunes_containers);
         let others = std::cell::LazyCell::new(|| container.others());
         let is_neighbor =
             |it: &DockerContainer| unit.is_some_and(|it| it.runs_project) && it.project() == container.project();
@@ -54,7 +57,8 @@ impl Launch {
                     let is_asked =
                         is_automatic && *is_anonymous || unit.is_some_and(|it| it.removes_volume(name, *is_anonymous));
                     // Docker deletes no volume that another container has.
-                    let is_deleted = is_asked && !others.iter().any(|it| it.has_volume(name) && !is_neighbor(it));
+                    let keeps = |it: &DockerContainer| it.has_volume(name) && !is_neighbor(it) && !prunes;
+                    let is_deleted = is_replaced && is_asked && !others.iter().any(keeps);
                     let is_left = is_replaced && *is_anonymous && !unit.is_some_and(|it| it.mounts(name));
                     (is_deleted || is_left, is_deleted)
                 }
@@ -71,6 +75,7 @@ impl Launch {
             image: container.names().image,
             is_running: container.pid().is_some(),
             is_automatic,
+            prunes,
             unit: unit.map(|it| it.name.clone()),
             dirs: configured.iter().chain(metadata_dir).filter_map(removed).collect(),
             neighbors: project.filter(|it| is_neighbor(it) && it.pid().is_some()).map(|it| it.name().into()).collect(),

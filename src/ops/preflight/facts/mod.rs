@@ -171,29 +171,40 @@ pub(crate) fn is_dynamic_controller(broker: &BrokerConfig) -> bool {
         && (broker.properties.get("controller.quorum.voters")).is_none_or(|voters| voters.trim().is_empty())
 }
 
-/// Finds the user that the broker runs as: from the process, the unit, or the owner of `meta.properties`.
 fn user(root: &Path, unit: Option<&str>, pid: Option<u32>, dirs: &[LogDirFacts]) -> Option<StartupUser> {
+    let owners = dirs.iter().filter_map(|dir| {
+        let owner = dir.entry(META_PROPERTIES)?.access;
+        Some((dir.path.join(META_PROPERTIES), owner.uid, owner.gid))
+    });
+    startup_user(root, unit, pid, owners)
+}
+
+/// Finds the user that the broker runs as: from the process, the unit, or the first of the `owners` of a
+/// `meta.properties`, each with its path, user and group.
+pub(crate) fn startup_user(
+    root: &Path,
+    unit: Option<&str>,
+    pid: Option<u32>,
+    mut owners: impl Iterator<Item = (PathBuf, u32, u32)>,
+) -> Option<StartupUser> {
     use std::os::unix::fs::MetadataExt as _;
     let of_process = pid.and_then(|pid| {
         let stat = std::fs::metadata(root.join(format!("proc/{pid}"))).ok()?;
         Some(named_user(stat.uid(), format!("the user of process {pid}")))
     });
     let of_file = || {
-        dirs.iter().find_map(|dir| {
-            let owner = dir.entry(META_PROPERTIES)?.access;
-            let source = format!("the owner of {}", dir.path.join(META_PROPERTIES).display());
-            let mut user = named_user(owner.uid, source);
-            if user.gids.is_empty() {
-                user.gids.push(owner.gid);
-            }
-            Some(user)
-        })
+        let (file, uid, gid) = owners.next()?;
+        let mut user = named_user(uid, format!("the owner of {}", file.display()));
+        if user.gids.is_empty() {
+            user.gids.push(gid);
+        }
+        Some(user)
     };
     of_process.or_else(|| unit_user(root, unit?)).or_else(of_file)
 }
 
 /// Returns the user that `User=` of a unit names.
-pub(crate) fn unit_user(root: &Path, unit: &str) -> Option<StartupUser> {
+fn unit_user(root: &Path, unit: &str) -> Option<StartupUser> {
     let setting = unit_setting(root, unit, "User")?;
     let of_name = || Some(nix::unistd::User::from_name(&setting.value).ok()??.uid.as_raw());
     Some(named_user(setting.value.parse().ok().or_else(of_name)?, setting.source("User")))

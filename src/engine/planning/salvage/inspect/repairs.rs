@@ -103,6 +103,7 @@ impl Inspection<'_> {
         let wanted = Wanted {
             segment: segment.context,
             range,
+            is_only_copy: self.is_only_copy,
             neighbors: [known(self.before, self.before_place), after.or_else(|| neighbor(segment.next?.0, 0))],
         };
         let copied = self.donors.copy(wanted, &mut segment.file);
