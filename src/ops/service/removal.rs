@@ -19,7 +19,7 @@ pub(super) fn obstacle(inspection: &Inspection, action: ServiceAction) -> Option
     Some(dir_problem(&removal, dirs.find(|it| it.is_deleted && !first.is_deleted).unwrap_or(first)))
 }
 
-/// Returns everything that a stop removes or stops beside the broker.
+/// Returns everything that a stop removes, and the other containers that it stops.
 pub(crate) fn problems(inspection: &Inspection) -> Vec<Problem> {
     let Some(removal) = inspection.launch.removal(&inspection.candidate) else {
         return Vec::new();

@@ -52,7 +52,7 @@ fn the_broker_will_not_start() {
     assert_eq!(after.summary()["verdict"], "safe_to_start");
 
     // On a broker without other replicas, a power cut has taken the end of a partition.
-    let sole_home = tempfile::tempdir().unwrap();
+    let sole_home = tempfile::tempdir_in(home.path()).unwrap();
     let sole = write_crashed(sole_home.path()).unwrap();
     let checkpoint = sole.log_dirs[0].join("replication-offset-checkpoint");
     let text = fs::read_to_string(&checkpoint).unwrap();

@@ -21,6 +21,8 @@ use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::Flags;
 
+/// The capacity of a simulated volume in the scenarios that are not about space.
+const LARGE_VOLUME: u64 = 100 << 30;
 /// The host name of the scenarios whose data names none.
 const HOST: &str = "kafka-01";
 
@@ -57,8 +59,9 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     // A volume that the demo has mounted is its own, and needs no simulation.
     let capacities = match (scenario, &volume) {
         (Scenario::FullDisk, Some(FullVolume::Own(_))) => [0, second * 4],
-        (Scenario::DyingDisk, _) => [first + second, 0],
-        _ => [first, second],
+        (Scenario::Crashed | Scenario::Retention | Scenario::FullDisk | Scenario::Large, _) => [first, second],
+        (Scenario::DyingDisk, _) => [LARGE_VOLUME, 0],
+        _ => [LARGE_VOLUME; 2],
     };
     let mut context = context(global, tree, folder.path(), capacities)?;
     context.mirror = mirror;
