@@ -28,7 +28,7 @@ pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitio
         let text = "This plan removes the clean-shutdown marker. Kafka then scans the newest segments of this log dir, and \
                     truncates at any damage. This plan has not checked those segments.";
         let next = "Run krescue preflight afterward, which checks them. To keep the marker, pass --hand-over clean.";
-        plan.findings.push(Finding::new(FindingCode::UncleanStop, Severity::Warning, text).next(next));
+        plan.findings.push(Finding::new(FindingCode::NotLookedAt, Severity::Warning, text).next(next));
     }
     plan
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::Recovery;
 use super::facts::{Interrupt, refused};
-use super::need::CutRequest;
+use super::need::{CutRequest, Need};
 use super::producers::Producers;
 use super::state::{Segment, State, name_of};
 use crate::format::file_name::{FileKind, PartitionFile};
@@ -161,6 +161,7 @@ impl Recovery {
             return Err(refused(format!("{name}: {cause}; Kafka's own truncation would fail here")));
         }
         let cut_at = found.position.map_or(segment.len, |position| position.0);
+        self.check_kept_part(state, base, cut_at)?;
         let mut truncation = Truncation {
             asked,
             offset: target,
@@ -216,6 +217,25 @@ impl Recovery {
             );
         }
         Ok((truncation, left_end))
+    }
+
+    /// Rejects a cut after damage. The segment becomes the last one, which Kafka scans after a crash.
+    fn check_kept_part(&self, state: &State, base: Offset, cut_at: u64) -> Result<(), Interrupt> {
+        let is_checked = state.summaries.get(&base).is_some_and(|it| it.scanned);
+        let request = self.scan_request(state, base).filter(|_| cut_at > 0 && !is_checked && !self.inputs.is_clean());
+        let Some(request) = request else {
+            return Ok(());
+        };
+        let scan = self.facts.scan(base).ok_or_else(|| Interrupt::Need(Need::Scan(vec![request])))?;
+        if scan.valid_up_to.0 >= cut_at {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "{} is damaged at offset {}, and Kafka would then truncate there at startup; salvage the partition first, \
+             or truncate at that offset",
+            name_of(base, FileKind::Log),
+            scan.next_offset
+        )))
     }
 
     /// Finds the truncation position in the segment and truncates its indexes.

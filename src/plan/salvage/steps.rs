@@ -11,7 +11,7 @@ use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::log::Correction;
 use crate::plan::{Content, Quarantine, Step, StepAction};
-use crate::terms::Order;
+use crate::terms::{LeaderEpoch, Order};
 
 /// An index or the epoch checkpoint, with its new contents.
 #[derive(Debug, Clone)]
@@ -118,6 +118,11 @@ pub(crate) fn repaired_epochs(
     // A startup empties the checkpoint of a log without records.
     if listed.is_empty() && salvage.ranges.iter().any(|it| matches!(it.repair, RangeRepair::Copy { .. })) {
         return Some(seen.to_vec()).filter(|it| !it.is_empty());
+    }
+    // Only the filling of a dropped log is left, and with no epoch known it has the first one.
+    if listed.is_empty() && seen.is_empty() {
+        let [start_offset, _] = salvage.ranges.first()?.offsets?;
+        return Some(vec![EpochEntry { epoch: LeaderEpoch(0), start_offset }]);
     }
     let corrupt: Vec<i32> = (salvage.ranges.iter())
         .filter_map(|range| match &range.repair {

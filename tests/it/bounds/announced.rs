@@ -14,6 +14,7 @@ use crate::support::sweep;
 
 /// The only replica in [`write_only_copy`]. It has a corrupt batch.
 const SOLE: &str = "payments-1";
+const REMOVES_MARKER: &str = "removes the clean-shutdown marker";
 const PLANS: usize = 5;
 
 /// The text of each problem, by its code, partition and severity.
@@ -75,9 +76,13 @@ impl Node {
             let is_listed_gap = code == "segment_missing"
                 && severity == "warning"
                 && losses.iter().any(|it| it["partition"] == **partition && it["last_offset"].is_i64());
+            // Without its marker, Kafka cuts at damage that it would have left. The plan warns of that.
+            let is_exposed = plan.out.contains(REMOVES_MARKER)
+                && known.iter().any(|it| it.keys().any(|it| it[0] == "crc_mismatch" && it[1] == *partition));
             let is_expected = known.iter().any(|it| it.contains_key(problem))
                 || announced.iter().any(|it| it[..2] == problem[..2])
-                || is_listed_gap;
+                || is_listed_gap
+                || is_exposed;
             assert!(is_expected, "{problem:?} {text} after {:#?}", self.history);
         }
     }
@@ -205,7 +210,21 @@ fn a_plan_says_that_kafka_will_scan_what_the_marker_has_spared() {
     let mut node = Node::new(true);
     node.apply("recover --hand-over clean --decide rest=best").exits(0);
     for (hand_over, is_removed) in [("none", true), ("verify", true), ("clean", false)] {
-        let plan = node.run(&format!("truncate {SOLE} --delete-from 2000 --hand-over {hand_over}")).exits(3);
-        assert_eq!(plan.out.contains("removes the clean-shutdown marker"), is_removed, "{hand_over}");
+        let line = format!(
+            "--config server.properties --kafka-version 4.4.0 truncate {SOLE} --delete-from 2000 --hand-over {hand_over}"
+        );
+        let plan = run(node.home.path(), &line.split(' ').collect::<Vec<_>>()).exits(3);
+        assert_eq!(plan.out.contains(REMOVES_MARKER), is_removed, "{hand_over}: {}", plan.out);
     }
+}
+
+#[test]
+fn after_a_crash_a_truncation_leaves_no_damage_in_the_last_segment() {
+    let mut node = Node::new(true);
+    // The recovery point is then after the corrupt batch at offset 1660.
+    node.apply(&format!("recover --hand-over verify --decide {SOLE}=leave --decide rest=best")).exits(0);
+    let refused = node.apply(&format!("truncate {SOLE} --delete-from 1724")).exits(4);
+    assert!(refused.err.contains("is damaged at offset 1660"), "{}", refused.err);
+    node.apply(&format!("truncate {SOLE} --delete-from 1660")).exits(0);
+    assert_eq!(node.verdict(), "safe_to_start");
 }

@@ -119,3 +119,13 @@ fn the_only_replica_is_restored_after_a_recovery_has_emptied_its_leader_epochs()
     assert!(read(&tree, 0) == segment(0));
     assert_eq!(epochs(), "0\n1\n0 0\n");
 }
+
+#[test]
+fn a_dropped_log_without_leader_epochs_gets_that_of_its_filling() {
+    let tree = after(LOSSES[1]);
+    let checkpoint = tree.path("d1/t-0/leader-epoch-checkpoint");
+    fs::remove_file(&checkpoint).unwrap();
+    salvage(&tree, &["--no-other-copy"]).exits(3);
+    assert_eq!(read(&tree, 0)[12..16], [0; 4]);
+    assert_eq!(fs::read_to_string(checkpoint).unwrap(), "0\n1\n0 0\n");
+}
