@@ -18,7 +18,6 @@ impl BackupPlace {
     }
 
     /// Returns the bytes that the backup of deletions in the `freed` log dirs may take.
-    #[cfg(feature = "tui")]
     pub(crate) fn space_for(&self, freed: impl IntoIterator<Item: AsRef<Path>>) -> u64 {
         if self.shares_volume_with(freed) { 0 } else { self.free }
     }
