@@ -143,7 +143,7 @@ fn moved_and_cleaned(version: &str) {
     assert!((20..60).contains(&past), "{past}");
     let (on, _) = place(&node, "oldest-0");
     let size = format!("{}KiB", 150 * segment_key_and_scale(&kafka).1);
-    let words = ["cleanup", "--free", &size, "--quarantine", "none", "--on"];
+    let words = ["cleanup", "--free", &size, "--from-topic", "oldest", "--quarantine", "none", "--on"];
     let freed = done(&node, version, &[&words[..], &[on.to_str().unwrap()]].concat());
     let oldest = start_of(&freed, "oldest");
     assert!(oldest > 0);
