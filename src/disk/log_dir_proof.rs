@@ -26,6 +26,9 @@ const LOG_DIR_NAMES: [&str; 7] = [
 /// The same for a partition dir.
 const PARTITION_NAMES: [&str; 2] = [PARTITION_METADATA, LEADER_EPOCH_CHECKPOINT];
 
+/// The next step for a directory that is not provably a log dir.
+pub(crate) const CHECK_LOG_DIRS: &str = "Check log.dirs, and that the volume is mounted.";
+
 /// Who has named a directory as a log dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NamedBy {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::plan_spec::PlanSpec;
 use super::truncation_dir_plan::truncation_dir_plan;
-use crate::disk::not_a_log_dir_text;
+use crate::disk::{CHECK_LOG_DIRS, not_a_log_dir_text};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, PartitionFile};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
@@ -201,6 +201,5 @@ pub(super) fn same_dir_finding(first: &Path) -> Finding {
 }
 
 pub(super) fn foreign_dir_finding(dir: &Path) -> Finding {
-    Finding::new(FindingCode::LogDir, Severity::Warning, format!("{}.", not_a_log_dir_text(dir)))
-        .next("Check log.dirs, and that the volume is mounted.")
+    Finding::new(FindingCode::LogDir, Severity::Warning, format!("{}.", not_a_log_dir_text(dir))).next(CHECK_LOG_DIRS)
 }

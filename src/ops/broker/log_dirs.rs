@@ -4,14 +4,12 @@ use std::path::Path;
 
 use super::inspection::broken_dir;
 use super::{Candidate, Inspection};
-use crate::disk::{LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text};
+use crate::disk::{CHECK_LOG_DIRS, LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text};
 use crate::engine::is_failed_dir;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
 use crate::terms::TopicPartition;
-
-const CHECK_DIR: &str = "Check log.dirs, and that the volume is mounted.";
 
 impl Inspection {
     /// Checks whether `dir` was read, and has none of the files that prove a log dir.
@@ -22,7 +20,7 @@ impl Inspection {
     /// Refuses a directory that is not provably a log dir.
     pub(crate) fn check_log_dir(&self, dir: &Path) -> Result<(), OpError> {
         if self.is_foreign_dir(dir) {
-            return Err(OpError::refused(not_a_log_dir_text(dir)).code(ErrorCode::LogDirInvalid).hint(CHECK_DIR));
+            return Err(OpError::refused(not_a_log_dir_text(dir)).code(ErrorCode::LogDirInvalid).hint(CHECK_LOG_DIRS));
         }
         Ok(())
     }
@@ -31,7 +29,7 @@ impl Inspection {
     pub(crate) fn withhold_fixes(&self, problems: &mut [Problem]) {
         for problem in problems.iter_mut().filter(|it| !it.fixes.is_empty()) {
             if let Some(dir) = problem.dir.as_deref().filter(|dir| self.is_foreign_dir(dir)) {
-                problem.finding.next = format!("{}. {CHECK_DIR}", not_a_log_dir_text(dir));
+                problem.finding.next = format!("{}. {CHECK_LOG_DIRS}", not_a_log_dir_text(dir));
                 problem.fixes.clear();
             }
         }

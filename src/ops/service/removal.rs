@@ -7,16 +7,15 @@ use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::service::ServiceAction;
 use crate::terms::shell;
 
-/// Returns why `action` must not run: it would cost the broker a log dir.
+/// Returns why `action` must not run: it would cost the broker a log dir. A deleted one is named first.
 pub(super) fn obstacle(inspection: &Inspection, action: ServiceAction) -> Option<Problem> {
     let removal = inspection.launch.removal(&inspection.candidate)?;
-    let mut dirs = removal.dirs.iter().filter(|it| match action {
+    let dirs = removal.dirs.iter().filter(|it| match action {
         ServiceAction::Stop => it.is_deleted,
         // A start of the same container removes nothing.
         ServiceAction::Start => removal.unit.is_some(),
     });
-    let first = dirs.next()?;
-    Some(dir_problem(&removal, dirs.find(|it| it.is_deleted && !first.is_deleted).unwrap_or(first)))
+    Some(dir_problem(&removal, dirs.min_by_key(|it| !it.is_deleted)?))
 }
 
 /// Returns everything that a stop removes, and the other containers that it stops.

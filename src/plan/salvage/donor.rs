@@ -94,7 +94,7 @@ pub(crate) struct DonorCheck<'a> {
     slack: u64,
     /// Whether the partition has no other replica, from which the donor could have diverged.
     is_only_copy: bool,
-    /// Whether the copy goes on after the checkpoints, as far as the donor continues this log.
+    /// Whether the copy continues past the checkpoints, to the end of the donor's matching batches.
     takes_all: bool,
     has_neighbor: bool,
     /// Whether `leader-epoch-checkpoint` lists the epoch of the last copied batch.
@@ -127,7 +127,7 @@ impl<'a> DonorCheck<'a> {
         }
     }
 
-    /// Makes the copy of a log that has lost every byte go on to the donor's end. The checkpoints are seconds old.
+    /// Extends the copy to the donor's end if this log has lost every byte, because its checkpoints lack the newest records.
     pub(crate) fn until_donors_end(self) -> Self {
         Self { takes_all: self.is_whole_log() && self.range.len == 0 && self.range.resume_offset.is_none(), ..self }
     }

@@ -119,7 +119,7 @@ pub(crate) fn repaired_epochs(
     if listed.is_empty() && salvage.ranges.iter().any(|it| matches!(it.repair, RangeRepair::Copy { .. })) {
         return Some(seen.to_vec()).filter(|it| !it.is_empty());
     }
-    // Only the filling of a dropped log is left, and with no epoch known it has the first one.
+    // The log now holds only the batches that fill a dropped range. If no epoch is known, they have epoch 0.
     if listed.is_empty() && seen.is_empty() {
         let [start_offset, _] = salvage.ranges.first()?.offsets?;
         return Some(vec![EpochEntry { epoch: LeaderEpoch(0), start_offset }]);
