@@ -107,12 +107,14 @@ pub mod app;
 pub mod cli;
 pub mod client;
 pub mod cluster;
+mod compat;
 #[cfg(feature = "tui")]
 pub mod dashboard;
 pub mod demo;
 pub mod disk;
 pub mod engine;
 pub mod format;
+mod host;
 pub mod log;
 pub mod mirror;
 pub mod observe;

@@ -48,4 +48,4 @@ pub(super) fn moved(state: &State, step: isize) -> ClusterVolumesView {
 }
 
 #[doc(hidden)]
-pub use crate::app::compat::cluster_volumes::*;
+pub use crate::compat::app::cluster_volumes::*;

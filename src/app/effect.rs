@@ -155,4 +155,4 @@ pub enum Effect {
 }
 
 #[doc(hidden)]
-pub use crate::app::compat::effect::*;
+pub use crate::compat::app::effect::*;

@@ -259,4 +259,4 @@ pub enum Event {
 }
 
 #[doc(hidden)]
-pub use crate::app::compat::event::*;
+pub use crate::compat::app::event::*;

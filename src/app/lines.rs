@@ -11,7 +11,7 @@ use crate::present::offline::decision::option_name;
 use crate::terms::shell;
 
 #[doc(hidden)]
-pub use super::compat::lines::*;
+pub use crate::compat::app::lines::*;
 
 /// Returns a `krescue` command for the open broker.
 fn command(state: &State, arguments: &[&str]) -> String {

@@ -7,7 +7,6 @@ pub mod action;
 mod app_event;
 pub mod cluster_volumes;
 pub mod command;
-mod compat;
 pub mod effect;
 pub mod event;
 mod failover_actions;
@@ -27,11 +26,11 @@ mod update;
 pub(crate) mod verdict;
 pub mod volume_pane;
 
+#[doc(hidden)]
+pub use crate::compat::app::*;
 pub use action::{Action, PaneId};
 use app_event::Effects;
 pub(crate) use app_event::{AppEffect, AppEvent};
-#[doc(hidden)]
-pub use compat::*;
 pub use effect::{Effect, PlanRequest, Scope};
 pub use event::{Event, Level};
 pub use state::State;

@@ -9,7 +9,7 @@ use crate::present::volumes::VolumesFacts;
 use std::sync::Arc;
 
 #[doc(hidden)]
-pub use super::compat::recording::*;
+pub use crate::compat::app::recording::*;
 
 impl Recorded {
     /// Returns the event that says it again.

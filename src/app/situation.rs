@@ -36,4 +36,4 @@ impl Situation {
 }
 
 #[doc(hidden)]
-pub use crate::app::compat::situation::*;
+pub use crate::compat::app::situation::*;

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use super::output::{self, Align, Table};
 use super::report::{FreedLine, JsonReport, Line};
+use crate::host::{Inspection, ReadWhileRunning};
 use crate::ops::admin::freed::{FreedSample, FreedWatch};
-use crate::ops::broker::{Inspection, ReadWhileRunning};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, OpError, clock};
 use crate::plan::{BrokerResult, DeletionTimes, NothingFreed};

@@ -5,7 +5,6 @@ mod apply;
 pub mod args;
 mod cluster_run;
 pub mod command;
-mod compat;
 mod confirm;
 mod context;
 mod error;
@@ -19,6 +18,6 @@ mod signals;
 mod value;
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::cli::*;
 pub use run::run;
 pub use value::HashPrefix;

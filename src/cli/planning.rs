@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::report::{ProgressLine, ProgressReport, RunLine};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
-use crate::ops::broker::{Candidate, Inspection, SearchResult, only_candidate};
+use crate::host::{Candidate, Inspection, SearchResult, only_candidate};
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 

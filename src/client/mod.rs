@@ -11,7 +11,6 @@ mod address;
 mod admin;
 mod api;
 mod cluster;
-mod compat;
 mod config;
 mod connection;
 mod error;
@@ -52,4 +51,4 @@ pub use shape::Shape;
 pub use versions::Versions;
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::client::*;

@@ -9,7 +9,6 @@
 //!
 //! [`LogConfig`] resolves a topic's settings, each with the level that set it.
 
-mod compat;
 mod config_key;
 mod effective;
 mod fold;
@@ -42,4 +41,4 @@ pub use node_metadata::{Bootstrap, NodeMetadata, VotersSource, features};
 pub use partitions::{PartitionImage, Partitions};
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::cluster::*;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::clock::now;
 use crate::app::state::advice::{Advice, FullDir, Offer, Refused};
-use crate::ops::broker::{Inspection, Presence};
+use crate::host::{Inspection, Presence};
 use crate::ops::check::Checked;
 use crate::ops::leaders::startup::election_for;
 use crate::ops::next_step::Step;

@@ -10,7 +10,7 @@ use super::inspect::{Message, Opened, with_current_time};
 use super::request::is_beside_broker;
 use crate::app::state::free_space::FreeFacts;
 use crate::app::{AppEvent, Event};
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::cleanup::{CleanupInspection, backup_place, dirs_of_volume, is_served, live_ways};
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::Choices;

@@ -15,7 +15,7 @@ use crate::app::state::forms::service::ServiceEvent;
 use crate::app::{AppEvent, Event};
 use crate::demo::startup::{FileChange, RecordedStartup, is_recorded};
 use crate::engine::volume_facts;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::context::story;
 use crate::ops::recording::Recording;
 use crate::ops::retention::read_logs_with_answers;

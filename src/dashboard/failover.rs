@@ -7,8 +7,8 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::advice::error_text;
 use super::inspect::{Message, spawn_event, with_current_time};
 use crate::app::{AppEvent, Event, Level};
+use crate::host::Inspection;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::mirror::checklist::failover_checklist;
 use crate::present::mirror::failover::ChecklistRequest;
 

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use crate::disk::{Volume, unless_hung};
+use crate::host::ports::controllers;
+use crate::host::{Candidate, Inspection, find_candidates};
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
-use crate::ops::broker::{Candidate, Inspection, find_candidates};
 use crate::ops::check::{HostFacts, check_rules};
 use crate::ops::preflight::Ports;
-use crate::ops::preflight::ports::controllers;
 use crate::plan::preflight::Problem;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::startup::unit_failure::UNIT_RULE;

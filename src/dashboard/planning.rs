@@ -16,7 +16,7 @@ use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
 use crate::app::state::forms::{FormAnswer, FormReply, FormRequest, PartitionDir};
 use crate::app::{AppEvent, Event, Level};
 use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::cleanup::{CleanupInspection, still_missing};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::PreparedPlan;

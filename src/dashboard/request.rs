@@ -4,7 +4,7 @@ use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::{Rescue, RescueSubject};
 use crate::format::file_name::DirName;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::cleanup::{dirs_of_volume, spares_broker};
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::evacuation::EvacuationRequest;

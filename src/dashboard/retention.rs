@@ -9,7 +9,7 @@ use super::inspect::{Message, Opened, spawn_event};
 use super::live::with_cluster;
 use crate::app::state::RetentionFacts;
 use crate::app::{AppEvent, Event};
-use crate::ops::broker::{Inspection, Presence};
+use crate::host::{Inspection, Presence};
 use crate::ops::cleanup::backup_place;
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::retention::{HostLogs, read_logs_with_answers};

@@ -7,7 +7,7 @@ use super::inspect::{spawn_event, with_current_time};
 use super::run::Dashboard;
 use crate::app::AppEvent;
 use crate::app::state::forms::service::{ServiceEvent, StopCheck};
-use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
+use crate::host::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::context::story;
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::{command, control};

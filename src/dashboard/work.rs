@@ -13,9 +13,9 @@ use crate::engine::{
     EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore, Reading, start_plan,
 };
 use crate::format::file_name::DirName;
+use crate::host::Inspection;
 use crate::log::{Finding, Severity};
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::offline::{self, PlanOptions};
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::recording::Verified;

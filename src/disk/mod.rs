@@ -4,7 +4,6 @@
 
 pub(crate) mod activity;
 mod allocator;
-mod compat;
 mod deleted;
 mod direct;
 mod error;
@@ -89,4 +88,4 @@ pub use volume::{Volume, VolumeSpace};
 pub(crate) use volume_sync::VolumeSync;
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::disk::*;

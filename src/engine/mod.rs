@@ -13,7 +13,6 @@
 mod apply;
 mod audit;
 mod backup;
-mod compat;
 mod diagnostics;
 mod error;
 mod event;
@@ -110,4 +109,4 @@ pub use survey::volume_samples::{keep_volume_samples, volume_samples};
 pub use survey::volume_survey::{SurveyEvent, log_files, survey, survey_all};
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::engine::*;

@@ -2,7 +2,6 @@
 //!
 //! This layer does no I/O. Damage is reported as data, such as a [`Finding`], and not as an I/O error.
 
-mod compat;
 mod cut_search;
 mod damage;
 mod finding;

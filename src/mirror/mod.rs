@@ -5,7 +5,6 @@
 
 mod client_keys;
 mod committed;
-mod compat;
 mod connect_file;
 mod connectors;
 mod content;
@@ -73,4 +72,4 @@ pub use translate::{
 };
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::mirror::*;

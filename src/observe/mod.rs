@@ -5,7 +5,6 @@
 
 mod boot;
 pub mod cluster;
-mod compat;
 #[doc(hidden)]
 pub mod fuzzing;
 mod heap;
@@ -56,4 +55,4 @@ pub(crate) use unit_hold::UnitCommands;
 pub use unit_setting::{UnitSetting, unit_setting};
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::observe::*;

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::broker::{Candidate, find_candidates, only_candidate, presence_of};
 use super::offline::backups;
 use super::{Context, ErrorCode, OpError};
 use crate::disk::{DeletedSegment, DiskError, EntryKind, HeldSegments, LOCK_FILE, RealStorage, Storage as _};
 use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::{DirName, PARTITION_METADATA};
-use crate::ops::broker::hung_dirs::check_answering;
+use crate::host::hung_dirs::check_answering;
+use crate::host::{Candidate, find_candidates, only_candidate, presence_of};
 use crate::present::text::{plural, rate};
 use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::rights;

@@ -4,12 +4,10 @@
 //! prints, prompts or uses a clap type. A feature has one folder.
 
 pub mod admin;
-pub mod broker;
 pub(crate) mod check;
 pub(crate) mod cleanup;
 pub(crate) mod clock;
 pub mod cluster;
-mod compat;
 pub(crate) mod context;
 pub(crate) mod deleted;
 pub(crate) mod diagnosis;
@@ -20,6 +18,7 @@ pub(crate) mod export;
 #[doc(hidden)]
 pub mod fuzzing;
 pub(crate) mod leaders;
+pub(crate) mod listing;
 pub(crate) mod metadata;
 pub mod mirror;
 pub(crate) mod next_step;
@@ -40,3 +39,6 @@ pub(crate) mod volumes;
 pub use context::{Context, DataOrigin};
 pub use error::{Exit, OpError};
 pub use error_code::ErrorCode;
+
+#[doc(hidden)]
+pub use crate::compat::ops::*;

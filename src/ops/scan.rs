@@ -1,9 +1,9 @@
 //! Scans the batches, checksums and indexes of the partitions. Nothing is changed.
 
 use crate::engine::{PlanSpec, Reading};
+use crate::host::inspection::{has_problems, overflow_dir};
+use crate::host::{Inspection, ReadWhileRunning};
 use crate::log::FindingCode;
-use crate::ops::broker::inspection::{has_problems, overflow_dir};
-use crate::ops::broker::{Inspection, ReadWhileRunning};
 use crate::ops::check::version_check;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::{Problem, StartupEffect};

@@ -8,7 +8,6 @@ pub(crate) mod balance;
 mod broker_epoch;
 pub mod cleanup;
 mod cold_start;
-mod compat;
 mod content;
 pub(crate) mod copy_proof;
 pub(crate) mod election;
@@ -75,4 +74,4 @@ pub use verify::verify_segments;
 pub use virtual_dir::{DirEntry, EntryKind};
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::plan::*;

@@ -8,7 +8,6 @@ pub mod audit;
 pub(crate) mod balance;
 pub mod cleanup;
 pub mod command_line;
-mod compat;
 pub mod confirm;
 pub(crate) mod crash_cost;
 pub(crate) mod deleted;

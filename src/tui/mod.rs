@@ -5,7 +5,6 @@
 
 pub mod canvas;
 mod chrome;
-mod compat;
 mod dialogs;
 mod drawn;
 mod input;
@@ -23,4 +22,4 @@ pub use canvas::to_text;
 pub use root::{Appearance, Charset, Root};
 
 #[doc(hidden)]
-pub use compat::*;
+pub use crate::compat::tui::*;

@@ -13,7 +13,7 @@ use crate::app::{Action, Event, State};
 use crate::dashboard::inspect::Message;
 use crate::dashboard::run::{Dashboard, Opening, Show};
 use crate::demo::DemoTree;
-use crate::ops::broker::find_candidates;
+use crate::host::find_candidates;
 use crate::ops::{Context, DataOrigin};
 use crate::present::host_report::Stage;
 use crate::settings::{Flags, Settings};

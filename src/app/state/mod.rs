@@ -45,4 +45,4 @@ pub use work::{Work, WorkKind, seconds};
 pub use world::{BrokerActivity, FinishedJob, Frozen, KilledJob, Setup, ShownPlan, State, Subject, World};
 
 #[doc(hidden)]
-pub use crate::app::compat::state::*;
+pub use crate::compat::app::state::*;

@@ -8,7 +8,6 @@ mod audit;
 mod balance;
 mod cleanup;
 pub(super) mod command;
-mod compat;
 mod completions;
 pub(super) mod demo;
 mod dump;
@@ -46,7 +45,8 @@ mod watch;
 mod words;
 
 #[doc(hidden)]
-pub use super::compat::args::*;
+pub use crate::compat::cli::args::*;
+pub use crate::compat::cli_args::{Args, Command, DemoArgs, Scenario};
 pub(super) use accept_loss::AcceptLossArgs;
 pub use answers::{Answers, HandOverArg};
 pub use audit::AuditArgs;
@@ -54,7 +54,6 @@ pub use balance::BalanceArgs;
 pub(super) use cleanup::CleanupChoiceArgs;
 pub use cleanup::{CleanupArgs, CleanupWhat};
 pub(super) use command::Incomplete;
-pub use compat::{Args, Command, DemoArgs, Scenario};
 pub use completions::CompletionsArgs;
 pub use dump::DumpArgs;
 pub(super) use evacuate::EvacuateArgs;

@@ -7,8 +7,8 @@ use clap::error::ErrorKind;
 
 use super::GlobalArgs;
 use super::words::{Word, items};
+use crate::host::names::log_dirs_named;
 use crate::ops::Context;
-use crate::ops::broker::names::log_dirs_named;
 use crate::settings::{Flags, parse_rate};
 use crate::terms::shell;
 

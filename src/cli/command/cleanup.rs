@@ -10,8 +10,8 @@ use crate::cli::report::cleanup::write_json;
 use crate::cli::report::cleanup_text::CleanupText;
 use crate::cli::report::{JsonReport, Report as _, live_ways};
 use crate::engine::CleanupDraft;
+use crate::host::Inspection;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::Inspection;
 use crate::ops::cleanup::{
     CleanupInspection, depends_on_given_time, dirs_of_volume, shortfall_text, space_needs, still_missing, ways_for,
 };

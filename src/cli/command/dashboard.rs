@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use crate::cli::args::GlobalArgs;
 use crate::dashboard::{Opening, Show, Start, run_from};
-use crate::ops::broker::{SearchResult, find_candidates, only_candidate};
+use crate::host::{SearchResult, find_candidates, only_candidate};
 use crate::ops::context::DataOrigin;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::recording::Recording;

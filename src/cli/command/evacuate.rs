@@ -6,7 +6,7 @@ use std::io::Write;
 
 use super::plan_run::PlanRun;
 use crate::cli::args::{Answers, EvacuateArgs};
-use crate::ops::broker::presence::wait_for_job_exit;
+use crate::host::presence::wait_for_job_exit;
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};

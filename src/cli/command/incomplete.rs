@@ -11,7 +11,7 @@ use crate::cli::output::{self, paragraph};
 use crate::cli::report::live_ways::write_rows;
 use crate::disk::VolumeSpace;
 use crate::engine::CleanupDraft;
-use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::host::{Inspection, ReadWhileRunning};
 use crate::ops::cleanup::{CleanupInspection, is_served, live_ways};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::planning_options;

@@ -44,7 +44,7 @@ mod volumes;
 mod watch;
 
 #[doc(hidden)]
-pub use super::compat::command::*;
+pub use crate::compat::cli::command::*;
 pub(super) use audit::audit;
 pub(super) use balance::balance;
 pub(super) use cleanup::cleanup;

@@ -7,7 +7,7 @@ use crate::cli::output::warn;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::report::{JsonReport, Line};
 use crate::cli::signals::StopSignal;
-use crate::ops::broker::find_candidates;
+use crate::host::find_candidates;
 use crate::ops::prescan::run_prescan;
 use crate::ops::{Context, Exit, OpError};
 use crate::present::prescan::PassReport;

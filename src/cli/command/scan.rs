@@ -13,7 +13,7 @@ use crate::cli::output::{self, Style};
 use crate::cli::planning::{ScanProgress, follow};
 use crate::cli::report::{Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan};
 use crate::engine::Reading;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::request::Recovery;
 use crate::ops::scan::{ReadBatches, exit, has_problem, prepare, problems};

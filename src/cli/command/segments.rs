@@ -10,9 +10,9 @@ use crate::cli::report::retention_advice::{Explanation, write_host_explanations}
 use crate::cli::report::retention_text::{write_partition, write_topics};
 use crate::cli::report::{JsonReport, Line, Report, Summary, TextReport, log_line, segment_lines, setting_lines};
 use crate::engine::Reading;
+use crate::host::names::topic_arguments;
+use crate::host::{Inspection, ReadWhileRunning, inspection};
 use crate::log::{Finding, FindingCode};
-use crate::ops::broker::names::topic_arguments;
-use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
 use crate::ops::retention::host_logs::read_logs_with_cluster;

@@ -13,8 +13,8 @@ use crate::cli::report::{Advice, JsonReport, Line, ProgressReport, Report, Summa
 use crate::cli::signals::StopSignal;
 use crate::engine::{DraftPlan, PlanHandle, Reading, VerifiedLog};
 use crate::format::file_name::DirName;
+use crate::host::{Inspection, ReadWhileRunning, inspection};
 use crate::log::FindingCode;
-use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
 use crate::ops::check::{CheckObserver, Depth, HostFacts, check};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::check_stopped;

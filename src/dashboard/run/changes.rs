@@ -6,7 +6,7 @@ use super::Dashboard;
 use crate::app::AppEvent;
 use crate::dashboard::host_watch::{Modified, RuleDigest, unrequested_facts};
 use crate::dashboard::inspect::{Message, Purpose, with_current_time};
-use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::host::{Inspection, ReadWhileRunning};
 
 /// Changes on the host start a new inspection at most this often.
 const MIN_INTERVAL: Duration = Duration::from_secs(3);

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::Dashboard;
 use crate::app::AppEvent;
 use crate::dashboard::inspect::with_current_time;
-use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::host::{Inspection, ReadWhileRunning};
 use crate::ops::diagnosis::diagnose;
 use crate::present::health::diagnosis::Diagnosis;
 

@@ -12,7 +12,7 @@ use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Message, Purpose, inspect, poll_presence};
 use crate::dashboard::work::WatchedJob;
 use crate::engine::JobId;
-use crate::ops::broker::{Inspection, Presence};
+use crate::host::{Inspection, Presence};
 use crate::present::start_verdict::StartVerdict;
 
 /// The time between two checks of whether the broker is running.

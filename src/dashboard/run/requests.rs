@@ -11,9 +11,9 @@ use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
 use crate::dashboard::planning::{Asked, Task, Worker};
 
 use crate::dashboard::work::RunningScan;
+use crate::host::Inspection;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
-use crate::ops::broker::facts::broker_facts;
+use crate::ops::listing::broker_facts;
 use crate::ops::next_step::Step;
 use crate::ops::offline::request::Request;
 use crate::settings::{Source, Sourced};

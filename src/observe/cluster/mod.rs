@@ -23,4 +23,4 @@ pub use sample::{BrokerSample, ClusterSample, Configs, ReplicaSample, Throttle};
 pub use volumes::{BrokerVolume, DirState};
 
 #[doc(hidden)]
-pub use crate::observe::compat::cluster::*;
+pub use crate::compat::observe::cluster::*;

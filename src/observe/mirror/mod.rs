@@ -15,4 +15,4 @@ pub use details::read_details;
 pub use read::{LiveRequest, read_live_facts};
 
 #[doc(hidden)]
-pub use crate::observe::compat::mirror::*;
+pub use crate::compat::observe::mirror::*;

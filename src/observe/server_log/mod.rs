@@ -49,4 +49,4 @@ pub(crate) use symptoms::{ConnectFailure, FailedFetches, LoggedError, RefusedWri
 pub use tail::Tail;
 
 #[doc(hidden)]
-pub use crate::observe::compat::server_log::*;
+pub use crate::compat::observe::server_log::*;

@@ -6,7 +6,7 @@ use super::apply::ApplyResult;
 use super::facts::{replica_sizes, retention_check_interval, topic_values};
 use crate::client::Client;
 use crate::engine::ActiveChange;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::cluster::{HostBroker, running_logs};
 use crate::ops::retention::read_logs_with_answers;
 use crate::ops::{Context, OpError, clock};

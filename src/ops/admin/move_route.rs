@@ -1,6 +1,6 @@
 //! Decides who moves a replica to another log dir: a running broker does it itself, and krescue does it for a stopped one.
 
-use crate::ops::broker::{Inspection, Presence, ReadWhileRunning, find_candidates, only_candidate};
+use crate::host::{Inspection, Presence, ReadWhileRunning, find_candidates, only_candidate};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::terms::{TopicPartition, shell};
 

@@ -1,8 +1,8 @@
 //! The exit code of a check. It depends only on problems that the report shows.
 
 use super::Depth;
+use crate::host::inspection::has_problems;
 use crate::ops::Exit;
-use crate::ops::broker::inspection::has_problems;
 use crate::plan::preflight::Problem;
 use crate::present::host_report::{BrokerState, HostReport};
 use crate::present::start_verdict::{StartVerdict, is_unreadable};

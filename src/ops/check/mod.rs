@@ -32,7 +32,7 @@ use crate::plan::volumes::Pressure;
 use crate::present::health::Health;
 use crate::present::health::diagnosis::Harm;
 
-use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
+use crate::host::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::leaders::startup::{Leadership, last_copies};
 use crate::ops::next_step::{Advisor, Proposal, Situation, Step};

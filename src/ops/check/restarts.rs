@@ -2,10 +2,10 @@
 
 use std::process::{Command, Stdio};
 
+use crate::host::Inspection;
 use crate::observe::protected_program;
 use crate::observe::server_log::BootEnd;
 use crate::observe::{Attempt, History};
-use crate::ops::broker::Inspection;
 use crate::ops::clock;
 use crate::ops::next_step::{Advisor, Proposal};
 use crate::ops::offline::request::{Recovery, Request};

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use super::bans::Bans;
 use super::{HostFacts, check_rules};
+use crate::host::{Candidate, Inspection, ReadWhileRunning};
 use crate::log::FindingCode;
 use crate::ops::Context;
-use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::preflight::Ports;
 use crate::ops::service::stop_line;
 use crate::plan::preflight::{LogDirFacts, Problem};

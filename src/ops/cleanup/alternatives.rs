@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use crate::disk::DeletedSegment;
+use crate::host::Inspection;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::volumes::growable::growable;
 use crate::ops::volumes::usage;
 use crate::plan::volumes::OpenDeletedFiles;

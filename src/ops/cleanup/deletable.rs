@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::mirrors::with_mirrors;
+use crate::host::Inspection;
 use crate::log::FindingCode;
-use crate::ops::broker::Inspection;
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::{CleanupGoal, FreeableLog, freeable, past_retention, uploaded_segments};

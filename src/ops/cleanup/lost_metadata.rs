@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::deletable::{Deletable, deletable_logs};
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::retention::HostLogs;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::ask_and_read;

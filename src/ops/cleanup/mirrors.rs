@@ -5,12 +5,12 @@ use std::sync::atomic::AtomicU64;
 
 use crate::disk::Storage as _;
 use crate::engine::{FactsRequest, read_copied_facts};
+use crate::host::Inspection;
 use crate::mirror::{
     ClusterFacts, CopiedTo, HiddenMirror, Thinning, copied_to, hidden_mirrors, may_be_mirrored, shows_a_mirror,
     unread_syncs,
 };
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::plan::cleanup::{FreeableLog, MirrorCopy};
 use crate::present::text::plural;
 

@@ -8,7 +8,7 @@ use super::inspection::{CleanupInspection, device_of};
 use super::ways::plan_moves;
 use crate::disk::VolumeSpace;
 use crate::engine::{CleanupDraft, EngineError, add_moves, moves_a_log_start};
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::{Context, DataOrigin, OpError};
 use crate::plan::cleanup::{Also, BackupPlace, CleanupGoal};
 use crate::plan::{Class, Verdict};

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use crate::disk::VolumeSpace;
 use crate::format::file_name::DirName;
+use crate::host::Inspection;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::Inspection;
 use crate::plan::cleanup::LeaderCopy;
 use crate::plan::preflight::{BLOCKS, LogDirFacts, Problem, SpaceNeed, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, plural};

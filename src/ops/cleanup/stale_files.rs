@@ -9,7 +9,7 @@ use crate::disk::{LogDirListing, RealStorage, Storage as _};
 use crate::engine::{obsolete_strays, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::plan::cleanup::StaleProof;
 use crate::terms::{TopicPartition, Uuid, limits};
 

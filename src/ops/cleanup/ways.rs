@@ -12,8 +12,8 @@ use crate::engine::{
     CleanupFiles, CleanupSpec, EngineError, PartitionOnDisk, RelocationSpec, make_relocations, read_follower_logs,
 };
 use crate::format::file_name::META_PROPERTIES;
+use crate::host::Inspection;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::offline::relocation::relocation_spec;
 use crate::plan::cleanup::{MoveDestination, OtherWays, Way, WayAction};
 use crate::plan::preflight::SpaceNeed;

@@ -7,9 +7,9 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::running::LocalBroker;
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
 use crate::engine::read_histories;
+use crate::host::cluster::LocalBroker;
 use crate::plan::copy_proof::{LeaderComparison, LeaderFacts, ReplicaHistory};
 use crate::plan::{LeaderAnswer, LeaderLog};
 use crate::terms::{Offset, TopicPartition, Uuid};
@@ -17,7 +17,7 @@ use crate::terms::{Offset, TopicPartition, Uuid};
 /// The time for all requests to one leader. The leaders are asked at once.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(super) type Comparisons = BTreeMap<TopicPartition, LeaderComparison>;
+pub(crate) type Comparisons = BTreeMap<TopicPartition, LeaderComparison>;
 
 /// A replica, and what is known about its partition before the leader is asked.
 struct Followed {
@@ -30,7 +30,7 @@ struct Followed {
 /// Compares the replicas whose leader is among the brokers that have reported their log `ends`.
 ///
 /// A partition is left out if its leader does not answer every request.
-pub(super) async fn compare_with_leaders(
+pub(crate) async fn compare_with_leaders(
     client: &Arc<Client>,
     metadata: &ClusterMetadata,
     ends: &BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,

@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(4);
 /// Returns the leader's copy of each partition whose leader is among the brokers that have reported their log `ends`.
 ///
 /// A partition is left out if its leader does not answer every request.
-pub(super) async fn leader_copies(
+pub(crate) async fn leader_copies(
     client: &Arc<Client>,
     metadata: &ClusterMetadata,
     ends: &BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,

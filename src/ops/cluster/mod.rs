@@ -1,15 +1,14 @@
 //! Connects to the running cluster, confirms its identity and reads its state.
 
-mod comparisons;
+pub(crate) mod comparisons;
 pub(crate) mod connection;
 mod corrupt_leader;
 pub(crate) mod forecast;
-mod leader_copies;
+pub(crate) mod leader_copies;
 pub(crate) mod missing;
 pub(crate) mod names;
 pub(crate) mod next_step;
 pub(crate) mod replicas;
-pub(crate) mod running;
 pub(crate) mod running_logs;
 pub(crate) mod sampler;
 pub(crate) mod transactions;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::engine::Save;
 use crate::format::file_name::DirName;
+use crate::host::Inspection;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::plan::loss::{LossAccount, RecordState};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::text::topic_list;

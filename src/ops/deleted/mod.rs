@@ -8,14 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::Context;
-use super::broker::Inspection;
-use super::broker::config_edits::dropped_log_dirs;
 use super::offline::location_options;
 use crate::cluster::MetadataImage;
 use crate::disk::{DeletedSegment, LogDirListing, Storage};
 use crate::engine::Save;
 use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
 use crate::format::partition_metadata::PartitionMetadata;
+use crate::host::Inspection;
+use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::deleted::{Copies, DeletedTopics, RemovedSegments};

@@ -11,9 +11,9 @@ use crate::disk::{
 use crate::engine::Save;
 use crate::format::argument::is_named;
 use crate::format::file_name::DirName;
-use crate::ops::broker::config_edits::dropped_log_dirs;
-use crate::ops::broker::hung_dirs::check_answering;
-use crate::ops::broker::{find_candidates, only_candidate, presence_of};
+use crate::host::config_edits::dropped_log_dirs;
+use crate::host::hung_dirs::check_answering;
+use crate::host::{find_candidates, only_candidate, presence_of};
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::present::text::bytes;

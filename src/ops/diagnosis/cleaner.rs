@@ -3,9 +3,9 @@
 use std::time::UNIX_EPOCH;
 
 use super::RunningFacts;
+use crate::host::config_edits::broker_settings;
 use crate::observe::process_usage::cleaner_threads;
 use crate::observe::server_log::CleanerLog;
-use crate::ops::broker::config_edits::broker_settings;
 use crate::ops::offline::repeated_options;
 use crate::ops::retention::host_logs::cleaner_log;
 use crate::present::health::diagnosis::{Diagnosis, Harm};

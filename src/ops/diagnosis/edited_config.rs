@@ -2,8 +2,8 @@
 
 use super::RunningFacts;
 use crate::format::config_table::Type;
-use crate::ops::broker::config_edits::dropped_log_dirs;
-use crate::ops::broker::config_edits::{ConfigEdit, ConfigEdits};
+use crate::host::config_edits::dropped_log_dirs;
+use crate::host::config_edits::{ConfigEdit, ConfigEdits};
 use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::text::topic_list;
 

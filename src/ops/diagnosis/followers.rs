@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::{FollowerCause, RunningFacts};
+use crate::host::{Inspection, ReadWhileRunning, find_candidates, only_candidate};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{FailedFetches, Symptoms};
 use crate::ops::Context;
-use crate::ops::broker::{Inspection, ReadWhileRunning, find_candidates, only_candidate};
 use crate::plan::preflight::{Problem, StartupEffect, min_isr_of};
 use crate::present::health::diagnosis::Diagnosis;
 use crate::present::health::replication;

@@ -4,8 +4,8 @@ use super::leader::fetch_committed;
 use super::node::read_node;
 use crate::cluster::inspection::read_from;
 use crate::cluster::{MetadataImage, fold_dir};
+use crate::host::Inspection;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::preflight::Ports;
 
 /// Returns the metadata of the quorum's leader, or `None` if no controller supplies all of it.

@@ -8,7 +8,7 @@ use super::silence::{other_controllers, own_addresses};
 use crate::client::{Address, Client, Quorum};
 use crate::cluster::inspection::{LogEnd, read_from};
 use crate::cluster::{FoldFinding, fold_dir};
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::cluster::connection::{client_of, live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, LogFiles, check_leader};

@@ -4,7 +4,7 @@ use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{DiskError, RealStorage};
 use crate::engine::obsolete_strays;
 use crate::engine::{read_replica_ends, read_valid_records};
-use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
+use crate::host::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::{find_plan, resume_command, undo_command};
 use crate::ops::preflight::facts::{WhileRunning, metadata_log_facts};

@@ -9,9 +9,9 @@ use crate::cluster::MetadataImage;
 use crate::disk::LogDirListing;
 use crate::engine::topic_id;
 use crate::format::file_name::DirName;
+use crate::host::topics::MetadataDamage;
+use crate::host::{Inspection, TopicSettings};
 use crate::ops::Context;
-use crate::ops::broker::topics::MetadataDamage;
-use crate::ops::broker::{Inspection, TopicSettings};
 use crate::ops::preflight::Ports;
 
 /// Returns the settings of the controllers, or else those of the newest backup. Returns `None` if the node's own are

@@ -17,7 +17,6 @@ mod unknown_topic;
 use std::sync::Arc;
 
 pub(crate) use self::host::{Situation, drop_covered_advice};
-use super::broker::Inspection;
 use super::offline::gate::{self, Refusal};
 use super::offline::lists;
 use super::offline::prepare::{Observer, Planner, Purpose};
@@ -25,6 +24,7 @@ use super::offline::request::Request;
 use super::{Context, OpError};
 use crate::disk::release_free_memory;
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
+use crate::host::Inspection;
 use crate::plan::{AdminRequest, RecoveryPlan};
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::has_work;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use super::{Advisor, Proposal, Step, by_hand};
 use crate::format::file_name::DirName;
+use crate::host::cluster::peers;
 use crate::log::FindingCode;
 use crate::ops::OpError;
-use crate::ops::cluster::running::peers;
 use crate::ops::offline::options::repair_options;
 use crate::ops::offline::prepare::{Planner, Purpose};
 use crate::ops::offline::repeated_options;

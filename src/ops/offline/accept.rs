@@ -10,8 +10,8 @@ use crate::engine::{DraftPlan, read_accepted_losses};
 use crate::format::file_name::{
     FileKind, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PartitionFile, segment_file_name,
 };
+use crate::host::Inspection;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::Inspection;
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::preflight::config::lost_partitions;

@@ -4,11 +4,11 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::engine::{CommitReach, PlanStore, SavedFolders, damaged_partitions, list_jobs};
 use crate::format::file_name::DirName;
+use crate::host::Inspection;
+use crate::host::cluster::ClusterEvidence;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::cluster::missing::MissingRecords;
-use crate::ops::cluster::running::ClusterEvidence;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;

@@ -8,7 +8,7 @@ use crate::disk::not_a_log_dir_text;
 use crate::engine::HeldSpace;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocations};
 use crate::format::file_name::DirName;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::volumes::usage::inspect_volumes;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, OpError};

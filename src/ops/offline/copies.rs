@@ -2,7 +2,7 @@
 
 use crate::disk::RealStorage;
 use crate::engine::read_follower_logs;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 

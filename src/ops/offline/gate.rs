@@ -13,7 +13,7 @@ use crate::disk::Storage as _;
 use crate::disk::{BrokerUser, users_in};
 use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
 use crate::format::file_name::META_PROPERTIES;
-use crate::ops::broker::{Inspection, Presence};
+use crate::host::{Inspection, Presence};
 use crate::ops::metadata::check_still_safe;
 use crate::ops::preflight::facts::startup_user;
 use crate::ops::service::hold_line;

@@ -3,7 +3,7 @@
 use super::accept::Acceptances;
 use crate::disk::release_free_memory;
 use crate::format::file_name::DirName;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::preflight::config::lost_partitions;
 use crate::plan::loss::{AcceptedKind, Cause, Holders, LossEntry, RecordState};
 use crate::plan::preflight::{LogDirFacts, StartupFacts};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::prepare::{Observer, Planner, Purpose};
 use super::request::{Recovery, Rest};
 use crate::engine::{DraftPlan, EarlierScan};
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::{Context, OpError};
 use crate::plan::{HandOver, PartitionPlan, RecoveryPlan};
 use crate::present::offline::compare::{OPTIONS, compare, damaged, may_apply};

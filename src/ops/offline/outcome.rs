@@ -1,8 +1,8 @@
 //! Decides the exit code of a command from its plan.
 
+use crate::host::{Inspection, inspection};
 use crate::log::FindingCode;
 use crate::ops::Exit;
-use crate::ops::broker::{Inspection, inspection};
 use crate::plan::{LogDirPlan, RecoveryPlan};
 use crate::present::offline::salvage::loses_records;
 use crate::present::offline::{has_steps, misses_clean_marker};

@@ -21,7 +21,7 @@ use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec, PlanStore, PlanUse,
     TruncationSpec, plan_undo, start_plan_from,
 };
-use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
+use crate::host::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::cleanup::{
     CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, shortfall_text, spares_broker,
 };

@@ -6,7 +6,7 @@ use super::spec::check_not_refused;
 use crate::engine::HeldSpace;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocation};
 use crate::format::file_name::DirName;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::terms::TopicPartition;
 

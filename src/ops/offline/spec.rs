@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::salvage::{check_salvaged, salvage_spec};
 use crate::engine::{Decisions, DraftPlan, PlanSpec, Reading, TruncationSpec};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName};
-use crate::ops::broker::{Inspection, inspection};
+use crate::host::{Inspection, inspection};
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{FixInputs, Problem, StartupFacts, plan_fixes};
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};

@@ -2,7 +2,7 @@
 //!
 //! [`RecoveryPlan::needs_kafka_version`] decides which plans those are.
 
-use crate::ops::broker::{Inspection, VersionBasis, VersionChoice};
+use crate::host::{Inspection, VersionBasis, VersionChoice};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::{PlanKind, RecoveryPlan};
 use crate::terms::KafkaVersion;

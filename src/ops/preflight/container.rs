@@ -1,7 +1,7 @@
 //! Completes the advice for a broker in a container, whose settings do not use this host's paths.
 
+use crate::host::Inspection;
 use crate::log::FindingCode;
-use crate::ops::broker::Inspection;
 use crate::plan::preflight::Problem;
 
 /// Adds to each step about the configuration what the container calls the log dir, and where its settings come from.

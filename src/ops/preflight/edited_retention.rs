@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use crate::cluster::LogConfig;
 use crate::format::file_name::DirName;
+use crate::host::Inspection;
+use crate::host::config_edits::ConfigEdits;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
-use crate::ops::broker::config_edits::ConfigEdits;
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, topic_list};

@@ -5,10 +5,10 @@ mod container;
 mod edited_retention;
 pub(crate) mod facts;
 pub(crate) mod failing_disk;
-pub(crate) mod ports;
 pub(crate) mod split;
 pub(crate) mod stop;
 mod zookeeper;
 
 pub use facts::{startup_facts, startup_facts_with_progress, startup_problems};
-pub use ports::Ports;
+
+pub use crate::host::ports::Ports;

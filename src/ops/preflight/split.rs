@@ -3,9 +3,9 @@
 //! Every other recovery can be left to Kafka after any step. On a half-split segment, Kafka may reach another result.
 
 use crate::engine::{PlanStore, StoredPlan};
+use crate::host::Inspection;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::offline::resume_command;
 use crate::plan::PlanKind;
 use crate::plan::preflight::{Problem, StartupEffect};

@@ -1,9 +1,9 @@
 //! Checks whether ZooKeeper lets a broker start: it must answer, have this cluster, and not have this broker's id.
 
 use crate::client::zookeeper::ZooKeeperError;
+use crate::host::Inspection;
+use crate::host::zookeeper::ZooKeeperOutcome;
 use crate::log::{FindingCode, Severity};
-use crate::ops::broker::Inspection;
-use crate::ops::broker::zookeeper::ZooKeeperOutcome;
 use crate::plan::preflight::{Problem, StartupEffect};
 
 /// The default of `zookeeper.session.timeout.ms`.

@@ -7,9 +7,9 @@ use crate::cluster::{
     ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, EffectiveSetting, InvalidConfig, LogConfig, MetadataImage,
     ReportedConfig, SettingsTable, misplaced_keys,
 };
+use crate::host::config_edits::ConfigEdits;
+use crate::host::{Candidate, TopicSettings};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::config_edits::ConfigEdits;
-use crate::ops::broker::{Candidate, TopicSettings};
 use crate::plan::retention::{BrokerRules, cleaner_map_keys};
 use crate::settings::Overrides;
 use crate::terms::{KafkaVersion, TopicPartition};

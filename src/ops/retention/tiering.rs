@@ -6,9 +6,9 @@
 use super::EffectiveConfig;
 use crate::cluster::ConfigSource;
 use crate::format::remote_log_metadata::REMOTE_METADATA_TOPIC;
+use crate::host::Inspection;
+use crate::host::topic_file::topics_on_disk;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::Inspection;
-use crate::ops::broker::topic_file::topics_on_disk;
 use crate::plan::retention::{RetainedLog, is_internal};
 use crate::present::text::topic_list;
 

@@ -6,9 +6,9 @@ use std::process::{Command, Stdio};
 
 use super::{command, command_line, removal};
 use crate::engine::{AuditAction, JobState, audit_confirmed};
+use crate::host::launch::BrokerService;
+use crate::host::{Inspection, Presence, presence_of};
 use crate::observe::protected_program;
-use crate::ops::broker::launch::BrokerService;
-use crate::ops::broker::{Inspection, Presence, presence_of};
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, DataOrigin, OpError, clock};
 use crate::present::service::{ServiceAction, ServiceOrder};

@@ -3,8 +3,8 @@
 pub(crate) mod control;
 pub(crate) mod removal;
 
-use super::broker::Inspection;
-use super::broker::launch::BrokerService;
+use crate::host::Inspection;
+use crate::host::launch::BrokerService;
 use crate::observe::UnitCommands;
 use crate::present::service::{ServiceAction, ServiceCommand};
 

@@ -1,8 +1,8 @@
 //! Words what a stop of a container destroys, and how to save it.
 
+use crate::host::Inspection;
+use crate::host::launch::{Removal, RemovedDir, Storage};
 use crate::log::{FindingCode, Severity};
-use crate::ops::broker::Inspection;
-use crate::ops::broker::launch::{Removal, RemovedDir, Storage};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::service::ServiceAction;
 use crate::terms::shell;

@@ -9,14 +9,14 @@ use super::catch_up::CatchUpWatch;
 use super::first_pass::FirstPassWatch;
 use super::logs::boot_logs;
 use super::setup::{NoLog, PROC, WatchSetup, dirs_to_load, metrics_agents, open_server_log, start_watch};
+use crate::host::Inspection;
+use crate::host::ports::client_ports;
 use crate::observe::server_log::{BootEnd, BootPhase, LogSource};
 use crate::observe::{
     BootReport, BootWatch, CatchUp, Origin, PollInterval, ProcessIdentity, SETTLE, is_broker, is_listening,
 };
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::clock::now;
-use crate::ops::preflight::ports::client_ports;
 use crate::terms::Timestamp;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

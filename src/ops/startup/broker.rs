@@ -4,11 +4,11 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use super::setup::{NoLog, PROC, list_log_dirs, open_server_log};
+use crate::host::{Inspection, Presence, ReadWhileRunning, presence_of};
 use crate::observe::server_log::LogSource;
 use crate::observe::{ProcessIdentity, log_file_of};
-use crate::ops::broker::facts::{broker_facts, listed_facts};
-use crate::ops::broker::{Inspection, Presence, ReadWhileRunning, presence_of};
 use crate::ops::check::{HostFacts, check_rules};
+use crate::ops::listing::{broker_facts, listed_facts};
 use crate::ops::preflight::Ports;
 use crate::ops::{Context, OpError, clock};
 use crate::present::host_report::HostReport;

@@ -10,7 +10,7 @@ use crate::engine::follow_metadata_dir;
 use crate::observe::CatchUp;
 use crate::terms::Timestamp;
 
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 
 /// The directory of the metadata log.
 const METADATA: &str = "__cluster_metadata-0";

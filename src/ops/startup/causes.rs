@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
+use crate::host::{Candidate, Inspection, Presence, ReadWhileRunning};
 use crate::log::Severity;
 use crate::observe::server_log::{Boot, BootEnd};
 use crate::ops::Context;
-use crate::ops::broker::{Candidate, Inspection, Presence, ReadWhileRunning};
 use crate::ops::preflight::{Ports, startup_facts, startup_problems};
 use crate::plan::preflight::Problem;
 

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, channel};
 
+use crate::host::{Candidate, Inspection, ReadWhileRunning};
 use crate::observe::FirstPass;
-use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::terms::Order;

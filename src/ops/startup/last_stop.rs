@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 
 use crate::engine::{jobs_dir, list_jobs};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
+use crate::host::Inspection;
+use crate::host::candidate::real_path;
+use crate::host::launch::DAEMON_OUTPUTS;
+use crate::host::launch::Launch;
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, paths_in};
-use crate::ops::broker::Inspection;
-use crate::ops::broker::candidate::real_path;
-use crate::ops::broker::launch::DAEMON_OUTPUTS;
-use crate::ops::broker::launch::Launch;
 use crate::ops::metadata::forgotten_topics;
 use crate::ops::preflight::split::half_splits;
 use crate::ops::preflight::startup_problems;

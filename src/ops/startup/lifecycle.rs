@@ -8,9 +8,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::setup::PROC;
+use crate::host::Presence;
 use crate::observe::server_log::{BootEvent, LineTime, LogReader};
 use crate::observe::{ProcessIdentity, server_log_of};
-use crate::ops::broker::Presence;
 
 /// The name of the thread that runs Kafka's shutdown, as far as the kernel keeps it. The JVM starts it only then.
 const SHUTDOWN_THREAD: &str = "kafka-shutdown-";

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use crate::format::file_name::DirName;
+use crate::host::launch::Launch;
 use crate::observe::{LoadedDir, LogBytes, SegmentBytes, reads_per_byte};
-use crate::ops::broker::launch::Launch;
 use crate::plan::{PartitionPlan, RecoveryPlan, StopState};
 use crate::terms::Order;
 

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use super::logs::loaded_dirs;
 use super::setup::{PROC, WatchSetup, open_server_log, start_watch};
+use crate::host::ports::client_ports;
+use crate::host::{Inspection, Presence};
 use crate::observe::{BootReport, Origin, PollInterval, ProcessIdentity, is_broker, is_listening};
-use crate::ops::broker::{Inspection, Presence};
 use crate::ops::clock;
-use crate::ops::preflight::ports::client_ports;
 use crate::plan::RecoveryPlan;
 
 /// How long the startup is sampled. Measuring a rate needs most of this time.

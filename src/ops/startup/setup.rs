@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use super::logs::{boot_logs, loaded_dirs};
 use crate::engine::{Reading, start_plan};
+use crate::host::Inspection;
 use crate::observe::server_log::LogSource;
 use crate::observe::{
     BootSources, BootWatch, EventSource, InferenceSources, InferredBoot, LoadedDir, MetricsAgent, MetricsPoll, Origin,
     ProcessIdentity, agents_of_process, server_log_of,
 };
-use crate::ops::broker::Inspection;
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
 

@@ -8,8 +8,8 @@ use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{RealStorage, Storage as _};
 use crate::engine::{obsolete_strays, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
+use crate::host::Inspection;
 use crate::observe::server_log::StrayFilter;
-use crate::ops::broker::Inspection;
 use crate::terms::Offset;
 
 /// Returns a filter that reads the metadata log only when Kafka has logged a stray.

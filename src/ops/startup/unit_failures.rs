@@ -4,9 +4,9 @@ use jiff::tz::TimeZone;
 
 use super::last_stop::{journal_of, modified_at};
 use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
+use crate::host::Inspection;
+use crate::host::launch::BrokerService;
 use crate::observe::{TimedPhase, UnitHistory, UnitState, UnitTimeout};
-use crate::ops::broker::Inspection;
-use crate::ops::broker::launch::BrokerService;
 use crate::plan::preflight::{Problem, StartupFacts};
 use crate::present::startup::last_stop::LastStop;
 use crate::present::startup::unit_failure;

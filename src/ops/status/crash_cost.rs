@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::engine::SavedFolders;
 use crate::format::file_name::{FileKind, segment_file_name};
+use crate::host::Inspection;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::volumes::usage::has_disk_errors;
 use crate::plan::preflight::{
     ASSUMED_RATES, DirReads, LogDirFacts, PartitionFacts, StartupFacts, StartupRates, estimate_startup_time,

@@ -4,7 +4,7 @@
 use crate::cluster::PartitionImage;
 use crate::engine::read_follower_logs;
 use crate::format::quorum_state::QuorumState;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::plan::preflight::{SmallFile, StartupFacts};
 use crate::plan::{HostVote, ReplicaEnd};
 use crate::terms::LeaderEpoch;

@@ -11,14 +11,14 @@ pub(crate) mod textfile;
 use std::path::{Path, PathBuf};
 
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
+use crate::host::inspection::broken_dir;
+use crate::host::{Inspection, Presence};
 use crate::log::Severity;
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
-use crate::ops::broker::facts::metadata_lines;
-use crate::ops::broker::inspection::broken_dir;
-use crate::ops::broker::{Inspection, Presence};
 use crate::ops::check::{CheckObserver, Checked, Depth, HostFacts, OpenDecisions, check, exit_of, version_check};
 use crate::ops::diagnosis::FROZEN;
+use crate::ops::listing::metadata_lines;
 use crate::ops::offline::killed_job_advice;
 use crate::ops::preflight::Ports;
 use crate::ops::scan::host_problems;

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::StatusReport;
 use super::crash_cost::crash_costs;
 use crate::disk::files;
-use crate::ops::broker::Inspection;
+use crate::host::Inspection;
 use crate::ops::{Context, ErrorCode, OpError};
 
 use crate::present::status::prometheus::{Subject, metrics};

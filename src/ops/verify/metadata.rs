@@ -2,9 +2,9 @@
 
 use crate::engine::VerifiedLog;
 use crate::format::file_name::DirName;
+use crate::host::Inspection;
 use crate::log::Finding;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::preflight::facts::{WhileRunning, metadata_log_facts};
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::plan::preflight::{LogContents, METADATA_LOG_DIR, metadata_log_problems};

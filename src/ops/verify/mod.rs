@@ -13,9 +13,9 @@ use crate::engine::{
     is_wrong_index, plan_indexes, verify_stamp,
 };
 use crate::format::file_name::DirName;
+use crate::host::Inspection;
+use crate::host::inspection::{broken_dir, has_problems, overflow_dir};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::Inspection;
-use crate::ops::broker::inspection::{broken_dir, has_problems, overflow_dir};
 use crate::ops::next_step::drop_covered_advice;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;

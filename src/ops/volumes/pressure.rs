@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::load::{VolumeLoad, watch};
 use crate::cluster::{ConfigSource, MetadataImage};
 use crate::engine::LiveStore;
-use crate::ops::broker::{Inspection, TopicSettings};
+use crate::host::{Inspection, TopicSettings};
 use crate::ops::cluster::connection::{live_client_with, runtime};
 use crate::ops::retention::EffectiveConfig;
 use crate::ops::retention::host_logs::cleaner_log;

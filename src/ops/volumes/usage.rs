@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use crate::cluster::MetadataImage;
 use crate::disk::Volume;
 use crate::engine::{keep_volume_samples, volume_facts, volume_samples};
+use crate::host::{Inspection, Presence};
 use crate::observe::server_log::{Boots, DirFailure, LineTime, LogReader, Tail, dir_failures};
 use crate::observe::{DeviceErrors, kernel_io_errors, log_file_of};
-use crate::ops::broker::{Inspection, Presence};
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts};
 use crate::settings::is_writable;
 use crate::terms::{Order, Timestamp};
 
+use crate::host::inspection::broken_dir;
 use crate::ops::Context;
-use crate::ops::broker::inspection::broken_dir;
 
 const KMSG: &str = "/dev/kmsg";
 

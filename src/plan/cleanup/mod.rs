@@ -51,4 +51,4 @@ pub(crate) use uploaded::uploaded_segments;
 pub(crate) use ways::{Also, OtherWays, Way, WayAction};
 
 #[doc(hidden)]
-pub use crate::plan::compat::cleanup::*;
+pub use crate::compat::plan::cleanup::*;

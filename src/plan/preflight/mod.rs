@@ -63,4 +63,4 @@ pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds, stop_verd
 pub(crate) use stray::MISSING_ID_IS_STRAY;
 
 #[doc(hidden)]
-pub use crate::plan::compat::preflight::*;
+pub use crate::compat::plan::preflight::*;

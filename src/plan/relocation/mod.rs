@@ -21,4 +21,4 @@ pub use inputs::{FreeCapacity, RelocationInputs, SourceFile, TargetCopy};
 pub use outcome::{Relocation, RelocationPlan};
 
 #[doc(hidden)]
-pub use crate::plan::compat::relocation::*;
+pub use crate::compat::plan::relocation::*;

@@ -38,4 +38,4 @@ pub use verdict::{LogRetention, RetentionReason, RetentionVerdict, SegmentRetent
 pub use what_if::{WhatIf, parse_retention_bytes, parse_retention_ms};
 
 #[doc(hidden)]
-pub use crate::plan::compat::retention::*;
+pub use crate::compat::plan::retention::*;

@@ -22,4 +22,4 @@ pub use report::{VolumeReport, VolumeRow};
 pub use state::DirState;
 
 #[doc(hidden)]
-pub use crate::plan::compat::volumes::*;
+pub use crate::compat::plan::volumes::*;

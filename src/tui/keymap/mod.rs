@@ -52,7 +52,7 @@ pub(super) const fn act(action: Action) -> KeyEffect {
 use KeyCode::{BackTab, Char, Down, End, Enter, Esc, Home, PageDown, PageUp, Tab, Up};
 
 #[doc(hidden)]
-pub use crate::tui::compat::keymap::*;
+pub use crate::compat::tui::keymap::*;
 
 /// Keys of every list.
 pub static MOVES: [Binding; 6] = [

@@ -17,7 +17,7 @@ use crate::cli::report::balance::end_without_moves;
 use crate::cli::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::cli::{confirm, output};
 use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
-use crate::ops::broker::{Candidate, Inspection};
+use crate::host::{Candidate, Inspection};
 use crate::ops::check::check_structure;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::{self, Refusal, Token};

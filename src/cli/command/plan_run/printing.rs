@@ -9,10 +9,10 @@ use crate::cli::report::{
     Detail, JsonReport, Line, PartitionState, Parts, ProgressLine, Report, with_report, write_plan,
 };
 use crate::engine::Reading;
+use crate::host::Inspection;
 use crate::log::Severity;
 use crate::observe::UnitCommands;
 use crate::ops::OpError;
-use crate::ops::broker::Inspection;
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::Request;
 use crate::ops::service::is_unattended;

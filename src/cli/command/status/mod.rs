@@ -14,7 +14,7 @@ use crate::cli::args::StatusArgs;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::report::{Advice, RunLine};
 use crate::engine::Reading;
-use crate::ops::broker::{Inspection, ReadWhileRunning, find_candidates};
+use crate::host::{Inspection, ReadWhileRunning, find_candidates};
 use crate::ops::status::textfile::write_metrics;
 use crate::ops::status::{LogEnds, inspect};
 use crate::ops::{Context, Exit, OpError};

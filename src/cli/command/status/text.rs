@@ -10,7 +10,7 @@ use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
 use crate::engine::Reading;
-use crate::ops::broker::{Inspection, Presence};
+use crate::host::{Inspection, Presence};
 use crate::ops::status::StatusReport;
 use crate::present::findings::{Occasion, printable};
 use crate::present::status::{ShutdownState, Status, StatusLogDir};

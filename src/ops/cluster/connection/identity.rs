@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use crate::client::Client;
-use crate::ops::broker::{Candidate, Identity, find_candidates};
+use crate::host::{Candidate, Identity, find_candidates};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::terms::rights;
 

@@ -9,18 +9,16 @@ use std::time::Duration;
 
 pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
-use super::running::peers;
 use crate::client::KafkaError;
 use crate::client::{Address, Client, ClientError, network};
 use crate::cluster::MetadataImage;
 use crate::format::properties::Properties;
+use crate::host::cluster::peers;
+use crate::host::launch::expand;
+use crate::host::old_listeners::derive_listeners;
+use crate::host::{Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate};
 use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::read_text;
-use crate::ops::broker::launch::expand;
-use crate::ops::broker::old_listeners::derive_listeners;
-use crate::ops::broker::{
-    Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate,
-};
 use crate::ops::leaders::route::Route;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::{BrokerListener, jvm_properties, read_client_properties};

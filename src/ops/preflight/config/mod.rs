@@ -6,11 +6,11 @@ pub(crate) use self::missing_partitions::lost_partitions;
 use std::path::{Path, PathBuf};
 
 use crate::format::file_name::META_PROPERTIES;
+use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::config_edits::dropped_log_dirs;
 
-use crate::ops::broker::{Inspection, Presence, VersionBasis};
-use crate::ops::preflight::ports::has_role;
+use crate::host::ports::has_role;
+use crate::host::{Inspection, Presence, VersionBasis};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
 use crate::settings::{

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use crate::cluster::release_support::is_newer_than_known;
 use crate::disk::RealStorage;
 use crate::engine::{inspect_metadata_dir, read_bootstrap_file, read_metadata_dir};
-use crate::ops::broker::{Inspection, Presence, VersionBasis};
-use crate::ops::preflight::ports::has_role;
+use crate::host::ports::has_role;
+use crate::host::{Inspection, Presence, VersionBasis};
 use crate::plan::metadata::{may_be_repaired, retention_reminder};
 use crate::plan::preflight::{
     Distribution, LogContents, METADATA_LOG_DIR, MetadataLogFacts, Problem, QuorumConfig, StartupFacts,

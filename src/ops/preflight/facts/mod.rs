@@ -8,19 +8,19 @@ use std::path::{Path, PathBuf};
 use crate::disk::read_mounts;
 use crate::engine::{Reading, StartupReadProgress, StartupReader};
 use crate::format::file_name::{DirName, META_PROPERTIES};
+use crate::host::ports::{controllers, has_role, listeners};
+use crate::host::{Inspection, Presence};
 use crate::log::{FindingCode, Severity};
 use crate::observe::{
     Heap, heap_of, is_broker, max_map_count, mount_error, named_mounts, open_files_of, seconds_of, unit_setting,
 };
 use crate::ops::Context;
-use crate::ops::broker::{Inspection, Presence};
 use crate::ops::cleanup::{add_catch_up, offline_problems};
 use crate::ops::offline::accept::Acceptances;
 use crate::ops::preflight::Ports;
 use crate::ops::preflight::config::check_config;
 use crate::ops::preflight::facts::metadata::configured_metadata_dir;
 pub(crate) use crate::ops::preflight::facts::metadata::{WhileRunning, metadata_log_facts};
-use crate::ops::preflight::ports::{controllers, has_role, listeners};
 use crate::ops::preflight::zookeeper::zookeeper_problem;
 use crate::plan::preflight::advise_evacuated_in;
 use crate::plan::preflight::{

@@ -1,11 +1,11 @@
 //! Draws up the outcome of a watch that has ended.
 
 use super::Follower;
+use crate::host::{Inspection, ReadWhileRunning};
 use crate::observe::BootReport;
 use crate::observe::KernelKill;
 use crate::observe::server_log::BootProblem;
 use crate::observe::server_log::{Boot, BootEnd, LineTime};
-use crate::ops::broker::{Inspection, ReadWhileRunning};
 use crate::ops::diagnosis::{diagnose, diagnose_log};
 use crate::ops::startup::causes::causes;
 use crate::ops::{ErrorCode, Exit, OpError};

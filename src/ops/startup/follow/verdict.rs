@@ -4,9 +4,9 @@ use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
 use super::{Listener, Update};
+use crate::host::Inspection;
 use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, History};
-use crate::ops::broker::Inspection;
 use crate::ops::check::StartupChecker;
 use crate::ops::offline::repeated_options;
 use crate::ops::startup::probe::starting_process;

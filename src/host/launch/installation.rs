@@ -5,8 +5,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::{Launch, in_dir};
+use crate::host::candidate::real_path;
 use crate::observe::{USUAL_CONFIGS, jar_dirs_in, open_under, version_of_jar_dir};
-use crate::ops::broker::candidate::real_path;
 use crate::terms::rights;
 
 /// The directories that Kafka is unpacked or installed into.
@@ -113,7 +113,7 @@ fn has_broker_jar(dir: &Path) -> bool {
 
 /// Returns the files that may be a broker's configuration. With each comes its rank, if it has one: of two files with the
 /// same log dirs, the one with the lower rank is in use.
-pub(in crate::ops::broker) fn usual_configs(root: &Path, notes: &mut Vec<String>) -> Vec<(PathBuf, Option<usize>)> {
+pub(in crate::host) fn usual_configs(root: &Path, notes: &mut Vec<String>) -> Vec<(PathBuf, Option<usize>)> {
     let mut ranked = Vec::from_iter(cloudera_config(root, notes));
     for path in [GENERATED].iter().chain(&USUAL_CONFIGS) {
         ranked.extend(expand(root, path, notes));

@@ -8,8 +8,8 @@ use std::path::Path;
 use super::docker::DockerContainer;
 use super::installation::{expand, snap_unit};
 use super::{Launch, Launches, Standing};
+use crate::host::candidate::real_path;
 use crate::observe::{ContainerUnit, SupervisedProgram, is_protected};
-use crate::ops::broker::candidate::real_path;
 
 const SUPERVISORD_FILES: [&str; 5] = [
     "/etc/supervisord.conf",

@@ -1,7 +1,16 @@
 //! The released paths of items that have moved or were renamed.
+#![expect(missing_docs, reason = "the items are documented at their new paths")]
+
+pub mod broker {
+    pub use crate::host::{
+        Candidate, Identity, Inspection, Presence, ReadWhileRunning, SearchResult, TopicSettings, VersionBasis,
+        VersionChoice, choose_version, find_candidates, only_candidate, presence_of, topic_settings,
+    };
+    pub use crate::plan::version_source::NOT_DETECTED;
+}
 
 mod methods {
-    use crate::ops::broker::{Candidate, Inspection, Presence, ReadWhileRunning};
+    use crate::host::{Candidate, Inspection, Presence, ReadWhileRunning};
     use crate::ops::cluster::{LiveClient, ReportedLogs};
     use crate::ops::retention::{EffectiveConfig, ReportedSettings};
     use crate::ops::{Context, OpError};

@@ -8,10 +8,10 @@ use super::{SearchResult, sentence};
 
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::format::quorum_state::QuorumState;
+use crate::host::Candidate;
+use crate::host::identity::read_meta;
+use crate::host::launch::{Launches, ReadConfig, usual_configs};
 use crate::observe::read_text;
-use crate::ops::broker::Candidate;
-use crate::ops::broker::identity::read_meta;
-use crate::ops::broker::launch::{Launches, ReadConfig, usual_configs};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::BrokerConfig;
 

@@ -13,9 +13,9 @@ use super::{
 };
 use crate::disk::{NamedBy, Storage};
 use crate::engine::{AcknowledgedCut, JobSummary, PlanSpec, Reading, Replicas, interrupted_clock, list_jobs};
+use crate::host::cluster::{ClusterEvidence, LocalBroker};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::connection::client_properties_beside;
-use crate::ops::cluster::running::{ClusterEvidence, LocalBroker};
 use crate::ops::{Context, OpError};
 use crate::plan::loss::Holders;
 use crate::plan::version_source::guessed;

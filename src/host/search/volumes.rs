@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use crate::demo::MARKER;
 use crate::disk::read_mounts;
 use crate::format::file_name::META_PROPERTIES;
-use crate::ops::broker::Candidate;
-use crate::ops::broker::identity::read_meta;
-use crate::ops::broker::launch::{docker_dir, expand};
+use crate::host::Candidate;
+use crate::host::identity::read_meta;
+use crate::host::launch::{docker_dir, expand};
 use crate::settings::{BrokerConfig, Source, Sourced};
 
 /// The places on the root file system that are searched like a volume.

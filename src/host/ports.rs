@@ -7,8 +7,8 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
 use crate::client::network;
+use crate::host::Presence;
 use crate::observe::listening_here;
-use crate::ops::broker::Presence;
 use crate::plan::preflight::{ControllerFacts, PortFacts};
 use crate::settings::BrokerConfig;
 

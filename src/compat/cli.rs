@@ -1,8 +1,8 @@
 //! The released paths of items that have moved or were renamed.
 #![expect(missing_docs, reason = "the items are documented at their new paths")]
 
+pub use crate::host::{Inspection as Look, ReadWhileRunning as BesideBroker};
 pub use crate::ops::admin::{LiveApply, MoveEnd, kafka_options, make_live_plan};
-pub use crate::ops::broker::{Inspection as Look, ReadWhileRunning as BesideBroker};
 pub use crate::ops::cluster::{HostBroker, LiveClient, ReportedLogs as LivingLogs, forecast_truncations, live_client};
 pub use crate::ops::recording::{Recorder, Recording};
 pub use crate::ops::{Context, DataOrigin as Whose, Exit, OpError as CliError};
@@ -19,7 +19,7 @@ pub mod boot_ports {
 }
 
 pub mod target {
-    pub use crate::ops::broker::{
+    pub use crate::host::{
         Candidate, Identity, NOT_DETECTED, Presence, SearchResult as Found, TopicSettings, VersionBasis, VersionChoice,
         choose_version, find_candidates, only_candidate, presence_of, topic_settings,
     };
@@ -29,11 +29,11 @@ pub mod target {
     };
 }
 
-pub(super) mod args {
+pub(crate) mod args {
     pub use crate::ops::mirror::{ClusterLocation as ClusterAt, ClusterSource as ClusterPlace, MirrorSources};
 }
 
-pub(super) mod command {
+pub(crate) mod command {
     pub use crate::ops::mirror::{failover_client, make_failover_plan, read_mirror};
     pub use crate::ops::recording::Recording;
 }

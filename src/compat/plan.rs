@@ -8,7 +8,7 @@ pub use crate::plan::{
     TruncationCause as CutCause,
 };
 
-pub(super) mod cleanup {
+pub(crate) mod cleanup {
     pub use crate::plan::cleanup::{
         Alternative as OtherWay, AlternativeAction as WayAct, CleanupGoal as CleanupWish, MoveDestination as Room,
         StaleFiles as Leftover, StaleProof as LeftoverProof, groups_text as groups_in_words,
@@ -16,7 +16,7 @@ pub(super) mod cleanup {
     };
 }
 
-pub(super) mod preflight {
+pub(crate) mod preflight {
     pub use crate::plan::preflight::{
         ASSUMED_RATES as ASSUMED, MetadataStore as MetadataKept, StartupEffect as AtBoot, StartupFacts as BootFacts,
         StartupRates as BootRates, StartupTime as BootTime, StartupUser as BootUser, VolumeBacking as VolumeKept,
@@ -24,15 +24,15 @@ pub(super) mod preflight {
     };
 }
 
-pub(super) mod relocation {
+pub(crate) mod relocation {
     pub use crate::plan::relocation::FreeCapacity as Room;
 }
 
-pub(super) mod retention {
+pub(crate) mod retention {
     pub use crate::plan::retention::{StaleSegment as LeftoverSegment, StaleSegmentKind as LeftoverKind};
 }
 
-pub(super) mod volumes {
+pub(crate) mod volumes {
     pub use crate::plan::volumes::OpenDeletedFiles as HeldBytes;
 }
 

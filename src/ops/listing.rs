@@ -1,10 +1,8 @@
 //! Converts an inspection to the view models of [`crate::present::facts`].
 
-mod permissions;
-
-use super::identity::read_meta;
-use super::{Inspection, VersionBasis};
 use crate::engine::{EngineError, JobState, JobSummary};
+use crate::host::identity::read_meta;
+use crate::host::{Inspection, VersionBasis};
 use crate::log::Severity;
 use crate::observe::UnitCommands;
 use crate::ops::Context;

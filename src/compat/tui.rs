@@ -2,10 +2,10 @@
 
 pub use crate::tui::Appearance as Look;
 
-pub(super) mod keymap {
+pub(crate) mod keymap {
     pub use crate::tui::keymap::KeyEffect as Does;
 }
 
-pub(super) mod widgets {
+pub(crate) mod widgets {
     pub use crate::tui::widgets::{Overflow as Long, Placement as Place};
 }

@@ -3,19 +3,19 @@
 
 pub use crate::present::recording::Verified;
 
-pub(super) mod lines {
+pub(crate) mod lines {
     pub use crate::present::command_line::{hand_over_word, quote, short_hash, truncation_option};
 }
 
-pub(super) mod cluster_volumes {
+pub(crate) mod cluster_volumes {
     pub use crate::present::volumes::{CAVEAT, TITLES, cells};
 }
 
-pub(super) mod effect {
+pub(crate) mod effect {
     pub use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat, Shorten};
 }
 
-pub(super) mod event {
+pub(crate) mod event {
     pub use crate::present::recording::Verified;
 }
 
@@ -23,16 +23,16 @@ pub mod mirror_act {
     pub use crate::present::mirror::failover::{FailoverAction as FailoverAct, FailoverRequest as FailoverWish};
 }
 
-pub(super) mod recording {
+pub(crate) mod recording {
     pub use crate::present::recording::{Fact, Header, Recorded};
 }
 
-pub(super) mod situation {
+pub(crate) mod situation {
     pub use crate::present::start_verdict::do_not_start;
     pub use crate::present::urgency::Urgency;
 }
 
-pub(super) mod state {
+pub(crate) mod state {
     pub use crate::app::state::{
         BrokerActivity as Beside, FinishedJob as Ended, OneTimeEvents as Once, PROMPT_GUARD_MS as PROMPT_DEAF_MS,
         StartupProblem as BootTold, TemporaryChange as KeptChange, WhatIfExtent as WhatIfReach,

@@ -1,10 +1,10 @@
 //! Finds the broker and reads its configuration, log dirs, version, state and topic settings.
 
 pub(crate) mod candidate;
+pub(crate) mod cluster;
 pub(crate) mod config_edits;
 mod duplicate;
 pub(crate) mod encoding;
-pub(crate) mod facts;
 pub(crate) mod hung_dirs;
 pub(crate) mod identity;
 pub(crate) mod inspection;
@@ -13,6 +13,8 @@ mod log_dirs;
 pub(crate) mod names;
 pub(crate) mod old_listeners;
 pub(crate) mod partition_paths;
+mod permissions;
+pub(crate) mod ports;
 pub(crate) mod presence;
 pub(crate) mod search;
 mod shared;

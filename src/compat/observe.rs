@@ -5,15 +5,15 @@ pub use crate::observe::{
     ProcessIdentity as ProcessLife, TimeEstimate as Span,
 };
 
-pub(super) mod cluster {
+pub(crate) mod cluster {
     pub use crate::observe::cluster::{SAMPLE_TIMEOUT as LOOK_LIMIT, sample_cluster as look_at_cluster};
 }
 
-pub(super) mod mirror {
+pub(crate) mod mirror {
     pub use crate::observe::mirror::read_details as look_again;
 }
 
-pub(super) mod server_log {
+pub(crate) mod server_log {
     pub use crate::observe::server_log::{BootProblem as BootTrouble, UncleanablePartition as GivenUp};
 }
 

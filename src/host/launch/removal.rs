@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use super::Launch;
 use super::docker::{DockerContainer, Storage};
+use crate::host::Candidate;
 use crate::observe::ContainerUnit;
-use crate::ops::broker::Candidate;
 
 /// What a stop and a start do to a container, beyond restarting the broker.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 
-use super::{
+use crate::cli::args::{
     AuditArgs, CleanupArgs, CompletionsArgs, CordonArgs, DeleteRecordsArgs, DumpArgs, GlobalArgs, JobArgs, JobsArgs,
     MirrorArgs, MoveArgs, PreflightArgs, QuarantineArgs, QuotaArgs, RecoverArgs, ReplayArgs, ReplicasArgs,
     RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs, StatusArgs, StopArgs, TruncateArgs, UndoArgs, VerifyArgs,
@@ -38,7 +38,7 @@ pub enum Command {
     /// Truncate one partition of a stopped broker
     Truncate(TruncateArgs),
     /// Check, show, repair or rebuild the KRaft metadata log
-    Metadata(super::MetadataArgs),
+    Metadata(crate::cli::args::MetadataArgs),
     /// Repair a corrupt partition, losing only the damaged bytes
     Salvage(SalvageArgs),
     /// Show which segments retention will delete, when and why
@@ -46,9 +46,9 @@ pub enum Command {
     /// Decode a segment, index, snapshot or checkpoint file
     Dump(DumpArgs),
     /// Print a topic's records as JSON lines, also past damage
-    Export(super::ExportArgs),
+    Export(crate::cli::args::ExportArgs),
     /// Print a Kubernetes pod that mounts a broker's volumes
-    RescuePod(super::RescuePodArgs),
+    RescuePod(crate::cli::args::RescuePodArgs),
     /// Show the state of the broker and its log dirs
     Status(StatusArgs),
     /// Show what fills each log dir's volume and when it will be full
@@ -66,9 +66,9 @@ pub enum Command {
     /// Move a replica to another log dir of the same broker
     Move(MoveArgs),
     /// Even out the log dirs of a broker with the fewest moves
-    Balance(super::BalanceArgs),
+    Balance(crate::cli::args::BalanceArgs),
     /// Find hanging transactions, or abort one
-    Transactions(super::TransactionsArgs),
+    Transactions(crate::cli::args::TransactionsArgs),
     /// Keep new replicas out of a log dir (Kafka 4.3 and later)
     Cordon(CordonArgs),
     /// Follow a broker's startup until it is up or has failed

@@ -9,9 +9,9 @@ use super::container::ContainerFiles;
 use super::docker::DockerContainer;
 use super::{Launch, in_dir};
 use crate::disk::files;
+use crate::host::Candidate;
 use crate::observe::{ContainerName, read_text, server_log_of, version_of_jar_name};
 use crate::ops::Context;
-use crate::ops::broker::Candidate;
 use crate::settings::{BrokerConfig, Source, Sourced, may_hold_secret};
 
 /// The file in the state dir. It is only a hint: krescue ignores one that it cannot parse.
@@ -20,8 +20,8 @@ const FOUND_BY: &str = "the broker that krescue last saw running";
 
 /// How the broker ran. It holds no secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::ops::broker) struct LastBroker {
-    pub(in crate::ops::broker) config: PathBuf,
+pub(in crate::host) struct LastBroker {
+    pub(in crate::host) config: PathBuf,
     pub(super) log_dirs: Vec<PathBuf>,
     pid: Option<u32>,
     overrides: Vec<(String, String)>,
@@ -78,7 +78,7 @@ impl LastBroker {
     }
 
     /// Returns the launch. Only the jars as they are now prove its version: an upgrade removes the old ones.
-    pub(in crate::ops::broker) fn launch(&self) -> Launch {
+    pub(in crate::host) fn launch(&self) -> Launch {
         let mut launch = Launch {
             overrides: self.overrides.clone(),
             server_logs: Vec::from_iter(self.server_log.clone()),
@@ -92,7 +92,7 @@ impl LastBroker {
     }
 
     /// Returns the broker without its configuration, which a container takes with it.
-    pub(in crate::ops::broker) fn by_log_dirs(&self) -> Candidate {
+    pub(in crate::host) fn by_log_dirs(&self) -> Candidate {
         let how = FOUND_BY.to_owned();
         let log_dirs = Sourced::new(self.log_dirs.clone(), Source::Detected { how });
         Candidate { jar: self.launch().jar, ..Candidate::new(FOUND_BY, BrokerConfig::of_log_dirs(log_dirs)) }

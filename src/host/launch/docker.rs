@@ -86,7 +86,7 @@ pub(crate) enum Storage {
 }
 
 /// Returns Docker's data directory.
-pub(in crate::ops::broker) fn docker_dir(root: &Path) -> PathBuf {
+pub(in crate::host) fn docker_dir(root: &Path) -> PathBuf {
     let configured = read_text(&root.join("etc/docker/daemon.json")).ok().and_then(|text| {
         let settings: serde_json::Value = serde_json::from_str(&text).ok()?;
         Some(PathBuf::from(settings.get("data-root")?.as_str()?))

@@ -8,11 +8,11 @@ use super::container::{ContainerFiles, add_running_container, stopped_containers
 use super::installation::{add_installation, expand};
 use super::remembered::LastBroker;
 use super::{Launch, Standing, in_dir};
+use crate::host::Candidate;
+use crate::host::candidate::real_path;
 use crate::observe::{
     BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, read_text, unit_starts,
 };
-use crate::ops::broker::Candidate;
-use crate::ops::broker::candidate::real_path;
 use crate::ops::{Context, DataOrigin};
 use crate::terms::Order;
 use crate::terms::rights;
@@ -42,28 +42,28 @@ const SHARED_SCRIPTS: [&str; 8] = [
 
 /// Every launch that this host shows, running brokers first.
 #[derive(Debug, Default)]
-pub(in crate::ops::broker) struct Launches {
+pub(in crate::host) struct Launches {
     /// `/`, except in tests.
-    pub(in crate::ops::broker) root: PathBuf,
-    pub(in crate::ops::broker) found: Vec<Launch>,
+    pub(in crate::host) root: PathBuf,
+    pub(in crate::host) found: Vec<Launch>,
     /// The broker that krescue last saw running.
-    pub(in crate::ops::broker) last: Option<LastBroker>,
+    pub(in crate::host) last: Option<LastBroker>,
     /// The first service whose command is unknown. Any configuration that no other service names may be a stale one.
-    pub(in crate::ops::broker) unclear_service: Option<String>,
+    pub(in crate::host) unclear_service: Option<String>,
     /// The units that start a broker whose configuration is unknown.
     pub(super) unclear_units: Vec<String>,
     /// A sentence for each broker or file that could not be inspected.
-    pub(in crate::ops::broker) notes: Vec<String>,
+    pub(in crate::host) notes: Vec<String>,
 }
 
 impl Launches {
     /// Inspects this host.
-    pub(in crate::ops::broker) fn of_host(context: &Context) -> Self {
+    pub(in crate::host) fn of_host(context: &Context) -> Self {
         let state_dir = context.settings.state_dir.as_ref();
         Self { last: state_dir.and_then(|dir| LastBroker::read(&dir.value)), ..Self::under(Path::new("/")) }
     }
 
-    pub(in crate::ops::broker) fn under(root: &Path) -> Self {
+    pub(in crate::host) fn under(root: &Path) -> Self {
         let mut launches = Self::of_processes(root);
         launches.add_units();
         launches.add_scripts();
@@ -73,7 +73,7 @@ impl Launches {
     }
 
     /// Inspects only the running brokers.
-    pub(in crate::ops::broker) fn of_processes(root: &Path) -> Self {
+    pub(in crate::host) fn of_processes(root: &Path) -> Self {
         let mut launches = Self { root: root.to_owned(), ..Self::default() };
         let proc = root.join("proc");
         let processes = find_brokers(&proc);
@@ -91,7 +91,7 @@ impl Launches {
     }
 
     /// Returns the launch of an inspected broker, and remembers it if the broker is running.
-    pub(in crate::ops::broker) fn of_candidate(context: &Context, candidate: &Candidate) -> Launch {
+    pub(in crate::host) fn of_candidate(context: &Context, candidate: &Candidate) -> Launch {
         if context.whose == DataOrigin::Demo {
             return Launch::default();
         }
@@ -122,7 +122,7 @@ impl Launches {
     }
 
     /// Returns the launch that uses `config`. If there is none, a relative log dir is resolved against `cwd`.
-    pub(in crate::ops::broker) fn of_config(&self, config: &Path, cwd: Option<PathBuf>) -> Launch {
+    pub(in crate::host) fn of_config(&self, config: &Path, cwd: Option<PathBuf>) -> Launch {
         let known = self.with_config(config).into_iter().next();
         let mut launch = known.unwrap_or_else(|| Launch::of_config(config.display().to_string(), config, cwd));
         config.clone_into(&mut launch.config);
@@ -130,7 +130,7 @@ impl Launches {
     }
 
     /// Adds what the other launches of the same configuration and the installation show.
-    pub(in crate::ops::broker) fn completed(&self, mut launch: Launch) -> Launch {
+    pub(in crate::host) fn completed(&self, mut launch: Launch) -> Launch {
         for other in self.with_config(&launch.config) {
             launch.learn_from(&other);
         }

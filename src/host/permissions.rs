@@ -8,8 +8,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
 use crate::format::file_name::META_PROPERTIES;
+use crate::host::{Candidate, Inspection};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::{Candidate, Inspection};
 use crate::plan::preflight::{DirState, LogDirFacts, Problem, SmallFile, StartupEffect, StartupFacts};
 use crate::terms::rights;
 use crate::terms::{lead_in, permission_denied};
